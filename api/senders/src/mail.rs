@@ -1,0 +1,76 @@
+//! Makes a mail of plain text, such that nothing a person typed becomes a header or a second recipient.
+
+use std::time::Duration;
+
+use lettre::message::Mailbox;
+use lettre::message::header::{ContentType, HeaderName, HeaderValue};
+use lettre::{Address, Message};
+
+use crate::error::refused;
+use crate::{SendError, smtp};
+
+const PATIENCE: Duration = Duration::from_secs(10);
+const ADDRESS_BYTES_MAX: usize = 254;
+const HEADER_BYTES_MAX: usize = 512;
+const TEXT_BYTES_MAX: usize = 64 * 1024;
+
+/// A mail server, and who we are there.
+#[derive(Clone, Copy)]
+pub struct Mail<'a> {
+    /// `smtps://host[:465]`, or `smtp://host[:587]`, which requires STARTTLS except on loopback without `authority`.
+    pub url: &'a str,
+    /// Certificates in PEM that are trusted beside the system's. May be empty.
+    pub authority: &'a str,
+    /// Empty where the server asks for no login.
+    pub user: &'a str,
+    pub password: &'a str,
+    /// `gate@example.com` or `Gate <gate@example.com>`.
+    pub from: &'a str,
+}
+
+impl Mail<'_> {
+    /// Hands a mail for one bare address to the server, within ten seconds.
+    pub async fn send(&self, to: &str, subject: &str, text: &str) -> Result<(), SendError> {
+        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let message = self.message(to, subject, text)?;
+        let sent = tokio::time::timeout_at(deadline, Box::pin(smtp::hand_over(self, &message))).await;
+        let late =
+            "the mail server takes too long: check its port, and whether that is for smtp:// or smtps://";
+        let mut connection = sent.map_err(|_| SendError::NotNow(late.to_owned()))??;
+        // The mail is taken, whatever becomes of the farewell.
+        let _ = tokio::time::timeout_at(deadline, connection.quit()).await;
+        Ok(())
+    }
+
+    fn message(&self, to: &str, subject: &str, text: &str) -> Result<Message, SendError> {
+        let from: Mailbox = one_line(self.from, HEADER_BYTES_MAX)
+            .ok_or_else(|| refused("write the sender as gate@example.com or Gate <gate@example.com>"))?;
+        let to: Address = one_line(to, ADDRESS_BYTES_MAX)
+            .ok_or_else(|| refused("the recipient is not one mail address: correct it"))?;
+        if subject.len() > HEADER_BYTES_MAX || text.len() > TEXT_BYTES_MAX {
+            return Err(refused(format!(
+                "shorten the mail to {HEADER_BYTES_MAX} bytes of subject and {TEXT_BYTES_MAX} of text"
+            )));
+        }
+        // RFC 3834: nobody's note of absence shall answer it.
+        let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
+        Message::builder()
+            .from(from)
+            .to(Mailbox::new(None, to))
+            .subject(subject.replace(breaks_line, " "))
+            .message_id(None)
+            .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()))
+            .header(ContentType::TEXT_PLAIN)
+            // Servers disagree on whether a lone carriage return ends a line, and with it the mail.
+            .body(text.replace("\r\n", "\n").replace(['\r', '\0'], "\n").replace('\n', "\r\n"))
+            .map_err(|_| refused("no mail can be made for these addresses: check sender and recipient"))
+    }
+}
+
+fn one_line<T: std::str::FromStr>(text: &str, bytes_max: usize) -> Option<T> {
+    if text.len() > bytes_max || text.contains(breaks_line) { None } else { text.parse().ok() }
+}
+
+fn breaks_line(sign: char) -> bool {
+    sign.is_control() || matches!(sign, '\u{2028}' | '\u{2029}')
+}

@@ -1,0 +1,130 @@
+//! Mail reaches aiosmtpd as it was written, and only over a connection that is what the settings ask for.
+
+use std::process::Stdio;
+use std::time::Duration;
+
+use only1mcp_senders::{Mail, SendError};
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
+use tokio::process::{Child, ChildStdout, Command};
+
+const TO: &str = "jo@people.example";
+const PLAIN: Mail<'_> =
+    Mail { url: "", authority: "", user: "", password: "", from: "Tür <gate@example.com>" };
+
+struct Mailbox {
+    said: Lines<BufReader<ChildStdout>>,
+    _process: Child,
+}
+
+impl Mailbox {
+    /// Returns it with its address.
+    async fn start(scheme: &str, args: &[&str]) -> (Self, String) {
+        let mut process = Command::new(crate::peer("bin/identity-python"))
+            .args([concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/mailbox.py"), "0"])
+            .args(args)
+            .stdout(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
+        let mut mailbox =
+            Self { said: BufReader::new(process.stdout.take().unwrap()).lines(), _process: process };
+        let url = mailbox.line().await.replace("ready ", &format!("{scheme}://127.0.0.1:"));
+        (mailbox, url)
+    }
+
+    async fn line(&mut self) -> String {
+        let line = tokio::time::timeout(Duration::from_secs(90), self.said.next_line()).await;
+        line.expect("the mail server hangs").unwrap().expect("the mail server has ended")
+    }
+
+    async fn mail(&mut self) -> Value {
+        serde_json::from_str(&self.line().await).unwrap()
+    }
+}
+
+/// A certificate that is its own authority, and a file with it and its key.
+fn certificate() -> (String, tempfile::NamedTempFile) {
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, made.cert.pem() + &made.signing_key.serialize_pem()).unwrap();
+    (made.cert.pem(), file)
+}
+
+async fn is_refused(mail: Mail<'_>, to: &str, advice: &str) {
+    let sent = mail.send(to, "Refused", "Never").await;
+    let Err(SendError::Refused(said)) = &sent else { panic!("{advice}: {sent:?}") };
+    assert!(said.contains(advice), "{advice}: {said}");
+    assert!(!said.contains("people.example") && !said.contains("sesame"), "{said}");
+}
+
+#[tokio::test]
+async fn both_kinds_of_tls_check_the_server_and_log_in() {
+    let ((authority, file), (stranger, _)) = (certificate(), certificate());
+    for (scheme, flag, without) in [("smtps", "--smtps", "LOGIN"), ("smtp", "--starttls", "PLAIN")] {
+        let args = [flag, file.path().to_str().unwrap(), "--login", "gate:sesame ö", "--without", without];
+        let (mut mailbox, url) = Mailbox::start(scheme, &args).await;
+        let mail = Mail { url: &url, authority: &authority, user: "gate", password: "sesame ö", ..PLAIN };
+        is_refused(Mail { password: "sesame", ..mail }, TO, "(code 535): check user and password").await;
+        is_refused(Mail { user: "", ..mail }, TO, "wants a login").await;
+        is_refused(Mail { authority: &stranger, ..mail }, TO, "check its authority").await;
+        is_refused(Mail { url: &url.replace("127.0.0.1", "localhost"), ..mail }, TO, "host name").await;
+        mail.send(TO, "Code", "123456").await.unwrap();
+        assert_eq!(mailbox.mail().await, json!({ "to": TO, "subject": "Code", "text": "123456" }));
+    }
+}
+
+#[tokio::test]
+async fn any_text_arrives_and_none_becomes_a_header() {
+    let (mut mailbox, url) = Mailbox::start("smtp", &[]).await;
+    let mail = Mail { url: &url, ..PLAIN };
+    let (to, subject, text) = ("jö@people.example", "Grüße, 世界", format!("Hallo\n.\n{}", "ü".repeat(2000)));
+    mail.send(to, subject, &text).await.unwrap();
+    assert_eq!(mailbox.mail().await, json!({ "to": to, "subject": subject, "text": text }));
+    for to in ["", "jo", "jo@people.example\r\nBcc: x@example.com", "jo@people.example, x@example.com"] {
+        is_refused(mail, to, "not one mail address").await;
+    }
+    is_refused(Mail { from: "\"A\r\nBcc: x\" <gate@example.com>", ..mail }, TO, "write the sender").await;
+    mail.send(TO, "Hi\r\nBcc: x", "a\r\n.\r\nQUIT\r.\rb").await.unwrap();
+    assert_eq!(
+        mailbox.mail().await,
+        json!({ "to": TO, "subject": "Hi  Bcc: x", "text": "a\n.\nQUIT\n.\nb" })
+    );
+    for (subject, text, fits) in [(512, 65_536, true), (513, 1, false), (1, 65_537, false)] {
+        let (subject, text) = ("s".repeat(subject), "t".repeat(text));
+        let (sent, _) = tokio::join!(mail.send(TO, &subject, &text), async {
+            if fits {
+                assert_eq!(mailbox.mail().await["text"], text);
+            }
+        });
+        assert_eq!(sent.is_ok(), fits);
+    }
+}
+
+#[tokio::test]
+async fn failures_say_what_to_do() {
+    let (_mailbox, url) = Mailbox::start("smtp", &[]).await;
+    let mail = Mail { url: &url, ..PLAIN };
+    is_refused(Mail { authority: &certificate().0, ..mail }, TO, "refuses STARTTLS").await;
+    is_refused(Mail { authority: "authority.pem", ..mail }, TO, "in PEM").await;
+    is_refused(Mail { url: &url.replace("smtp", "smtps"), ..mail }, TO, "TLS with").await;
+    for url in [
+        String::new(),
+        url.replace("smtp", "http"),
+        url.replace("//", "//a:sesame@"),
+        format!("{url}?tls=no"),
+    ] {
+        is_refused(Mail { url: &url, ..mail }, TO, "write the mail server").await;
+    }
+    is_refused(mail, "unknown@people.example", "code 550").await;
+    let sent = mail.send("full@people.example", "Hi", "Hi").await;
+    assert!(matches!(&sent, Err(SendError::NotNow(said)) if !said.contains("full")), "{sent:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_silent_server_is_given_up() {
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("smtp://{}", silent.local_addr().unwrap());
+    let sent = tokio::spawn(async move { Mail { url: &url, ..PLAIN }.send(TO, "Hi", "Hi").await }).await;
+    assert!(matches!(sent.unwrap(), Err(SendError::NotNow(said)) if said.contains("too long")));
+}
