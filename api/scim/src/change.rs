@@ -1,0 +1,132 @@
+//! Reads POST, PUT and PATCH as one list of changes, so that all three forgive the same things.
+//! What is unknown or read only is passed over: a stray mapping in the directory must not keep a leaver in.
+//! Source: RFC 7644, 3.5.2.
+
+use serde_json::Value;
+
+use crate::answer::Problem;
+use crate::filter::Filter;
+use crate::grammar;
+use crate::schema::{Kind, Path, Type, resolve};
+use crate::values::{canonical, get, is_nothing, items, operations, text};
+
+/// Operations of a request, and attributes that they change.
+const CHANGES_MAX: usize = 1000;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Verb {
+    Add,
+    Replace,
+    Remove,
+}
+
+pub(crate) struct Change {
+    pub verb: Verb,
+    pub path: Path,
+    /// Chooses among the items of the list that the path begins with.
+    pub filter: Option<Filter>,
+    /// Canonical. Null only with `Remove`.
+    pub value: Value,
+}
+
+/// The changes that make this resource out of nothing.
+pub(crate) fn of_resource(kind: Kind, body: &Value) -> Result<Vec<Change>, Problem> {
+    let mut reader = Reader { kind, changes: Vec::new() };
+    reader.each(Verb::Add, "", body)?;
+    Ok(reader.changes)
+}
+
+pub(crate) fn of_patch(kind: Kind, body: &Value) -> Result<Vec<Change>, Problem> {
+    let mut reader = Reader { kind, changes: Vec::new() };
+    for operation in operations(body, CHANGES_MAX)? {
+        let verb = match text(operation, "op").unwrap_or_default().to_ascii_lowercase().as_str() {
+            "add" => Verb::Add,
+            "replace" => Verb::Replace,
+            "remove" => Verb::Remove,
+            _ => return Err(Problem::syntax("op is one of add, replace and remove")),
+        };
+        let value = get(operation, "value");
+        match text(operation, "path") {
+            Some(path) => reader.one(verb, path.trim(), value)?,
+            None if verb == Verb::Remove => return Err(Problem::bad("noTarget", "remove needs a path")),
+            None => reader.each(verb, "", value.unwrap_or(&Value::Null))?,
+        }
+    }
+    Ok(reader.changes)
+}
+
+struct Reader {
+    kind: Kind,
+    changes: Vec<Change>,
+}
+
+impl Reader {
+    /// Every key is a path.
+    fn each(&mut self, verb: Verb, prefix: &str, value: &Value) -> Result<(), Problem> {
+        let object = value.as_object().ok_or_else(|| Problem::value("an object of attributes is needed"))?;
+        object.iter().try_for_each(|(name, value)| self.one(verb, &format!("{prefix}{name}"), Some(value)))
+    }
+
+    fn one(&mut self, verb: Verb, name: &str, given: Option<&Value>) -> Result<(), Problem> {
+        let value = given.unwrap_or(&Value::Null);
+        if name.eq_ignore_ascii_case(self.kind.urn()) {
+            return self.each(verb, &format!("{name}:"), value);
+        }
+        let Some((path, filter)) = self.target(name)? else { return Ok(()) };
+        let Some(&last) = path.last() else { return Ok(()) };
+        if given.is_none() && verb != Verb::Remove {
+            return Err(Problem::value(format!("the value for {} is missing", last.name)));
+        }
+        // Parts that are not named stay. But nothing of a former manager belongs to the next.
+        let is_whole = last.is_list || (last.part("value").is_some() && get(value, "value").is_some());
+        if verb != Verb::Remove && last.of == Type::Complex && value.is_object() && !is_whole {
+            return self.each(verb, &format!("{name}."), value);
+        }
+        let value = if last.is_list && filter.is_none() && !value.is_null() {
+            items(value).iter().map(|item| canonical(last, item)).collect::<Result<_, _>>()?
+        } else if verb == Verb::Remove {
+            Value::Null
+        } else {
+            canonical(last, value)?
+        };
+        let verb = match verb {
+            Verb::Add if is_nothing(&value) && (last.is_list || given.is_some_and(is_nothing)) => {
+                return Ok(());
+            }
+            // Saying nothing lets no leaver back in.
+            Verb::Add | Verb::Replace if value.is_null() && last.name == "active" => return Ok(()),
+            _ if value.is_null() => Verb::Remove,
+            _ => verb,
+        };
+        if verb == Verb::Remove && last.of == Type::Name {
+            return Err(Problem::bad("mutability", format!("{} cannot be removed", last.name)));
+        }
+        if self.changes.len() == CHANGES_MAX {
+            return Err(Problem::too_large(CHANGES_MAX, "changes"));
+        }
+        self.changes.push(Change { verb, path, filter, value });
+        Ok(())
+    }
+
+    /// Reads `name`, `name[filter]` or `name[filter].part`. None: nothing that can be written.
+    fn target(&self, text: &str) -> Result<Option<(Path, Option<Filter>)>, Problem> {
+        let (name, rest) = text.split_once('[').map_or((text, None), |(name, rest)| (name, Some(rest)));
+        let is_writable = |path: &Path| !path.iter().any(|step| step.is_read_only);
+        let Some(mut path) = self.kind.resolve(name.trim_end()).filter(is_writable) else { return Ok(None) };
+        let Some(rest) = rest else { return Ok(Some((path, None))) };
+        let invalid =
+            || Problem::bad("invalidPath", "a path with a filter is list[filter] or list[filter].part");
+        let list = *path.last().filter(|last| last.is_list).ok_or_else(invalid)?;
+        let (filter, part) = rest.rsplit_once(']').ok_or_else(invalid)?;
+        if !part.is_empty() {
+            let Some(part) = list.part(part.strip_prefix('.').ok_or_else(invalid)?) else { return Ok(None) };
+            path.push(part);
+        }
+        match (grammar::parse(filter, &|name| resolve(list.parts, name))?, self.kind) {
+            ((filter, None), _) => Ok(Some((path, Some(filter)))),
+            (_, Kind::User) => Ok(None),
+            // Passing over this would leave somebody in a group, and tell the directory that it did not.
+            ((_, Some(unknown)), Kind::Group) => Err(Problem::filter(format!("members have no {unknown}"))),
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! SCIM 2.0 as Entra ID and Okta speak it: how a company's directory tells us who came, moved and left.
+//! It reads leniently and hands the [`Store`] only what the schema knows. It never authenticates, keeps nothing and
+//! reads no clock. Start at `routes.rs`.
+//! Source: RFC 7643, RFC 7644.
+
+mod answer;
+mod apply;
+mod bulk;
+mod change;
+mod discovery;
+mod filter;
+mod grammar;
+mod routes;
+mod schema;
+mod search;
+mod store;
+mod values;
+mod view;
+mod write;
+
+pub use answer::refusal;
+pub use routes::{BODY_BYTES_MAX, Request, serve};
+pub use store::{Group, Stamp, Store, StoreError, User};

@@ -1,0 +1,16 @@
+//! Tests of SCIM by the requests that directories send, over a store in memory.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "tests may fail loudly"
+)]
+
+mod bounds;
+mod bulk;
+mod memory;
+mod peer;
+mod searches;
+mod vendors;
+mod writes;
