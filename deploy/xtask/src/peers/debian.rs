@@ -20,10 +20,7 @@ pub struct Program {
 /// origin.
 pub fn ensure(kit: &Kit, program: &Program) -> Result<(PathBuf, String)> {
     let Program { name, package, path } = program;
-    // Servers are in `/usr/sbin`, which may be on root's PATH only.
-    let system =
-        run::which(name).or_else(|| Some(Path::new("/usr/sbin").join(name)).filter(|file| file.is_file()));
-    let (found, origin) = match system {
+    let (found, origin) = match on_system(name) {
         Some(found) => {
             let origin = format!("system, {}", found.display());
             (found, origin)
@@ -34,37 +31,75 @@ pub fn ensure(kit: &Kit, program: &Program) -> Result<(PathBuf, String)> {
     Ok((found, origin))
 }
 
+/// As `ensure`, and also unpacks what the package depends on and this machine lacks. Returns the program's origin.
+pub fn ensure_with_dependencies(kit: &Kit, program: &Program) -> Result<String> {
+    let Program { name, package, path } = program;
+    if on_system(name).is_some() {
+        return Ok(ensure(kit, program)?.1);
+    }
+    let dir = kit.install(package, &format!("apt {package} with dependencies"), |dir| {
+        fill(dir, name, package, || with_lacking(package))
+    })?;
+    kit.starter_with_libraries(name, &dir.join(path), &libraries(&dir))?;
+    Ok(format!("Debian package {package}"))
+}
+
 /// Unpacks packages into one folder, which is named after the first of them.
 pub fn unpack(kit: &Kit, name: &str, packages: &[&str]) -> Result<PathBuf> {
-    let (all, first) = (packages.join(", "), packages.first().copied().unwrap_or(name));
-    if run::which("apt-get").is_none() || run::which("dpkg").is_none() {
-        bail!("{name} is not on PATH: install it (Debian: {all}) and put it on PATH");
-    }
-    kit.install(first, &format!("apt {}", packages.join(" ")), |dir| {
-        say(&format!("unpacking {name} from Debian: {all}"));
-        for package in packages {
-            download(dir, package)?;
-            let file = std::fs::read_dir(dir)?
-                .filter_map(|entry| Some(entry.ok()?.path()))
-                .find(|path| path.extension().is_some_and(|ext| ext == "deb"))
-                .context("apt-get downloaded no package")?;
-            Cmd::new("dpkg").dir(dir).args([Path::new("-x"), &file, dir]).quiet()?;
-            std::fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
-        }
-        Ok(())
+    kit.install(packages.first().unwrap_or(&name), &format!("apt {}", packages.join(" ")), |dir| {
+        fill(dir, name, &packages.join(", "), || Ok(packages.iter().map(ToString::to_string).collect()))
     })
 }
 
-/// Downloads the package's file. If that fails, updates the package lists first, which needs root rights.
-fn download(dir: &Path, package: &str) -> Result<()> {
-    let fetch = || Cmd::new("apt-get").dir(dir).args(["download", package]).quiet();
-    if fetch().is_ok() {
-        return Ok(());
+/// Returns where packages that were unpacked into `dir` have their shared libraries.
+pub fn libraries(dir: &Path) -> [PathBuf; 3] {
+    let own = format!("lib/{}-linux-gnu", std::env::consts::ARCH);
+    let usual = dir.join("usr").join(&own);
+    // libpulse, which Chromium loads, looks for its other half by an absolute path.
+    [usual.join("pulseaudio"), usual, dir.join(own)]
+}
+
+fn on_system(name: &str) -> Option<PathBuf> {
+    // Servers are in `/usr/sbin`, which may be on root's PATH only.
+    run::which(name).or_else(|| Some(Path::new("/usr/sbin").join(name)).filter(|file| file.is_file()))
+}
+
+/// Asks apt which packages an installation of this one would add, without making it.
+fn with_lacking(package: &str) -> Result<Vec<String>> {
+    let asked = ["install", "--simulate", "--reinstall", "--no-install-recommends", package];
+    let plan = Cmd::new("apt-get").args(asked).read()?;
+    Ok(plan
+        .lines()
+        .filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next())
+        .map(str::to_owned)
+        .collect())
+}
+
+/// Downloads packages and unpacks them into `dir`. If the download fails, updates the package lists, which needs root
+/// rights, and tries again.
+fn fill(dir: &Path, name: &str, wanted: &str, packages: impl Fn() -> Result<Vec<String>>) -> Result<()> {
+    if run::which("apt-get").is_none() || run::which("dpkg").is_none() {
+        bail!("{name} is not on PATH: install it (Debian: {wanted}) and put it on PATH");
     }
-    if Cmd::new("id").args(["-u"]).read()? == "0" {
-        Cmd::new("apt-get").args(["update"]).quiet()?;
+    say(&format!("unpacking {name} from Debian: {wanted}"));
+    let fetch = || Cmd::new("apt-get").dir(dir).args(["download"]).args(packages()?).quiet();
+    if fetch().is_err() {
+        // What did arrive may be of an older version than the rest will be.
+        archives(dir)?.iter().try_for_each(std::fs::remove_file)?;
+        if Cmd::new("id").args(["-u"]).read()? == "0" {
+            Cmd::new("apt-get").args(["update"]).quiet()?;
+        }
+        fetch()
+            .with_context(|| format!("apt-get cannot fetch {wanted}; as root, run `apt-get update` first"))?;
     }
-    fetch().with_context(|| {
-        format!("apt-get cannot fetch the package `{package}`; as root, run `apt-get update` first")
-    })
+    for file in archives(dir)? {
+        Cmd::new("dpkg").args([Path::new("-x"), &file, dir]).read()?;
+        std::fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
+    }
+    Ok(())
+}
+
+fn archives(dir: &Path) -> Result<Vec<PathBuf>> {
+    let files = std::fs::read_dir(dir)?.filter_map(|entry| Some(entry.ok()?.path()));
+    Ok(files.filter(|path| path.extension().is_some_and(|ext| ext == "deb")).collect())
 }

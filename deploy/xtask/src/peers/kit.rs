@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::Peer;
+use crate::run::Cmd;
 
 /// The folder of peers, open for installing.
 pub struct Kit {
@@ -53,10 +54,18 @@ impl Kit {
         self.script(name, &format!("exec {}{args}", self.quoted(program)))
     }
 
-    /// As `starter`, for a program whose shared libraries are in a folder of the kit.
-    pub fn starter_with_libraries(&self, name: &str, program: &Path, libraries: &Path) -> Result<()> {
-        let line = format!("LD_LIBRARY_PATH={} exec {}", self.quoted(libraries), self.quoted(program));
-        self.script(name, &line)
+    /// As `starter`, for a program whose shared libraries are in folders of the kit.
+    pub fn starter_with_libraries(&self, name: &str, program: &Path, libraries: &[PathBuf]) -> Result<()> {
+        let libraries: Vec<String> = libraries.iter().map(|folder| self.quoted(folder)).collect();
+        self.script(name, &format!("LD_LIBRARY_PATH={} exec {}", libraries.join(":"), self.quoted(program)))
+    }
+
+    /// Starts `bin/NAME` with `flag`, and returns the version that it prints on either stream.
+    pub fn version(&self, name: &str, flag: &str) -> Result<String> {
+        let both = r#"said=$(sh "$0" "$1" 2>&1) && echo "$said" || { echo "$said" >&2; exit 1; }"#;
+        let output =
+            Cmd::new("sh").args(["-c", both]).args([self.path("bin").join(name)]).args([flag]).read()?;
+        Ok(version_in(&output))
     }
 
     fn script(&self, name: &str, line: &str) -> Result<()> {
@@ -99,6 +108,16 @@ impl Kit {
     }
 }
 
+/// Returns the first version in a program's output: `nginx version: nginx/1.22.1`, `etcd Version: 3.4.23`,
+/// `Redis server v=7.0.15`.
+fn version_in(output: &str) -> String {
+    let word = |word: &str| {
+        let last = word.rsplit(['/', '=']).next().unwrap_or(word);
+        last.starts_with(|first: char| first.is_ascii_digit()).then(|| last.to_owned())
+    };
+    output.split_whitespace().find_map(word).unwrap_or_else(|| "unknown".to_owned())
+}
+
 /// Quotes a text for a shell, in single quotes.
 fn shell_quoted(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
@@ -107,6 +126,14 @@ fn shell_quoted(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn version_is_found_in_program_output() {
+        assert_eq!(version_in("nginx version: nginx/1.22.1\nbuilt with OpenSSL 3.0.8"), "1.22.1");
+        assert_eq!(version_in("etcd Version: 3.4.23\nGit SHA: Not provided"), "3.4.23");
+        assert_eq!(version_in("Redis server v=7.0.15 sha=00000000:0 bits=64"), "7.0.15");
+        assert_eq!(version_in("no idea"), "unknown");
+    }
 
     #[test]
     fn starters_use_paths_relative_to_the_kit() {

@@ -5,6 +5,7 @@
 
 mod bench_peers;
 mod debian;
+mod identity;
 mod kit;
 mod node;
 mod promtool;
@@ -14,7 +15,7 @@ mod redis;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 use crate::run::say;
 use crate::workspace;
@@ -36,10 +37,23 @@ pub fn folder() -> Result<PathBuf> {
 /// Errors: the first peer that cannot be installed, with what to do about it.
 pub fn ensure() -> Result<Vec<Peer>> {
     let kit = kit::Kit::open(folder()?)?;
-    let mut found = node::ensure(&kit).context("MCP peers on Node.js")?;
-    found.push(python::ensure(&kit).context("MCP peer in Python")?);
-    found.push(python::ensure_moto(&kit).context("moto")?);
-    found.push(promtool::ensure(&kit).context("promtool")?);
+    let found = std::thread::scope(|scope| {
+        let threads = [
+            scope.spawn(|| node::ensure(&kit).context("peers on Node.js")),
+            scope.spawn(|| Ok(vec![python::ensure(&kit).context("MCP peer in Python")?])),
+            scope.spawn(|| Ok(vec![python::ensure_moto(&kit).context("moto")?])),
+            scope.spawn(|| python::ensure_identity(&kit).context("identity peers in Python")),
+            // One thread for all of Debian's, because apt locks its lists.
+            scope.spawn(|| {
+                let mut found = identity::ensure(&kit)?;
+                found.push(promtool::ensure(&kit).context("promtool")?);
+                Ok(found)
+            }),
+        ];
+        let ended = threads.map(|thread| thread.join().map_err(|_| anyhow!("an installation panicked"))?);
+        ended.into_iter().collect::<Result<Vec<_>>>()
+    })?;
+    let found = found.concat();
     kit.record(&found)?;
     Ok(found)
 }

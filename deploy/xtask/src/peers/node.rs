@@ -1,4 +1,5 @@
-//! Finds or installs Node.js, the MCP reference server, the MCP inspector, and a provider of OpenID Connect.
+//! Finds or installs Node.js, the MCP reference server, the MCP inspector, a provider of OpenID Connect, and what
+//! logs in by a browser.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,6 +21,7 @@ const INSPECTOR: &str = "@modelcontextprotocol/inspector";
 const INSPECTOR_VERSION: &str = "2.12.0";
 const PROVIDER: &str = "oidc-provider";
 const PROVIDER_VERSION: &str = "9.16.1";
+const BROWSER: [(&str, &str); 2] = [("playwright-core", "1.66.1"), ("@modelcontextprotocol/client", "2.6.0")];
 
 /// Finds or installs Node.js and the packages.
 pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
@@ -32,7 +34,20 @@ pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
     })?;
     let server = package_peer(kit, &packages, &node, SERVER, "mcp-server-everything")?;
     let inspector = package_peer(kit, &packages, &node, INSPECTOR, "mcp-inspector")?;
-    Ok(vec![node_peer, server, inspector, provider(kit, &node)?])
+    let mut found = vec![node_peer, server, inspector, provider(kit, &node)?];
+    found.extend(browser(kit, &node)?);
+    Ok(found)
+}
+
+/// Installs the driver of Chromium and the MCP client for TypeScript. Scripts import them from `browser/node_modules`.
+fn browser(kit: &Kit, node: &Path) -> Result<[Peer; 2]> {
+    let specs = BROWSER.map(|(name, version)| format!("{name}@{version}"));
+    kit.install("browser", &specs.join(" "), |dir| npm(dir, &specs, node.parent()))?;
+    Ok(BROWSER.map(|(name, version)| Peer {
+        name,
+        version: version.to_owned(),
+        origin: "npm registry".to_owned(),
+    }))
 }
 
 /// Installs the provider, a library: tests start it by a script of their own, which imports it from its folder.

@@ -1,4 +1,5 @@
-//! Installs peers from PyPI, each in its own virtual environment: the MCP SDK, and moto, which emulates AWS KMS and S3.
+//! Installs peers from PyPI into virtual environments: the MCP SDK; moto, which emulates AWS KMS and S3; and the peers
+//! of logins.
 
 use std::path::PathBuf;
 
@@ -11,6 +12,7 @@ use crate::run::{self, Cmd, say};
 /// Versions are pinned, so that tests always run against the same peers.
 const MCP: &str = "mcp==2.3.0";
 const MOTO: &str = "moto[server]==5.2.1";
+const IDENTITY: &str = "pysaml2==7.5.5 scim2-cli==0.6.0 aiosmtpd==1.4.6";
 
 /// Installs the MCP SDK. `bin/mcp-python` is the Python interpreter that has it.
 pub fn ensure(kit: &Kit) -> Result<Peer> {
@@ -28,6 +30,18 @@ pub fn ensure_moto(kit: &Kit) -> Result<Peer> {
     Ok(Peer { name: "moto-server", version: version(&python, "moto")?, origin: "PyPI, moto".to_owned() })
 }
 
+/// Installs a SAML provider and a mail server, which `bin/identity-python` can import, and the client `bin/scim2`.
+pub fn ensure_identity(kit: &Kit) -> Result<Vec<Peer>> {
+    let bin = environment(kit, "identity-python", IDENTITY)?.join("bin");
+    let python = bin.join("python");
+    kit.starter("identity-python", &python, &[])?;
+    kit.starter("scim2", &python, &[&bin.join("scim2")])?;
+    let peer = |(name, package)| {
+        Ok(Peer { name, version: version(&python, package)?, origin: format!("PyPI, {package}") })
+    };
+    [("identity-python", "pysaml2"), ("scim2", "scim2-cli")].into_iter().map(peer).collect()
+}
+
 fn version(python: &std::path::Path, package: &str) -> Result<String> {
     let ask = format!("from importlib.metadata import version; print(version('{package}'))");
     Cmd::new(python)
@@ -36,7 +50,7 @@ fn version(python: &std::path::Path, package: &str) -> Result<String> {
         .context("the Python environment in .peers is broken: remove .peers and try again")
 }
 
-/// Creates a virtual environment with the package that `spec` names.
+/// Creates a virtual environment with the packages that `spec` names, with spaces between them.
 fn environment(kit: &Kit, name: &str, spec: &str) -> Result<PathBuf> {
     kit.install(name, spec, |dir| {
         let python = ["python3.13", "python3.12", "python3.11", "python3.10", "python3"]
@@ -50,7 +64,8 @@ fn environment(kit: &Kit, name: &str, spec: &str) -> Result<PathBuf> {
             .quiet()
             .context("cannot make a virtual environment (Debian: apt-get install python3-venv)")?;
         Cmd::new(dir.join("bin").join("python"))
-            .args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", spec])
+            .args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check"])
+            .args(spec.split(' '))
             .quiet()
             .context("pip could not install the package: is PyPI reachable?")
     })

@@ -1,8 +1,8 @@
 //! Finds Redis, or unpacks it with its libraries. The benchmark of budgets compares with it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
 use super::debian;
 use super::kit::Kit;
@@ -20,14 +20,6 @@ pub fn ensure(kit: &Kit) -> Result<(PathBuf, String)> {
         return Ok((found, origin));
     }
     let dir = debian::unpack(kit, NAME, &PACKAGES)?;
-    kit.starter_with_libraries(NAME, &dir.join("usr/bin").join(NAME), &libraries(&dir.join("usr/lib"))?)?;
+    kit.starter_with_libraries(NAME, &dir.join("usr/bin").join(NAME), &debian::libraries(&dir))?;
     Ok((kit.path("bin").join(NAME), format!("Debian packages {}", PACKAGES.join(", "))))
-}
-
-/// Returns the folder in `dir` that is named after the machine's architecture.
-fn libraries(dir: &Path) -> Result<PathBuf> {
-    let folders = std::fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))?;
-    let folders = folders.filter_map(|entry| Some(entry.ok()?.path()));
-    let named = |path: &PathBuf| path.to_string_lossy().ends_with("-linux-gnu");
-    folders.into_iter().find(named).with_context(|| format!("no libraries in {}", dir.display()))
 }
