@@ -1,0 +1,91 @@
+//! Runs `provider.py`, which knows the service by our metadata and answers our real requests.
+
+use std::io::{BufRead as _, BufReader, Lines, Write as _};
+use std::path::PathBuf;
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use base64::Engine as _;
+use only1mcp_saml::{Assertion, IdentityProvider, SamlError, Service};
+use serde_json::{Value, json};
+
+pub const SERVICE: Service<'_> =
+    Service { entity_id: "https://gateway.example/saml?a&b", consumer_url: "https://gateway.example/back" };
+pub const REQUEST: &str = "_request-1";
+
+pub struct Peer {
+    pub metadata: String,
+    pub provider: IdentityProvider,
+    /// A certificate of a key that signs nothing, in base64.
+    pub stranger: String,
+    pub now_ms: u64,
+    /// A response about `alice` whose assertion is signed.
+    pub good: String,
+    child: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+    _folder: tempfile::TempDir,
+}
+
+impl Peer {
+    pub fn start() -> Self {
+        let package = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
+        let kit =
+            std::env::var_os("ONLY1MCP_PEERS").map_or_else(|| package.join("../../.peers"), PathBuf::from);
+        let folder = tempfile::tempdir().unwrap();
+        let mut child = Command::new(kit.join("bin/identity-python"))
+            .arg(package.join("tests/it/provider.py"))
+            .args(["pipe", folder.path().to_str().unwrap(), &SERVICE.metadata().unwrap()])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("the peer identity-python is not there: run `cargo xtask test`, which installs it");
+        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let (metadata, stranger, now_ms): (String, _, _) =
+            serde_json::from_str(&lines.next().unwrap().unwrap()).unwrap();
+        let provider = IdentityProvider::parse(&metadata).unwrap();
+        let mut peer =
+            Self { metadata, provider, stranger, now_ms, good: String::new(), child, lines, _folder: folder };
+        peer.good = peer.respond(json!({}));
+        peer
+    }
+
+    /// Returns the XML of a response. `how` has `login`, or arguments of pysaml2's `create_authn_response`.
+    pub fn respond(&mut self, mut how: Value) -> String {
+        how["address"] = self.provider.login_address(&SERVICE, REQUEST, "state", self.now_ms).unwrap().into();
+        writeln!(self.child.stdin.as_mut().unwrap(), "{how}").unwrap();
+        serde_json::from_str(&self.lines.next().expect("the provider has ended").unwrap()).unwrap()
+    }
+
+    pub fn verify(&self, xml: &str) -> Result<Assertion, SamlError> {
+        self.provider.verify(&SERVICE, &encoded(xml), REQUEST, self.now_ms)
+    }
+
+    pub fn log_in(&mut self, how: Value) -> Result<Assertion, SamlError> {
+        let xml = self.respond(how);
+        self.verify(&xml)
+    }
+}
+
+impl Drop for Peer {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+pub fn encoded(xml: &str) -> String {
+    base64::engine::general_purpose::STANDARD.encode(xml)
+}
+
+/// The first element of this name, with its tags.
+pub fn element<'x>(xml: &'x str, name: &str) -> &'x str {
+    let is_it = |tag: &&str| tag.ends_with(&format!(":{name}"));
+    let tag = xml.split('<').filter_map(|rest| rest.split([' ', '>']).next()).find(is_it).unwrap();
+    &xml[xml.find(&format!("<{tag}")).unwrap()..xml.find(&format!("</{tag}>")).unwrap() + tag.len() + 3]
+}
+
+#[track_caller]
+pub fn assert_refused(outcome: Result<Assertion, SamlError>, words: &str) {
+    let fits =
+        matches!(&outcome, Err(SamlError::Refused(why)) if why.contains(words) && !why.contains("alice"));
+    assert!(fits, "not refused with `{words}`: {outcome:?}");
+}
