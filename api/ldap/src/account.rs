@@ -1,0 +1,79 @@
+//! What an entry says of a person, and whether that person still counts. A refresh has no password to try, so it must
+//! see that in the entry.
+
+use std::collections::BTreeMap;
+
+use jiff::civil::{DateTime, datetime};
+
+use crate::entry::Entry;
+use crate::error::{LdapError, unusable};
+
+const GUID: &str = "objectGUID";
+const UUID: &str = "entryUUID";
+pub(crate) const CONTROL: &str = "userAccountControl";
+const EXPIRES: &str = "accountExpires";
+const LOCKED: &str = "pwdAccountLockedTime";
+/// Read of everybody. A server ignores those that it does not know.
+pub(crate) const ATTRIBUTES: [&str; 5] = [GUID, UUID, CONTROL, EXPIRES, LOCKED];
+const DISABLED_BIT: i64 = 2;
+/// Other times mean a lock after wrong passwords, which any stranger can bring about.
+const LOCKED_FOR_GOOD: &str = "000001010000";
+/// `accountExpires` counts ticks from here.
+const EPOCH: DateTime = datetime(1601, 1, 1, 0, 0, 0, 0);
+const TICKS_PER_SECOND: i64 = 10_000_000;
+
+/// A person in the directory.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Account {
+    /// `objectGUID` or `entryUUID` as text, or else the DN. A name can pass to somebody else: compare this.
+    pub id: String,
+    /// Under the names that were asked for. Those without a value in text are left out.
+    pub attributes: BTreeMap<String, Vec<String>>,
+    /// The `cn` and the DN of each group, nested ones included, sorted.
+    pub groups: Vec<String>,
+}
+
+impl Account {
+    pub(crate) fn of(person: &Entry, asked: &[&str], groups: Vec<String>) -> Self {
+        let values = |name: &str| -> Vec<String> {
+            if name.eq_ignore_ascii_case(GUID) {
+                return guid(person).into_iter().collect();
+            }
+            person.texts(name).into_iter().map(str::to_owned).collect()
+        };
+        let attributes = asked.iter().map(|name| ((*name).to_owned(), values(name)));
+        Self {
+            id: lasting_id(person).unwrap_or_else(|| person.dn.clone()),
+            attributes: attributes.filter(|(_, values)| !values.is_empty()).collect(),
+            groups,
+        }
+    }
+}
+
+pub(crate) fn lasting_id(person: &Entry) -> Option<String> {
+    guid(person).or_else(|| person.text(UUID).map(str::to_ascii_lowercase))
+}
+
+/// Whether the account is disabled, or has expired by the server's own clock.
+pub(crate) fn is_gone(person: &Entry, root: &Entry) -> Result<bool, LdapError> {
+    let number = |name| person.text(name).and_then(|text| text.parse::<i64>().ok());
+    if number(CONTROL).is_some_and(|flags| flags & DISABLED_BIT != 0)
+        || person.text(LOCKED).is_some_and(|time| time.starts_with(LOCKED_FOR_GOOD))
+    {
+        return Ok(true);
+    }
+    // Both ends of the range mean "never".
+    let Some(ticks) = number(EXPIRES).filter(|ticks| (1..i64::MAX).contains(ticks)) else { return Ok(false) };
+    let now =
+        root.text("currentTime").and_then(|text| DateTime::strptime("%Y%m%d%H%M%S", text.get(..14)?).ok());
+    let now = now.ok_or_else(|| unusable("it has accounts that expire, and does not tell its time"))?;
+    Ok(now.duration_since(EPOCH).as_secs() >= ticks / TICKS_PER_SECOND)
+}
+
+/// As Windows shows it: the first three parts are stored with the lowest byte first.
+fn guid(person: &Entry) -> Option<String> {
+    let [a, b, c, d, e, f, g, h, i, j, rest @ ..] =
+        <[u8; 16]>::try_from(person.values(GUID).first()?.as_slice()).ok()?;
+    let parts: [&[u8]; 5] = [&[d, c, b, a], &[f, e], &[h, g], &[i, j], &rest];
+    Some(parts.map(|part| part.iter().map(|byte| format!("{byte:02x}")).collect::<String>()).join("-"))
+}

@@ -1,0 +1,29 @@
+//! Keeps "this person is gone" apart from "the directory cannot tell": only the first is a reason to end sessions.
+
+/// Why there is no account. The texts go on after a colon, and hold no password and nothing about a person.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum LdapError {
+    /// No such person, a wrong password, or an account that is disabled. Strangers must not learn which.
+    #[error("the name or the password is wrong")]
+    Unknown,
+    /// The directory answers, and the answer cannot be taken.
+    #[error("the login is refused: {0}")]
+    Refused(String),
+    /// The directory or the configuration is at fault.
+    #[error("the directory cannot be used: {0}")]
+    Unusable(String),
+}
+
+pub(crate) fn unusable(why: impl ToString) -> LdapError {
+    LdapError::Unusable(why.to_string())
+}
+
+/// Words a failure of the library. A server's own text is left out, because it can name people.
+pub(crate) fn broken(error: ldap3::LdapError) -> LdapError {
+    unusable(match error {
+        ldap3::LdapError::LdapResult { result } => format!("it answers with result code {}", result.rc),
+        ldap3::LdapError::Io { source } => format!("the connection fails ({source})"),
+        ldap3::LdapError::DNSName { .. } => "its host is neither a name nor an IPv4 address".to_owned(),
+        _ => "the connection breaks off".to_owned(),
+    })
+}

@@ -1,0 +1,14 @@
+//! Tests with OpenLDAP's server.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "tests may fail loudly"
+)]
+
+mod active_directory;
+mod groups;
+mod logins;
+mod settings;
+mod slapd;
