@@ -10,21 +10,28 @@ const SECRET: &[&str] = &[
     ".only1mcp.admin.v1.CreateKeyResponse",
     ".only1mcp.admin.v1.PutWebhookResponse",
     ".only1mcp.admin.v1.RecordDifference",
+    ".only1mcp.admin.v1.ResetCredentialResponse",
     ".only1mcp.admin.v1.RotateKeyResponse",
+    ".only1mcp.admin.v1.RunAsResponse",
     ".only1mcp.admin.v1.Webhook",
     ".only1mcp.log.v1.FormCluster",
     ".only1mcp.log.v1.MetaRow",
     ".only1mcp.log.v1.OldWebhookKey",
     ".only1mcp.log.v1.Payload",
     ".only1mcp.log.v1.Renewal",
+    ".only1mcp.log.v1.ResetCredential",
     ".only1mcp.log.v1.Restored",
     ".only1mcp.log.v1.StoredApiKey",
     ".only1mcp.log.v1.StoredJoinToken",
     ".only1mcp.log.v1.StoredWebhook",
+    ".only1mcp.model.v1.Confidential",
+    ".only1mcp.model.v1.Credential",
     ".only1mcp.model.v1.EnvironmentVariable",
     ".only1mcp.model.v1.HeaderSecret",
     ".only1mcp.model.v1.HttpTransport",
+    ".only1mcp.model.v1.LoginPolicy",
     ".only1mcp.model.v1.Provider",
+    ".only1mcp.model.v1.Sender",
     ".only1mcp.model.v1.StdioTransport",
     ".only1mcp.peer.v1.FetchGenerationResponse",
     ".only1mcp.peer.v1.ForwardMcpRequest",
@@ -55,6 +62,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         .btree_map(".")
         .boxed(".only1mcp.log.v1.Record.kind.admission")
         .boxed(".only1mcp.log.v1.Record.kind.refusal")
+        .boxed(".only1mcp.log.v1.Provision.what.user")
+        .boxed(".only1mcp.model.v1.PlainRecord.kind.provider")
         .skip_debug(SECRET)
         .compile_fds(set)?;
     Ok(())

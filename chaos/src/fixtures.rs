@@ -108,6 +108,7 @@ fn key(tenant: &TenantId, owner: &str) -> Result<ApiKey, IdError> {
         rotated_from: None,
         token: None,
         login: None,
+        run_as: None,
     })
 }
 

@@ -21,21 +21,28 @@ redacted! {
     admin::CreateKeyResponse { result, key_id, expires_at_ms }
     admin::PutWebhookResponse { result }
     admin::RecordDifference { action, name, position, forbidden }
+    admin::ResetCredentialResponse { result }
     admin::RotateKeyResponse { result, key_id, expires_at_ms }
+    admin::RunAsResponse { result, key_id, expires_at_ms }
     admin::Webhook { tenant, id, events, disabled }
     log::FormCluster { cluster_id, settings, node, administrator }
     log::MetaRow { cluster_id, settings_revision, settings, next_node }
     log::OldWebhookKey { until_ms }
     log::Payload { kind }
     log::Renewal { tenant, key, renewals }
+    log::ResetCredential { tenant, principal, factors }
     log::Restored { cluster_id, node, backup }
     log::StoredApiKey { info }
     log::StoredJoinToken { info }
     log::StoredWebhook { tenant, id, events, enabled }
+    model::Confidential { }
+    model::Credential { tenant, id, methods }
     model::EnvironmentVariable { name }
     model::HeaderSecret { name }
     model::HttpTransport { }
+    model::LoginPolicy { tenant, id }
     model::Provider { tenant, id, issuer }
+    model::Sender { tenant, id }
     model::StdioTransport { env }
     peer::FetchGenerationResponse { }
     peer::ForwardMcpRequest { from, method, source, tenant, copy }

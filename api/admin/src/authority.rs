@@ -5,7 +5,8 @@
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Permission::{
     self, AuditDelete, AuditExport, AuditView, CostBudgetSet, CostView, GlobalAdmin, GlobalRead, RoleAssign,
-    ServerCreate, ServerDelete, ServerModify, ServerView, UserCreate, UserDelete, UserModify,
+    ServerCreate, ServerDelete, ServerModify, ServerView, UserCreate, UserDelete, UserImpersonate,
+    UserModify,
 };
 
 /// The authority an RPC needs.
@@ -25,7 +26,7 @@ pub enum Need {
 use Need::{Authenticated, InSystem, InTenant, OfCommand};
 
 /// `Service/Method` and what it needs.
-static AUTHORITY: [(&str, Need); 104] = [
+static AUTHORITY: [(&str, Need); 106] = [
     ("Cluster/Status", InSystem(GlobalRead)),
     ("Cluster/CreateJoinToken", InSystem(GlobalAdmin)),
     ("Cluster/RemoveNode", InSystem(GlobalAdmin)),
@@ -51,6 +52,8 @@ static AUTHORITY: [(&str, Need); 104] = [
     // A caller's own key needs no permission.
     ("Principals/RotateKey", OfCommand(UserModify)),
     ("Principals/RevokeKey", OfCommand(UserModify)),
+    ("Principals/ResetCredential", InTenant(UserModify)),
+    ("Principals/RunAs", InTenant(UserImpersonate)),
     ("Principals/WhoAmI", Authenticated),
     ("Roles/PutRole", InTenant(RoleAssign)),
     ("Roles/GetRole", InTenant(GlobalRead)),
@@ -76,8 +79,8 @@ static AUTHORITY: [(&str, Need); 104] = [
     ("Upstreams/DeleteUpstream", InTenant(ServerDelete)),
     ("Upstreams/SetUpstreamEnabled", InTenant(ServerModify)),
     ("Upstreams/SetToolEnabled", InTenant(ServerModify)),
-    // Only operators may try an upstream that starts a process, as with any change of it.
     ("Records/TryProvider", InTenant(GlobalAdmin)),
+    // Only operators may try an upstream that starts a process, as with any change of it.
     ("Upstreams/TryUpstream", InTenant(ServerModify)),
     ("Budgets/PutBudget", InTenant(CostBudgetSet)),
     ("Budgets/GetBudget", InTenant(CostView)),

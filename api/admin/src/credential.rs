@@ -58,9 +58,8 @@ impl Credentials {
     async fn authenticate_login(&self, ports: &Ports, token: &Token<'_>) -> Result<Identity, AdminError> {
         let refused = |reason| AdminError::Unauthenticated { reason };
         let view = ports.cluster.view();
-        let secret = view.state.cluster.as_ref().map(|cluster| cluster.session_key.clone());
         let now = TimestampMs(ports.host.now_ms());
-        let access = secret.and_then(|secret| self.own.verify(&secret, token, now));
+        let access = self.own.verify(&view.state, token, now);
         let access = access.ok_or(refused(Reason::KeyUnknown))?.map_err(|_| refused(Reason::KeyExpired))?;
         if !access.administers() {
             return Err(refused(Reason::KeyScope));

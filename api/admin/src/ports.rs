@@ -10,7 +10,7 @@ pub use only1mcp_cluster::{
     RetentionDue, Scrub, TrailFailure,
 };
 use only1mcp_domain::activity::{AuditRead, Caller};
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::apply::{Provider, Sender};
 use only1mcp_domain::audit::SealedEvent;
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::command::Entry;
@@ -336,6 +336,16 @@ pub trait HostPort: Send + Sync + 'static {
 
     /// Asks an identity provider whether people could log in there. Returns what is wrong.
     fn try_provider(&self, provider: Provider) -> BoxFuture<'_, Vec<String>>;
+
+    /// Errors: why the mail was not taken, as text for the caller.
+    fn send_mail(&self, sender: Sender, letter: Letter) -> BoxFuture<'_, Result<(), String>>;
+}
+
+/// A mail to one person.
+pub struct Letter {
+    pub to: String,
+    pub subject: String,
+    pub text: String,
 }
 
 /// The exporting node's signature of an export.

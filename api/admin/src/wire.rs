@@ -14,6 +14,17 @@ use only1mcp_proto::model as m;
 use crate::error::AdminError;
 use crate::ports::View;
 
+/// Keeps from the log what older versions do not know, while the feature level admits them.
+pub(crate) fn check_level(field: &str, level: u32, view: &View) -> Result<(), AdminError> {
+    if view.state.feature_level() >= level {
+        return Ok(());
+    }
+    let problem = format!(
+        "needs feature level {level}: once every node has this version, run `ctl cluster upgrade finish`"
+    );
+    Err(AdminError::invalid(field, problem))
+}
+
 /// An identifier that is parsed from text.
 pub(crate) trait TextId: Sized {
     fn parse(text: &str) -> Result<Self, IdError>;

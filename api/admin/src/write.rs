@@ -66,6 +66,8 @@ writes! {
     CreateKeyRequest false key_id;
     RotateKeyRequest false key_id;
     RevokeKeyRequest false;
+    ResetCredentialRequest false;
+    RunAsRequest false key_id;
     PutRoleRequest true;
     DeleteRoleRequest true;
     CreateGrantRequest false;

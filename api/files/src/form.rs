@@ -8,7 +8,7 @@ const SET_BY_SERVICE: [&str; 8] =
     ["created_at_ms", "created_by", "updated_at_ms", "version", "personal", "key", "secrets", "status"];
 
 /// What a record has if the file does not say: the message, the field, and the value. `id` stands for the record's id.
-pub(crate) const DEFAULTS: [(&str, &str, &str); 8] = [
+pub(crate) const DEFAULTS: [(&str, &str, &str); 9] = [
     ("Tenant", "name", "id"),
     ("Principal", "kind", "person"),
     ("Principal", "display_name", "id"),
@@ -17,6 +17,7 @@ pub(crate) const DEFAULTS: [(&str, &str, &str); 8] = [
     ("Upstream", "enabled", "true"),
     ("Note", "title", "id"),
     ("Provider", "enabled", "true"),
+    ("LoginPolicy", "id", "default"),
 ];
 
 /// The look of one value.
@@ -56,12 +57,21 @@ impl Form {
     }
 }
 
+/// Whether `file:PATH` can stand for the field's text: secrets, and documents.
+pub(crate) fn may_be_file(field: &FieldDescriptor) -> bool {
+    is_secret(field)
+        || matches!(field.name(), "metadata" | "certificate_authority")
+        || field.parent_message().name() == "ClientDocumentsEntry"
+}
+
 fn is_secret(field: &FieldDescriptor) -> bool {
     let message = field.parent_message().name().to_owned();
     match field.name() {
         "value" => matches!(message.as_str(), "HeaderSecret" | "EnvironmentVariable"),
         "secret" => message == "Webhook",
-        "client_secret" => message == "Provider",
+        "client_secret" | "bind_password" => message == "Provider",
+        "jwt_secret" => message == "LoginPolicy",
+        "password" => message == "Sender",
         _ => false,
     }
 }

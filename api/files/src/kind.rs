@@ -9,8 +9,8 @@ use prost_reflect::{DescriptorPool, FieldDescriptor, Kind as Type, MessageDescri
 const RECORD: &str = "only1mcp.admin.v1.Record";
 /// The field of `Record` that holds the kinds of `PlainRecord`.
 const PLAIN: &str = "plain";
-/// Keys are made by the service, which shows their secrets once.
-const NOT_IN_FILES: &str = "api_key";
+/// Keys are made by the service, which shows their secrets once. The others are written by people and their providers.
+const NOT_IN_FILES: [&str; 4] = ["api_key", "credential", "scim_user", "scim_group"];
 
 static POOL: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(DESCRIPTORS).unwrap_or_default());
@@ -41,7 +41,7 @@ static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
 fn kind(path: Vec<FieldDescriptor>) -> Option<Kind> {
     let last = path.last()?;
     let name = last.name().to_owned();
-    let group = match name.strip_suffix('y') {
+    let group = match name.strip_suffix('y').filter(|stem| !stem.ends_with('e')) {
         Some(stem) => format!("{stem}ies"),
         None => format!("{name}s"),
     };
@@ -66,7 +66,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Kind> {
 
 /// The kinds that files can hold.
 pub(crate) fn kinds() -> impl Iterator<Item = &'static Kind> {
-    KINDS.iter().filter(|kind| kind.name != NOT_IN_FILES)
+    KINDS.iter().filter(|kind| !NOT_IN_FILES.contains(&kind.name.as_str()))
 }
 
 /// The names of the groups that files can hold.
@@ -78,7 +78,7 @@ pub fn groups() -> Vec<&'static str> {
 /// Errors: the known kinds.
 pub fn kind_named(name: &str) -> Result<&'static Kind, String> {
     let wanted = name.to_lowercase().replace('-', "_");
-    let wanted = if wanted == "key" || wanted == "keys" { NOT_IN_FILES.to_owned() } else { wanted };
+    let wanted = if wanted == "key" || wanted == "keys" { "api_key".to_owned() } else { wanted };
     KINDS.iter().find(|kind| kind.name == wanted || kind.group == wanted).ok_or_else(|| {
         let known: Vec<&str> = KINDS.iter().map(|kind| kind.name.as_str()).collect();
         let near = crate::nearest::did_you_mean(&wanted, known.iter().copied());
@@ -95,7 +95,7 @@ mod tests {
         assert_eq!(
             groups().join(" "),
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
-             exchange_rates webhooks notes providers links"
+             exchange_rates webhooks notes providers links login_policies senders"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

@@ -4,6 +4,7 @@
 //! This package opens no sockets and knows no rules. Start at `read.rs` (from text to records) and `kind.rs` (how a
 //! message looks in a file).
 
+mod authentication;
 mod differences;
 mod document;
 mod fault;
@@ -13,6 +14,7 @@ mod nearest;
 mod rbac;
 mod read;
 mod schema;
+mod section;
 mod tree;
 pub mod values;
 mod write;

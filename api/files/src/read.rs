@@ -13,11 +13,11 @@ use prost_reflect::{
 
 use crate::document::{Document, Wanted};
 use crate::fault::{Fault, Position};
-use crate::form::{DEFAULTS, Form, Shape, choice_number, choices, fields, is_named_value};
+use crate::form::{DEFAULTS, Form, Shape, choice_number, choices, fields, is_named_value, may_be_file};
 use crate::kind::{Kind, groups, kinds, record_message};
 use crate::nearest::did_you_mean;
 use crate::tree::{Key, Node, Value, parse};
-use crate::{rbac, values};
+use crate::{authentication, rbac, values};
 
 /// Faults of one file that are reported at once.
 const FAULTS_MAX: usize = 20;
@@ -48,7 +48,7 @@ pub fn read(file: &str, text: &str, tenant: &str, sources: &dyn Sources) -> Resu
 pub(crate) struct Reader<'r> {
     file: &'r str,
     name: Arc<str>,
-    sources: &'r dyn Sources,
+    pub(crate) sources: &'r dyn Sources,
     faults: Vec<Fault>,
     out: Document,
 }
@@ -77,6 +77,7 @@ impl Reader<'_> {
                 "tenant" => {}
                 "source" => self.out.source = self.plain_text(node),
                 "rbac" => rbac::read(self, node, tenant),
+                "authentication" => authentication::read(self, node, tenant),
                 // For anchors that records share.
                 other if other.starts_with("x-") => {}
                 group => self.group(key, group, node, tenant),
@@ -86,7 +87,8 @@ impl Reader<'_> {
 
     fn group(&mut self, key: &Key, group: &str, node: &Node, tenant: &str) {
         let Some(kind) = kinds().find(|kind| kind.group == group) else {
-            let known: Vec<&str> = groups().into_iter().chain(["tenant", "source", "rbac"]).collect();
+            let known: Vec<&str> =
+                groups().into_iter().chain(["tenant", "source", "rbac", "authentication"]).collect();
             let near = did_you_mean(group, known.iter().copied());
             return self.report(
                 key.at,
@@ -275,7 +277,7 @@ impl Reader<'_> {
         if let Form::Message(message) = &form {
             return self.message(message, node).map(Wire::Message);
         }
-        let text = self.text(node, matches!(form, Form::Secret))?;
+        let text = self.text(node, may_be_file(field))?;
         let invalid = |problem: String| self.fault(node.at, problem);
         let number =
             |text: &str| text.parse::<u64>().map_err(|_| invalid(format!("{text:?} is no whole number")));
@@ -336,12 +338,12 @@ impl Reader<'_> {
         }
     }
 
-    /// Returns the text of a value, with what it names: `${NAME}`, and `file:PATH` for a secret.
-    fn text(&self, node: &Node, is_secret: bool) -> Result<String, Fault> {
+    /// Returns the text of a value, with what it names: `${NAME}`, and `file:PATH` for a secret or document.
+    fn text(&self, node: &Node, may_be_file: bool) -> Result<String, Fault> {
         let Value::Text(text) = &node.value else {
             return Err(self.fault(node.at, format!("is {}, not a text", node.what())));
         };
-        if let Some(path) = text.strip_prefix("file:").filter(|_| is_secret) {
+        if let Some(path) = text.strip_prefix("file:").filter(|_| may_be_file) {
             let folder = Path::new(self.file).parent().unwrap_or(Path::new(""));
             let content = self.sources.file(&folder.join(path.trim()));
             return content

@@ -16,6 +16,7 @@ pub fn schema() -> String {
     properties.insert("tenant".into(), text("The tenant of the records that name none."));
     properties.insert("source".into(), text("Who applies the records, such as the name of a repository."));
     properties.insert("rbac".into(), rbac());
+    properties.insert("authentication".into(), authentication());
     for kind in kinds() {
         let items = schema.reference(&kind.message);
         let description = comment(&kind.message);
@@ -32,6 +33,28 @@ pub fn schema() -> String {
         "$defs": schema.definitions,
     });
     serde_json::to_string_pretty(&whole).unwrap_or_default()
+}
+
+/// The section of the specification's `oauth-providers.yaml`.
+fn authentication() -> Value {
+    let section = |names: &[(&str, &str)]| {
+        let fields: Map<String, Value> =
+            names.iter().map(|(name, _)| ((*name).to_owned(), json!({}))).collect();
+        json!({"type": "object", "properties": fields, "additionalProperties": false})
+    };
+    json!({
+        "type": "object",
+        "description": "Providers, how long logins last, and second factors.",
+        "properties": {
+            "address": {"type": "string"},
+            "providers": {"$ref": "#/properties/providers"},
+            "session": section(&crate::authentication::SESSION),
+            "mfa": section(&crate::authentication::MFA),
+            "colour": {"type": "string"},
+            "client_documents": {"type": "object"},
+        },
+        "additionalProperties": false,
+    })
 }
 
 /// The section of the specification's `rbac-config.yaml`.

@@ -9,7 +9,7 @@ use prost_reflect::{DynamicMessage, FieldDescriptor, MapKey, ReflectMessage as _
 use serde_json::{Map, Value, json};
 
 use crate::form::{DEFAULTS, Form, Shape, choices, fields, is_named_value};
-use crate::kind::{Kind, kinds, record_message};
+use crate::kind::{Kind, record_message};
 use crate::values;
 
 /// What stands for secrets, which the service never shows.
@@ -76,7 +76,7 @@ pub fn to_yaml(records: &[pb::Record], secrets: SecretsAs) -> Result<String, ser
             value.as_object_mut().and_then(|fields| fields.shift_remove("tenant"));
         }
     }
-    for kind in kinds() {
+    for kind in crate::kind::all() {
         if let Some(values) = groups.remove(kind.group.as_str()) {
             file.insert(kind.group.clone(), Value::Array(values));
         }

@@ -18,6 +18,7 @@ mod outbound;
 pub mod ports;
 mod probe;
 mod protocol;
+mod reach;
 mod relay;
 mod revoke;
 mod session;

@@ -9,21 +9,30 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use rustls::pki_types::CertificateDer;
 
+use crate::reach::Reach;
 use crate::upstream::HttpClient;
 
 /// An HTTP client that follows no redirects. Cheap to clone.
 #[derive(Clone)]
-pub struct Outbound(HttpClient);
+pub struct Outbound(HttpClient, Reach);
 
 impl Outbound {
     /// Creates a client that trusts the system's certificate authorities and `authorities`.
     pub fn new(connect: Duration, authorities: &[CertificateDer<'static>]) -> Self {
-        Self(HttpClient::new(connect, authorities))
+        Self(HttpClient::new(connect, authorities), Reach::Anywhere)
+    }
+
+    /// Creates a client for addresses that strangers name. It connects to public hosts alone.
+    pub fn public(connect: Duration) -> Self {
+        Self(HttpClient::reaching(Reach::Public, connect, &[]), Reach::Public)
     }
 
     /// Sends `request` and returns the response, whose body is still to be read.
     /// Errors: what failed, without address or headers.
     pub async fn send(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, String> {
+        if !self.1.may_try(request.uri()) {
+            return Err("it is no public address".to_owned());
+        }
         self.0.send(request).await.map_err(|error| error.to_string())
     }
 }

@@ -117,13 +117,13 @@ pub trait Enforcement: Send + Sync + 'static {
     fn authenticate(&self, presented_key: &str, source: Option<IpAddr>) -> Result<Identity, Reason>;
 
     /// Finds the key of `tenant` that a token of another issuer proves.
-    /// Errors: what is wrong with the token, as text for the caller. Failures are counted as those of keys are.
+    /// Errors: what is wrong with the token. Failures are counted as those of keys are.
     fn authenticate_token<'a>(
         &'a self,
         tenant: &'a TenantId,
         token: &'a str,
         source: Option<IpAddr>,
-    ) -> BoxFuture<'a, Result<Identity, String>>;
+    ) -> BoxFuture<'a, Result<Identity, TokenRefused>>;
 
     /// Returns where people of the tenant log in for `address`, a host and path of the gateway. `None` if they do not.
     fn login(&self, tenant: &TenantId, address: &str) -> Option<Login>;
@@ -247,4 +247,15 @@ pub trait HomeNodes: Send + Sync + 'static {
         node: NodeId,
         request: Forwarded,
     ) -> BoxFuture<'_, Result<ForwardedAnswer, ForwardError>>;
+}
+
+/// Why a token proves nobody.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum TokenRefused {
+    /// What is wrong with it, as text for the caller.
+    Invalid(String),
+    /// It is good, but has none of these scopes, which are parted by spaces.
+    LacksScope(String),
+    /// The cluster cannot let its caller in at the moment.
+    NotNow,
 }

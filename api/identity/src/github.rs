@@ -1,74 +1,48 @@
 //! Asks GitHub who somebody is. It speaks OAuth 2 with an interface of its own, and no OpenID Connect for people.
 //! Source: GitHub Docs, "Authorizing OAuth apps" and "REST API endpoints for users".
 
-use std::sync::Arc;
-
 use http::Request;
-use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
-use only1mcp_domain::apply::Provider;
+use http::header::{ACCEPT, AUTHORIZATION, USER_AGENT};
+use only1mcp_domain::apply::Protocol;
 use serde_json::Value;
-use sha2::{Digest as _, Sha256};
 
-use crate::issuers::Fetch;
-use crate::openid::{OpenIdError, Person, Ties};
+use crate::oauth::OAuth;
+use crate::person::{Person, mapped_attributes};
+use crate::providers::{ProviderError, Ties};
 
-/// The issuer that stands for GitHub in a provider's record.
-pub(crate) const ISSUER: &str = "https://github.com";
+const ISSUER: &str = "https://github.com";
 const API: &str = "https://api.github.com";
 /// Addresses, organisations and teams.
 const SCOPES: &str = "read:user user:email read:org";
 /// Organisations or teams that are looked at.
 const LISTED_MAX: usize = 100;
 
-pub struct GitHub<'p> {
-    pub(crate) provider: &'p Provider,
-    pub(crate) back: String,
-    pub(crate) fetch: Arc<dyn Fetch>,
-}
+pub struct GitHub<'p>(pub(crate) OAuth<'p>);
 
-fn unusable(what: &str) -> OpenIdError {
-    OpenIdError::Unusable(what.to_owned())
+fn unusable(what: &str) -> ProviderError {
+    ProviderError::Unusable(what.to_owned())
 }
 
 impl GitHub<'_> {
-    pub(crate) fn login_address(&self, ties: &Ties) -> String {
-        use base64::Engine as _;
-        let challenge = Sha256::digest(ties.verifier.as_bytes());
-        let challenge = base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(challenge);
-        let asked = form(&[
-            ("client_id", &self.provider.client_id),
-            ("redirect_uri", &self.back),
-            ("scope", SCOPES),
-            ("state", &ties.state),
-            ("code_challenge", &challenge),
-            ("code_challenge_method", "S256"),
-        ]);
-        format!("{ISSUER}/login/oauth/authorize?{asked}")
+    fn scopes(&self) -> String {
+        let provider = self.0.provider;
+        let has_own = provider.protocol() == Protocol::OAuth && !provider.scopes.is_empty();
+        if has_own { provider.scopes.join(" ") } else { SCOPES.to_owned() }
     }
 
-    pub(crate) async fn person(&self, code: &str, ties: &Ties) -> Result<Person, OpenIdError> {
-        let asked = form(&[
-            ("client_id", &self.provider.client_id),
-            ("client_secret", &self.provider.client_secret),
-            ("code", code),
-            ("redirect_uri", &self.back),
-            ("code_verifier", &ties.verifier),
-        ]);
-        let request = Request::post(format!("{ISSUER}/login/oauth/access_token"))
-            .header(ACCEPT, "application/json")
-            .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
-            .body(asked.into_bytes());
-        let told = self.ask(request).await?;
-        // Errors come with status 200.
-        match told.get("error").and_then(Value::as_str) {
-            Some("bad_verification_code") => {
-                return Err(OpenIdError::Refused("GitHub does not confirm the login".to_owned()));
-            }
-            Some(error) => return Err(unusable(error)),
-            None => {}
-        }
+    pub(crate) fn login_address(&self, ties: &Ties) -> String {
+        self.0.ask_for_code(&format!("{ISSUER}/login/oauth/authorize"), &self.scopes(), ties)
+    }
+
+    /// Asks for what needs `scope`, if the record asks for that scope.
+    async fn get_within(&self, scope: &str, path: &str, token: &str) -> Result<Value, ProviderError> {
+        let may = self.scopes().split(' ').any(|own| own == scope || own == "user");
+        if may { self.get(&format!("{path}?per_page={LISTED_MAX}"), token).await } else { Ok(Value::Null) }
+    }
+
+    pub(crate) async fn person(&self, code: &str, ties: &Ties) -> Result<Person, ProviderError> {
         let token =
-            told.get("access_token").and_then(Value::as_str).ok_or_else(|| unusable("it gives no token"))?;
+            &self.0.exchange(&format!("{ISSUER}/login/oauth/access_token"), code, ties).await?.access_token;
         let user = self.get("/user", token).await?;
         let text = |name: &str| user.get(name).and_then(Value::as_str).map(str::to_owned);
         // Names can be given to somebody else, the number cannot.
@@ -76,11 +50,11 @@ impl GitHub<'_> {
             .get("id")
             .and_then(Value::as_u64)
             .ok_or_else(|| unusable("it does not say who logged in"))?;
-        let addresses = self.get("/user/emails", token).await?;
+        let addresses = self.get_within("user:email", "/user/emails", token).await?;
         let is = |address: &Value, what: &str| address.get(what).and_then(Value::as_bool) == Some(true);
         let email = list(&addresses).find(|address| is(address, "primary") && is(address, "verified"));
-        let organisations = self.get(&format!("/user/orgs?per_page={LISTED_MAX}"), token).await?;
-        let teams = self.get(&format!("/user/teams?per_page={LISTED_MAX}"), token).await?;
+        let organisations = self.get_within("read:org", "/user/orgs", token).await?;
+        let teams = self.get_within("read:org", "/user/teams", token).await?;
         let named = |value: &Value, name: &str| value.get(name).and_then(Value::as_str).map(str::to_owned);
         let team = |team: &Value| {
             Some(format!("{}/{}", named(team.get("organization")?, "login")?, named(team, "slug")?))
@@ -94,31 +68,34 @@ impl GitHub<'_> {
                 .chain(list(&teams).filter_map(team))
                 .collect(),
             second_factor: is(&user, "two_factor_authentication"),
-            refresh_token: None,
+            attributes: mapped_attributes(self.0.provider)
+                .filter_map(|(ours, theirs)| Some((ours.clone(), text(theirs)?)))
+                .collect(),
+            ..Person::default()
         })
     }
 
-    async fn get(&self, path: &str, token: &str) -> Result<Value, OpenIdError> {
+    async fn get(&self, path: &str, token: &str) -> Result<Value, ProviderError> {
         let request = Request::get(format!("{API}{path}"))
             .header(ACCEPT, "application/vnd.github+json")
             .header(AUTHORIZATION, format!("Bearer {token}"));
         self.ask(request.body(Vec::new())).await
     }
 
-    async fn ask(&self, request: http::Result<Request<Vec<u8>>>) -> Result<Value, OpenIdError> {
+    async fn ask(&self, request: http::Result<Request<Vec<u8>>>) -> Result<Value, ProviderError> {
         let mut request = request.map_err(|error| unusable(&error.to_string()))?;
         // GitHub refuses requests without one.
         request.headers_mut().insert(USER_AGENT, http::HeaderValue::from_static("only1mcp"));
         let path = request.uri().path().to_owned();
-        let answer = self.fetch.send(request).await.map_err(OpenIdError::Unusable)?;
+        let answer = self.0.fetch.send(request).await.map_err(ProviderError::Unusable)?;
         // An organisation with a sign-on of its own answers only after the person has used that.
         let sign_on = answer.headers().get("x-github-sso").and_then(|value| value.to_str().ok());
         if let Some((_, address)) = sign_on.and_then(|value| value.split_once("url=")) {
             let why = format!("your organisation wants you to log in at {address} first");
-            return Err(OpenIdError::Refused(why));
+            return Err(ProviderError::Refused(why));
         }
         if !answer.status().is_success() {
-            return Err(OpenIdError::Unusable(format!("{path}: HTTP status {}", answer.status().as_u16())));
+            return Err(ProviderError::Unusable(format!("{path}: HTTP status {}", answer.status().as_u16())));
         }
         serde_json::from_slice(answer.body()).map_err(|_| unusable("it answers no JSON"))
     }
@@ -128,20 +105,19 @@ fn list(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
-fn form(fields: &[(&str, &str)]) -> String {
-    url::form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish()
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
+    use std::sync::Arc;
 
     use futures_util::future::BoxFuture;
     use http::Response;
-    use only1mcp_domain::ids::{RecordId, TenantId};
+    use only1mcp_domain::apply::Provider;
     use serde_json::json;
 
     use super::*;
+    use crate::Fetch;
+    use crate::tests::provider;
 
     /// Answers as GitHub's pages describe it, since it cannot be run here.
     #[derive(Clone)]
@@ -163,30 +139,9 @@ mod tests {
         }
     }
 
-    fn provider() -> Provider {
-        let text = str::to_owned;
-        Provider {
-            tenant: TenantId::new("acme").unwrap(),
-            id: RecordId::new("github").unwrap(),
-            title: String::new(),
-            issuer: text(ISSUER),
-            client_id: text("Iv1"),
-            client_secret: text("secret"),
-            scopes: Vec::new(),
-            address: text("https://mcp.example"),
-            groups_claim: String::new(),
-            roles: BTreeMap::new(),
-            mail_domains: Vec::new(),
-            known_people_only: false,
-            enabled: true,
-            session_ms: 0,
-            idle_ms: 0,
-        }
-    }
-
-    async fn ask(answers: BTreeMap<&'static str, Value>) -> Result<Person, OpenIdError> {
+    async fn ask(answers: BTreeMap<&'static str, Value>) -> Result<Person, ProviderError> {
         let provider = provider();
-        let github = GitHub { provider: &provider, back: String::new(), fetch: Arc::new(Described(answers)) };
+        let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(Described(answers)) });
         let ties = Ties { state: "s".to_owned(), nonce: String::new(), verifier: "v".repeat(43) };
         let address = github.login_address(&ties);
         assert!(
@@ -217,6 +172,18 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn addresses_are_not_asked_for_without_their_scope() {
+        let scopes = vec!["read:user".to_owned(), "read:org".to_owned()];
+        let provider = Provider { r#type: "oauth2".to_owned(), scopes, ..provider() };
+        let mut answers = answers();
+        answers.remove("/user/emails");
+        let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(Described(answers)) });
+        let ties = Ties { state: String::new(), nonce: String::new(), verifier: String::new() };
+        let person = github.person("code", &ties).await.unwrap();
+        assert_eq!((person.email, person.groups.len()), (None, 2));
+    }
+
+    #[tokio::test]
     async fn refusals_say_what_to_do() {
         let mut refused = answers();
         refused.remove("/user/orgs");
@@ -226,7 +193,7 @@ mod tests {
         {
             let mut wrong = answers();
             wrong.insert("/login/oauth/access_token", json!({"error": error}));
-            assert_eq!(matches!(ask(wrong).await, Err(OpenIdError::Refused(_))), is_refused, "{error}");
+            assert_eq!(matches!(ask(wrong).await, Err(ProviderError::Refused(_))), is_refused, "{error}");
         }
     }
 }

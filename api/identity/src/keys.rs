@@ -60,7 +60,9 @@ pub(crate) fn holds_private_key(text: &str) -> bool {
 
 fn public_key(value: serde_json::Value) -> Option<PublicKey> {
     let jwk: Jwk = serde_json::from_value(value).ok()?;
-    let signs = jwk.common.public_key_use.as_ref().is_none_or(|purpose| *purpose == PublicKeyUse::Signature);
+    let signs = jwk.common.public_key_use.as_ref().is_none_or(|purpose| {
+        [PublicKeyUse::Signature, PublicKeyUse::Other("jwt-svid".to_owned())].contains(purpose)
+    });
     // A shared secret is no public key: whoever reads the set could sign with it.
     let is_public = !matches!(jwk.algorithm, AlgorithmParameters::OctetKey(_));
     let key = DecodingKey::from_jwk(&jwk).ok().filter(|_| signs && is_public)?;

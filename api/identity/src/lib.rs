@@ -1,23 +1,34 @@
 //! Knows callers by what others vouch for: verifies tokens (JWT) of other issuers, and finds the API key that a token
 //! proves.
 //!
-//! `token.rs` reads and verifies one token, `issuers.rs` gets the public keys of issuers. `openid.rs` asks a company's
+//! `token.rs` reads and verifies one token, `issuers.rs` gets the public keys of issuers. `providers.rs` asks a company's
 //! provider who somebody is, and `own.rs` signs the tokens that people get here. What a proven key may do is not decided
 //! here.
 
+mod directory;
 mod github;
 mod issuers;
 mod keys;
+mod oauth;
 mod openid;
 mod own;
+mod person;
+mod preset;
+mod providers;
+mod recent;
+mod saml;
+mod signing;
 #[cfg(test)]
 mod tests;
 mod token;
+mod trial;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use only1mcp_domain::State;
 use only1mcp_domain::apply::Provider;
+use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, TokenRule};
 use only1mcp_domain::time::TimestampMs;
@@ -25,10 +36,15 @@ use only1mcp_domain::time::TimestampMs;
 pub use self::issuers::Fetch;
 use self::issuers::Issuers;
 use self::keys::KeySet;
-pub use self::openid::{OpenIdError, Person, Providers, Ties, Voucher, try_provider};
-pub use self::own::{ADMINISTRATION, Access, OwnTokens, TOKEN_MS};
+pub use self::own::{ADMINISTRATION, Access, OwnTokens};
+pub use self::person::{Person, mapped_attributes};
+pub use self::providers::{ProviderError, Providers, Ties, UNFINISHED, Voucher};
+pub use self::recent::Recent;
+pub use self::saml::service_metadata;
+pub use self::signing::check_jwt_secret;
 use self::token::Claims;
 pub use self::token::{Token, TokenError};
+pub use self::trial::try_provider;
 
 /// Checks the keys of an issuer that somebody gives instead of letting nodes fetch them.
 /// Errors: what is wrong with them, as text for the caller.
@@ -59,9 +75,40 @@ impl Tokens {
         Self { issuers: Issuers::new(fetch) }
     }
 
+    /// Returns the key of the tenant that the token proves.
+    pub async fn find_key<'s>(
+        &self,
+        state: &'s State,
+        tenant: &TenantId,
+        token: &Token<'_>,
+        now: TimestampMs,
+    ) -> Result<&'s ApiKey, TokenError> {
+        let ids = state.lookup.keys_by_issuer(tenant, token.issuer());
+        let keys = ids.filter_map(|id| state.api_keys.get(id)).map(|record| &record.value);
+        let valid: Vec<&ApiKey> = keys.filter(|key| key.check(now).is_ok()).collect();
+        self.find(token, &valid, now).await
+    }
+
+    /// Returns whose access token it is, for a provider of the type `tokens`. Its scopes stand as groups.
+    pub async fn bearer(
+        &self,
+        provider: &Provider,
+        token: &Token<'_>,
+        now: TimestampMs,
+    ) -> Result<Person, TokenError> {
+        if *token.issuer() != provider.issuer {
+            return Err(TokenError::Untrusted);
+        }
+        let claims = token.verify(&*self.issuers.keys(&provider.issuer, token.key_id()).await?, now)?;
+        if !claims.names("aud", &provider.audience) {
+            return Err(TokenError::Audience);
+        }
+        claims.person(provider).map_err(|_| TokenError::Claim("sub".to_owned()))
+    }
+
     /// Returns the first of `keys` that the token proves.
     /// Errors: what is wrong with the token for the key that it comes nearest to.
-    pub async fn find<'k>(
+    async fn find<'k>(
         &self,
         token: &Token<'_>,
         keys: &[&'k ApiKey],
@@ -97,10 +144,10 @@ impl Tokens {
         token: &Token<'_>,
         now: TimestampMs,
     ) -> Result<String, TokenError> {
-        if *token.issuer() != provider.issuer {
+        if *token.issuer() != provider.realm() {
             return Err(TokenError::Untrusted);
         }
-        let keys = self.issuers.keys(&provider.issuer, token.key_id()).await?;
+        let keys = self.issuers.keys(token.issuer(), token.key_id()).await?;
         token.verify(&keys, now)?.logged_out(&provider.client_id)
     }
 
@@ -112,10 +159,10 @@ impl Tokens {
         issuer: &str,
         now: TimestampMs,
     ) -> Result<Vouched, TokenError> {
-        if *token.issuer() != provider.issuer || !token.is_of_type("oauth-id-jag+jwt") {
+        if *token.issuer() != provider.realm() || !token.is_of_type("oauth-id-jag+jwt") {
             return Err(TokenError::Untrusted);
         }
-        let keys = self.issuers.keys(&provider.issuer, token.key_id()).await?;
+        let keys = self.issuers.keys(token.issuer(), token.key_id()).await?;
         let claims = token.verify(&keys, now)?;
         if !claims.names("aud", issuer) {
             return Err(TokenError::Audience);
@@ -125,8 +172,7 @@ impl Tokens {
         }
         let text = |name: &str| claims.text(name).ok_or_else(|| TokenError::Claim(name.to_owned()));
         let (client_id, resource, id) = (text("client_id")?, text("resource")?, text("jti")?);
-        let person =
-            claims.person(provider.groups_claim()).map_err(|_| TokenError::Claim("sub".to_owned()))?;
+        let person = claims.person(provider).map_err(|_| TokenError::Claim("sub".to_owned()))?;
         Ok(Vouched { person, client_id, resource, id })
     }
 

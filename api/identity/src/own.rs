@@ -1,29 +1,21 @@
-//! Tokens of this cluster, which prove a login for a quarter of an hour. All nodes derive the same signing keys from the
-//! cluster's secret, a new one each month, so none of them is stored or sent.
+//! Tokens of this cluster, which prove a login for a quarter of an hour.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use arc_swap::ArcSwapOption;
-use aws_lc_rs::signature::Ed25519KeyPair;
-use jsonwebtoken::jwk::{Jwk, PublicKeyUse};
-use jsonwebtoken::{Algorithm, EncodingKey, Header, encode};
 use only1mcp_domain::State;
 use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::ids::{ApiKeyId, Digest};
+use only1mcp_domain::ids::{ApiKeyId, TenantId};
 use only1mcp_domain::model::ApiKey;
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use crate::keys::KeySet;
+use crate::signing::Keys;
 use crate::token::{LEEWAY_S, Token, TokenError};
 
-/// How long a token is good.
-/// Units: milliseconds.
-pub const TOKEN_MS: u64 = only1mcp_domain::limits::ACCESS_TOKEN_MS;
 /// How long a key signs.
 const KEY_MS: u64 = 30 * 24 * 3_600_000;
 
@@ -57,7 +49,8 @@ impl Access {
     pub fn key<'s>(&self, state: &'s State, now: TimestampMs) -> Option<&'s ApiKey> {
         let key = &state.api_keys.get(&ApiKeyId::new(&self.sid).ok()?)?.value;
         let by = |provider: &&Provider| {
-            let may_be_its = key.login.as_ref().is_none_or(|login| login.provider == provider.id);
+            let may_be_its =
+                key.login.as_ref().is_none_or(|login| !login.waits && login.provider == provider.id);
             may_be_its && provider.own_issuer() == self.iss
         };
         let is_let_in = state.login_providers(&key.tenant).any(|provider| by(&provider));
@@ -69,16 +62,6 @@ impl Access {
     }
 }
 
-/// The keys of one month, with those of the months beside it, because clocks differ and tokens outlast a month's end.
-struct Keys {
-    /// Names the secret and the month.
-    of: Digest,
-    id: String,
-    signing: EncodingKey,
-    public: KeySet,
-    listed: String,
-}
-
 /// Tokens whose signature is remembered. When there are more, all are forgotten.
 const KNOWN_MAX: usize = 10_000;
 
@@ -86,32 +69,32 @@ const KNOWN_MAX: usize = 10_000;
 /// token with every call.
 #[derive(Default)]
 pub struct OwnTokens {
-    keys: ArcSwapOption<Keys>,
+    /// By the tenant that has a `jwt_secret`; `None` for all others.
+    keys: Mutex<HashMap<Option<TenantId>, Derived>>,
     /// By the digest of the text.
     known: Mutex<HashMap<[u8; 32], Access>>,
 }
 
-fn derive(cluster: &Secret32, month: u64) -> Option<(String, EncodingKey, Jwk)> {
-    let seed = secret::mac(cluster, &format!("signs logins: {month}"));
-    let key = Ed25519KeyPair::from_seed_unchecked(&seed.0).ok()?.to_pkcs8v1().ok()?;
-    let key = EncodingKey::from_ed_der(key.as_ref());
-    let mut public = Jwk::from_encoding_key(&key, Algorithm::EdDSA).ok()?;
-    let id = secret::mac(cluster, &format!("names logins: {month}")).to_string().split_off(48);
-    public.common.key_id = Some(id.clone());
-    public.common.public_key_use = Some(PublicKeyUse::Signature);
-    Some((id, key, public))
+/// Keys, and what they were made of.
+struct Derived {
+    cluster: Secret32,
+    given: Option<String>,
+    month: u64,
+    keys: Arc<Keys>,
 }
 
-impl Keys {
-    fn new(cluster: &Secret32, month: u64, of: Digest) -> Option<Self> {
-        let (id, signing, public) = derive(cluster, month)?;
-        let beside =
-            [month.saturating_sub(1), month + 1].into_iter().filter_map(|month| derive(cluster, month));
-        let all: Vec<Jwk> = std::iter::once(public).chain(beside.map(|(_, _, public)| public)).collect();
-        let listed = serde_json::json!({ "keys": all }).to_string();
-        let public = KeySet::parse(listed.as_bytes()).ok()?;
-        Some(Self { of, id, signing, public, listed })
-    }
+/// The cluster's secret, and the tenant with its `jwt_secret` if it has one.
+type Secrets<'s> = (&'s Secret32, Option<(&'s TenantId, &'s str)>);
+
+fn secrets<'s>(state: &'s State, tenant: &'s TenantId) -> Option<Secrets<'s>> {
+    let given =
+        state.login_policy(tenant).map(|policy| &*policy.jwt_secret).filter(|given| !given.is_empty());
+    Some((&state.cluster.as_ref()?.session_key, given.map(|given| (tenant, given))))
+}
+
+/// The id of a token. Whoever has the tenant's RSA key cannot make one, and so no token that counts here.
+fn token_id(cluster: &Secret32, access: &Access) -> Option<String> {
+    Some(secret::mac(cluster, &format!("token {}", serde_json::to_string(access).ok()?)).to_string())
 }
 
 impl OwnTokens {
@@ -119,45 +102,76 @@ impl OwnTokens {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn keys(&self, cluster: &Secret32, now: TimestampMs) -> Option<Arc<Keys>> {
-        let month = now.0 / KEY_MS;
-        let of = secret::mac(cluster, &format!("logins of {month}"));
-        if let Some(keys) = self.keys.load_full().filter(|keys| keys.of == of) {
-            return Some(keys);
+    fn keys(&self, (cluster, own): Secrets<'_>, now: TimestampMs) -> Option<Arc<Keys>> {
+        let (month, (tenant, given)) =
+            (now.0 / KEY_MS, own.map(|(tenant, given)| (tenant.clone(), given)).unzip());
+        let all = || self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let fits = |known: &&Derived| {
+            (&known.cluster, known.given.as_deref(), known.month) == (cluster, given, month)
+        };
+        if let Some(known) = all().get(&tenant).filter(fits) {
+            return Some(known.keys.clone());
         }
-        let keys = Arc::new(Keys::new(cluster, month, of)?);
-        self.keys.store(Some(keys.clone()));
-        self.known().clear();
+        let keys = Arc::new(Keys::new(cluster, given, month)?);
+        all().insert(
+            tenant,
+            Derived { cluster: cluster.clone(), given: given.map(str::to_owned), month, keys: keys.clone() },
+        );
         Some(keys)
     }
 
     /// Returns the public keys as a JWK set.
-    pub fn listed(&self, cluster: &Secret32, now: TimestampMs) -> Option<String> {
-        self.keys(cluster, now).map(|keys| keys.listed.clone())
+    pub fn listed(&self, state: &State, tenant: &TenantId, now: TimestampMs) -> Option<String> {
+        self.keys(secrets(state, tenant)?, now).map(|keys| keys.listed.clone())
     }
 
-    pub fn sign(&self, cluster: &Secret32, claims: &Access, now: TimestampMs) -> Option<String> {
-        let keys = self.keys(cluster, now)?;
-        let mut header = Header::new(Algorithm::EdDSA);
-        (header.typ, header.kid) = (Some("at+jwt".to_owned()), Some(keys.id.clone()));
-        encode(&header, claims, &keys.signing).ok()
+    pub fn sign(
+        &self,
+        state: &State,
+        tenant: &TenantId,
+        access: &Access,
+        now: TimestampMs,
+    ) -> Option<String> {
+        self.sign_by(secrets(state, tenant)?, access, now)
+    }
+
+    fn sign_by(&self, secrets: Secrets<'_>, access: &Access, now: TimestampMs) -> Option<String> {
+        let mut claims = serde_json::to_value(access).ok()?;
+        claims.as_object_mut()?.insert("jti".to_owned(), token_id(secrets.0, access)?.into());
+        self.keys(secrets, now)?.sign(&claims)
     }
 
     /// Verifies signature and times of a token that names a key of this cluster; `None` for all others.
     pub fn verify(
         &self,
-        cluster: &Secret32,
+        state: &State,
         token: &Token<'_>,
         now: TimestampMs,
     ) -> Option<Result<Access, TokenError>> {
-        let keys = self.keys(cluster, now)?;
+        let tenant = TenantId::new(token.issuer().rsplit_once("/t/")?.1).ok()?;
+        self.verify_by(secrets(state, &tenant)?, token, now)
+    }
+
+    fn verify_by(
+        &self,
+        secrets: Secrets<'_>,
+        token: &Token<'_>,
+        now: TimestampMs,
+    ) -> Option<Result<Access, TokenError>> {
+        let keys = self.keys(secrets, now)?;
         token.key_id().filter(|id| keys.public.has(Some(*id)))?;
         let digest: [u8; 32] = Sha256::digest(token.text().as_bytes()).into();
         if let Some(access) = self.known().get(&digest) {
             return Some(access.is_valid(now).then(|| access.clone()).ok_or(TokenError::Expired));
         }
-        let claims = token.verify(&keys.public, now);
-        let access = claims.and_then(|claims| claims.read::<Access>().ok_or(TokenError::Forged));
+        let access = token.verify(&keys.public, now).and_then(|claims| {
+            // Digests are compared, so that the time of it tells nothing.
+            let id = claims.text("jti").map(Sha256::digest);
+            let is_ours = |access: &Access| {
+                !keys.is_given() || (id.is_some() && id == token_id(secrets.0, access).map(Sha256::digest))
+            };
+            claims.read::<Access>().filter(is_ours).ok_or(TokenError::Forged)
+        });
         if let Ok(access) = &access {
             let mut known = self.known();
             if known.len() >= KNOWN_MAX {
@@ -186,17 +200,45 @@ mod tests {
         let (one, other) = (OwnTokens::default(), OwnTokens::default());
         for (signed, read) in [(0, 0), (1, 0), (0, 1)] {
             let (signed, read) = (TimestampMs(ends.0 - signed), TimestampMs(ends.0 - read));
-            let text = one.sign(&cluster, &claims(signed), signed).unwrap();
+            let text = one.sign_by((&cluster, None), &claims(signed), signed).unwrap();
             let token = Token::parse(&text).unwrap();
-            assert_eq!(other.verify(&cluster, &token, read), Some(Ok(claims(signed))));
+            assert_eq!(other.verify_by((&cluster, None), &token, read), Some(Ok(claims(signed))));
             // A restored cluster has another secret, and knows none of the old tokens.
-            assert_eq!(other.verify(&Secret32([4; 32]), &token, read), None);
+            assert_eq!(other.verify_by((&Secret32([4; 32]), None), &token, read), None);
             for _ in ["verified", "remembered"] {
                 let late = |more: u64| TimestampMs((signed.0 / 1_000 + 900 + 60) * 1_000 - 1 + more);
-                assert_eq!(other.verify(&cluster, &token, late(0)), Some(Ok(claims(signed))));
-                assert_eq!(other.verify(&cluster, &token, late(1)), Some(Err(TokenError::Expired)));
+                assert_eq!(other.verify_by((&cluster, None), &token, late(0)), Some(Ok(claims(signed))));
+                assert_eq!(
+                    other.verify_by((&cluster, None), &token, late(1)),
+                    Some(Err(TokenError::Expired))
+                );
             }
         }
-        assert_eq!(one.listed(&cluster, ends), other.listed(&cluster, ends));
+    }
+
+    #[test]
+    fn given_key_signs_and_its_holder_forges_nothing() {
+        use aws_lc_rs::encoding::AsDer as _;
+        use aws_lc_rs::rsa::{KeyPair, KeySize};
+        use base64::Engine as _;
+        let der = KeyPair::generate(KeySize::Rsa2048).unwrap().as_der().unwrap();
+        let key = base64::engine::general_purpose::STANDARD.encode(der.as_ref());
+        let pem = format!("-----BEGIN PRIVATE KEY-----\r\n{key}\r\n-----END PRIVATE KEY-----");
+        assert!(crate::check_jwt_secret(&pem).is_ok() && crate::check_jwt_secret(&pem[..99]).is_err());
+        let (cluster, acme, now) = (Secret32([3; 32]), TenantId::new("acme").unwrap(), TimestampMs(KEY_MS));
+        let own = OwnTokens::default();
+        let verify = |given, text: &str| {
+            own.verify_by((&cluster, Some((&acme, given))), &Token::parse(text).unwrap(), now)
+        };
+        for (given, algorithm) in [(&*pem, "RS256"), ("any text", "EdDSA")] {
+            let text = own.sign_by((&cluster, Some((&acme, given))), &claims(now), now).unwrap();
+            assert_eq!(format!("{:?}", jsonwebtoken::decode_header(&text).unwrap().alg), algorithm);
+            assert_eq!(verify(given, &text), Some(Ok(claims(now))));
+            assert_eq!(verify("the next secret", &text), None);
+        }
+        let mut forged = serde_json::to_value(Access { sid: "k2".to_owned(), ..claims(now) }).unwrap();
+        forged["jti"] = token_id(&cluster, &claims(now)).into();
+        let forged = Keys::new(&cluster, Some(&pem), 1).unwrap().sign(&forged).unwrap();
+        assert_eq!(verify(&pem, &forged), Some(Err(TokenError::Forged)));
     }
 }

@@ -119,6 +119,7 @@ fn key(id: &str, claims: &[(&str, &str)], jwks: &str) -> ApiKey {
         rotated_from: None,
         token: Some(Box::new(rule)),
         login: None,
+        run_as: None,
     }
 }
 
@@ -274,4 +275,27 @@ fn long_tokens_are_not_read() {
     let fits = fits.into_iter().find(|padding| length(*padding) <= TOKEN_BYTES_MAX).unwrap();
     assert!(Token::parse(&own.sign(&with("pad", json!("x".repeat(fits))))).is_some());
     assert!(Token::parse(&own.sign(&with("pad", json!("x".repeat(fits + 3))))).is_none());
+}
+
+pub(crate) fn provider() -> only1mcp_domain::apply::Provider {
+    let id = only1mcp_domain::ids::RecordId::new("company").unwrap();
+    only1mcp_domain::apply::Provider::new(TenantId::new("acme").unwrap(), id)
+}
+
+#[tokio::test]
+async fn spiffe_token_is_known_by_its_trust_domain() {
+    let signer = Signer::ec("one");
+    let mut public = signer.public();
+    public["use"] = json!("jwt-svid");
+    let mut key =
+        key("k1", &[("sub", "spiffe://acme.example/agent")], &json!({"keys": [public]}).to_string());
+    key.token.as_mut().unwrap().issuer = "spiffe://acme.example".to_owned();
+    for (workload, is_known) in
+        [("acme.example/agent", true), ("acme.example/other", false), ("other.example/agent", false)]
+    {
+        let text = signer
+            .sign(&json!({"sub": format!("spiffe://{workload}"), "aud": ["gateway"], "exp": NOW_S + 300}));
+        let found = network(&[]).1.find(&Token::parse(&text).unwrap(), &[&key], NOW).await.map(drop);
+        assert_eq!(found.is_ok(), is_known, "{workload}: {found:?}");
+    }
 }

@@ -1,6 +1,7 @@
 //! A token as a caller presents it: reads it, verifies signature and times, and compares its claims with a key's rule.
 
 use jsonwebtoken::{Algorithm, Header, Validation, decode, decode_header};
+use only1mcp_domain::apply::Provider;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Glob, TokenRule};
 use only1mcp_domain::time::TimestampMs;
@@ -8,7 +9,8 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use crate::keys::KeySet;
-use crate::openid::{OpenIdError, Person, person};
+use crate::person::{self, Person};
+use crate::providers::ProviderError;
 
 /// How far clocks may be apart. Units: seconds.
 pub(crate) const LEEWAY_S: u64 = 60;
@@ -34,6 +36,12 @@ pub enum TokenError {
     Audience,
     #[error("its claim {0:?} is not as expected")]
     Claim(String),
+    #[error("it has none of the scopes {0}")]
+    Scope(String),
+    #[error("its caller is not let in: {0}")]
+    NotLetIn(String),
+    #[error("no majority of the cluster answers")]
+    NotNow,
 }
 
 /// A token that is not verified yet.
@@ -45,7 +53,8 @@ pub struct Token<'t> {
 
 #[derive(Deserialize)]
 struct Issued {
-    iss: String,
+    iss: Option<String>,
+    sub: Option<Value>,
 }
 
 impl<'t> Token<'t> {
@@ -55,7 +64,10 @@ impl<'t> Token<'t> {
             return None;
         }
         let header = decode_header(text).ok()?;
-        let Issued { iss: issuer } = jsonwebtoken::dangerous::insecure_decode_claims(text).ok()?;
+        let Issued { iss, sub } = jsonwebtoken::dangerous::insecure_decode_claims(text).ok()?;
+        // A SPIFFE token need not name an issuer: its trust domain stands for that.
+        let domain = sub.as_ref().and_then(|sub| sub.as_str()?.strip_prefix("spiffe://")?.split('/').next());
+        let issuer = iss.or_else(|| domain.map(|domain| format!("spiffe://{domain}")))?;
         Some(Self { text, header, issuer })
     }
 
@@ -135,8 +147,8 @@ impl Claims {
         }
     }
 
-    pub(crate) fn person(&self, groups: &str) -> Result<Person, OpenIdError> {
-        person(&self.0, groups, None)
+    pub(crate) fn person(&self, provider: &Provider) -> Result<Person, ProviderError> {
+        person::read(provider, &self.0)
     }
 
     /// Returns the subject of a logout token for this client.

@@ -1,110 +1,81 @@
-//! A person comes back from the provider, and is let in.
+//! A person comes back from the provider, with a code or a SAML response.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use http::StatusCode;
-use only1mcp_identity::OpenIdError;
-use serde::{Deserialize, Serialize};
+use only1mcp_domain::apply::Protocol;
+use only1mcp_identity::ProviderError;
 
 use crate::Inner;
-use crate::answer::{Answer, later};
-use crate::authorize::Asked;
-use crate::let_in::{Arrival, NotLetIn};
-use crate::pages::problem;
-use crate::seal::Purpose;
+use crate::answer::Answer;
+use crate::asked::Asked;
+use crate::page::Form;
 use crate::site::Site;
 use crate::visit::Visit;
 
-/// How long a client may take to exchange its code.
-/// Units: milliseconds.
-const CODE_MS: u64 = 60_000;
-
-/// What a client exchanges for tokens.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Code {
-    pub(crate) key: String,
-    pub(crate) client_id: String,
-    pub(crate) redirect: String,
-    pub(crate) challenge: String,
-    pub(crate) resource: String,
-    pub(crate) until: u64,
-    /// The log index of the login.
-    pub(crate) index: u64,
-}
-
-pub(crate) async fn arrive(
+pub(crate) async fn with_code(
     State(inner): State<Arc<Inner>>,
     Path((tenant, provider)): Path<(String, String)>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
     let site = inner.site(&tenant, &visit)?;
     let asked = site.asked(&visit, visit.get("state"))?;
-    let answer = inner.let_in(&site, &asked, &provider, &visit).await;
-    Ok(site.forget(&asked.id, answer.unwrap_or_else(|refusal| refusal)))
+    Box::pin(inner.arrive(&site, &asked, (&provider, visit.get("code")), &visit)).await
 }
 
-fn refused(what: &str) -> Answer {
-    problem(StatusCode::FORBIDDEN, what)
+pub(crate) async fn with_assertion(
+    State(inner): State<Arc<Inner>>,
+    Path((tenant, provider)): Path<(String, String)>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let site = inner.site(&tenant, &visit)?;
+    let (id, response) = (visit.get("RelayState"), visit.get("SAMLResponse"));
+    // Browsers leave cookies out of a form that another site sends, so a page of this one sends it again.
+    if site.kept(&visit, id).is_none() && visit.get("again").is_empty() && site.provider(&provider).is_some()
+    {
+        let form = Form::to(&site.path(&format!("login/{provider}"))).hidden("again", "yes");
+        let form = form.hidden("RelayState", id).hidden("SAMLResponse", response).button("Continue");
+        return Ok(site.page("One moment").form(form).at_once().done());
+    }
+    Box::pin(inner.arrive(&site, &site.asked(&visit, id)?, (&provider, response), &visit)).await
 }
 
 impl Inner {
-    async fn let_in(
+    async fn arrive(
         &self,
         site: &Site,
         asked: &Asked,
-        provider: &str,
+        (provider, answer): (&str, &str),
         visit: &Visit,
     ) -> Result<Answer, Answer> {
-        let provider = site.provider(provider).ok_or_else(|| refused("There is no such login any more."))?;
+        let provider =
+            site.provider(provider).ok_or_else(|| site.refused("There is no such login any more."))?;
+        let refused = |what: &str| {
+            self.port.failed(Some(provider), visit.source);
+            asked.forget(site, site.refused(what))
+        };
         // Another server's answer must not be taken for this one's (RFC 9207).
-        if !["", provider.issuer.as_str()].contains(&visit.get("iss")) {
+        let has_issuer = provider.protocol() == Protocol::OpenId && !provider.is_github();
+        if has_issuer && !["", &provider.realm()].contains(&visit.get("iss")) {
             return Err(refused("Another provider answered than the one that you chose."));
         }
-        if visit.get("code").is_empty() {
-            self.port.unauthenticated(visit.source);
-            let error = [("error", "access_denied"), ("error_description", "the provider let nobody in")];
-            return Ok(asked.back(site, &error));
+        if answer.is_empty() {
+            self.port.failed(Some(provider), visit.source);
+            return Ok(asked.back(
+                site,
+                &[("error", "access_denied"), ("error_description", "the provider let nobody in")],
+            ));
         }
         let person = async {
-            let openid = self.providers.open(provider).await?;
-            openid.person(visit.get("code"), &asked.ties(&site.secret)).await
+            self.providers.open(provider).await?.person(answer, &asked.ties(&site.secret), site.now).await
         };
         let person = person.await.map_err(|error| {
-            self.port.unauthenticated(visit.source);
             tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "a person could not log in");
             match error {
-                OpenIdError::Refused(why) => refused(&format!("You cannot log in: {why}.")),
-                OpenIdError::Unusable(_) => {
-                    refused("Your company's login gave an answer that is of no use here. Tell your administrator.")
-                }
+                ProviderError::Refused(why) => refused(&format!("You cannot log in: {why}.")),
+                ProviderError::Unusable(_) => refused("Your company's login gave an answer that is of no use here. Tell your administrator."),
             }
         })?;
-        let arrival = Arrival {
-            provider,
-            person: &person,
-            client: &asked.client,
-            lasts_ms: provider.session_ms(),
-            id: None,
-        };
-        let (key, index) = self.log_in(site, &arrival, visit).await.map_err(|why| match why {
-            NotLetIn::Refused(why) => refused(&format!("You cannot log in here: {why}.")),
-            NotLetIn::NotNow => {
-                let what = "The gateway cannot let anybody in at the moment. Try again in a minute.";
-                problem(StatusCode::SERVICE_UNAVAILABLE, what)
-            }
-        })?;
-        let key = key.to_string();
-        let code = Code {
-            key,
-            client_id: asked.client_id.clone(),
-            redirect: asked.redirect.to_string(),
-            challenge: asked.challenge.clone(),
-            resource: asked.resource.clone(),
-            until: self.port.state().1.0 + CODE_MS,
-            index,
-        };
-        let code = site.sealer.seal(Purpose::Code, &code).ok_or_else(|| later("there is no randomness"))?;
-        Ok(asked.back(site, &[("code", &code)]))
+        self.welcome(site, asked, (provider, &person), visit).await
     }
 }

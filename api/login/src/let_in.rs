@@ -1,31 +1,34 @@
 //! Lets a person in whom a provider vouches for: finds or creates the person's record, and has the login applied.
 
-use only1mcp_domain::State;
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
-use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, TenantId};
-use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApiKey, Login, NewLogin, Principal, PrincipalKind};
+use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, RoleId, TenantId};
+use only1mcp_domain::model::{ApiKey, Login, NewLogin, Principal};
 use only1mcp_domain::outcome::Rejection;
-use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits, secret};
 use only1mcp_identity::Person;
 
-use crate::Inner;
+use crate::asked::random;
 use crate::port::NotProposed;
-use crate::seal::Purpose;
-use crate::site::Site;
+use crate::seal::{Purpose, Sealer};
 use crate::visit::Visit;
+use crate::{Inner, people};
 
 /// A person who wants to be let in.
 pub(crate) struct Arrival<'a> {
     pub(crate) provider: &'a Provider,
+    /// For the gateway's own passwords, its subject is the id of its record.
     pub(crate) person: &'a Person,
     /// The client, as it calls itself.
     pub(crate) client: &'a str,
     pub(crate) lasts_ms: u64,
-    /// The id of the login; `None`: a random one. A login whose id was given before is refused.
-    pub(crate) id: Option<ApiKeyId>,
+    /// See [`login_id`].
+    pub(crate) id: &'a ApiKeyId,
+    /// Whether it can be asked for a second factor.
+    pub(crate) has_browser: bool,
+    /// See [`Login::roles`].
+    pub(crate) roles: Vec<RoleId>,
 }
 
 pub(crate) enum NotLetIn {
@@ -35,77 +38,73 @@ pub(crate) enum NotLetIn {
     NotNow,
 }
 
+/// Names a login after what caused it. An id is given once, so the cause counts once in the whole cluster.
+pub(crate) fn login_id(state: &State, cause: &str) -> ApiKeyId {
+    secret::key_id(people::hash(state, cause).first_chunk().copied().unwrap_or_default())
+}
+
 impl Inner {
-    /// Has the login applied. Returns its key and log index.
-    pub(crate) async fn log_in(
-        &self,
-        site: &Site,
-        arrival: &Arrival<'_>,
-        visit: &Visit,
-    ) -> Result<(ApiKeyId, u64), NotLetIn> {
+    /// Has the login applied. Returns its log index.
+    pub(crate) async fn log_in(&self, arrival: &Arrival<'_>, visit: &Visit) -> Result<u64, NotLetIn> {
         // Two logins of a new person at the same time: the second one finds what the first one made.
         for _ in 0..3 {
-            let login = self.new_login(site, arrival)?;
-            let (key, owner) = (login.key.id.clone(), login.key.principal.clone());
-            let entry = self.entry(&site.tenant.id, &owner, visit, Command::LogIn(Box::new(login)));
-            let refused = match self.port.propose(entry).await {
-                Ok(index) => return Ok((key, index)),
+            let login = self
+                .new_login(arrival)
+                .inspect_err(|_| self.port.failed(Some(arrival.provider), visit.source))?;
+            let owner = login.key.principal.clone();
+            let entry = self.entry(&arrival.provider.tenant, &owner, visit, Command::LogIn(Box::new(login)));
+            match self.port.propose(entry).await {
+                Ok(index) => return Ok(index),
                 Err(NotProposed::Rejected(Rejection::AlreadyExists { kind, .. })) if kind != "api key" => {
-                    continue;
+                    self.port.catch_up().await;
                 }
-                Err(NotProposed::Rejected(why)) => why,
+                Err(NotProposed::Rejected(why)) => {
+                    self.port.failed(Some(arrival.provider), visit.source);
+                    return Err(NotLetIn::Refused(why.to_string()));
+                }
                 Err(NotProposed::NotNow(why)) => {
                     tracing::warn!(code = "LOGIN_WAITS", why, "a login was not committed");
-                    return Err(NotLetIn::NotNow);
+                    break;
                 }
-            };
-            self.port.unauthenticated(visit.source);
-            return Err(NotLetIn::Refused(refused.to_string()));
+            }
         }
         Err(NotLetIn::NotNow)
     }
 
-    fn new_login(&self, site: &Site, arrival: &Arrival<'_>) -> Result<NewLogin, NotLetIn> {
-        let Arrival { provider, person, client, lasts_ms, id } = arrival;
+    fn new_login(&self, arrival: &Arrival<'_>) -> Result<NewLogin, NotLetIn> {
+        let &Arrival { provider, person, client, lasts_ms, id, has_browser, .. } = arrival;
         let (state, now) = self.port.state();
-        let tenant = &site.tenant.id;
-        let none = || NotLetIn::NotNow;
-        let link = site.link(provider, &person.subject).ok_or_else(none)?;
-        let mut bytes = [0u8; 40];
-        aws_lc_rs::rand::fill(&mut bytes).map_err(|_| none())?;
-        let (random, mac) = bytes.split_first_chunk::<8>().ok_or_else(none)?;
-        let id = id.clone().unwrap_or_else(|| secret::key_id(*random));
-        let known = state.linked_person(tenant, &link).cloned();
-        let expected = || self.expected(&state, tenant, provider, person);
-        let (principal, created) = match known.or_else(expected) {
-            Some(known) => (known, None),
-            None if provider.known_people_only => {
-                let why = "you have no access yet, ask your administrator for it";
-                return Err(NotLetIn::Refused(why.to_owned()));
-            }
-            None => {
-                let created = new_person(tenant, provider, &id, person, now).ok_or_else(none)?;
-                (created.id.clone(), Some(created))
-            }
-        };
-        let provider_token = person.refresh_token.as_ref();
-        let provider_token = provider_token.and_then(|token| site.sealer.seal(Purpose::ProviderToken, token));
+        // `apply` would refuse it too, with an event for each repetition.
+        if provider.protocol() != Protocol::Tokens && state.api_keys.contains_key(id) {
+            return Err(NotLetIn::Refused("this login exists already".to_owned()));
+        }
+        let link = people::link(&state, provider, &person.subject).ok_or(NotLetIn::NotNow)?;
+        let (principal, record) = self.owner(&state, provider, person, now)?;
+        let sealer = state
+            .cluster
+            .as_ref()
+            .and_then(|cluster| Sealer::new(&cluster.session_key, provider.tenant.as_str()));
+        let provider_token =
+            person.refresh_token.as_ref().and_then(|token| sealer?.seal(Purpose::ProviderToken, token));
         let login = Login {
             provider: provider.id.clone(),
-            client: (*client).to_owned(),
+            client: client.to_owned(),
             second_factor: person.second_factor,
             renewals: 0,
             renewed_at: now,
             provider_token: provider_token.unwrap_or_default().into_bytes(),
+            waits: has_browser && state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE,
+            idle_ms: 0,
+            roles: arrival.roles.clone(),
         };
         let key = ApiKey {
-            id,
-            tenant: tenant.clone(),
+            id: id.clone(),
+            tenant: provider.tenant.clone(),
             principal,
-            mac: Digest(mac.try_into().map_err(|_| none())?),
-            label: (*client).to_owned(),
+            mac: Digest(random().ok_or(NotLetIn::NotNow)?),
+            label: client.to_owned(),
             created_at: now,
-            expires_at: Some(now.plus_ms(*lasts_ms)),
+            expires_at: Some(now.plus_ms(lasts_ms)),
             revoked_at: None,
             projects: Vec::new(),
             tools: Vec::new(),
@@ -113,31 +112,62 @@ impl Inner {
             rotated_from: None,
             token: None,
             login: Some(Box::new(login)),
+            run_as: None,
         };
-        Ok(NewLogin { link, groups: named(provider, &person.groups), person: created, key })
+        Ok(NewLogin { link, groups: named(provider, &person.groups), person: record, key })
     }
 
-    /// Returns the person who was given roles under this mail address and never came.
-    fn expected(
+    /// Returns whose login it is, and the person's record if that is new or has changed.
+    fn owner(
         &self,
         state: &State,
-        tenant: &TenantId,
         provider: &Provider,
         person: &Person,
-    ) -> Option<PrincipalId> {
-        let address = person.email.as_ref()?.to_lowercase();
-        let (_, domain) = address.rsplit_once('@')?;
-        if !provider.mail_domains.iter().any(|trusted| trusted == domain) {
-            return None;
+        now: TimestampMs,
+    ) -> Result<(PrincipalId, Option<Principal>), NotLetIn> {
+        if provider.protocol() == Protocol::Password {
+            return Ok((PrincipalId::new(&person.subject).map_err(|_| NotLetIn::NotNow)?, None));
         }
-        let mut never_came = state.principals_of(tenant).filter(|known| {
-            known.kind == PrincipalKind::Person && state.lookup.links_of(tenant, &known.id).next().is_none()
-        });
-        never_came
-            .find(|known| self.port.mail_address(state, known).to_lowercase() == address)
-            .map(|known| known.id.clone())
+        let known = people::linked(state, provider, &person.subject).cloned();
+        // With two records, the provider would deactivate the one that the person does not use.
+        let known = match (known, people::provisioned(state, provider, person)) {
+            (Some(known), Some(told)) if state.scim_user(provider, &known).is_none() => {
+                return Err(NotLetIn::Refused(format!(
+                    "your company keeps you here as {told} now, ask your administrator to delete {known}"
+                )));
+            }
+            (None, None) if !provider.scim_principal.is_empty() => {
+                let why =
+                    "your company has not told of you by SCIM, or under another name than this login gives";
+                return Err(NotLetIn::Refused(why.to_owned()));
+            }
+            (known, told) => known.or(told),
+        };
+        if let Some(id) = known.or_else(|| self.expected(state, provider, person)) {
+            let may_change = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+            let changed = self.person(state, &provider.tenant, &id).filter(|_| may_change).and_then(|old| {
+                let new = people::described(old.clone(), provider, person);
+                (new != old).then_some(Principal { updated_at: now, ..new })
+            });
+            return Ok((id, changed));
+        }
+        if provider.known_people_only {
+            return Err(NotLetIn::Refused(
+                "you have no access yet, ask your administrator for it".to_owned(),
+            ));
+        }
+        let created =
+            people::described(people::new_person(provider, now).ok_or(NotLetIn::NotNow)?, provider, person);
+        Ok((created.id.clone(), Some(created)))
     }
 
+    /// Like [`Inner::entry`], by the authority of a key.
+    pub(crate) fn entry_by(&self, key: &ApiKey, visit: &Visit, command: Command) -> Entry {
+        let entry = self.entry(&key.tenant, &key.principal, visit, command);
+        Entry { actor: Actor { key: Some(key.id.clone()), via: Via::ApiKey, ..entry.actor }, ..entry }
+    }
+
+    /// An entry in which this node says what a person did.
     pub(crate) fn entry(
         &self,
         tenant: &TenantId,
@@ -166,40 +196,8 @@ impl Inner {
     }
 }
 
-/// The groups that the provider's record gives roles for. Nobody needs to know the others.
+/// The groups that the provider's record gives something for. Nobody needs to know the others.
 pub(crate) fn named(provider: &Provider, groups: &[String]) -> Vec<String> {
-    provider.roles.keys().filter(|group| groups.contains(group)).cloned().collect()
-}
-
-/// The id names nobody, because it stays in the audit trail when the person is erased. It is random, as that of an erased
-/// person is not given again.
-fn new_person(
-    tenant: &TenantId,
-    provider: &Provider,
-    login: &ApiKeyId,
-    person: &Person,
-    now: TimestampMs,
-) -> Option<Principal> {
-    let number = login.as_str().get(1..11)?;
-    let id = PrincipalId::new(format!("{}-{number}", provider.id)).or_else(|_| PrincipalId::new(number));
-    let shorten = |text: &str| -> String {
-        let mut text: String = text.chars().filter(|c| !c.is_control()).collect();
-        while text.len() > limits::LABEL_BYTES_MAX {
-            text.pop();
-        }
-        text
-    };
-    Some(Principal {
-        tenant: tenant.clone(),
-        id: id.ok()?,
-        kind: PrincipalKind::Person,
-        display_name: shorten(&person.name),
-        email: shorten(person.email.as_deref().unwrap_or_default()),
-        personal: None,
-        projects: Vec::new(),
-        attributes: Default::default(),
-        enabled: true,
-        created_at: now,
-        updated_at: now,
-    })
+    let more = provider.projects.keys().filter(|group| !provider.roles.contains_key(*group));
+    provider.roles.keys().chain(more).filter(|group| groups.contains(group)).cloned().collect()
 }

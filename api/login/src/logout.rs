@@ -10,7 +10,7 @@ use serde_json::json;
 
 use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
-use crate::site::Site;
+use crate::people;
 use crate::visit::Visit;
 
 pub(crate) async fn logout(
@@ -25,20 +25,20 @@ pub(crate) async fn logout(
     let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is none"))?;
     let subject = inner.tokens.logged_out(provider, &token, site.now).await;
     let subject = subject.map_err(|why| refuse("invalid_request", &format!("the logout_token: {why}")))?;
-    let link = site.link(provider, &subject).ok_or_else(|| later("the cluster is not formed yet"))?;
-    for key in logins(&site, &link).filter(|key| is_by(key, provider.id.as_str())) {
-        inner.end(&site, key, &visit).await?;
+    // Another node may have let the person in a moment ago.
+    if !inner.port.catch_up().await {
+        return Err(later("no majority of the cluster answers"));
+    }
+    let (state, now) = inner.port.state();
+    let keys = people::linked(&state, provider, &subject)
+        .into_iter()
+        .flat_map(|person| state.keys_of(&provider.tenant, person));
+    let is_open = |key: &&ApiKey| {
+        key.check(now).is_ok() && key.login.as_ref().is_some_and(|login| login.provider == provider.id)
+    };
+    let open: Vec<&ApiKey> = keys.filter(is_open).collect();
+    for key in open {
+        inner.end(key, &visit).await?;
     }
     Ok(ok(StatusCode::OK, &json!({})))
-}
-
-/// Returns the logins of the person whom the link belongs to.
-fn logins<'s>(site: &'s Site, link: &only1mcp_domain::ids::RecordId) -> impl Iterator<Item = &'s ApiKey> {
-    let person = site.state.linked_person(&site.tenant.id, link);
-    let keys = person.into_iter().flat_map(|person| site.state.lookup.keys_of(&site.tenant.id, person));
-    keys.filter_map(|id| site.state.api_keys.get(id)).map(|record| &record.value)
-}
-
-fn is_by(key: &ApiKey, provider: &str) -> bool {
-    key.login.as_ref().is_some_and(|login| login.provider.as_str() == provider)
 }

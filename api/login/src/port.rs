@@ -4,9 +4,10 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::{ApiKeyId, NodeId};
-use only1mcp_domain::model::Principal;
+use only1mcp_domain::model::{Confidential, Principal};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -33,12 +34,18 @@ pub trait LoginPort: Send + Sync + 'static {
     /// Seals the entry's personal data and has it applied. Returns its log index, which this node's state includes.
     fn propose(&self, entry: Entry) -> BoxFuture<'_, Result<u64, NotProposed>>;
 
-    /// Returns a person's mail address; empty if there is none or this node cannot read it.
-    fn mail_address(&self, state: &State, person: &Principal) -> String;
+    /// Waits, not for long, until this node's state includes all that was committed before. Returns whether it does.
+    fn catch_up(&self) -> BoxFuture<'_, bool>;
+
+    /// Returns a person's record with name, address and attributes; `None` if this node cannot read them.
+    fn open_person(&self, state: &State, person: &Principal) -> Option<Principal>;
+
+    /// Returns the text, which is empty if it was erased; `None` if this node cannot read it.
+    fn open(&self, state: &State, sealed: &Confidential) -> Option<String>;
 
     /// Returns the key that this text is, if it is a good one. Failures are counted.
     fn authenticate(&self, presented: &str, source: Option<IpAddr>) -> Option<ApiKeyId>;
 
-    /// Counts a failed login.
-    fn unauthenticated(&self, source: Option<IpAddr>);
+    /// Counts a failed login that has no event of its own.
+    fn failed(&self, provider: Option<&Provider>, source: Option<IpAddr>);
 }

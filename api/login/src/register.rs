@@ -40,21 +40,7 @@ pub(crate) async fn register(
     visit: Visit,
 ) -> Result<Answer, Answer> {
     let site = inner.site(&tenant, &visit)?;
-    let wanted: Wanted = serde_json::from_slice(&visit.body).map_err(|error| {
-        refuse("invalid_client_metadata", &format!("the registration cannot be read: {error}"))
-    })?;
-    // Some clients name an address of their own scheme beside one that is safe, and use the latter.
-    let redirects: Vec<String> =
-        wanted.redirect_uris.into_iter().filter(|redirect| is_safe(redirect)).collect();
-    if redirects.is_empty() {
-        let why = "none of the addresses is https, or http on the person's own computer";
-        return Err(refuse("invalid_redirect_uri", why));
-    }
-    if redirects.iter().map(String::len).sum::<usize>() > REDIRECTS_BYTES_MAX {
-        return Err(refuse("invalid_redirect_uri", "the addresses are too long: register fewer"));
-    }
-    let name: String = wanted.client_name.chars().filter(|c| !c.is_control()).take(NAME_CHARS_MAX).collect();
-    let client = Client { name, redirects };
+    let client = Client::read(&visit.body).map_err(|(error, why)| refuse(error, &why))?;
     let id = site.sealer.seal(Purpose::Client, &client).ok_or_else(|| later("there is no randomness"))?;
     let told = json!({
         "client_id": id,
@@ -76,7 +62,7 @@ fn is_safe(redirect: &str) -> bool {
     })
 }
 
-fn is_on_loopback(url: &Url) -> bool {
+pub(crate) fn is_on_loopback(url: &Url) -> bool {
     let own = match url.host() {
         Some(Host::Domain(name)) => name == "localhost",
         Some(Host::Ipv4(ip)) => ip.is_loopback(),
@@ -87,6 +73,25 @@ fn is_on_loopback(url: &Url) -> bool {
 }
 
 impl Client {
+    /// Reads what a client says of itself. Errors: the code, and what is wrong.
+    pub(crate) fn read(text: &[u8]) -> Result<Self, (&'static str, String)> {
+        let wanted: Wanted = serde_json::from_slice(text).map_err(|error| {
+            ("invalid_client_metadata", format!("the registration cannot be read: {error}"))
+        })?;
+        // Some clients name an address of their own scheme beside one that is safe, and use the latter.
+        let redirects: Vec<String> =
+            wanted.redirect_uris.into_iter().filter(|redirect| is_safe(redirect)).collect();
+        let wrong = |why: &str| Err(("invalid_redirect_uri", why.to_owned()));
+        if redirects.is_empty() {
+            return wrong("none of the addresses is https, or http on the person's own computer");
+        }
+        if redirects.iter().map(String::len).sum::<usize>() > REDIRECTS_BYTES_MAX {
+            return wrong("the addresses are too long: register fewer");
+        }
+        let name = wanted.client_name.chars().filter(|c| !c.is_control()).take(NAME_CHARS_MAX).collect();
+        Ok(Self { name, redirects })
+    }
+
     /// Returns the address to send the person back to; `None` if the client did not register it. On the person's own
     /// computer any port will do, because programs take one that is free (RFC 8252, 7.3).
     pub(crate) fn redirect(&self, wanted: &str) -> Option<Url> {

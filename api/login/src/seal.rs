@@ -19,6 +19,8 @@ pub(crate) enum Purpose {
     Code,
     Refresh,
     ProviderToken,
+    IdToken,
+    Challenge,
 }
 
 pub(crate) struct Sealer {

@@ -3,12 +3,14 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
+use axum::response::IntoResponse as _;
 use http::StatusCode;
-use only1mcp_domain::apply::Provider;
+use http::header::{CONTENT_TYPE, HeaderValue, SET_COOKIE};
+use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::Tenant;
-use only1mcp_domain::secret;
+use only1mcp_domain::ids::{ApiKeyId, TenantId};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{ApiKey, Login, Tenant};
 use only1mcp_domain::state;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_identity::ADMINISTRATION;
@@ -44,7 +46,7 @@ impl Inner {
         let (state, now) = self.port.state();
         let secret = state.cluster.as_ref().map(|cluster| cluster.session_key.clone());
         let secret = secret.ok_or_else(|| later("the cluster is not formed yet"))?;
-        let mut providers: Vec<Provider> = state.login_providers(&id).cloned().collect();
+        let mut providers: Vec<Provider> = state.browser_providers(&id).cloned().collect();
         let host = |provider: &Provider| {
             let host = provider.address.split_once("://").map(|(_, host)| host.to_owned());
             host.unwrap_or_default()
@@ -64,12 +66,43 @@ impl Site {
         self.providers.iter().find(|provider| provider.id.as_str() == id)
     }
 
-    /// Names a person's account at a provider. Issuer and subject mean one person for ever; names and addresses can be
-    /// given to somebody else.
-    pub(crate) fn link(&self, provider: &Provider, subject: &str) -> Option<RecordId> {
-        let key = &self.state.cluster.as_ref()?.key_hash_key;
-        let account = format!("{} {} {subject}", self.tenant.id, provider.issuer);
-        RecordId::new(secret::mac(key, &account).to_string().get(..40)?).ok()
+    /// The path of one of the tenant's pages.
+    pub(crate) fn path(&self, page: &str) -> String {
+        format!("/t/{}/{page}", self.tenant.id)
+    }
+
+    /// Has the browser keep a value, or (0 seconds) forget it.
+    pub(crate) fn with_cookie(
+        &self,
+        mut answer: Answer,
+        (name, value): (&str, &str),
+        seconds: u64,
+    ) -> Answer {
+        let secure = if self.issuer.starts_with("https://") { "; Secure" } else { "" };
+        let text = format!(
+            "{name}={value}; Path={}; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}",
+            self.path("")
+        );
+        if let Ok(cookie) = HeaderValue::from_str(&text) {
+            answer.headers_mut().append(SET_COOKIE, cookie);
+        }
+        answer
+    }
+
+    /// How long an access token is good.
+    pub(crate) fn token_ms(&self) -> u64 {
+        self.state
+            .login_setting(&self.tenant.id, |policy| policy.access_token_ms)
+            .unwrap_or(limits::ACCESS_TOKEN_MS)
+    }
+
+    /// Returns the key of a login that is still good.
+    pub(crate) fn login(&self, key: &str) -> Option<(&ApiKey, &Login)> {
+        let key = &self.state.api_keys.get(&ApiKeyId::new(key).ok()?)?.value;
+        let login =
+            key.login.as_deref().filter(|_| key.tenant == self.tenant.id && key.check(self.now).is_ok())?;
+        let owner = self.state.principals.get(&(key.tenant.clone(), key.principal.clone()))?;
+        owner.value.enabled.then_some((key, login))
     }
 
     /// Returns the address for which a client wants tokens: one of the gateway's, or that of administration. `None` if it
@@ -110,7 +143,9 @@ pub(crate) async fn metadata(
         "authorization_grant_profiles_supported": ["urn:ietf:params:oauth:grant-profile:id-jag"],
         "scopes_supported": ["offline_access"],
         "code_challenge_methods_supported": ["S256"],
-        "token_endpoint_auth_methods_supported": ["none", "client_secret_basic", "client_secret_post"],
+        "token_endpoint_auth_methods_supported": ["none", "client_secret_basic", "client_secret_post", "private_key_jwt"],
+        "token_endpoint_auth_signing_alg_values_supported": ["RS256", "PS256", "ES256", "ES384", "EdDSA"],
+        "client_id_metadata_document_supported": true,
         "revocation_endpoint_auth_methods_supported": ["none"],
         "authorization_response_iss_parameter_supported": true,
     });
@@ -124,6 +159,20 @@ pub(crate) async fn keys(
     visit: Visit,
 ) -> Result<Answer, Answer> {
     let site = inner.site(&tenant, &visit)?;
-    let keys = inner.own.listed(&site.secret, site.now);
+    let keys = inner.own.listed(&site.state, &site.tenant.id, site.now);
     keys.map(|keys| json_text(StatusCode::OK, keys)).ok_or_else(|| later("there is no key"))
+}
+
+/// What a SAML provider needs to know of the gateway.
+pub(crate) async fn saml_metadata(
+    State(inner): State<Arc<Inner>>,
+    Path((tenant, provider)): Path<(String, String)>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let site = inner.site(&tenant, &visit)?;
+    let provider = site.provider(&provider).filter(|provider| provider.protocol() == Protocol::Saml);
+    let provider = provider
+        .ok_or_else(|| ok(StatusCode::NOT_FOUND, &json!({"error": "there is no such SAML provider"})))?;
+    let text = only1mcp_identity::service_metadata(provider).map_err(|why| later(&why.to_string()))?;
+    Ok(([(CONTENT_TYPE, "application/samlmetadata+xml")], text).into_response())
 }

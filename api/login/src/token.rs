@@ -6,12 +6,11 @@ use axum::extract::{Path, State};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
-use only1mcp_domain::apply::Provider;
-use only1mcp_domain::command::{Actor, Command, Entry, Via};
-use only1mcp_domain::ids::ApiKeyId;
+use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::command::Command;
+use only1mcp_domain::limits::FEATURE_LEVEL_PEOPLE;
 use only1mcp_domain::model::{ApiKey, Login, Renewal};
-use only1mcp_domain::time::TimestampMs;
-use only1mcp_identity::{ADMINISTRATION, Access, OpenIdError, TOKEN_MS};
+use only1mcp_identity::{ADMINISTRATION, Access, ProviderError, Token};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -19,14 +18,31 @@ use url::Url;
 
 use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
-use crate::arrive::Code;
-use crate::authorize::short;
+use crate::asked::short;
 use crate::let_in::named;
+use crate::people;
 use crate::port::NotProposed;
 use crate::seal::Purpose;
 use crate::site::Site;
 use crate::visit::Visit;
 use crate::vouched::VOUCHED;
+
+/// How long a client may take to exchange its code.
+/// Units: milliseconds.
+pub(crate) const CODE_MS: u64 = 60_000;
+
+/// What a client exchanges for tokens.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Code {
+    pub(crate) key: String,
+    pub(crate) client_id: String,
+    pub(crate) redirect: String,
+    pub(crate) challenge: String,
+    pub(crate) resource: String,
+    pub(crate) until: u64,
+    /// The log index of the login.
+    pub(crate) index: u64,
+}
 
 /// What a client renews its tokens with.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -56,7 +72,7 @@ pub(crate) async fn token(
             let used: Option<Refresh> = site.sealer.open(Purpose::Refresh, visit.get("refresh_token"));
             used.ok_or_else(|| invalid("the refresh token is none of this server: log in again"))?
         }
-        "client_credentials" => return inner.give_to_program(&site, &visit),
+        "client_credentials" => return inner.give_to_program(&site, &visit).await,
         VOUCHED => return inner.let_in_vouched(&site, &visit).await,
         _ => {
             return Err(refuse(
@@ -88,56 +104,65 @@ fn from_code(site: &Site, visit: &Visit) -> Result<Refresh, Answer> {
     Ok(Refresh { key, client_id, resource, renewals: 0, index })
 }
 
-/// Returns the key of a login that is still good.
-fn login_of<'s>(site: &'s Site, key: &str, now: TimestampMs) -> Option<(&'s ApiKey, &'s Login)> {
-    let key = &site.state.api_keys.get(&ApiKeyId::new(key).ok()?)?.value;
-    let login = key.login.as_deref().filter(|_| key.tenant == site.tenant.id && key.check(now).is_ok())?;
-    let owner = site.state.principals.get(&(key.tenant.clone(), key.principal.clone()))?;
-    owner.value.enabled.then_some((key, login))
-}
-
 impl Inner {
     async fn renew(&self, tenant: &str, visit: &Visit, used: Refresh) -> Result<Answer, Answer> {
         let ended = || invalid("the login has ended: log in again");
         // Another node may have committed the login a moment ago.
         self.port.wait(used.index).await;
         let site = self.site(tenant, visit)?;
-        let (key, login) = login_of(&site, &used.key, site.now).ok_or_else(ended)?;
+        let (key, login) = site.login(&used.key).ok_or_else(ended)?;
         let provider =
             site.state.login_providers(&site.tenant.id).find(|provider| provider.id == login.provider);
         let provider = provider.ok_or_else(ended)?;
         // A code was given a moment ago, and whoever renews twice at once has the provider asked once.
         let is_next = used.renewals > 0 && used.renewals == login.renewals;
         let asked = if is_next { self.ask_again(&site, provider, key, login).await } else { None };
+        let refused = matches!(asked, Some(Err(())));
         let (groups, provider_token) = match asked {
             Some(Ok((groups, token))) => (Some(groups), token),
+            Some(Err(())) if site.state.feature_level() >= FEATURE_LEVEL_PEOPLE => (None, Vec::new()),
             Some(Err(())) => {
-                self.end(&site, key, visit).await?;
+                self.end(key, visit).await?;
                 return Err(ended());
             }
-            None => (None, login.provider_token.clone()),
+            // The gateway's own people have no groups, so what `*` gives now is all there is to know.
+            None => {
+                ((provider.protocol() == Protocol::Password).then(Vec::new), login.provider_token.clone())
+            }
         };
         let (tenant_id, id) = (site.tenant.id.clone(), key.id.clone());
-        let renewal = Renewal { tenant: tenant_id, key: id, renewals: used.renewals, groups, provider_token };
+        let renewal =
+            Renewal { tenant: tenant_id, key: id, renewals: used.renewals, groups, refused, provider_token };
         let command = Command::RenewLogin(Box::new(renewal));
         let entry = self.entry(&site.tenant.id, &key.principal, visit, command);
         let index = self.port.propose(entry).await.map_err(|error| match error {
             NotProposed::Rejected(why) => invalid(&format!("the login cannot go on: {why}")),
             NotProposed::NotNow(why) => later(&why),
         })?;
-        // The login ended if the token was an old one.
+        // The login ended if the token was an old one, or the provider refused.
         let site = self.site(tenant, visit)?;
-        let (key, _) = login_of(&site, &used.key, site.now).ok_or_else(ended)?;
+        let (key, _) = site.login(&used.key).ok_or_else(ended)?;
         self.give(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
     }
 
-    /// Gives a program a token for its API key, which is its client secret.
-    fn give_to_program(&self, site: &Site, visit: &Visit) -> Result<Answer, Answer> {
+    /// Returns a program's API key: its client secret, or the one that its signed assertion proves (RFC 7523).
+    async fn program<'s>(&self, site: &'s Site, visit: &Visit) -> Result<&'s ApiKey, String> {
+        if let Some(assertion) = Token::parse(visit.get("client_assertion")) {
+            return self.tokens.find_key(&site.state, &site.tenant.id, &assertion, site.now).await.map_err(
+                |why| {
+                    self.port.failed(None, visit.source);
+                    format!("the client_assertion proves no key: {why}")
+                },
+            );
+        }
         let key = self.port.authenticate(&visit.client_secret(), visit.source);
         let key = key.and_then(|id| site.state.api_keys.get(&id)).map(|record| &record.value);
-        let key = key.filter(|key| key.tenant == site.tenant.id);
-        let key =
-            key.ok_or_else(|| refuse("invalid_client", "the client_secret is no API key of this tenant"))?;
+        key.filter(|key| key.tenant == site.tenant.id)
+            .ok_or_else(|| "the client_secret is no API key of this tenant".to_owned())
+    }
+
+    async fn give_to_program(&self, site: &Site, visit: &Visit) -> Result<Answer, Answer> {
+        let key = self.program(site, visit).await.map_err(|why| refuse("invalid_client", &why))?;
         let resource =
             site.resource(visit.get("resource")).filter(|resource| !resource.ends_with(ADMINISTRATION));
         let resource =
@@ -157,7 +182,7 @@ impl Inner {
         resource: String,
         index: u64,
     ) -> Result<(String, u64), Answer> {
-        let left = key.expires_at.map_or(TOKEN_MS, |at| at.since_ms(site.now)).min(TOKEN_MS);
+        let left = key.expires_at.map_or(site.token_ms(), |at| at.since_ms(site.now)).min(site.token_ms());
         let iat = site.now.0 / 1_000;
         let access = Access {
             iss: site.issuer.clone(),
@@ -168,7 +193,7 @@ impl Inner {
             exp: iat + left / 1_000,
             idx: index,
         };
-        let access = self.own.sign(&site.secret, &access, site.now);
+        let access = self.own.sign(&site.state, &site.tenant.id, &access, site.now);
         access.map(|access| (access, left / 1_000)).ok_or_else(|| later("no token can be signed"))
     }
 
@@ -196,14 +221,9 @@ impl Inner {
     ) -> Option<Result<(Vec<String>, Vec<u8>), ()>> {
         let sealed = std::str::from_utf8(&login.provider_token).ok()?;
         let token: String = site.sealer.open(Purpose::ProviderToken, sealed)?;
-        let person = async {
-            let openid = self.providers.open(provider).await?;
-            openid.person_again(token).await
-        };
-        match person.await {
+        match Box::pin(self.providers.person_again(provider, token)).await {
             Ok(person) => {
-                let link = site.link(provider, &person.subject)?;
-                if site.state.linked_person(&site.tenant.id, &link) != Some(&key.principal) {
+                if people::linked(&site.state, provider, &person.subject) != Some(&key.principal) {
                     tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, "it answered for another person: the login ends");
                     return Some(Err(()));
                 }
@@ -212,8 +232,8 @@ impl Inner {
                 let next = next.map_or_else(|| login.provider_token.clone(), String::into_bytes);
                 Some(Ok((named(provider, &person.groups), next)))
             }
-            Err(OpenIdError::Refused(_)) => Some(Err(())),
-            Err(error @ OpenIdError::Unusable(_)) => {
+            Err(ProviderError::Refused(_)) => Some(Err(())),
+            Err(error @ ProviderError::Unusable(_)) => {
                 tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, %error, "a login goes on unasked");
                 None
             }
@@ -221,11 +241,9 @@ impl Inner {
     }
 
     /// Ends a login, in the person's name.
-    pub(crate) async fn end(&self, site: &Site, key: &ApiKey, visit: &Visit) -> Result<(), Answer> {
+    pub(crate) async fn end(&self, key: &ApiKey, visit: &Visit) -> Result<(), Answer> {
         let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
-        let entry = self.entry(&site.tenant.id, &key.principal, visit, revoke);
-        let actor = Actor { key: Some(key.id.clone()), via: Via::ApiKey, ..entry.actor };
-        match self.port.propose(Entry { actor, ..entry }).await {
+        match self.port.propose(self.entry_by(key, visit, revoke)).await {
             // It had ended already.
             Ok(_) | Err(NotProposed::Rejected(_)) => Ok(()),
             Err(NotProposed::NotNow(why)) => Err(later(&why)),
@@ -241,11 +259,15 @@ pub(crate) async fn revoke(
 ) -> Result<Answer, Answer> {
     let site = inner.site(&tenant, &visit)?;
     let given: Option<Refresh> = site.sealer.open(Purpose::Refresh, visit.get("token"));
-    if let Some(given) = given {
-        inner.port.wait(given.index).await;
+    let access = || inner.own.verify(&site.state, &Token::parse(visit.get("token"))?, site.now)?.ok();
+    let given = given
+        .map(|given| (given.key, given.index))
+        .or_else(|| access().map(|access| (access.sid, access.idx)));
+    if let Some((key, index)) = given {
+        inner.port.wait(index).await;
         let site = inner.site(&tenant, &visit)?;
-        if let Some((key, _)) = login_of(&site, &given.key, site.now) {
-            inner.end(&site, key, &visit).await?;
+        if let Some((key, _)) = site.login(&key) {
+            inner.end(key, &visit).await?;
         }
     }
     // Whoever gives back a token that is none has reached what it wanted.

@@ -16,8 +16,9 @@ use only1mcp_domain::limits;
 use crate::answer::{Answer, refuse};
 
 /// How long the body of a request may take to arrive.
-const BODY_TIME: Duration = Duration::from_secs(10);
+pub(crate) const BODY_TIME: Duration = Duration::from_secs(10);
 
+#[derive(Default)]
 pub(crate) struct Visit {
     pub(crate) source: Option<IpAddr>,
     pub(crate) user_agent: String,
@@ -56,6 +57,11 @@ impl<S: Send + Sync> FromRequest<S> for Visit {
 }
 
 impl Visit {
+    /// A request of which nothing else counts than where it comes from.
+    pub(crate) fn from(source: Option<IpAddr>) -> Self {
+        Self { source, ..Self::default() }
+    }
+
     /// Returns a parameter; empty if there is none.
     pub(crate) fn get(&self, name: &str) -> &str {
         self.parameters.get(name).and_then(Option::as_deref).unwrap_or_default()

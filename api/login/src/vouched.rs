@@ -2,13 +2,12 @@
 //! Source: draft-ietf-oauth-identity-assertion-authz-grant ("ID-JAG").
 
 use http::StatusCode;
-use only1mcp_domain::secret;
-use only1mcp_identity::{ADMINISTRATION, TOKEN_MS, Token};
+use only1mcp_identity::{ADMINISTRATION, Token};
 use serde_json::json;
 
 use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
-use crate::let_in::{Arrival, NotLetIn};
+use crate::let_in::{Arrival, NotLetIn, login_id};
 use crate::site::Site;
 use crate::visit::Visit;
 
@@ -21,11 +20,11 @@ impl Inner {
         let invalid = |why: &str| refuse("invalid_grant", &format!("the assertion is not taken: {why}"));
         let token = Token::parse(visit.get("assertion")).ok_or_else(|| invalid("it is none"))?;
         let provider =
-            site.state.login_providers(&site.tenant.id).find(|known| known.issuer == *token.issuer());
+            site.state.login_providers(&site.tenant.id).find(|known| known.realm() == *token.issuer());
         let provider = provider.ok_or_else(|| invalid("this tenant does not know its issuer"))?;
         let vouched = self.tokens.vouched(provider, &token, &site.issuer, site.now).await;
         let vouched = vouched.map_err(|why| {
-            self.port.unauthenticated(visit.source);
+            self.port.failed(Some(provider), visit.source);
             invalid(&why.to_string())
         })?;
         if !["", vouched.client_id.as_str()].contains(&visit.get("client_id")) {
@@ -35,13 +34,11 @@ impl Inner {
             site.resource(&vouched.resource).filter(|resource| !resource.ends_with(ADMINISTRATION));
         let resource =
             resource.ok_or_else(|| refuse("invalid_target", "the resource is none of this server"))?;
-        // Each assertion counts once in the whole cluster, because it names the login.
-        let cluster = site.state.cluster.as_ref().ok_or_else(|| later("the cluster is not formed yet"))?;
-        let once = secret::mac(&cluster.key_hash_key, &format!("{} vouched {}", provider.issuer, vouched.id));
-        let id = once.0.first_chunk::<8>().map(|first| secret::key_id(*first));
-        let client = &vouched.client_id;
-        let arrival = Arrival { provider, person: &vouched.person, client, lasts_ms: TOKEN_MS, id };
-        let (key, index) = self.log_in(site, &arrival, visit).await.map_err(|why| match why {
+        let key = login_id(&site.state, &format!("{} vouched {}", token.issuer(), vouched.id));
+        let (person, client, lasts_ms) = (&vouched.person, &vouched.client_id, site.token_ms());
+        let arrival =
+            Arrival { provider, person, client, lasts_ms, id: &key, has_browser: false, roles: Vec::new() };
+        let index = self.log_in(&arrival, visit).await.map_err(|why| match why {
             NotLetIn::Refused(why) => invalid(&why),
             NotLetIn::NotNow => later("no majority of the cluster answers"),
         })?;

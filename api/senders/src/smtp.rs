@@ -52,7 +52,7 @@ async fn connect(mail: &Mail<'_>, greeting: &ClientId) -> Result<Box<AsyncSmtpCo
     let mut connection = Box::new(connected.map_err(failed("the connection", "check its host and port"))?);
     if let Some(tls) = tls_later {
         let secured = connection.starttls(tls, greeting).await;
-        secured.map_err(failed("STARTTLS", "switch that on there, or use smtps://"))?;
+        secured.map_err(failed("the step STARTTLS", "switch that on there, or use smtps://"))?;
     }
     Ok(connection)
 }

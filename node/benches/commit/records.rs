@@ -103,6 +103,7 @@ pub fn form(address: SocketAddr) -> FormCluster {
             rotated_from: None,
             token: None,
             login: None,
+            run_as: None,
         },
         key_hash_key: Secret32(HostEntropy.bytes()),
         session_key: Secret32(HostEntropy.bytes()),

@@ -234,7 +234,11 @@ async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
         ("RESOURCE", "resource"),
         ("OUTCOME", "outcome"),
         ("REASON", "reason"),
+        ("IMPERSONATOR", "impersonator"),
     ];
+    let has_one = records.iter().any(|record| record.get("impersonator").is_some_and(Value::is_string));
+    let columns: Vec<_> =
+        columns.into_iter().filter(|(_, field)| has_one || *field != "impersonator").collect();
     session.printer.list(&columns, records)
 }
 
@@ -388,6 +392,7 @@ pub(super) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
         "tenant": event.tenant.as_str(),
         "kind": event.kind.name(),
         "actor": format!("{}/{}", event.actor.tenant, event.actor.id),
+        "impersonator": event.impersonator.as_ref().map(|by| format!("{}/{}", by.tenant, by.id)),
         "action": event.action,
         "resource": resource,
         "outcome": "",

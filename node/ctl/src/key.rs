@@ -177,7 +177,9 @@ pub(super) async fn end_logins(
     write: WriteArgs,
 ) -> anyhow::Result<()> {
     let keys = all(session, &tenant, &principal).await?.into_iter();
-    let logins = keys.filter(|record| record.status == "active").filter_map(|record| record.key);
+    let logins = keys
+        .filter(|record| ["active", "waiting"].contains(&&*record.status))
+        .filter_map(|record| record.key);
     let logins: Vec<String> = logins.filter(|key| key.login.is_some()).map(|key| key.id).collect();
     for (position, key_id) in logins.iter().enumerate() {
         let write = if position == 0 { write } else { write.with_new_command_id() };
@@ -249,6 +251,8 @@ fn to_json(record: &pb::KeyRecord) -> Value {
         "client": key.login.as_ref().map(|login| &login.client),
         "second_factor": key.login.as_ref().map(|login| login.second_factor),
         "renewed_at": key.login.as_ref().map(|login| time_text(login.renewed_at_ms)),
+        "impersonator": key.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
+        "reason": key.run_as.as_ref().map(|by| &by.reason),
         "revision": record.revision,
     })
 }

@@ -31,6 +31,7 @@ mod login;
 mod nodes;
 mod output;
 mod parse;
+mod person;
 mod price;
 mod price_discount;
 mod price_import;

@@ -6,10 +6,10 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
-use super::key;
 use super::parse::{pair, set_pairs, time_text};
 use super::session::Session;
 use super::write::{ConditionalArgs, WriteArgs};
+use super::{key, person};
 
 #[derive(Subcommand, Debug)]
 pub(super) enum Command {
@@ -62,6 +62,8 @@ pub(super) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
+    #[command(flatten)]
+    Person(person::Command),
     /// Deletes a principal with its keys and grants.
     Delete {
         #[command(flatten)]
@@ -73,10 +75,10 @@ pub(super) enum Command {
 
 #[derive(Args, Debug)]
 pub(super) struct Who {
-    id: String,
+    pub(super) id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
-    tenant: String,
+    pub(super) tenant: String,
 }
 
 #[derive(ValueEnum, Clone, Copy, Debug, Default)]
@@ -124,6 +126,7 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Enable { who, write } => update(session, who, write, |p| p.enabled = true).await,
         Command::Disable { who, write } => update(session, who, write, |p| p.enabled = false).await,
         Command::Logout { who, write } => key::end_logins(session, who.tenant, who.id, write).await,
+        Command::Person(command) => person::run(session, command).await,
         Command::Delete { who, write } => delete(session, who, write).await,
     }
 }

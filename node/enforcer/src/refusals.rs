@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::activity::{Caller, Record, Refusal, Unauthenticated};
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
@@ -16,6 +16,8 @@ use only1mcp_domain::time::TimestampMs;
 const KINDS_MAX: usize = 10_000;
 /// The most source addresses distinguished within one second. The most frequent of them are named in the event.
 const SOURCES_MAX: usize = 10_000;
+/// The most providers distinguished within one second. Failures at further ones name none.
+const PROVIDERS_MAX: usize = 32;
 
 /// The tenant of the trail, the caller's tenant and id, the reason, and the limit that left no room.
 type Kind = (TenantId, TenantId, PrincipalId, Reason, Option<AccountKey>);
@@ -25,7 +27,15 @@ struct Second {
     kinds: BTreeMap<Kind, (u32, Option<Box<Refusal>>)>,
     /// Refusals beyond `KINDS_MAX`, by the tenant of their trail.
     others: BTreeMap<TenantId, Box<Refusal>>,
-    unauthenticated: u64,
+    unauthenticated: BTreeMap<LoginPlace, Failed>,
+}
+
+/// The provider at which somebody tried to log in; `None` for keys and tokens.
+type LoginPlace = Option<(TenantId, RecordId)>;
+
+#[derive(Debug, Default)]
+struct Failed {
+    count: u64,
     sources: BTreeMap<IpAddr, u64>,
     first_at: TimestampMs,
     last_at: TimestampMs,
@@ -73,17 +83,20 @@ impl Fold {
     }
 
     /// Counts a failed authentication, which never becomes an event of its own.
-    pub(crate) fn unauthenticated(&self, source: Option<IpAddr>, now: TimestampMs) {
+    pub(crate) fn unauthenticated(&self, at: LoginPlace, source: Option<IpAddr>, now: TimestampMs) {
         let mut second = self.second.lock().unwrap_or_else(PoisonError::into_inner);
-        if second.unauthenticated == 0 {
-            second.first_at = now;
+        let has_room =
+            second.unauthenticated.len() < PROVIDERS_MAX || second.unauthenticated.contains_key(&at);
+        let failed = second.unauthenticated.entry(at.filter(|_| has_room)).or_default();
+        if failed.count == 0 {
+            failed.first_at = now;
         }
-        second.last_at = now;
-        second.unauthenticated = second.unauthenticated.saturating_add(1);
+        failed.last_at = now;
+        failed.count = failed.count.saturating_add(1);
         if let Some(source) = source
-            && (second.sources.len() < SOURCES_MAX || second.sources.contains_key(&source))
+            && (failed.sources.len() < SOURCES_MAX || failed.sources.contains_key(&source))
         {
-            let count = second.sources.entry(source).or_insert(0);
+            let count = failed.sources.entry(source).or_insert(0);
             *count = count.saturating_add(1);
         }
     }
@@ -94,15 +107,16 @@ impl Fold {
         let folded = second.kinds.into_values().filter_map(|(_, folded)| folded);
         let mut records: Vec<Record> =
             folded.chain(second.others.into_values()).map(Record::Refusal).collect();
-        if second.unauthenticated > 0 {
-            let mut sources: Vec<(IpAddr, u64)> = second.sources.into_iter().collect();
+        for (provider, failed) in second.unauthenticated {
+            let mut sources: Vec<(IpAddr, u64)> = failed.sources.into_iter().collect();
             sources.sort_by(|a, b| b.1.cmp(&a.1).then(a.0.cmp(&b.0)));
             sources.truncate(Unauthenticated::SOURCES_MAX);
             records.push(Record::Unauthenticated(Unauthenticated {
-                count: second.unauthenticated,
+                provider,
+                count: failed.count,
                 sources,
-                first_at: second.first_at,
-                last_at: second.last_at,
+                first_at: failed.first_at,
+                last_at: failed.last_at,
             }));
         }
         records
@@ -211,7 +225,7 @@ mod tests {
     fn failed_logins_are_counted_by_source() {
         let fold = Fold::default();
         for i in 0..100u8 {
-            fold.unauthenticated(Some(IpAddr::from([10, 0, 0, i % 20])), TimestampMs(u64::from(i)));
+            fold.unauthenticated(None, Some(IpAddr::from([10, 0, 0, i % 20])), TimestampMs(u64::from(i)));
         }
         let records = fold.flush();
         let [Record::Unauthenticated(summary)] = &records[..] else { panic!("one summary") };

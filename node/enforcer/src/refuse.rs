@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use only1mcp_cluster::Refused;
 use only1mcp_domain::activity::{ItemKind, Refusal, trail};
+use only1mcp_domain::apply::Provider;
 use only1mcp_domain::decide::{Denial, Reason};
 use only1mcp_domain::ids::DecisionId;
+use only1mcp_domain::limits::FEATURE_LEVEL_PEOPLE;
 
 use crate::batcher::Progress;
 use crate::call::{CallFacts, NotAdmitted};
@@ -130,6 +132,14 @@ impl Enforcer {
     /// Counts a request without valid credentials.
     pub fn unauthenticated(&self, source: Option<IpAddr>) {
         self.metrics.unauthenticated();
-        self.fold.unauthenticated(source, self.now());
+        self.fold.unauthenticated(None, source, self.now());
+    }
+
+    /// Counts a failed login of which nobody knows whose it was.
+    pub fn login_failed(&self, provider: &Provider, source: Option<IpAddr>) {
+        let is_named = self.view().state.feature_level() >= FEATURE_LEVEL_PEOPLE;
+        let at = is_named.then(|| (provider.tenant.clone(), provider.id.clone()));
+        self.metrics.unauthenticated();
+        self.fold.unauthenticated(at, source, self.now());
     }
 }

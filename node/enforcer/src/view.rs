@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use imbl::OrdMap;
-use imbl::ordmap::DiffItem;
 use only1mcp_domain::State;
 use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::ids::TenantId;
@@ -134,28 +132,12 @@ impl ViewCell {
 /// Returns the tenants whose policy changed; `None` if all may have (the operators' own tenant affects every other).
 /// Both states share structure, so the cost depends on the changes, not on the size of the state.
 fn changed_tenants(old: &State, new: &State) -> Option<Vec<TenantId>> {
-    let mut tenants = BTreeSet::new();
-    tenants.extend(changed_keys(&old.tenants, &new.tenants).cloned());
-    tenants.extend(changed_keys(&old.principals, &new.principals).map(|(tenant, _)| tenant.clone()));
-    tenants.extend(changed_keys(&old.roles, &new.roles).map(|(tenant, _)| tenant.clone()));
-    tenants.extend(changed_keys(&old.grants, &new.grants).map(|(tenant, _)| tenant.clone()));
-    tenants.extend(changed_keys(&old.restrictions, &new.restrictions).map(|(tenant, _)| tenant.clone()));
-    tenants.extend(changed_keys(&old.denies, &new.denies).map(|(tenant, _)| tenant.clone()));
-    tenants.extend(changed_keys(&old.upstreams, &new.upstreams).map(|(tenant, _)| tenant.clone()));
-    for key in changed_keys(&old.api_keys, &new.api_keys) {
-        let holder = new.api_keys.get(key).or_else(|| old.api_keys.get(key));
-        tenants.extend(holder.map(|record| record.value.tenant.clone()));
-    }
+    // Every other kind counts, so that a new one cannot be forgotten here.
+    const NOT_COMPILED: [&str; 6] = ["budget", "discount", "exchange_rate", "metering", "price", "webhook"];
+    let changed = new.records_changed_since(old).into_iter().map(|(name, _)| name);
+    let tenants: BTreeSet<TenantId> =
+        changed.filter(|name| !NOT_COMPILED.contains(&&*name.kind)).map(|name| name.tenant).collect();
     if tenants.iter().any(TenantId::is_system) { None } else { Some(tenants.into_iter().collect()) }
-}
-
-fn changed_keys<'a, K: Ord + Clone, V: Clone + PartialEq>(
-    old: &'a OrdMap<K, V>,
-    new: &'a OrdMap<K, V>,
-) -> impl Iterator<Item = &'a K> {
-    old.diff(new).map(|item| match item {
-        DiffItem::Add(key, _) | DiffItem::Remove(key, _) | DiffItem::Update { new: (key, _), .. } => key,
-    })
 }
 
 #[cfg(test)]

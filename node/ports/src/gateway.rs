@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::apply::Holdings;
+use only1mcp_domain::apply::{Holdings, Protocol};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::decide::{Action, Decision, Reason};
 use only1mcp_domain::ids::{CallId, CommandId, Digest, McpSessionId, NodeId, TenantId, UpstreamId};
@@ -20,9 +20,10 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::{Admitted, CallFacts, ClusterPort, Enforcer};
 use only1mcp_gateway::ports::{
     AdmittedCall, CallRequest, CallerInfo, Confinement, Ending, Enforcement, Identity, Login, Receipt,
-    Refused, SessionPermit,
+    Refused, SessionPermit, TokenRefused,
 };
 use only1mcp_identity::{OwnTokens, Token, TokenError, Tokens};
+use only1mcp_login::Logins;
 use tokio::sync::broadcast;
 use tokio::time::{Duration, Instant, timeout};
 
@@ -37,6 +38,7 @@ pub struct GatewayPort {
     personal: Arc<dyn PersonalPort>,
     tokens: Arc<Tokens>,
     own: Arc<OwnTokens>,
+    logins: Logins,
 }
 
 impl GatewayPort {
@@ -45,29 +47,41 @@ impl GatewayPort {
         cluster: Arc<dyn ClusterPort>,
         personal: Arc<dyn PersonalPort>,
         (tokens, own): (Arc<Tokens>, Arc<OwnTokens>),
+        logins: Logins,
     ) -> Self {
-        Self { enforcer, cluster, personal, tokens, own }
+        Self { enforcer, cluster, personal, tokens, own, logins }
     }
 
-    async fn find_by_token(&self, tenant: &TenantId, text: &str) -> Result<Identity, TokenError> {
+    async fn find_by_token(
+        &self,
+        tenant: &TenantId,
+        text: &str,
+        source: Option<IpAddr>,
+    ) -> Result<Identity, TokenError> {
         let token = Token::parse(text).ok_or(TokenError::Untrusted)?;
         if let Some(found) = self.find_login(tenant, &token).await {
             return found;
         }
         let view = self.enforcer.view();
-        let (state, now) = (&view.state, view.now());
-        let ids = state.lookup.keys_by_issuer(tenant, token.issuer());
-        let keys = ids.filter_map(|id| state.api_keys.get(id)).map(|record| &record.value);
-        let valid: Vec<&ApiKey> = keys.filter(|key| key.check(now).is_ok()).collect();
-        let key = self.tokens.find(&token, &valid, self.enforcer.now()).await?;
-        Ok(Identity { tenant: key.tenant.clone(), principal: key.principal.clone(), key: key.id.clone() })
+        let why = match self.tokens.find_key(&view.state, tenant, &token, self.enforcer.now()).await {
+            Ok(key) => {
+                return Ok(Identity {
+                    tenant: tenant.clone(),
+                    principal: key.principal.clone(),
+                    key: key.id.clone(),
+                });
+            }
+            Err(why) => why,
+        };
+        let found = Box::pin(self.logins.by_foreign_token(tenant, &token, source)).await;
+        let (principal, key) = found.map_err(|other| other.max(why))?;
+        Ok(Identity { tenant: tenant.clone(), principal, key })
     }
 
     /// Finds a login by a token of this cluster; `None` for a token of another issuer.
     async fn find_login(&self, tenant: &TenantId, token: &Token<'_>) -> Option<Result<Identity, TokenError>> {
         let view = self.enforcer.view();
-        let secret = &view.state.cluster.as_ref()?.session_key;
-        let access = match self.own.verify(secret, token, self.enforcer.now())? {
+        let access = match self.own.verify(&view.state, token, self.enforcer.now())? {
             Ok(access) if access.administers() => return Some(Err(TokenError::Audience)),
             Ok(access) => access,
             Err(why) => return Some(Err(why)),
@@ -164,11 +178,15 @@ impl Enforcement for GatewayPort {
         tenant: &'a TenantId,
         token: &'a str,
         source: Option<IpAddr>,
-    ) -> BoxFuture<'a, Result<Identity, String>> {
+    ) -> BoxFuture<'a, Result<Identity, TokenRefused>> {
         Box::pin(async move {
-            self.find_by_token(tenant, token).await.map_err(|why| {
+            self.find_by_token(tenant, token, source).await.map_err(|why| {
                 self.enforcer.unauthenticated(source);
-                why.to_string()
+                match why {
+                    TokenError::Scope(scopes) => TokenRefused::LacksScope(scopes),
+                    TokenError::NotNow => TokenRefused::NotNow,
+                    why => TokenRefused::Invalid(why.to_string()),
+                }
             })
         })
     }
@@ -180,11 +198,19 @@ impl Enforcement for GatewayPort {
             let named = resource.split_once("://").map(|(_, named)| named);
             named.is_some_and(|named| named.eq_ignore_ascii_case(address))
         };
-        for provider in state.login_providers(tenant) {
+        for provider in state.browser_providers(tenant) {
             let resources = state.tenants.get(tenant).map(|record| provider.resources(&record.value));
             if let Some(resource) = resources.into_iter().flatten().find(is_here) {
                 return Some(Login { resource, issuers: vec![provider.own_issuer()] });
             }
+        }
+        let mut trusted =
+            state.login_providers(tenant).filter(|provider| provider.protocol() == Protocol::Tokens);
+        if let Some(provider) = trusted.find(|provider| is_here(&provider.audience)) {
+            return Some(Login {
+                resource: provider.audience.clone(),
+                issuers: vec![provider.issuer.clone()],
+            });
         }
         let is_for_address = |rule: &TokenRule| {
             let named = rule.audience.split_once("://").map(|(_, named)| named.trim_end_matches('/'));

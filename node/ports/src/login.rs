@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::{Opened, PersonalPort};
+use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::{ApiKeyId, NodeId};
-use only1mcp_domain::model::{Principal, SlotPart};
+use only1mcp_domain::model::{Confidential, Principal, SlotPart};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -57,19 +58,49 @@ impl LoginPort for LoginCluster {
         })
     }
 
-    fn mail_address(&self, state: &State, person: &Principal) -> String {
-        let Some(personal) = &person.personal else { return person.email.clone() };
-        let Opened::Open { fields, .. } = self.personal.open(state, SlotPart::After, &personal.slot) else {
-            return String::new();
+    fn catch_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let Some(index) = self.cluster.read_index(Instant::now() + DEADLINE).await else { return false };
+            self.wait(index).await;
+            self.enforcer.view().applied >= index
+        })
+    }
+
+    fn open_person(&self, state: &State, person: &Principal) -> Option<Principal> {
+        let mut open = Principal { personal: None, ..person.clone() };
+        let Some(personal) = &person.personal else { return Some(open) };
+        let (fields, attributes) = match self.personal.open(state, SlotPart::After, &personal.slot) {
+            Opened::Open { fields, attributes } => (fields, attributes),
+            Opened::Erased => return Some(open),
+            Opened::Elsewhere(_) | Opened::Sealed => return None,
         };
-        fields.into_iter().find(|(name, _)| name == "email").map(|(_, value)| value).unwrap_or_default()
+        let field =
+            |wanted: &str| fields.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.clone());
+        (open.display_name, open.email) = (field("display_name")?, field("email")?);
+        open.attributes.extend(attributes);
+        Some(open)
+    }
+
+    fn open(&self, state: &State, sealed: &Confidential) -> Option<String> {
+        let Some(slot) = &sealed.slot else { return Some(sealed.text.clone()) };
+        match self.personal.open(state, SlotPart::Secrets, slot) {
+            Opened::Open { fields, .. } => fields.into_iter().next().map(|(_, text)| text),
+            // The cluster was restored without its key table.
+            Opened::Erased => Some(String::new()),
+            Opened::Elsewhere(_) | Opened::Sealed => None,
+        }
     }
 
     fn authenticate(&self, presented: &str, source: Option<IpAddr>) -> Option<ApiKeyId> {
-        self.enforcer.authenticate(presented, source).ok().map(|(_, _, key)| key)
+        let (_, _, key) = self.enforcer.authenticate(presented, source).ok()?;
+        self.enforcer.key_used(&key);
+        Some(key)
     }
 
-    fn unauthenticated(&self, source: Option<IpAddr>) {
-        self.enforcer.unauthenticated(source);
+    fn failed(&self, provider: Option<&Provider>, source: Option<IpAddr>) {
+        match provider {
+            Some(provider) => self.enforcer.login_failed(provider, source),
+            None => self.enforcer.unauthenticated(source),
+        }
     }
 }

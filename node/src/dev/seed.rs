@@ -150,7 +150,7 @@ pub async fn people(cluster: &Cluster, demo_port: u16) -> anyhow::Result<()> {
         enabled: true,
         ..model::Provider::default()
     };
-    let plain = model::PlainRecord { kind: Some(model::plain_record::Kind::Provider(provider)) };
+    let plain = model::PlainRecord { kind: Some(model::plain_record::Kind::Provider(Box::new(provider))) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing: true }];
     let request = pb::ApplyRequest { records, ..pb::ApplyRequest::default() };

@@ -283,9 +283,17 @@ impl Joined {
             personal: self.personal.clone(),
         };
         let tokens = Arc::new(Tokens::new(issuers.clone()));
-        let login = only1mcp_login::router(Arc::new(login), issuers.clone(), (own.clone(), tokens.clone()));
-        let gateway_port =
-            Arc::new(GatewayPort::new(enforcer.clone(), cluster, self.personal.clone(), (tokens, own)));
+        let strangers = Arc::new(FromIssuers(only1mcp_gateway::Outbound::public(OUTBOUND_CONNECT_TIMEOUT)));
+        let ways = only1mcp_login::Ways { providers: issuers.clone(), strangers };
+        let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
+        let login = logins.router();
+        let gateway_port = Arc::new(GatewayPort::new(
+            enforcer.clone(),
+            cluster,
+            self.personal.clone(),
+            (tokens, own),
+            logins,
+        ));
         let limits = only1mcp_gateway::Config {
             body_bytes_max: config.http.body_bytes_max,
             upstream_authorities: authorities.upstreams,

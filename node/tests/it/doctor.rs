@@ -111,6 +111,7 @@ pub fn form() -> Command {
             rotated_from: None,
             token: None,
             login: None,
+            run_as: None,
         },
         key_hash_key: Secret32([8; 32]),
         session_key: Secret32([9; 32]),

@@ -53,6 +53,7 @@ mod membership;
 mod moto;
 mod pages;
 mod peers;
+mod people;
 mod permits;
 mod policy;
 mod proofs;

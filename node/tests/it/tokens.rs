@@ -24,7 +24,7 @@ pub struct Provider {
 
 impl Provider {
     /// `back` is where people who log in for the gateway are sent back to.
-    async fn start(port: u16, back: &str) -> Self {
+    pub async fn start(port: u16, back: &str) -> Self {
         let node = peer("node");
         let folder = node.parent().unwrap().parent().unwrap().join("oidc-provider");
         let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/peers/provider.mjs");
@@ -52,7 +52,7 @@ impl Provider {
     }
 
     /// Gets a token for a client, as a workload does.
-    async fn token(&self, client: &str, audience: &str) -> String {
+    pub async fn token(&self, client: &str, audience: &str) -> String {
         let form = format!(
             "grant_type=client_credentials&client_id={client}&client_secret=secret&scope=call&resource={audience}"
         );

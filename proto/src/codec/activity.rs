@@ -329,6 +329,8 @@ impl From<&Unauthenticated> for log::Unauthenticated {
     fn from(failures: &Unauthenticated) -> Self {
         let sources = failures.sources.iter();
         Self {
+            tenant: failures.provider.as_ref().map(|(tenant, _)| tenant.to_wire()),
+            provider: failures.provider.as_ref().map(|(_, id)| id.to_wire()),
             count: failures.count,
             sources: sources
                 .map(|(ip, count)| log::UnauthenticatedSource { ip: ip.to_string(), count: *count })
@@ -345,7 +347,9 @@ impl TryFrom<log::Unauthenticated> for Unauthenticated {
     fn try_from(wire: log::Unauthenticated) -> Result<Self, DecodeError> {
         let source =
             |s: log::UnauthenticatedSource| Ok((parsed("UnauthenticatedSource.ip", &s.ip)?, s.count));
+        let tenant = optional_text("Unauthenticated.tenant", wire.tenant.as_deref())?;
         Ok(Self {
+            provider: tenant.zip(optional_text("Unauthenticated.provider", wire.provider.as_deref())?),
             count: wire.count,
             sources: wire.sources.into_iter().map(source).collect::<Result<_, DecodeError>>()?,
             first_at: TimestampMs(wire.first_at_ms),

@@ -94,6 +94,9 @@ fn write(command: &Command) -> Kind {
         Command::RecoverAdmin { key } => Kind::RecoverAdmin(key.into()),
         Command::LogIn(login) => Kind::LogIn((&**login).into()),
         Command::RenewLogin(renewal) => Kind::RenewLogin((&**renewal).into()),
+        Command::Prove(proof) => Kind::Prove((&**proof).into()),
+        Command::ResetCredential(reset) => Kind::ResetCredential(reset.into()),
+        Command::Provision(told) => Kind::Provision((&**told).into()),
         Command::Record(RecordCommand::PutRole { role, if_revision }) => {
             Kind::PutRole(log::PutRole { role: Some(role.into()), if_revision: *if_revision })
         }
@@ -255,6 +258,9 @@ impl TryFrom<log::Command> for Command {
             Kind::Change(c) => Self::Change(c.try_into()?),
             Kind::LogIn(c) => Self::LogIn(Box::new(c.try_into()?)),
             Kind::RenewLogin(c) => Self::RenewLogin(Box::new(c.try_into()?)),
+            Kind::Prove(c) => Self::Prove(Box::new(c.try_into()?)),
+            Kind::ResetCredential(c) => Self::ResetCredential(c.try_into()?),
+            Kind::Provision(c) => Self::Provision(Box::new(c.try_into()?)),
             Kind::PutWebhook(c) => Self::Record(RecordCommand::PutWebhook {
                 webhook: Box::new(record("PutWebhook.webhook", c.webhook)?),
                 keep_key: c.keep_key,

@@ -36,6 +36,7 @@ impl From<&Renewal> for log::Renewal {
             tenant: renewal.tenant.to_wire(),
             key: renewal.key.to_wire(),
             renewals: renewal.renewals,
+            refused: renewal.refused,
             groups: renewal.groups.clone().map(|names| log::Groups { names }),
             provider_token: renewal.provider_token.clone().into(),
         }
@@ -50,6 +51,7 @@ impl TryFrom<log::Renewal> for Renewal {
             tenant: text("Renewal.tenant", &wire.tenant)?,
             key: text("Renewal.key", &wire.key)?,
             renewals: wire.renewals,
+            refused: wire.refused,
             groups: wire.groups.map(|groups| groups.names),
             provider_token: wire.provider_token.to_vec(),
         })

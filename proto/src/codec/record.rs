@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{AnyRecord, Link, Note, Provider, RecordName};
+use only1mcp_domain::apply::{AnyRecord, RecordName};
 use only1mcp_domain::command::{Changes, RecordChange, RecordWrite};
 use only1mcp_domain::ids::SourceId;
 use only1mcp_domain::row::RowValue;
@@ -12,91 +12,10 @@ use prost::Message as _;
 use super::entry::{read_signed, write_signed};
 use super::error::DecodeError;
 use super::parts::{Decoded, Text as _, record, required, text};
+use super::plain::write_plain;
 use crate::log::any_record::Kind;
 use crate::log::row::Kind as Row;
 use crate::{log, model};
-
-/// Converts the kinds of `records.proto`. A field is text, or (after `in`) an identifier.
-macro_rules! plain_records {
-    ($($kind:ident in { $($id:ident),* } { $($field:ident),* })*) => {
-        /// Returns the record's message; `None` for kinds with a message of their own in log and rows.
-        fn write_plain(record: &AnyRecord) -> Option<model::PlainRecord> {
-            let kind = match record {
-                $(AnyRecord::$kind(record) => model::plain_record::Kind::$kind(model::$kind {
-                    $($id: record.$id.to_wire(),)*
-                    $($field: record.$field.clone(),)*
-                }),)*
-                _ => return None,
-            };
-            Some(model::PlainRecord { kind: Some(kind) })
-        }
-
-        impl model::PlainRecord {
-            /// Puts a record that names no tenant into `tenant`.
-            pub fn within(mut self, tenant: &str) -> Self {
-                match &mut self.kind {
-                    $(Some(model::plain_record::Kind::$kind(record)) if record.tenant.is_empty() => {
-                        tenant.clone_into(&mut record.tenant);
-                    })*
-                    _ => {}
-                }
-                self
-            }
-        }
-
-        impl TryFrom<model::PlainRecord> for AnyRecord {
-            type Error = DecodeError;
-
-            fn try_from(wire: model::PlainRecord) -> Result<Self, DecodeError> {
-                Ok(match required("PlainRecord.kind", wire.kind)? {
-                    $(model::plain_record::Kind::$kind(record) => Self::$kind($kind {
-                        $($id: text(concat!(stringify!($kind), ".", stringify!($id)), &record.$id)?,)*
-                        $($field: record.$field,)*
-                    }),)*
-                })
-            }
-        }
-    };
-}
-
-plain_records! {
-    Note in { tenant, id } { title, description, link }
-    Provider in { tenant, id } {
-        title, issuer, client_id, client_secret, scopes, address, groups_claim, roles, mail_domains,
-        known_people_only, enabled, session_ms, idle_ms
-    }
-    Link in { tenant, id, provider, principal } {}
-}
-
-/// Stands for a secret that is not shown. Whoever sends it back keeps the secret.
-pub const HIDDEN_SECRET: &str = "[hidden]";
-
-impl model::PlainRecord {
-    /// Replaces the record's secret, if it has one, by what `shown` returns.
-    pub fn replace_secret(&mut self, shown: impl FnOnce(&str) -> String) {
-        if let Some(model::plain_record::Kind::Provider(provider)) = &mut self.kind
-            && !provider.client_secret.is_empty()
-        {
-            provider.client_secret = shown(&provider.client_secret);
-        }
-    }
-
-    /// Fills in an absent secret from the stored record. Whoever changes where the secret is sent must know it.
-    pub fn fill_secret_from(&mut self, stored: Option<&AnyRecord>) {
-        let Some(model::plain_record::Kind::Provider(wanted)) = &mut self.kind else { return };
-        if !["", HIDDEN_SECRET].contains(&wanted.client_secret.as_str()) {
-            return;
-        }
-        wanted.client_secret = match stored {
-            Some(AnyRecord::Provider(stored))
-                if (&wanted.issuer, &wanted.client_id) == (&stored.issuer, &stored.client_id) =>
-            {
-                stored.client_secret.clone()
-            }
-            _ => String::new(),
-        };
-    }
-}
 
 impl From<&AnyRecord> for log::AnyRecord {
     fn from(record: &AnyRecord) -> Self {

@@ -160,6 +160,7 @@ impl Gen {
             Record::SessionOpened(self.session_event()),
             Record::SessionClosed(self.session_event()),
             Record::Unauthenticated(Unauthenticated {
+                provider: None,
                 count: self.number(),
                 sources: self.list(|g| (g.ip(), g.number())),
                 first_at: self.time(),

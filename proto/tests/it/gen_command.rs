@@ -88,6 +88,7 @@ impl Gen {
         entries.extend(self.later_webhook_commands().into_iter().map(|command| separate.entry(command)));
         entries.extend(self.change_entries());
         entries.extend(self.token_entries());
+        entries.extend(self.people_entries());
         entries
     }
 

@@ -182,6 +182,7 @@ impl Gen {
             rotated_from: self.option(Gen::key_id),
             token: None,
             login: None,
+            run_as: None,
         }
     }
 
@@ -202,6 +203,8 @@ impl Gen {
 
     fn permission(&mut self) -> Permission {
         let mut all = Permission::PLAIN.to_vec();
+        // Stored forms are older than this one.
+        all.retain(|permission| *permission != Permission::UserImpersonate);
         all.push(Permission::ToolView(self.glob()));
         all.push(Permission::ToolExecute(self.glob()));
         self.pick(&all)

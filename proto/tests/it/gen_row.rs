@@ -33,6 +33,7 @@ impl Gen {
         all.extend(self.later_webhook_rows());
         all.extend(self.change_rows());
         all.extend(self.token_rows());
+        all.extend(self.people_rows());
         all
     }
 

@@ -24,11 +24,11 @@ impl Gen {
         ApiKey { token: Some(Box::new(token)), ..self.api_key() }
     }
 
-    fn record_id(&mut self) -> RecordId {
+    pub fn record_id(&mut self) -> RecordId {
         RecordId::new(self.slug()).unwrap()
     }
 
-    fn login_key(&mut self) -> ApiKey {
+    pub fn login_key(&mut self) -> ApiKey {
         let login = Login {
             provider: self.record_id(),
             client: self.text(),
@@ -36,14 +36,16 @@ impl Gen {
             renewals: self.number(),
             renewed_at: self.time(),
             provider_token: format!("{HIDDEN}{}", self.text()).into_bytes(),
+            waits: false,
+            idle_ms: 0,
+            roles: Vec::new(),
         };
         ApiKey { login: Some(Box::new(login)), ..self.api_key() }
     }
 
-    fn provider(&mut self) -> Provider {
+    pub fn provider(&mut self) -> Provider {
+        let empty = Provider::new(self.tenant_id(), self.record_id());
         Provider {
-            tenant: self.tenant_id(),
-            id: self.record_id(),
             title: self.text(),
             issuer: self.text(),
             client_id: self.text(),
@@ -57,6 +59,7 @@ impl Gen {
             enabled: self.flag(),
             session_ms: self.number(),
             idle_ms: self.number(),
+            ..empty
         }
     }
 
@@ -72,6 +75,7 @@ impl Gen {
             key: g.login_key(),
         };
         let renewal = Renewal {
+            refused: false,
             tenant: g.tenant_id(),
             key: g.key_id(),
             renewals: g.number(),

@@ -208,6 +208,10 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
                 Type::Uint64 => {
                     prost::encoding::uint64::encode(number, &u64::from(number + item), &mut bytes)
                 }
+                // Its sealed form is among the rows.
+                Type::Message if field.type_name().ends_with(".Confidential") => {
+                    prost::encoding::bytes::encode(number, &b"\x0a\x04text".to_vec(), &mut bytes);
+                }
                 Type::Message => {
                     let entry = field.type_name().rsplit('.').next();
                     let entry = message.nested_type.iter().find(|nested| Some(nested.name()) == entry);
@@ -225,17 +229,24 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
 #[test]
 fn plain_records_keep_their_bytes() {
     let kinds = message("only1mcp.model.v1", "PlainRecord").field;
-    for kind in kinds {
+    // The number of fields of each earlier form.
+    let earlier = |kind: &str| if kind == "provider" { vec![15] } else { Vec::new() };
+    let forms = kinds.iter().flat_map(|kind| {
+        (1..).zip(earlier(kind.name()).into_iter().chain([usize::MAX])).map(move |form| (kind, form))
+    });
+    for (kind, (version, fields)) in forms {
         let name = kind.type_name().rsplit('.').next().unwrap();
         let (mut record, mut row) = (Vec::new(), Vec::new());
         let number = u32::try_from(kind.number()).unwrap();
-        let content = full_message(&message("only1mcp.model.v1", name));
+        let mut form = message("only1mcp.model.v1", name);
+        form.field.truncate(fields);
+        let content = full_message(&form);
         prost::encoding::bytes::encode(number, &content, &mut record);
         prost::encoding::uint64::encode(1, &7, &mut row);
         prost::encoding::bytes::encode(2, &record, &mut row);
         let mut bytes = Vec::new();
         prost::encoding::bytes::encode(112, &row, &mut bytes);
-        let stored = golden(format!("record.{}.v1.hex", kind.name()), &bytes);
+        let stored = golden(format!("record.{}.v{version}.hex", kind.name()), &bytes);
         let row = decode_row(Table::PlainRecords, &stored).unwrap();
         assert_eq!(encode_row(&row), stored, "every field of {name} is read and written");
     }

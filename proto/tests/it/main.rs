@@ -16,6 +16,7 @@ mod gen_cost;
 mod gen_epoch;
 mod gen_ledger;
 mod gen_model;
+mod gen_people;
 mod gen_record;
 mod gen_resident;
 mod gen_retention;

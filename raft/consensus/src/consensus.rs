@@ -123,7 +123,7 @@ impl Consensus {
             acked: Arc::new(AckedLogs::default()),
             promises: Arc::clone(&promises),
         };
-        let raft = Raft::build(options.node.0, config, network, log, machine)
+        let raft = Box::pin(Raft::build(options.node.0, config, network, log, machine))
             .await
             .map_err(|fatal| StartError::Raft { detail: fatal.to_string() })?;
         directory.watch(raft.metrics());

@@ -116,10 +116,10 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, tempfile::TempDir> for OnF
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn openraft_suite_in_memory() {
-    Suite::test_all(InMemory).await.unwrap();
+    Box::pin(Suite::test_all(InMemory)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn openraft_suite_on_files() {
-    Suite::test_all(OnFiles).await.unwrap();
+    Box::pin(Suite::test_all(OnFiles)).await.unwrap();
 }

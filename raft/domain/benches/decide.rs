@@ -175,6 +175,7 @@ fn key(tenant: &TenantId, principal: &PrincipalId) -> ApiKey {
         rotated_from: None,
         token: None,
         login: None,
+        run_as: None,
     }
 }
 

@@ -6,7 +6,7 @@ use crate::cost::Cost;
 use crate::decide::Reason;
 use crate::ids::{
     ApiKeyId, AuditIndex, CallId, DecisionId, Digest, GrantId, Incarnation, McpSessionId, NodeId,
-    PrincipalId, ProjectId, Revision, RoleId, TenantId, UpstreamId,
+    PrincipalId, ProjectId, RecordId, Revision, RoleId, TenantId, UpstreamId,
 };
 use crate::ledger::{AccountKey, Ask, Charge};
 use crate::model::{SealMode, Slot, Tags};
@@ -243,6 +243,8 @@ pub struct AuditRead {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unauthenticated {
+    /// Where they tried to log in, if they did. Feature level 11.
+    pub provider: Option<(TenantId, RecordId)>,
     pub count: u64,
     /// At most [`Unauthenticated::SOURCES_MAX`] sources. Failures from others are included in `count` only.
     pub sources: Vec<(IpAddr, u64)>,

@@ -15,8 +15,8 @@ use crate::ids::{
 use crate::ledger::AccountKey;
 use crate::model::{
     ApiKey, Budget, ClusterSettings, DenyRule, DutyId, Erased, Grant, Held, JoinToken, NewLogin, NodeRole,
-    Offer, PayloadDrop, Principal, Renewal, RetentionDays, Role, Slot, SubjectKey, Tenant, TenantStatus,
-    ToolRestriction, Upstream, Webhook,
+    Offer, PayloadDrop, Principal, Proof, Provision, Renewal, Reset, RetentionDays, Role, Slot, SubjectKey,
+    Tenant, TenantStatus, ToolRestriction, Upstream, Webhook,
 };
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::time::TimestampMs;
@@ -174,10 +174,14 @@ pub enum Command {
         key: ApiKey,
     },
 
-    // apply/login.rs
+    // apply/people/
     /// Lets in a person who proved itself at an identity provider. Feature level 10.
     LogIn(Box<NewLogin>),
     RenewLogin(Box<Renewal>),
+    /// These three need feature level 11.
+    Prove(Box<Proof>),
+    ResetCredential(Reset),
+    Provision(Box<Provision>),
 
     // apply/force_close.rs
     /// Posts in full what is lent to a node that is thought lost: from one account, or (`None`) from all.

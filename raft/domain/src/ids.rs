@@ -147,6 +147,19 @@ text_id!(
     /// A webhook, unique within its tenant.
     WebhookId, "webhook id", Name, limits::NAME_BYTES_MAX);
 
+/// Records about one person have its id. Both kinds of ids have the same form.
+impl From<&PrincipalId> for RecordId {
+    fn from(id: &PrincipalId) -> Self {
+        Self(id.0.clone())
+    }
+}
+
+impl From<&RecordId> for PrincipalId {
+    fn from(id: &RecordId) -> Self {
+        Self(id.0.clone())
+    }
+}
+
 /// The id of the operators' tenant.
 pub const SYSTEM_TENANT: &str = "system";
 

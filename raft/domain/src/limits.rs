@@ -40,6 +40,30 @@ pub const LOGIN_MS_MIN: u64 = 15 * 60_000;
 pub const LOGIN_MS_MAX: u64 = 30 * 24 * 3_600_000;
 /// How long a login's access token is good. A client that is in use renews it as often.
 pub const ACCESS_TOKEN_MS: u64 = 15 * 60_000;
+/// What a tenant may choose instead.
+pub const ACCESS_TOKEN_MS_MIN: u64 = 60_000;
+pub const ACCESS_TOKEN_MS_MAX: u64 = 3_600_000;
+/// How long an administrator's login may go unused, if the tenant does not say.
+pub const ADMINISTRATOR_IDLE_MS: u64 = 15 * 60_000;
+/// How long a person may take to log in.
+pub const LOGIN_STEPS_MS: u64 = 10 * 60_000;
+/// Failures in a row that lock a password or the second factors.
+pub const FAILURES_MAX: u32 = 5;
+/// How long they lock. Locks that no stranger can cause double each time, up to the second bound.
+pub const LOCK_MS: u64 = 15 * 60_000;
+pub const LOCK_MS_MAX: u64 = 24 * 3_600_000;
+/// How long an invitation to choose a password is good.
+pub const INVITATION_MS: u64 = 72 * 3_600_000;
+/// Backup codes of a person, if the tenant does not say.
+pub const BACKUP_CODES_DEFAULT: u32 = 10;
+pub const BACKUP_CODES_MAX: u32 = 20;
+/// How long somebody may act as another person.
+pub const RUN_AS_MS_MAX: u64 = 4 * 3_600_000;
+/// A document within a record, such as SAML metadata or certificates, in bytes.
+pub const DOCUMENT_BYTES_MAX: usize = 40 << 10;
+/// Groups that SCIM keeps in a tenant, and of one person.
+pub const SCIM_GROUPS_PER_TENANT_MAX: usize = 10_000;
+pub const SCIM_GROUPS_PER_PERSON_MAX: usize = 1_000;
 /// How long the id of a login is known at least, also if it has ended. A provider's assertion names one, so that it counts
 /// once, and must expire sooner.
 pub const ASSERTION_MS_MAX: u64 = 10 * 60_000;
@@ -207,7 +231,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this program supports.
-pub const FEATURE_LEVEL_MAX: u32 = 10;
+pub const FEATURE_LEVEL_MAX: u32 = 11;
 /// The feature level from which on nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which on the number of persons is limited, and members report when a destroyed generation key
@@ -250,6 +274,8 @@ pub const FEATURE_LEVEL_STANDARD_WEBHOOKS: u32 = 8;
 pub const FEATURE_LEVEL_RECORDS: u32 = 9;
 /// The feature level from which on tokens can prove an API key, and people log in through their company's identity provider.
 pub const FEATURE_LEVEL_TOKENS: u32 = 10;
+/// The level from which on there are providers of all types, credentials, SCIM and run-as, and idle logins are ended.
+pub const FEATURE_LEVEL_PEOPLE: u32 = 11;
 /// The feature level from which an adopted key table never returns the key of an erased person.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

@@ -8,6 +8,7 @@ use imbl::{OrdMap, OrdSet};
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, RoleId, RuleId, SubjectKeyId, TenantId};
 use crate::model::Principal;
 use crate::state::{State, Versioned};
+use crate::time::TimestampMs;
 
 /// The derived part of [`crate::State`]. Equal records make equal lookups.
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -19,6 +20,14 @@ pub struct Lookup {
     pub(crate) keys_by_issuer: OrdSet<(TenantId, String, ApiKeyId)>,
     /// Links of persons to identity providers.
     pub(crate) links_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
+    /// Logins and run-as keys that were not ended yet, by the time at which they are over.
+    pub(crate) keys_by_end: OrdSet<(TimestampMs, ApiKeyId)>,
+    /// The run-as keys among them.
+    pub(crate) run_as: OrdSet<ApiKeyId>,
+    /// Credentials and SCIM users by the keyed hashes of their names.
+    pub(crate) named: OrdSet<(TenantId, String, RecordId)>,
+    /// (tenant, SCIM group, member).
+    pub(crate) members: OrdSet<(TenantId, String, RecordId)>,
     /// (tenant, parent, child): `child` inherits from `parent`.
     pub(crate) heirs: OrdSet<(TenantId, RoleId, RoleId)>,
     /// Tenants by custom domain.
@@ -89,6 +98,16 @@ impl Lookup {
         of(&self.links_of, tenant, principal)
     }
 
+    /// The persons who go by the name that has this keyed hash.
+    pub fn named(&self, tenant: &TenantId, hash: &str) -> Vec<PrincipalId> {
+        of(&self.named, tenant, &hash.to_owned()).map(Into::into).collect()
+    }
+
+    /// The members of a SCIM group, ascending.
+    pub fn members(&self, tenant: &TenantId, group: &RecordId) -> Vec<PrincipalId> {
+        of(&self.members, tenant, &group.to_string()).map(Into::into).collect()
+    }
+
     /// The roles of a tenant that inherit from a role directly, ascending.
     pub fn heirs<'a>(&'a self, tenant: &'a TenantId, role: &'a RoleId) -> impl Iterator<Item = &'a RoleId> {
         of(&self.heirs, tenant, role)
@@ -110,6 +129,25 @@ impl Lookup {
     /// Returns the tenant whose custom domain this is.
     pub fn domain(&self, domain: &str) -> Option<&TenantId> {
         self.domains.get(domain)
+    }
+}
+
+/// A record by its tenant and id, with the texts under which it is found.
+type Listed<'r> = (&'r TenantId, &'r RecordId, &'r [String]);
+
+/// Moves a record from the texts under which it was found to its new ones.
+pub(crate) fn relist(
+    set: &mut OrdSet<(TenantId, String, RecordId)>,
+    old: Option<Listed<'_>>,
+    new: Option<Listed<'_>>,
+) {
+    if let Some((tenant, id, texts)) = old {
+        for text in texts {
+            set.remove(&(tenant.clone(), text.clone(), id.clone()));
+        }
+    }
+    if let Some((tenant, id, texts)) = new {
+        set.extend(texts.iter().map(|text| (tenant.clone(), text.clone(), id.clone())));
     }
 }
 

@@ -70,7 +70,8 @@ impl Filter {
         if !self.matches_other_fields(event) {
             return Ok(Match::No);
         }
-        if self.matches_actor_and_item(&event.actor.id, &event.resource.id) {
+        let mut actors = std::iter::once(&event.actor).chain(&event.impersonator);
+        if actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id)) {
             return Ok(Match::Yes);
         }
         let call =

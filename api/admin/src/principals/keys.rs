@@ -30,7 +30,7 @@ struct NewKey {
 }
 
 /// Generates a key and returns its id, text and hash.
-fn generate_key(
+pub(super) fn generate_key(
     draft: &Draft,
     view: &View,
     bytes: &[u8; 32],
@@ -66,11 +66,8 @@ pub(super) async fn create(
     let bytes = core.random::<32>();
     let mut new_key = None;
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
-        // Older versions do not know the rule, so it must not reach the log while the feature level admits them.
-        if token.is_some() && view.state.feature_level() < limits::FEATURE_LEVEL_TOKENS {
-            let problem =
-                "needs feature level 10: once every node has this version, run `ctl cluster upgrade finish`";
-            return Err(AdminError::invalid("token", problem));
+        if token.is_some() {
+            wire::check_level("token", limits::FEATURE_LEVEL_TOKENS, view)?;
         }
         let (id, text, mac) = generate_key(draft, view, &bytes)?;
         // A key that tokens prove has no secret, so nobody learns what its hash was made from.
@@ -92,6 +89,7 @@ pub(super) async fn create(
             rotated_from: None,
             token,
             login: None,
+            run_as: None,
         })))
     });
     let result = write.await?;
@@ -201,10 +199,15 @@ pub(super) async fn list(
 }
 
 fn status(key: &ApiKey, now: TimestampMs) -> &'static str {
+    // The cluster itself revokes logins and run-as keys that have expired.
+    let ran_out =
+        |at| (key.login.is_some() || key.run_as.is_some()) && key.expires_at.is_some_and(|end| end <= at);
     match key.revoked_at {
+        Some(at) if ran_out(at) => "expired",
         Some(at) if at <= now => "revoked",
         _ if key.expires_at.is_some_and(|at| at <= now) => "expired",
         Some(_) => "rotating",
+        None if key.login.as_ref().is_some_and(|login| login.waits) => "waiting",
         None => "active",
     }
 }

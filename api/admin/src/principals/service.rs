@@ -159,6 +159,22 @@ impl Principals for PrincipalsService {
         Ok(Response::new(keys::revoke(&self.0, &call, message).await?))
     }
 
+    async fn reset_credential(
+        &self,
+        request: Request<pb::ResetCredentialRequest>,
+    ) -> Result<Response<pb::ResetCredentialResponse>, Status> {
+        let (call, message) = self.0.open("Principals/ResetCredential", request).await?;
+        Ok(Response::new(super::reset::reset(&self.0, &call, message).await?))
+    }
+
+    async fn run_as(
+        &self,
+        request: Request<pb::RunAsRequest>,
+    ) -> Result<Response<pb::RunAsResponse>, Status> {
+        let (call, message) = self.0.open("Principals/RunAs", request).await?;
+        Ok(Response::new(super::run_as::run_as(&self.0, &call, message).await?))
+    }
+
     async fn who_am_i(
         &self,
         request: Request<pb::WhoAmIRequest>,

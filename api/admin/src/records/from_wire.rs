@@ -88,22 +88,19 @@ impl Reader<'_> {
             Kind::Webhook(webhook) => return self.webhook(webhook, created_by()),
             Kind::Plain(record) => self.plain(record)?,
         };
+        wire::check_level(&record.name().kind, record.since_level(), self.view)?;
         Ok((record, None))
     }
 
     fn plain(&self, record: m::PlainRecord) -> Result<AnyRecord, AdminError> {
         let mut message = record.within(self.call.identity.tenant.as_str());
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
-        // Older versions do not know the kind, so it must not reach the log while the feature level admits them.
-        if self.view.state.feature_level() < record.since_level() {
-            let problem = format!(
-                "needs feature level {}: once every node has this version, run `ctl cluster upgrade finish`",
-                record.since_level()
-            );
-            return Err(AdminError::invalid(&record.name().kind, problem));
+        if let AnyRecord::LoginPolicy(policy) = &record {
+            only1mcp_identity::check_jwt_secret(&policy.jwt_secret)
+                .map_err(|why| AdminError::invalid("jwt_secret", why))?;
         }
         let stored = self.view.state.record(&record.name());
-        message.fill_secret_from(stored.as_ref().map(|stored| &stored.value));
+        message.fill_secrets_from(stored.as_ref().map(|stored| &stored.value));
         wire::record("record", Some(message))
     }
 

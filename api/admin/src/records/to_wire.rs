@@ -68,7 +68,7 @@ impl Writer<'_> {
             }
             plain => match only1mcp_proto::log::AnyRecord::from(plain).kind {
                 Some(Stored::Plain(mut record)) => {
-                    record.replace_secret(|value| match self.secrets {
+                    record.replace_secrets(|value| match self.secrets {
                         Secrets::Hidden => HIDDEN_SECRET.to_owned(),
                         Secrets::Fingerprints => self.fingerprint(value),
                     });

@@ -33,6 +33,11 @@ impl KnownTools {
 
     /// Returns what to tell about a record; `None` if nothing.
     pub(super) fn warning(&self, record: &AnyRecord) -> Option<String> {
+        if let AnyRecord::Provider(provider) = record
+            && provider.is_unfinished()
+        {
+            return Some(format!("provider {}: {}", provider.id, only1mcp_identity::UNFINISHED));
+        }
         let unknown: Vec<&Glob> =
             patterns(record).into_iter().filter(|pattern| !self.may_match(pattern)).collect();
         let first = unknown.first()?;

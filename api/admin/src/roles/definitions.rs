@@ -1,5 +1,6 @@
 //! Roles: the four built-in ones, and those that a tenant defines.
 
+use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{RoleId, TenantId};
 use only1mcp_domain::model::{BUILT_IN_ROLES, Role, built_in_roles};
@@ -61,6 +62,7 @@ pub(super) async fn put(
     let key = (role.tenant.clone(), role.id.clone());
     let write = core.write(call, &message, key.0.clone(), |draft, view| {
         wire::check_zone("role.constraints", &role.constraints, view, &*core.ports.zones)?;
+        wire::check_level("role", AnyRecord::from(role.clone()).since_level(), view)?;
         let stored = view.state.roles.get(&key);
         role.created_at = stored.map_or(draft.now, |stored| stored.value.created_at);
         role.created_by = match stored {

@@ -309,6 +309,14 @@ impl HostPort for Memory {
         async move { Trial { tools, left_out: Vec::new() } }.boxed()
     }
 
+    fn send_mail(
+        &self,
+        _: only1mcp_domain::apply::Sender,
+        _: only1mcp_admin::ports::Letter,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        async { Err("no server is reached from here".to_owned()) }.boxed()
+    }
+
     /// Tells whom it was asked about.
     fn try_provider(&self, provider: only1mcp_domain::apply::Provider) -> BoxFuture<'_, Vec<String>> {
         async move { vec![provider.issuer] }.boxed()

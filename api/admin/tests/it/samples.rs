@@ -91,6 +91,12 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/RevokeKey" => pb::RevokeKeyRequest {
             tenant: t(), key_id: "k0000000000000000".into(), ..Default::default()
         },
+        "Principals/ResetCredential" => pb::ResetCredentialRequest {
+            tenant: t(), principal: "nobody".into(), ..Default::default()
+        },
+        "Principals/RunAs" => pb::RunAsRequest {
+            tenant: t(), principal: "nobody".into(), reason: "a test".into(), ttl_ms: 60_000, ..Default::default()
+        },
         "Principals/WhoAmI" => pb::WhoAmIRequest {},
         "Roles/PutRole" => pb::PutRoleRequest {
             role: Some(m::Role {

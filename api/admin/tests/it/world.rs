@@ -115,6 +115,7 @@ fn form(memory: &Memory) -> String {
         rotated_from: None,
         token: None,
         login: None,
+        run_as: None,
     };
     let node = RegisterNode {
         token: None,

@@ -9,6 +9,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod authentication;
 mod folder;
 mod round_trip;
 mod schema;

@@ -79,3 +79,12 @@ fn faults_are_told_together_with_their_places() {
     assert!(lines[3].starts_with("f.yaml:8:13: "), "{all}");
     assert!(faults("- a\n").contains("is a list; a file holds groups of records"));
 }
+
+#[test]
+fn kinds_that_no_file_holds_are_shown_too() {
+    let key = only1mcp_proto::model::ApiKeyInfo { id: "k1".to_owned(), ..Default::default() };
+    let shown =
+        to_yaml(&[only1mcp_proto::admin::Record { kind: Some(Kind::ApiKey(key)) }], SecretsAs::Nothing)
+            .unwrap();
+    assert!(shown.contains("api_keys:\n- id: k1"), "{shown}");
+}

@@ -14,7 +14,7 @@ use crate::http::incoming::Incoming;
 use crate::http::origin::{Allowed, host_of, is_loopback};
 use crate::inner::Inner;
 use crate::json::{RpcError, code, is_temporary};
-use crate::ports::{CallerInfo, Identity, Refused};
+use crate::ports::{CallerInfo, Identity, Refused, TokenRefused};
 use crate::protocol::Version;
 use crate::session::{EndReason, TokenKey, TokenText};
 
@@ -99,13 +99,30 @@ impl Inner {
     ) -> Result<Identity, Answer> {
         let found = match tenant {
             Some(tenant) => self.enforcement.authenticate_token(tenant, token, source).await,
-            None => Err("send it to the address of its tenant, /t/TENANT/mcp".to_owned()),
+            None => {
+                Err(TokenRefused::Invalid("send it to the address of its tenant, /t/TENANT/mcp".to_owned()))
+            }
         };
         found.map_err(|why| {
             self.metrics.unauthenticated();
-            let problem = RpcError::reason(Reason::KeyUnknown);
-            let message = format!("the token proves no key: {why}");
-            unauthenticated(&RpcError { message, ..problem })
+            match why {
+                TokenRefused::Invalid(why) => {
+                    let message = format!("the token proves no key: {why}");
+                    unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
+                }
+                TokenRefused::LacksScope(scopes) => {
+                    let mut answer = forbidden(Reason::KeyScope);
+                    let challenge =
+                        format!("Bearer error=\"insufficient_scope\", scope={scopes:?}").parse().ok();
+                    answer
+                        .headers_mut()
+                        .extend(challenge.map(|value| (http::header::WWW_AUTHENTICATE, value)));
+                    answer
+                }
+                TokenRefused::NotNow => {
+                    error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::reason(Reason::Stale), None)
+                }
+            }
         })
     }
 

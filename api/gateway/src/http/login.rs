@@ -66,7 +66,7 @@ impl Inner {
             let known = refusal.headers().get(WWW_AUTHENTICATE)?.to_str().ok()?;
             HeaderValue::from_str(&format!("{known}, resource_metadata=\"{metadata}\"")).ok()
         };
-        if refusal.status() == StatusCode::UNAUTHORIZED
+        if refusal.headers().contains_key(WWW_AUTHENTICATE)
             && let Some(challenge) = challenge()
         {
             refusal.headers_mut().insert(WWW_AUTHENTICATE, challenge);

@@ -15,6 +15,7 @@ use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 
+use crate::reach::Reach;
 use crate::upstream::UpstreamError;
 
 const POOL_IDLE_PER_HOST_MAX: usize = 32;
@@ -23,13 +24,17 @@ const POOL_IDLE: Duration = Duration::from_secs(60);
 #[derive(Clone)]
 pub(crate) struct HttpClient {
     /// `None` if no TLS configuration could be created.
-    client: Option<Client<HttpsConnector<HttpConnector>, Full<Bytes>>>,
+    client: Option<Client<HttpsConnector<HttpConnector<Reach>>, Full<Bytes>>>,
 }
 
 impl HttpClient {
     pub(crate) fn new(connect: Duration, authorities: &[CertificateDer<'static>]) -> Self {
+        Self::reaching(Reach::Anywhere, connect, authorities)
+    }
+
+    pub(crate) fn reaching(reach: Reach, connect: Duration, authorities: &[CertificateDer<'static>]) -> Self {
         let client = tls(authorities).map(|tls| {
-            let mut tcp = HttpConnector::new();
+            let mut tcp = HttpConnector::new_with_resolver(reach);
             tcp.enforce_http(false);
             tcp.set_nodelay(true);
             tcp.set_connect_timeout(Some(connect));
@@ -37,7 +42,8 @@ impl HttpClient {
             Client::builder(TokioExecutor::new())
                 .pool_timer(TokioTimer::new())
                 .pool_idle_timeout(POOL_IDLE)
-                .pool_max_idle_per_host(POOL_IDLE_PER_HOST_MAX)
+                // Strangers can name any number of hosts.
+                .pool_max_idle_per_host(if reach == Reach::Public { 0 } else { POOL_IDLE_PER_HOST_MAX })
                 .build(builder.https_or_http().enable_http1().wrap_connector(tcp))
         });
         Self { client }

@@ -223,10 +223,10 @@ impl Enforcement for Fake {
         tenant: &'a TenantId,
         token: &'a str,
         source: Option<IpAddr>,
-    ) -> BoxFuture<'a, Result<Identity, String>> {
+    ) -> BoxFuture<'a, Result<Identity, TokenRefused>> {
         let key = (token == "eyJ.of.ann" && tenant.as_str() == "acme").then_some("key-ann");
         let found = key.and_then(|key| self.authenticate(key, source).ok());
-        Box::pin(async move { found.ok_or_else(|| "it has expired".to_owned()) })
+        Box::pin(async move { found.ok_or_else(|| TokenRefused::Invalid("it has expired".to_owned())) })
     }
 
     fn login(&self, tenant: &TenantId, address: &str) -> Option<Login> {

@@ -107,3 +107,12 @@ async fn login_ends_when_the_provider_answers_for_somebody_else() {
         assert!(renew(&refresh).await.text.contains("the login has ended"));
     }
 }
+
+#[tokio::test]
+async fn wrong_request_sends_nobody_to_a_site_that_a_stranger_registered() {
+    let (world, evil) = (World::new(), "https://evil.example/");
+    let id = world.register(&[evil]).await.json()["client_id"].as_str().unwrap().to_owned();
+    let wrong = [("redirect_uri", evil), ("response_type", "token")];
+    let page = world.authorize(&Client { id, verifier: "v" }, &wrong).await;
+    assert!(page.to.is_empty() && page.text.contains("unsupported_response_type"), "{}", page.to);
+}

@@ -9,6 +9,10 @@
 )]
 
 mod attacks;
+mod browser;
+mod clients;
+mod factors;
+mod passwords;
 #[path = "../../../../raft/domain/tests/it/apply_records.rs"]
 #[expect(dead_code, reason = "shared with the tests of the domain, which need more of it")]
 mod records;

@@ -10,15 +10,15 @@ use http::{Request, Response, StatusCode};
 use http_body_util::BodyExt as _;
 use only1mcp_demo::{PEOPLE_PATH, people};
 use only1mcp_domain::State;
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::apply::{AnyRecord, Provider};
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{ApiKeyId, NodeId, RecordId, TenantId};
-use only1mcp_domain::limits::FEATURE_LEVEL_TOKENS;
-use only1mcp_domain::model::{ClusterSettings, Principal};
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
+use only1mcp_domain::model::{ClusterSettings, Confidential, Principal};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_identity::{Fetch, OwnTokens, Tokens};
-use only1mcp_login::{LoginPort, NotProposed, router};
+use only1mcp_login::{LoginPort, Logins, NotProposed, Ways};
 use serde_json::Value;
 use tower::ServiceExt as _;
 
@@ -43,7 +43,13 @@ impl Cluster {
         state.apply(index, entry).outcome
     }
 
-    fn command(&self, actor: only1mcp_domain::command::Actor, command: Command) {
+    pub fn put(&self, record: impl Into<AnyRecord>) {
+        let write = RecordWrite::Put { record: Box::new(record.into()), if_revision: None };
+        let list = vec![RecordChange { write, signature: None }];
+        self.command(records::operator(), Command::Change(Changes { source: None, take_over: false, list }));
+    }
+
+    pub fn command(&self, actor: only1mcp_domain::command::Actor, command: Command) {
         let entry = Entry {
             actor,
             command_id: None,
@@ -72,13 +78,23 @@ impl LoginPort for Cluster {
 
     fn propose(&self, entry: Entry) -> BoxFuture<'_, Result<u64, NotProposed>> {
         Box::pin(async move {
+            // Other requests go on while an entry is in the log.
+            tokio::task::yield_now().await;
             self.apply(&entry)?;
             Ok(self.state.lock().unwrap().last_applied)
         })
     }
 
-    fn mail_address(&self, _: &State, person: &Principal) -> String {
-        person.email.clone()
+    fn catch_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { true })
+    }
+
+    fn open_person(&self, _: &State, person: &Principal) -> Option<Principal> {
+        Some(person.clone())
+    }
+
+    fn open(&self, _: &State, sealed: &Confidential) -> Option<String> {
+        Some(sealed.text.clone())
     }
 
     fn authenticate(&self, presented: &str, _: Option<IpAddr>) -> Option<ApiKeyId> {
@@ -89,11 +105,19 @@ impl LoginPort for Cluster {
         only1mcp_domain::secret::verify(key, text, &stored).then_some(id)
     }
 
-    fn unauthenticated(&self, _: Option<IpAddr>) {}
+    fn failed(&self, _: Option<&Provider>, _: Option<IpAddr>) {}
+}
+
+/// Every other host: it answers what it was told to, and remembers the bodies that it got.
+#[derive(Default)]
+pub struct Outside {
+    pub answer: String,
+    pub requests: Vec<String>,
 }
 
 /// Reaches the example company within this process.
 struct Company {
+    outside: Arc<Mutex<Outside>>,
     router: Router,
     /// The refresh token that it takes every other for, if it mixes people up.
     mixed_up: Arc<Mutex<Option<String>>>,
@@ -101,6 +125,11 @@ struct Company {
 
 impl Fetch for Company {
     fn send(&self, mut request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>> {
+        if request.uri().port_u16() != Some(COMPANY_PORT) {
+            let mut outside = self.outside.lock().unwrap();
+            outside.requests.push(String::from_utf8_lossy(request.body()).into_owned());
+            return Box::pin(std::future::ready(Ok(Response::new(outside.answer.clone().into_bytes()))));
+        }
         let company = self.router.clone();
         let is_renewal = String::from_utf8_lossy(request.body()).contains("grant_type=refresh_token");
         if let Some(other) = self.mixed_up.lock().unwrap().as_ref().filter(|_| is_renewal) {
@@ -122,6 +151,7 @@ fn host_ms() -> u64 {
 }
 
 pub struct World {
+    pub outside: Arc<Mutex<Outside>>,
     pub cluster: Arc<Cluster>,
     gateway: Router,
     company: Router,
@@ -135,12 +165,15 @@ pub struct Client {
     pub verifier: &'static str,
 }
 
+#[derive(Clone, Default)]
 pub struct Page {
     pub status: StatusCode,
     pub text: String,
     /// Where the browser is sent on to.
     pub to: String,
     pub cookie: String,
+    /// All that it sets, as `name=value`.
+    pub cookies: Vec<String>,
 }
 
 impl Page {
@@ -166,40 +199,38 @@ impl World {
     pub fn new() -> Self {
         let cluster = Cluster { state: Mutex::default(), now_ms: Mutex::new(host_ms()) };
         cluster.command(records::local(), records::form());
-        let settings =
-            ClusterSettings { feature_level: FEATURE_LEVEL_TOKENS, ..ClusterSettings::new("test") };
+        let settings = ClusterSettings { feature_level: FEATURE_LEVEL_MAX, ..ClusterSettings::new("test") };
         cluster.command(records::operator(), Command::SetSettings { settings, if_revision: None });
         let text = str::to_owned;
         let provider = Provider {
-            tenant: TenantId::system(),
-            id: RecordId::new("company").unwrap(),
-            title: String::new(),
             issuer: format!("http://127.0.0.1:{COMPANY_PORT}{PEOPLE_PATH}"),
             client_id: text("gateway"),
-            client_secret: String::new(),
-            scopes: Vec::new(),
             address: text(SITE),
-            groups_claim: String::new(),
             roles: [(text("engineering"), text("developer"))].into(),
-            mail_domains: Vec::new(),
-            known_people_only: false,
-            enabled: true,
-            session_ms: 0,
-            idle_ms: 0,
+            ..Provider::new(TenantId::system(), RecordId::new("company").unwrap())
         };
-        let write = RecordWrite::Put { record: Box::new(provider.into()), if_revision: None };
-        let list = vec![RecordChange { write, signature: None }];
-        cluster
-            .command(records::operator(), Command::Change(Changes { source: None, take_over: false, list }));
+        cluster.put(provider);
         let (cluster, company) = (Arc::new(cluster), people(COMPANY_PORT).unwrap());
-        let mixed_up = Arc::default();
-        let fetch = Arc::new(Company { router: company.clone(), mixed_up: Arc::clone(&mixed_up) });
+        let (mixed_up, outside) = (Arc::default(), Arc::default());
+        let fetch = Arc::new(Company {
+            outside: Arc::clone(&outside),
+            router: company.clone(),
+            mixed_up: Arc::clone(&mixed_up),
+        });
         let tokens = (Arc::new(OwnTokens::default()), Arc::new(Tokens::new(fetch.clone())));
-        Self { gateway: router(cluster.clone(), fetch, tokens), cluster, company, mixed_up }
+        let ways = Ways { providers: fetch.clone(), strangers: fetch };
+        Self {
+            outside,
+            gateway: Logins::new(cluster.clone(), ways, tokens).router(),
+            cluster,
+            company,
+            mixed_up,
+        }
     }
 
     pub fn pass_ms(&self, ms: u64) {
         *self.cluster.now_ms.lock().unwrap() += ms;
+        self.cluster.command(records::node(1), Command::Tick { node: NodeId(1) });
     }
 
     /// From now on, the company takes whoever renews a login for Bob.
@@ -210,7 +241,7 @@ impl World {
         *self.mixed_up.lock().unwrap() = Some(bob.parameter("code"));
     }
 
-    async fn page(&self, request: Request<Body>) -> Page {
+    pub async fn page(&self, request: Request<Body>) -> Page {
         let is_company = request.uri().port_u16() == Some(COMPANY_PORT);
         let answer = ask(if is_company { self.company.clone() } else { self.gateway.clone() }, request).await;
         let header = |name: &str| {
@@ -220,6 +251,12 @@ impl World {
         Page {
             status: answer.status(),
             to: header("location"),
+            cookies: answer
+                .headers()
+                .get_all("set-cookie")
+                .iter()
+                .map(|one| one.to_str().unwrap().split(';').next().unwrap().to_owned())
+                .collect(),
             cookie: header("set-cookie").split(';').next().unwrap_or_default().to_owned(),
             text: String::from_utf8_lossy(answer.body()).into_owned(),
         }

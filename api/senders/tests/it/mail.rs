@@ -105,7 +105,7 @@ async fn any_text_arrives_and_none_becomes_a_header() {
 async fn failures_say_what_to_do() {
     let (_mailbox, url) = Mailbox::start("smtp", &[]).await;
     let mail = Mail { url: &url, ..PLAIN };
-    is_refused(Mail { authority: &certificate().0, ..mail }, TO, "refuses STARTTLS").await;
+    is_refused(Mail { authority: &certificate().0, ..mail }, TO, "refuses the step STARTTLS").await;
     is_refused(Mail { authority: "authority.pem", ..mail }, TO, "in PEM").await;
     is_refused(Mail { url: &url.replace("smtp", "smtps"), ..mail }, TO, "TLS with").await;
     for url in [

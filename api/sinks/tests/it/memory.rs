@@ -407,6 +407,7 @@ fn form() -> Command {
         rotated_from: None,
         token: None,
         login: None,
+        run_as: None,
     };
     let node = RegisterNode {
         token: None,

@@ -32,7 +32,10 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             Record::SessionOpened(s) | Record::SessionClosed(s) => {
                 caller(&s.caller) + s.client_name.len() + s.client_version.len() + s.protocol_version.len()
             }
-            Record::Unauthenticated(u) => u.sources.len() * 64,
+            Record::Unauthenticated(u) => {
+                u.sources.len() * 64
+                    + u.provider.as_ref().map_or(0, |(tenant, id)| tenant.as_str().len() + id.as_str().len())
+            }
             Record::NodeNotice { detail, .. } => detail.len(),
             Record::Completion(c) => {
                 c.charges.len() * ACCOUNT_BYTES + c.cost.as_deref().map_or(0, cost_bytes)

@@ -28,6 +28,7 @@ async fn key_that_tokens_prove_is_not_opened_by_a_secret() {
         rotated_from: None,
         token,
         login: None,
+        run_as: None,
     };
     let rule = TokenRule {
         issuer: "https://tokens.example.com".to_owned(),

@@ -273,11 +273,20 @@ impl PersonalKeys {
         let actor = &mut entry.actor;
         // A person whose record comes with its first login has a key since a moment.
         let mut own = self.of(&state, &actor.tenant, &actor.principal);
+        let mut about =
+            sealable.confidential.as_ref().and_then(|(tenant, id, _)| self.of(&state, tenant, id));
         for principal in sealable.principals {
             let key = self.seal_record(&state, principal)?;
+            // A command with a confidential text holds no other record than that of its person.
+            about = about.or_else(|| key.clone());
             if (&principal.tenant, &principal.id) == (&actor.tenant, &actor.principal) {
                 own = key.or(own);
             }
+        }
+        if let Some((_, _, confidential)) = sealable.confidential {
+            let (id, key) = about.ok_or(SealError::NoGeneration(state.erasure.generation))?;
+            let text = std::mem::take(&mut confidential.text);
+            confidential.slot = Some(seal_slot((id, &key), SlotPart::Secrets, &[("text", &text)])?);
         }
         if actor.ip.is_some() || !actor.user_agent.is_empty() {
             actor.personal = own.and_then(|own| context(own, actor.ip, &actor.user_agent));

@@ -2,14 +2,16 @@
 
 use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::command::{Command, RecordCommand, RecordWrite};
-use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{Principal, Tenant, Upstream};
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::model::{Confidential, Principal, Provisioned, Tenant, Upstream};
 
 #[derive(Default)]
 pub(super) struct Sealable<'c> {
     pub(super) tenants: Vec<&'c mut Tenant>,
     pub(super) principals: Vec<&'c mut Principal>,
     pub(super) upstreams: Vec<&'c mut Upstream>,
+    /// With the person that it is about.
+    pub(super) confidential: Option<(TenantId, PrincipalId, &'c mut Confidential)>,
 }
 
 impl<'c> Sealable<'c> {
@@ -26,6 +28,16 @@ impl<'c> Sealable<'c> {
                 _ => {}
             },
             Command::LogIn(login) => found.principals.extend(&mut login.person),
+            Command::Prove(proof) => {
+                let (tenant, person) = (proof.tenant.clone(), proof.principal.clone());
+                found.confidential = proof.kept.as_mut().map(|kept| (tenant, person, &mut kept.secrets));
+            }
+            Command::Provision(told) => {
+                if let Provisioned::User { person, profile, .. } = &mut told.what {
+                    found.confidential = Some((person.tenant.clone(), person.id.clone(), profile));
+                    found.principals.push(person);
+                }
+            }
             Command::Change(changes) => {
                 for change in &mut changes.list {
                     let RecordWrite::Put { record, .. } = &mut change.write else { continue };
@@ -48,6 +60,7 @@ impl<'c> Sealable<'c> {
         let principals = self.principals.iter().map(|principal| &principal.tenant);
         let upstreams = self.upstreams.iter().map(|upstream| &upstream.tenant);
         let mut owners: Vec<TenantId> = tenants.chain(principals).chain(upstreams).cloned().collect();
+        owners.extend(self.confidential.as_ref().map(|(tenant, ..)| tenant.clone()));
         owners.sort_unstable();
         owners.dedup();
         owners

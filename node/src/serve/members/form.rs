@@ -93,6 +93,7 @@ pub(super) fn new_key(hash_key: &Secret32, principal: &PrincipalId, label: &str)
         rotated_from: None,
         token: None,
         login: None,
+        run_as: None,
     };
     (key, text)
 }

@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, join_all};
 use only1mcp_admin::ports::{
-    AdminRefusal, ClusterPort, ClusterStatus, Committed, Consistency, CostPlace, HostPort, MemberObservation,
-    MembershipError, NodeRecall, PersonalPort, ProposeError, ReadError, Rehearsal, RetentionDue,
-    TrailFailure, Trial, TrialFailure, UpstreamHealth, UpstreamStatus, View, WriteFailure,
+    AdminRefusal, ClusterPort, ClusterStatus, Committed, Consistency, CostPlace, HostPort, Letter,
+    MemberObservation, MembershipError, NodeRecall, PersonalPort, ProposeError, ReadError, Rehearsal,
+    RetentionDue, TrailFailure, Trial, TrialFailure, UpstreamHealth, UpstreamStatus, View, WriteFailure,
 };
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{AuditRead, ItemKind, Refusal};
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::apply::{Provider, Sender};
 use only1mcp_domain::audit::SealedEvent;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::CostRecord;
@@ -25,6 +25,7 @@ use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, Health, ProbeFailure};
 use only1mcp_identity::{Fetch, try_provider};
 use only1mcp_proto::{codec, peer};
+use only1mcp_senders::Mail;
 use only1mcp_storage::free_bytes;
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
@@ -354,6 +355,14 @@ impl HostPort for AdminHost {
     fn try_provider(&self, provider: Provider) -> BoxFuture<'_, Vec<String>> {
         let now = TimestampMs(HostClock.now_ms());
         Box::pin(async move { try_provider(&provider, self.issuers.clone(), now).await })
+    }
+
+    fn send_mail(&self, sender: Sender, letter: Letter) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            let Sender { url, certificate_authority: authority, user, password, from, .. } = &sender;
+            let mail = Mail { url, authority, user, password, from };
+            mail.send(&letter.to, &letter.subject, &letter.text).await.map_err(|error| error.to_string())
+        })
     }
 
     fn now_ms(&self) -> u64 {

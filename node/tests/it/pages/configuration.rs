@@ -57,10 +57,12 @@ fn every_documented_file_of_records_is_read() {
             Ok(path.display().to_string())
         }
     }
-    let page = Page::read("deploy/manual/files.md");
-    let blocks: Vec<_> = page.blocks.iter().filter(|block| block.kind == "yaml records").collect();
-    assert!(blocks.len() >= 3);
-    for block in blocks {
+    let pages = ["files", "login", "providers", "passwords", "scim"]
+        .map(|name| Page::read(&format!("deploy/manual/{name}.md")));
+    let blocks = pages.iter().flat_map(|page| page.blocks.iter().map(move |block| (page, block)));
+    let blocks: Vec<_> = blocks.filter(|(_, block)| block.kind == "yaml records").collect();
+    assert!(blocks.len() >= 10);
+    for (page, block) in blocks {
         let read = only1mcp_files::read(&page.name, &block.text, "", &Anything);
         assert!(read.is_ok_and(|document| !document.records.is_empty()), "{}:{}", page.name, block.line);
     }

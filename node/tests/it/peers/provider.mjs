@@ -12,10 +12,15 @@ const client = (client_id) => ({
 const gateway = {
   client_id: 'gateway', client_secret: 'secret', grant_types: ['authorization_code', 'refresh_token'], redirect_uris: [back],
   backchannel_logout_uri: back.replace('/login/', '/logout/'),
+  post_logout_redirect_uris: [back.replace(/login\/\w+$/, 'account')],
+};
+// The gateway once more, as a client that speaks plain OAuth 2.
+const plain = {
+  ...gateway, client_id: 'plain', redirect_uris: [back.replace(/\w+$/, 'plain')], token_endpoint_auth_method: 'client_secret_post',
 };
 const people = new Map();
 const provider = new Provider(issuer, {
-  clients: [client('builds'), client('others'), gateway],
+  clients: [client('builds'), client('others'), gateway, plain],
   claims: { openid: ['sub'], email: ['email', 'email_verified'], profile: ['name'], groups: ['groups'] },
   scopes: ['openid', 'offline_access', 'email', 'profile', 'groups'],
   findAccount: (context, name) => people.get(name) === null ? undefined : {

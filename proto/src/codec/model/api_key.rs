@@ -1,6 +1,6 @@
 //! API keys and join tokens. The API shows their public part; only the log and the rows contain the hash.
 
-use only1mcp_domain::model::{ApiKey, JoinToken, Login, TokenRule};
+use only1mcp_domain::model::{ApiKey, JoinToken, Login, RunAs, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
@@ -26,6 +26,11 @@ impl From<&ApiKey> for model::ApiKeyInfo {
             rotated_from: write_text(key.rotated_from.as_ref()),
             token: key.token.as_deref().map(Into::into),
             login: key.login.as_deref().map(Into::into),
+            run_as: key.run_as.as_ref().map(|by| model::RunAs {
+                tenant: by.tenant.to_wire(),
+                principal: by.principal.to_wire(),
+                reason: by.reason.clone(),
+            }),
         }
     }
 }
@@ -64,6 +69,9 @@ impl From<&Login> for model::Login {
             second_factor: login.second_factor,
             renewals: login.renewals,
             renewed_at_ms: login.renewed_at.0,
+            waits: login.waits,
+            idle_ms: login.idle_ms,
+            roles: write_list(&login.roles),
         }
     }
 }
@@ -76,6 +84,17 @@ fn read_login(wire: model::Login, provider_token: &[u8]) -> Decoded<Box<Login>> 
         renewals: wire.renewals,
         renewed_at: TimestampMs(wire.renewed_at_ms),
         provider_token: provider_token.to_vec(),
+        waits: wire.waits,
+        idle_ms: wire.idle_ms,
+        roles: text_list("Login.roles", &wire.roles)?,
+    }))
+}
+
+fn read_run_as(wire: model::RunAs) -> Decoded<Box<RunAs>> {
+    Ok(Box::new(RunAs {
+        tenant: text("RunAs.tenant", &wire.tenant)?,
+        principal: text("RunAs.principal", &wire.principal)?,
+        reason: wire.reason,
     }))
 }
 
@@ -110,6 +129,7 @@ impl TryFrom<log::StoredApiKey> for ApiKey {
             rotated_from: optional_text("ApiKeyInfo.rotated_from", info.rotated_from.as_deref())?,
             token: info.token.map(|rule| rule.try_into().map(Box::new)).transpose()?,
             login: info.login.map(|login| read_login(login, &wire.provider_token)).transpose()?,
+            run_as: info.run_as.map(read_run_as).transpose()?,
         })
     }
 }

@@ -13,7 +13,7 @@ use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{
     Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal,
 };
-use only1mcp_domain::apply::{AnyRecord, Note, Provider};
+use only1mcp_domain::apply::{AnyRecord, LoginPolicy, Note, Provider, Sender};
 use only1mcp_domain::audit::{Expired, RetentionClass, SealedEvent, Verifier};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite, Secret32, Via};
 use only1mcp_domain::decide::Reason;
@@ -24,9 +24,10 @@ use only1mcp_domain::ids::{
 use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, Charge, LimitId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    ApiKey, Budget, BudgetScope, DutyId, Glob, Held, Login, Measure, NewLogin, Offer, PeriodKind, Personal,
-    Principal, PrincipalKind, Renewal, RetentionDays, Slot, TenantKey, TokenRule, ToolRestriction, Webhook,
-    WebhookEvent, WrappedKey,
+    ApiKey, Budget, BudgetScope, Confidential, Counter, DutyId, Glob, Held, Kept, Login, Measure, Method,
+    NewLogin, Offer, PeriodKind, Personal, Principal, PrincipalKind, Proof, Provision, Provisioned, Renewal,
+    Reset, RetentionDays, RunAs, Slot, Step, TenantKey, TokenRule, ToolRestriction, Webhook, WebhookEvent,
+    WrappedKey,
 };
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{Engine, FileRaftLog, FileSegments, RaftLogOptions, SledEngine};
@@ -35,8 +36,8 @@ use crate::retention;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 7] =
-    ["version-1", "version-2", "version-3", "version-4", "version-5", "version-6", "version-7"];
+const VERSIONS: [&str; 8] =
+    ["version-1", "version-2", "version-3", "version-4", "version-5", "version-6", "version-7", "version-8"];
 
 fn folder_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -349,25 +350,21 @@ async fn add_tokens(world: &mut World) {
         rotated_from: None,
         token: Some(Box::new(rule)),
         login: None,
+        run_as: None,
     };
     world.command(1, Command::Record(RecordCommand::CreateApiKey(key.clone())), Via::ApiKey).await;
     let text = str::to_owned;
     let provider = Provider {
-        tenant: TenantId::system(),
-        id: RecordId::new("company").unwrap(),
         title: text("Company"),
         issuer: text("https://sso.example.com"),
         client_id: text("gateway"),
         client_secret: text("secret"),
         scopes: vec![text("groups")],
         address: text("https://mcp.example.com"),
-        groups_claim: String::new(),
         roles: [(text("engineering"), text("developer"))].into(),
         mail_domains: vec![text("example.com")],
         known_people_only: true,
-        enabled: true,
-        session_ms: 0,
-        idle_ms: 0,
+        ..Provider::new(TenantId::system(), RecordId::new("company").unwrap())
     };
     let login = Login {
         provider: provider.id.clone(),
@@ -376,6 +373,9 @@ async fn add_tokens(world: &mut World) {
         renewals: 0,
         renewed_at: TimestampMs(START_MS),
         provider_token: b"sealed".to_vec(),
+        waits: false,
+        idle_ms: 0,
+        roles: Vec::new(),
     };
     let write = RecordWrite::Put { record: Box::new(provider.into()), if_revision: None };
     let list = vec![RecordChange { write, signature: None }];
@@ -385,6 +385,7 @@ async fn add_tokens(world: &mut World) {
     let link = RecordId::new("a1").unwrap();
     let login = NewLogin { link, groups: vec![text("engineering")], person: None, key };
     let renewal = Renewal {
+        refused: false,
         tenant: TenantId::system(),
         key: id.clone(),
         renewals: 0,
@@ -397,6 +398,130 @@ async fn add_tokens(world: &mut World) {
     let state = world.handle(1).state();
     let login = state.api_keys[&id].value.login.clone();
     assert_eq!((login.map(|login| login.renewals), state.plain.links.len()), (Some(1), 1));
+}
+
+/// Adds what feature level 11 introduced: credentials, SCIM, run-as, and the records that they need.
+async fn add_people(world: &mut World) {
+    let (text, id) = (str::to_owned, |id: &str| RecordId::new(id).unwrap());
+    let (tenant, person) = (TenantId::system(), PrincipalId::new("person-2").unwrap());
+    let state = world.handle(1).state();
+    let operator = state.api_keys.values().find(|key| key.value.has_secret()).unwrap().value.clone();
+    let root = state.principals[&(tenant.clone(), operator.principal.clone())].value.clone();
+    let directory = Principal {
+        id: PrincipalId::new("directory").unwrap(),
+        kind: PrincipalKind::Service,
+        personal: None,
+        ..root
+    };
+    let records: [AnyRecord; 4] = [
+        directory.clone().into(),
+        Provider {
+            r#type: text("password"),
+            address: text("https://mcp.example.com"),
+            scim_principal: text("directory"),
+            roles: [(text("engineering"), text("developer"))].into(),
+            ..Provider::new(tenant.clone(), id("own"))
+        }
+        .into(),
+        LoginPolicy { mfa_roles: vec![text("developer")], ..LoginPolicy::new(tenant.clone(), id("default")) }
+            .into(),
+        Sender {
+            tenant: tenant.clone(),
+            id: id("mail"),
+            url: text("smtps://mail.example.com"),
+            certificate_authority: String::new(),
+            user: text("gateway"),
+            password: text("secret"),
+            from: text("mcp@example.com"),
+        }
+        .into(),
+    ];
+    let put = |record| RecordChange {
+        write: RecordWrite::Put { record: Box::new(record), if_revision: None },
+        signature: None,
+    };
+    let provision = |name: &str, what| {
+        Command::Provision(Box::new(Provision {
+            tenant: tenant.clone(),
+            provider: id("own"),
+            id: id(name),
+            revision: 0,
+            what,
+        }))
+    };
+    let record = Box::new(state.principals[&(tenant.clone(), person.clone())].value.clone());
+    let invitation = Some((ApiKeyId::new("invitation").unwrap(), Digest([0x11; 32])));
+    let run_as = ApiKey {
+        id: ApiKeyId::new("key-run-as").unwrap(),
+        principal: person.clone(),
+        created_at: state.log_time,
+        expires_at: Some(state.log_time.plus_ms(3_600_000)),
+        run_as: Some(Box::new(RunAs {
+            tenant: tenant.clone(),
+            principal: operator.principal.clone(),
+            reason: text("support"),
+        })),
+        ..operator
+    };
+    for command in [
+        Command::Change(Changes { source: None, take_over: false, list: records.map(put).into() }),
+        provision(
+            "person-2",
+            Provisioned::User {
+                person: record,
+                profile: Confidential::new(text("{}")),
+                names: vec![text("a1")],
+            },
+        ),
+        provision(
+            "g1",
+            Provisioned::Group {
+                name: text("engineering"),
+                external_id: text("7"),
+                joined: vec![person.clone()],
+                left: Vec::new(),
+            },
+        ),
+        Command::ResetCredential(Reset {
+            tenant: tenant.clone(),
+            principal: person.clone(),
+            factors: true,
+            invitation,
+        }),
+        Command::Record(RecordCommand::CreateApiKey(run_as)),
+    ] {
+        let mut entry = world.entry(command, Via::ApiKey);
+        if matches!(entry.command, Command::Provision(_)) {
+            (entry.actor.principal, entry.actor.key, entry.actor.via) =
+                (directory.id.clone(), None, Via::ClientCertificate);
+        }
+        world.handle(1).propose(entry, soon()).await.unwrap().outcome.unwrap();
+    }
+    let kept = Kept {
+        secrets: Confidential::new(text("{}")),
+        methods: vec![text("password")],
+        names: vec![text("b2")],
+    };
+    for (step, version, kept) in [(Step::Accepted, 1, Some(kept)), (Step::Failed, 2, None)] {
+        let (method, counter) = (Some(Method::Password), Some(Counter::Password));
+        let proof = Proof {
+            tenant: tenant.clone(),
+            principal: person.clone(),
+            provider: id("own"),
+            step,
+            method,
+            counter,
+            version,
+            login: None,
+            kept,
+        };
+        world.command(1, Command::Prove(Box::new(proof)), Via::Node(NodeId(1))).await;
+    }
+    let state = world.handle(1).state();
+    assert_eq!(
+        (state.credential(&tenant, &person).failures.len(), state.lookup.grants_of(&tenant, &person).count()),
+        (1, 1)
+    );
 }
 
 /// Writes the fixture `version-N`. Run it once, with the version whose formats it keeps.
@@ -440,6 +565,7 @@ async fn write() {
     add_disabled_webhook(&mut world).await;
     add_changes(&mut world).await;
     add_tokens(&mut world).await;
+    add_people(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();

@@ -558,6 +558,7 @@ fn form(address: &str, level: u32) -> FormCluster {
             rotated_from: None,
             token: None,
             login: None,
+            run_as: None,
         },
         key_hash_key: Secret32([8; 32]),
         session_key: Secret32([9; 32]),

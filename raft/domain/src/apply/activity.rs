@@ -19,7 +19,7 @@ use crate::time::TimestampMs;
 /// The longest exposed name: an upstream's id, two underscores, and the item's own name or address.
 const ITEM_BYTES_MAX: usize = limits::SLUG_BYTES_MAX + 2 + limits::RESOURCE_URI_BYTES_MAX;
 /// The precision of a key's `last_used_at`: one minute.
-const KEY_USE_PRECISION_MS: u64 = 60_000;
+pub(super) const KEY_USE_PRECISION_MS: u64 = 60_000;
 
 /// Opens a new incarnation of the node's journal, fences the one before and returns its last sequence. The window of
 /// applied batches stays: a node may crash before its journal records this opening, and at its next start it learns

@@ -7,6 +7,7 @@ use crate::activity::{
 use crate::apply::audit::cut;
 use crate::apply::change::Change;
 use crate::apply::describe::seal_mode;
+use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::decide::Reason;
 use crate::ids::{NodeId, TenantId};
@@ -304,7 +305,7 @@ pub(super) fn audit_read(change: &Change<'_>, node: NodeId, read: &AuditRead) ->
     }
 }
 
-/// The event of failed authentications. No tenant is known, so it belongs to the operators' trail.
+/// The event of failed authentications. Where no tenant is known, it belongs to the operators' trail.
 pub(super) fn unauthenticated(change: &Change<'_>, node: NodeId, failures: &Unauthenticated) -> AuditEvent {
     let mut details = vec![
         detail("count", failures.count.to_string()),
@@ -313,8 +314,10 @@ pub(super) fn unauthenticated(change: &Change<'_>, node: NodeId, failures: &Unau
     ];
     let sources = failures.sources.iter();
     details.extend(sources.map(|(source, count)| (format!("source {source}"), count.to_string())));
+    details.extend(failures.provider.as_ref().map(|(_, id)| detail("provider", id.as_str())));
     AuditEvent {
         kind: EventKind::LoginFailure,
+        tenant: failures.provider.as_ref().map_or_else(TenantId::system, |(tenant, _)| tenant.clone()),
         severity: Severity::Warning,
         action: "authenticate".to_owned(),
         resource: EventResource { kind: "session".to_owned(), id: String::new() },
@@ -384,6 +387,7 @@ fn event_by_caller(
             id: caller.principal.as_str().to_owned(),
             via,
         },
+        impersonator: run_as::impersonator(change.state, caller.key.as_ref()),
         request_id: cut(&caller.request_id),
         session_id: caller.session.map(|id| id.to_string()).unwrap_or_default(),
         ip_address: caller.ip,

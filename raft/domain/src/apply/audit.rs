@@ -1,6 +1,7 @@
 //! Seals the audit event of an administrative command, whether it was applied or rejected.
 
 use crate::apply::change::Change;
+use crate::apply::people::run_as;
 use crate::apply::records::{self, ChangeVisitor, How, Key as _, Kind, Must};
 use crate::apply::{member, retention};
 use crate::audit::{
@@ -10,7 +11,7 @@ use crate::audit::{
 use crate::command::{Actor, Command, Entry, EpochCause, RecordChange, RecordWrite, Via};
 use crate::ids::{Digest, NodeId, SourceId, TenantId};
 use crate::limits;
-use crate::model::{NewLogin, Personal, Slot, SlotPart};
+use crate::model::{NewLogin, Personal, Provisioned, Slot, SlotPart};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
@@ -27,6 +28,8 @@ pub(super) struct Report {
     /// Replaces the kind that follows from the command.
     kind: Option<EventKind>,
     silent: bool,
+    /// Why what the command records has failed.
+    failure: Option<&'static str>,
 }
 
 impl Report {
@@ -46,6 +49,7 @@ impl Report {
             severity: Severity::Notice,
             kind: None,
             silent: false,
+            failure: None,
         }
     }
 
@@ -70,6 +74,11 @@ impl Report {
             Some(source) => self.detail("source", source.as_str()),
             None => self,
         }
+    }
+
+    /// The command was applied, and what it records is a failure.
+    pub(super) fn failure(self, reason: &'static str) -> Self {
+        Self { failure: Some(reason), ..self }
     }
 
     pub(super) fn kind(self, kind: EventKind) -> Self {
@@ -191,7 +200,7 @@ fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection
         severity: Severity::Notice,
         tenant,
         actor: event_actor(actor),
-        impersonator: None,
+        impersonator: run_as::impersonator(change.state, actor.key.as_ref()),
         action,
         resource,
         outcome: EventOutcome::Success,
@@ -221,6 +230,8 @@ fn event(change: &Change<'_>, target: Target, result: Result<&Report, &Rejection
         Ok(report) => AuditEvent {
             kind: report.kind.unwrap_or(event.kind),
             severity: report.severity,
+            outcome: report.failure.map_or(EventOutcome::Success, |_| EventOutcome::Failure),
+            reason: report.failure.unwrap_or_default().to_owned(),
             before_state: report.before.clone(),
             after_state: report.after.clone(),
             details: report.details.iter().map(|(name, value)| (name.clone(), cut(value))).collect(),
@@ -239,6 +250,7 @@ fn rejected(event: AuditEvent, actor: &Actor, rejection: &Rejection) -> AuditEve
         kind: match event.kind {
             _ if denied => EventKind::AccessDenied,
             EventKind::LoginSuccess => EventKind::LoginFailure,
+            EventKind::MfaSuccess => EventKind::MfaFailure,
             kind => kind,
         },
         severity: if denied { Severity::Warning } else { Severity::Notice },
@@ -377,6 +389,22 @@ fn target_of(command: &Command) -> Target {
         }
         Command::RenewLogin(renewal) => {
             of(LoginSuccess, "login.renew", &renewal.tenant, "api_key", &renewal.key)
+        }
+        Command::Prove(proof) => {
+            let action = format!("credential.{}", proof.step.name());
+            of(proof.event_kind(), &action, &proof.tenant, "principal", &proof.principal)
+        }
+        Command::ResetCredential(reset) => {
+            of(PermissionChanged, "credential.reset", &reset.tenant, "principal", &reset.principal)
+        }
+        Command::Provision(told) => {
+            let (kind, action, resource) = match told.what {
+                Provisioned::User { .. } => (DataModification, "scim_user.put", "principal"),
+                Provisioned::UserGone => (DataDeletion, "scim_user.delete", "principal"),
+                Provisioned::Group { .. } => (PermissionChanged, "scim_group.put", "scim_group"),
+                Provisioned::GroupGone => (PermissionChanged, "scim_group.delete", "scim_group"),
+            };
+            of(kind, action, &told.tenant, resource, &told.id)
         }
         Command::ForceClose { node, account: None } => cluster("budget.force_close", "node", node),
         Command::ForceClose { node, account: Some(key) } => {

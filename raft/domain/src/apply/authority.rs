@@ -95,11 +95,15 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::AdvanceDuty(_)
         | Command::LogIn(_)
         | Command::RenewLogin(_)
+        | Command::Prove(_)
         | Command::DisableWebhook { .. }
         | Command::AddSubjectKeys(_)
         | Command::OfferGeneration(_)
         | Command::BeginGeneration { .. }
         | Command::RewrapSubjects(_) => Node { node: None },
+        Command::ResetCredential(reset) => within(&reset.tenant, Permission::UserModify),
+        // The provider's record names who may.
+        Command::Provision(told) => Member { tenant: told.tenant.clone() },
         Command::DropPayloads { .. } => Node { node: None },
         Command::RunRetention => within(&TenantId::system(), Permission::AuditDelete),
         Command::TellGenerations { node, .. } => Node { node: Some(*node) },

@@ -5,11 +5,13 @@ use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::{api_key, tenant, upstream, webhook};
+use crate::apply::people::{administrators, ends, login, proof, provision};
 use crate::apply::{
-    activity, authority, cluster, cost, duty, epoch, force_close, ledger, login, member, memory, records,
-    retention, session, storage, subject,
+    activity, authority, cluster, cost, duty, epoch, force_close, ledger, member, memory, records, retention,
+    session, storage, subject,
 };
 use crate::command::{Command, Entry};
+use crate::ids::TenantId;
 use crate::outcome::{Applied, Outcome, Rejection};
 use crate::state::State;
 
@@ -21,6 +23,7 @@ impl State {
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
+        ends::end_what_is_over(&mut change);
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);
@@ -67,9 +70,18 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
     let tenant = audit::tenant_of(command);
     let stored = change.state.storage_bytes(&tenant);
     let result = run(change, command).and_then(|report| {
-        storage::within_quota(change, &tenant, stored)?;
+        // No quota keeps in whoever has left the company.
+        if !matches!(command, Command::Provision(told) if told.deactivates()) {
+            storage::within_quota(change, &tenant, stored)?;
+        }
         let none_left = guarded && !has_administrator(change.state);
-        if none_left { Err(Rejection::LastAdministrator {}) } else { Ok(report) }
+        if none_left {
+            return Err(Rejection::LastAdministrator {});
+        }
+        if guarded {
+            administrators::keep_one_at_work(change, &TenantId::system())?;
+        }
+        Ok(report)
     });
     if result.is_err() {
         change.roll_back(savepoint);
@@ -108,6 +120,9 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::RecoverAdmin { key } => api_key::recover_admin(change, key),
         Command::LogIn(login) => login::log_in(change, login),
         Command::RenewLogin(renewal) => login::renew(change, renewal),
+        Command::Prove(shown) => proof::prove(change, shown),
+        Command::ResetCredential(reset) => proof::reset(change, reset),
+        Command::Provision(told) => provision::provision(change, told),
         Command::ForceClose { node, account } => force_close::force_close(change, *node, account.as_ref()),
         Command::CorrectCost(correction) => cost::correct(change, correction),
         Command::SetUpstreamEnabled { tenant, upstream, enabled } => {

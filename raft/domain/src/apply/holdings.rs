@@ -23,6 +23,10 @@ impl Holdings {
         Self::of_roles(state, tenant, &roles)
     }
 
+    pub(super) fn everything() -> Self {
+        Self([Permission::GlobalAdmin].into())
+    }
+
     pub(super) fn of_roles<'r>(
         state: &State,
         tenant: &TenantId,

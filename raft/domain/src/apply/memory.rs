@@ -51,6 +51,7 @@ fn secret_of(command: &Command) -> Option<&ApiKeyId> {
         Command::FormCluster(form) => Some(&form.administrator_key.id),
         Command::CreateJoinToken(token) => Some(&token.id),
         Command::Record(RecordCommand::CreateApiKey(key)) | Command::RecoverAdmin { key } => Some(&key.id),
+        Command::ResetCredential(reset) => reset.invitation.as_ref().map(|(id, _)| id),
         Command::RotateApiKey { new, .. } => Some(&new.id),
         _ => None,
     }

@@ -19,9 +19,9 @@ mod json;
 mod kinds;
 mod ledger;
 mod ledger_fault;
-mod login;
 mod member;
 mod memory;
+mod people;
 mod recheck;
 mod records;
 mod retention;
@@ -38,6 +38,9 @@ pub use epoch::first_node_of_next_epoch;
 pub use holdings::Holdings;
 pub(crate) use holdings::role as role_in;
 pub use kinds::upstream::header_values;
-pub use kinds::{AnyRecord, Link, Note, PlainRecords, Provider};
+pub use kinds::{
+    AnyRecord, Credential, Link, LoginPolicy, Note, PlainRecords, Preset, Protocol, Provider, ScimGroup,
+    ScimUser, Sender,
+};
 pub use records::{NamedRecords, RecordName};
 pub use rows::StateHasher;

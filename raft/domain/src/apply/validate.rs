@@ -57,6 +57,11 @@ pub(super) fn description(value: &str) -> Check {
     text("description", &plain, limits::DESCRIPTION_BYTES_MAX)
 }
 
+/// Checks the size of a text with several lines that only nodes read, such as a certificate.
+pub(super) fn document(field: &str, value: &str) -> Check {
+    at_most(value.len(), limits::DOCUMENT_BYTES_MAX, &format!("bytes in {field}"))
+}
+
 pub(super) fn list(field: &str, len: usize) -> Check {
     list_of(field, len, limits::LIST_MAX)
 }
@@ -141,6 +146,16 @@ pub(super) fn safe_url(field: &str, value: &str) -> Check {
     url(field, value)?;
     let is_safe = value.starts_with("https://") || is_on_loopback(value);
     ensure(is_safe, field, "is not an https address")
+}
+
+/// Checks the address of a server that speaks `scheme`, with TLS from the start (`ldaps`) or after a greeting (`ldap`).
+pub(super) fn server(field: &str, value: &str, scheme: &str) -> Check {
+    let rest =
+        value.strip_prefix(scheme).and_then(|rest| rest.strip_prefix("s://").or(rest.strip_prefix("://")));
+    let host = rest.map(|rest| rest.trim_end_matches('/')).unwrap_or_default();
+    let is_host = !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c));
+    ensure(is_host, field, &format!("is neither {scheme}s://HOST:PORT nor {scheme}://HOST:PORT"))?;
+    text(field, value, limits::URL_BYTES_MAX)
 }
 
 /// Whether the address is on the node's own host, as in a trial.

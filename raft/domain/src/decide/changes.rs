@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
-use crate::ids::{GrantId, PrincipalId, RoleId, TenantId};
+use crate::apply::LoginPolicy;
+use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, TenantId};
 use crate::model::{Grant, Principal, Role};
 use crate::state::{State, Versioned};
 
@@ -16,6 +17,8 @@ pub(super) struct CompiledRecords {
     principals: OrdMap<(TenantId, PrincipalId), Versioned<Principal>>,
     grants: OrdMap<(TenantId, GrantId), Versioned<Grant>>,
     roles: OrdMap<(TenantId, RoleId), Versioned<Role>>,
+    /// They add conditions to roles.
+    policies: OrdMap<(TenantId, RecordId), Versioned<LoginPolicy>>,
 }
 
 /// The tenants and principals whose records differ.
@@ -32,12 +35,17 @@ impl CompiledRecords {
             principals: state.principals.clone(),
             grants: state.grants.clone(),
             roles: state.roles.clone(),
+            policies: state.plain.login_policies.clone(),
         }
     }
 
     pub(super) fn changes_to(&self, state: &State) -> Changes {
         let mut changes = Changes::default();
         for item in self.roles.diff(&state.roles) {
+            let ((tenant, _), _, _) = sides(item);
+            changes.roles.insert(tenant.clone());
+        }
+        for item in self.policies.diff(&state.plain.login_policies) {
             let ((tenant, _), _, _) = sides(item);
             changes.roles.insert(tenant.clone());
         }

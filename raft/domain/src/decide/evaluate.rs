@@ -59,6 +59,8 @@ pub(super) struct Caller<'p> {
     pub(super) target: &'p CompiledTenant,
     /// True for an operator who acts in another tenant than `system`.
     pub(super) cross_tenant: bool,
+    /// The only granted roles that allow something, by the scopes of a token. Empty: all.
+    only_roles: &'p [RoleId],
 }
 
 /// One role path with the permission it gives and the conditions that fail.
@@ -135,13 +137,16 @@ impl CompiledPolicy {
         standing::check_principal(Some(principal.enabled))?;
         let (tenant, principal_id) = (request.caller_tenant, request.principal);
         let caller = CallerId { tenant, principal: principal_id, key: request.key };
-        if let Some(key) = caller.check_key(facts.now, |id| self.key(id))? {
+        let key = caller.check_key(facts.now, |id| self.key(id))?;
+        let only_roles =
+            key.and_then(|key| key.login.as_ref()).map(|login| &*login.roles).unwrap_or_default();
+        if let Some(key) = key {
             check_scope(key, request, facts)?;
         }
         if facts.project.is_some() && !names_one(&principal.projects, facts.project) {
             return Err(Reason::ProjectNotAllowed.into());
         }
-        Ok(Caller { principal, home, target, cross_tenant })
+        Ok(Caller { principal, home, target, cross_tenant, only_roles })
     }
 }
 
@@ -160,6 +165,12 @@ struct Chosen<'p> {
 }
 
 impl<'p> Caller<'p> {
+    /// The grants that can allow something.
+    pub(super) fn grants(&self) -> impl Iterator<Item = &'p CompiledGrant> + use<'p> {
+        let only = self.only_roles;
+        self.principal.grants.iter().filter(move |grant| only.is_empty() || only.contains(&grant.role))
+    }
+
     /// Runs step 6.
     fn meet_demands(&self, uses: bool, facts: &Facts<'_>) -> Result<(), Reason> {
         let here = self.home.demands.failures(facts);
@@ -233,7 +244,7 @@ impl<'p> Caller<'p> {
         facts: &Facts<'_>,
     ) -> impl Iterator<Item = Considered<'p>> {
         let demanded = self.demanded_factor(wanted, facts);
-        self.principal.grants.iter().flat_map(move |grant: &'p CompiledGrant| {
+        self.grants().flat_map(move |grant: &'p CompiledGrant| {
             grant.reach.candidates(wanted).filter_map(move |at| {
                 let (path, proof) = grant.reach.paths.get(at).zip(grant.proofs.get(at))?;
                 let permission = self.covering(path, wanted);
@@ -300,7 +311,7 @@ impl<'p> Caller<'p> {
     /// other ids are that tenant's own.
     fn membership(&self, allowed: &[RoleId], facts: &Facts<'_>) -> Option<bool> {
         let mut by_waiver = None;
-        for grant in &self.principal.grants {
+        for grant in self.grants() {
             for path in &grant.reach.paths {
                 let counts = |role: &&RoleId| {
                     allowed.binary_search(role).is_ok() && (!self.cross_tenant || is_built_in(role))

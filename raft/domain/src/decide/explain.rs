@@ -54,7 +54,7 @@ fn reports(caller: &Caller<'_>, request: &Request<'_>, facts: &Facts<'_>) -> Vec
     let wanted = Wanted::new(request.action);
     let demanded = caller.demanded_factor(wanted, facts);
     let mut considered: Vec<Considered<'_>> = Vec::new();
-    for grant in &caller.principal.grants {
+    for grant in caller.grants() {
         for (path, proof) in grant.reach.paths.iter().zip(&grant.proofs) {
             let permission = caller.covering(path, wanted);
             considered.push(caller.assess(grant, path, proof, permission, facts, demanded));

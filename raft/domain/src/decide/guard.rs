@@ -118,6 +118,10 @@ impl Guard {
         }
     }
 
+    pub(super) fn or_mfa(self, mfa: bool) -> Self {
+        Self { mfa: self.mfa || mfa, ..self }
+    }
+
     /// True when no request can fail it.
     pub(super) fn is_open(&self) -> bool {
         self.window.is_none() && self.networks.is_none() && !self.mfa && self.projects.is_none()

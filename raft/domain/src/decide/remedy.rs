@@ -115,6 +115,11 @@ fn meet_conditions(state: &State, request: &Request<'_>, facts: &Facts<'_>, deni
             if waived { failed.without(Failures::MFA) } else { failed },
         ));
     }
+    let mut roles = denial.path.iter().flat_map(|path| &path.roles);
+    let asked = roles.find(|role| state.policy_asks_second_factor(request.caller_tenant, role));
+    if let Some(role) = asked.filter(|_| !facts.mfa && !grant.is_some_and(|grant| grant.waive_mfa)) {
+        found.push(format!("log in with a second factor (the login policy demands it of role {role})"));
+    }
     for tenant in [request.caller_tenant, request.tenant] {
         let networks =
             state.tenants.get(tenant).map(|t| &*t.value.network_config.ip_allowlist).unwrap_or_default();

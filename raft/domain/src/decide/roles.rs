@@ -128,7 +128,8 @@ impl<'s> RoleCompiler<'s> {
         let node = role_in(self.state, self.tenant, id).map(|role| {
             Arc::new(RoleNode {
                 permissions: PermissionSet::new(&role.permissions),
-                guard: Guard::new(&role.constraints),
+                guard: Guard::new(&role.constraints)
+                    .or_mfa(self.state.policy_asks_second_factor(self.tenant, id)),
                 parents: sorted(&role.inherits_from),
             })
         });

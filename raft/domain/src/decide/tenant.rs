@@ -75,6 +75,7 @@ pub(super) struct CompiledPrincipal {
 #[derive(Clone, Debug)]
 pub(super) struct CompiledGrant {
     id: GrantId,
+    pub(super) role: RoleId,
     /// Only for service accounts, whatever the record says.
     pub(super) waives_mfa: bool,
     pub(super) reach: Arc<Reach>,
@@ -91,6 +92,7 @@ impl CompiledGrant {
         let proof = |roles: &[RoleId]| Arc::new(RolePath { grant: id.clone(), roles: roles.to_vec() });
         Self {
             id: id.clone(),
+            role: grant.role.clone(),
             waives_mfa: grant.waive_mfa && kind == PrincipalKind::Service,
             proofs: reach.paths.iter().map(|path| proof(&path.roles)).collect(),
             reach,

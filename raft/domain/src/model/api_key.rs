@@ -32,6 +32,16 @@ pub struct ApiKey {
     pub token: Option<Box<TokenRule>>,
     /// Set if the key is a login. It has no secret either.
     pub login: Option<Box<Login>>,
+    /// Set if somebody else acts by the key, as its owner.
+    pub run_as: Option<Box<RunAs>>,
+}
+
+/// Who acts as another person, and why.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RunAs {
+    pub tenant: TenantId,
+    pub principal: PrincipalId,
+    pub reason: String,
 }
 
 /// Which tokens of another issuer prove a key, such as those of a Kubernetes service account or of a build.

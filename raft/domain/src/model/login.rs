@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::ids::{ApiKeyId, RecordId, TenantId};
+use crate::ids::{ApiKeyId, RecordId, RoleId, TenantId};
 use crate::model::{ApiKey, Principal};
 use crate::time::TimestampMs;
 
@@ -12,13 +12,20 @@ pub struct Login {
     pub provider: RecordId,
     /// The client, as it calls itself.
     pub client: String,
-    /// Whether the provider says that the person showed a second factor.
+    /// Whether the person showed a second factor, at the provider or here.
     pub second_factor: bool,
     /// The refresh tokens that were used up.
     pub renewals: u64,
     pub renewed_at: TimestampMs,
     /// The provider's refresh token, which nodes have sealed; empty if it gave none.
     pub provider_token: Vec<u8>,
+    /// No client gets it before the person has shown a second factor here. The proposer sets it where a browser can be
+    /// asked, and `apply` clears it where none is needed.
+    pub waits: bool,
+    /// It ends when it has not been used for so long; 0: never. `apply` sets it.
+    pub idle_ms: u64,
+    /// The only granted roles that count, because a token's scopes give them. Empty: all.
+    pub roles: Vec<RoleId>,
 }
 
 impl fmt::Debug for Login {
@@ -37,7 +44,7 @@ pub struct NewLogin {
     pub link: RecordId,
     /// The person's groups that the provider's record names.
     pub groups: Vec<String>,
-    /// The record of a person who comes for the first time and has none yet.
+    /// The record of a person who has none yet, or whose name, address or attributes have changed.
     pub person: Option<Principal>,
     /// The login itself, as a key of the person.
     pub key: ApiKey,
@@ -52,6 +59,8 @@ pub struct Renewal {
     pub renewals: u64,
     /// The person's groups as the provider tells them now; `None` if it was not asked.
     pub groups: Option<Vec<String>>,
+    /// The provider was asked, and lets the person in no more. Feature level 11.
+    pub refused: bool,
     /// Replaces [`Login::provider_token`].
     pub provider_token: Vec<u8>,
 }

@@ -10,6 +10,8 @@ mod login;
 mod node;
 mod permission;
 mod principal;
+mod proof;
+mod provision;
 mod retention;
 mod role;
 mod rule;
@@ -20,7 +22,7 @@ mod tenant;
 mod upstream;
 mod webhook;
 
-pub use api_key::{ApiKey, JoinToken, TokenRule};
+pub use api_key::{ApiKey, JoinToken, RunAs, TokenRule};
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use duty::{Duty, DutyId};
@@ -29,12 +31,16 @@ pub use login::{Login, NewLogin, Renewal};
 pub use node::{NodeRecord, NodeRole};
 pub use permission::{Glob, GlobError, Permission};
 pub use principal::{Principal, PrincipalKind};
+pub(crate) use proof::named;
+pub use proof::{Counter, Kept, Method, Proof, Reset, Step};
+pub use provision::{Provision, Provisioned};
 pub use retention::{Dropped, PayloadDrop, Retention, RetentionDays};
 pub use role::{BUILT_IN_ROLES, Role, built_in_roles};
 pub use rule::{DenyRule, DenySubject, RateLimit, RatePeriod, ToolRestriction};
 pub use settings::{ClusterSettings, SealMode};
 pub use subject::{
-    Erased, Erasure, Held, Offer, Personal, Slot, SlotPart, Subject, SubjectKey, TenantKey, WrappedKey,
+    Confidential, Erased, Erasure, Held, Offer, Personal, Slot, SlotPart, Subject, SubjectKey, TenantKey,
+    WrappedKey,
 };
 pub use tags::{CostTags, Tags, is_tag_key, is_tag_value};
 pub use tenant::{

@@ -102,6 +102,8 @@ pub enum Permission {
     UserDelete,
     UserModify,
     RoleAssign,
+    /// Acts as a person for a while. Feature level 11.
+    UserImpersonate,
 }
 
 impl Permission {
@@ -127,6 +129,7 @@ impl Permission {
             Self::UserDelete => "UserDelete",
             Self::UserModify => "UserModify",
             Self::RoleAssign => "RoleAssign",
+            Self::UserImpersonate => "UserImpersonate",
         }
     }
 
@@ -150,7 +153,7 @@ impl Permission {
     }
 
     /// Every permission that carries no pattern.
-    pub const PLAIN: [Self; 17] = [
+    pub const PLAIN: [Self; 18] = [
         Self::GlobalAdmin,
         Self::GlobalRead,
         Self::ServerCreate,
@@ -168,6 +171,7 @@ impl Permission {
         Self::UserDelete,
         Self::UserModify,
         Self::RoleAssign,
+        Self::UserImpersonate,
     ];
 }
 

@@ -27,6 +27,31 @@ impl fmt::Debug for Slot {
     }
 }
 
+/// A text about a person that `apply` stores and never reads. The proposer seals it under the person's key, so it is
+/// erased with the person.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct Confidential {
+    /// Empty once it is sealed.
+    pub text: String,
+    pub slot: Option<Slot>,
+}
+
+impl Confidential {
+    pub fn new(text: String) -> Self {
+        Self { text, slot: None }
+    }
+
+    pub fn size_bytes(&self) -> usize {
+        self.text.len().saturating_add(self.slot.as_ref().map_or(0, |slot| slot.ciphertext.len()))
+    }
+}
+
+impl fmt::Debug for Confidential {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Confidential({} bytes)", self.size_bytes())
+    }
+}
+
 /// The kind of content of a slot. Numbers are persisted: append only.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SlotPart {
@@ -36,7 +61,7 @@ pub enum SlotPart {
     Before,
     /// The personal data of the changed record after the change.
     After,
-    /// Secrets that only the upstream gets. They are in its record, and in no event.
+    /// Secrets of an upstream or a person. They are in a record, and in no event.
     Secrets,
 }
 

@@ -113,7 +113,13 @@ fn a_batch_that_breaks_a_bound_changes_nothing() {
     };
     for bad in [
         Record::AuditRead(Box::new(zero_count)),
-        Record::Unauthenticated(Unauthenticated { count: 99, sources, first_at: at, last_at: at }),
+        Record::Unauthenticated(Unauthenticated {
+            provider: None,
+            count: 99,
+            sources,
+            first_at: at,
+            last_at: at,
+        }),
         Record::Admission(Box::new(without_path)),
         Record::Admission(Box::new(long_path)),
         Record::Admission(Box::new(long_item)),
@@ -169,6 +175,7 @@ fn each_record_becomes_its_kind_of_event() {
         ..refusal.clone()
     };
     let failures = Unauthenticated {
+        provider: None,
         count: 7,
         sources: vec![("::1".parse().unwrap(), 4), ("203.0.113.9".parse().unwrap(), 3)],
         first_at: at,

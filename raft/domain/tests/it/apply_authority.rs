@@ -12,7 +12,7 @@ use crate::apply_world::*;
 
 /// A world where `acme` and `system` each have, for every permission P, a principal `only-P` that holds P alone.
 fn world() -> World {
-    let mut world = World::with_acme();
+    let mut world = crate::logins::at_level(only1mcp_domain::limits::FEATURE_LEVEL_MAX);
     for tenant in ["acme", "system"] {
         for permission in &Permission::PLAIN {
             let name = format!("only-{}", permission.name());

@@ -173,6 +173,7 @@ pub fn key(tenant: &str, owner: &str, id: &str) -> ApiKey {
         rotated_from: None,
         token: None,
         login: None,
+        run_as: None,
     }
 }
 

@@ -14,33 +14,25 @@ use only1mcp_domain::time::TimestampMs;
 use crate::apply_world::*;
 use crate::oracle_world::TestZones;
 
-fn provider() -> Provider {
+pub fn provider() -> Provider {
     let text = str::to_owned;
     Provider {
-        tenant: tenant_id("acme"),
-        id: RecordId::new("company").unwrap(),
-        title: String::new(),
         issuer: text("https://sso.acme.example"),
         client_id: text("gateway"),
         client_secret: text("secret"),
         scopes: vec![text("groups")],
         address: text("https://mcp.acme.example"),
-        groups_claim: String::new(),
         roles: [
             (text("engineering"), text("developer")),
             (text("audit"), text("auditor")),
             (text("*"), text("viewer")),
         ]
         .into(),
-        mail_domains: Vec::new(),
-        known_people_only: false,
-        enabled: true,
-        session_ms: 0,
-        idle_ms: 0,
+        ..Provider::new(tenant_id("acme"), RecordId::new("company").unwrap())
     }
 }
 
-fn put(record: impl Into<AnyRecord>) -> Command {
+pub fn put(record: impl Into<AnyRecord>) -> Command {
     let write = RecordWrite::Put { record: Box::new(record.into()), if_revision: None };
     Command::Change(Changes {
         source: None,
@@ -49,7 +41,7 @@ fn put(record: impl Into<AnyRecord>) -> Command {
     })
 }
 
-fn at_level(feature_level: u32) -> World {
+pub fn at_level(feature_level: u32) -> World {
     let mut world = World::with_acme();
     let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
@@ -63,7 +55,7 @@ fn with_provider(provider: Provider) -> World {
 }
 
 /// A login of `person` by its link `link`.
-fn login(link: &str, person: &str, id: &str, groups: &[&str], created: bool) -> NewLogin {
+pub fn login(link: &str, person: &str, id: &str, groups: &[&str], created: bool) -> NewLogin {
     let login = Login {
         provider: provider().id,
         client: "Editor".to_owned(),
@@ -71,6 +63,9 @@ fn login(link: &str, person: &str, id: &str, groups: &[&str], created: bool) -> 
         renewals: 0,
         renewed_at: TimestampMs(START_MS),
         provider_token: Vec::new(),
+        waits: false,
+        idle_ms: 0,
+        roles: Vec::new(),
     };
     let expires_at = Some(TimestampMs(START_MS + LOGIN_MS_DEFAULT));
     NewLogin {
@@ -81,12 +76,13 @@ fn login(link: &str, person: &str, id: &str, groups: &[&str], created: bool) -> 
     }
 }
 
-fn log_in(world: &mut World, login: NewLogin) -> Result<(), Rejection> {
+pub fn log_in(world: &mut World, login: NewLogin) -> Result<(), Rejection> {
     world.submit(&node(1), Command::LogIn(Box::new(login))).outcome.map(drop)
 }
 
-fn renew(world: &mut World, id: &str, renewals: u64, groups: Option<&[&str]>) -> Result<(), Rejection> {
+pub fn renew(world: &mut World, id: &str, renewals: u64, groups: Option<&[&str]>) -> Result<(), Rejection> {
     let renewal = Renewal {
+        refused: false,
         tenant: tenant_id("acme"),
         key: key_id(id),
         renewals,
@@ -96,7 +92,7 @@ fn renew(world: &mut World, id: &str, renewals: u64, groups: Option<&[&str]>) ->
     world.submit(&node(1), Command::RenewLogin(Box::new(renewal))).outcome.map(drop)
 }
 
-fn roles(world: &World, person: &str) -> Vec<String> {
+pub fn roles(world: &World, person: &str) -> Vec<String> {
     let (tenant, person) = (tenant_id("acme"), PrincipalId::new(person).unwrap());
     let grants = world.state.lookup.grants_of(&tenant, &person);
     let mut roles: Vec<String> =
@@ -105,7 +101,7 @@ fn roles(world: &World, person: &str) -> Vec<String> {
     roles
 }
 
-fn is_good(world: &World, id: &str) -> bool {
+pub fn is_good(world: &World, id: &str) -> bool {
     world.state.api_keys.get(&key_id(id)).is_some_and(|key| key.value.check(world.state.log_time).is_ok())
 }
 

@@ -264,6 +264,7 @@ impl World {
                 rotated_from: None,
                 token: None,
                 login: None,
+                run_as: None,
             });
         }
     }

@@ -98,3 +98,7 @@ providers:
     session: 12h
 links:
   - {id: 0a1b2c, provider: company, principal: ann}
+login_policies:
+  - { idle: 1h, mfa_roles: [admin], mfa_methods: [totp], backup_codes: 8, colour: '#0a7d55' }
+senders:
+  - { id: mail, url: 'smtps://mail.example.com', user: gateway, from: mcp@example.com }

@@ -1,14 +1,15 @@
 //! API keys: creates, rotates and revokes them, and restores access for operators who lost theirs.
 
 use crate::apply::audit::Report;
-use crate::apply::authority::may_give;
+use crate::apply::authority::{Required, may_give};
 use crate::apply::change::Change;
 use crate::apply::cluster::administrator_grant;
 use crate::apply::holdings::{Holdings, is_past};
 use crate::apply::json::Object;
 use crate::apply::kinds::principal::find;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
-use crate::apply::records::{self, Kind, sum, texts};
+use crate::apply::people::run_as;
+use crate::apply::records::{self, Kind, Must, sum, texts};
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, text};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
@@ -46,8 +47,15 @@ impl Kind for ApiKey {
             texts(&self.projects),
             self.token.as_ref().map_or(0, |rule| rule.size_bytes()),
             self.login.as_ref().map_or(0, |login| {
-                texts([login.provider.as_str(), &login.client]).saturating_add(login.provider_token.len())
+                sum([
+                    texts([login.provider.as_str(), &login.client]),
+                    login.provider_token.len(),
+                    texts(&login.roles),
+                ])
             }),
+            self.run_as
+                .as_ref()
+                .map_or(0, |by| texts([by.tenant.as_str(), by.principal.as_str(), &by.reason])),
         ])
     }
 
@@ -64,7 +72,21 @@ impl Kind for ApiKey {
             .optional("rotated_from", self.rotated_from.as_ref())
             .object("token", self.token.as_ref().map_or_else(Object::new, |rule| rule.describe()))
             .optional("provider", self.login.as_ref().map(|login| &login.provider))
+            .optional(
+                "impersonator",
+                self.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
+            )
+            .optional("reason", self.run_as.as_ref().map(|by| &by.reason))
             .bounded()
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.run_as.is_some() { limits::FEATURE_LEVEL_PEOPLE } else { 0 }
+    }
+
+    fn needed_to_put(&self, _state: &State, _must: Must) -> Required {
+        let permission = if self.run_as.is_some() { Permission::UserImpersonate } else { Self::PERMISSION };
+        Required::within(&self.tenant, permission)
     }
 
     fn check_place(&self, state: &State, (): &()) -> Check {
@@ -88,10 +110,25 @@ impl Kind for ApiKey {
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         ensure(self.login.is_none(), "login", "is not made by an administrator")?;
+        run_as::check(change, self)?;
         // A key's creator can act as its owner.
         may_act_as(change, &self.tenant, &self.principal)?;
         ensure_room(change, self, None)?;
         Ok(self.clone())
+    }
+
+    fn after_put(
+        &self,
+        _change: &mut Change<'_>,
+        _old: Option<&Self>,
+        (): &(),
+        report: Report,
+    ) -> Result<Report, Rejection> {
+        Ok(if self.run_as.is_some() {
+            report.kind(EventKind::SecurityAlert).severity(Severity::Warning)
+        } else {
+            report
+        })
     }
 
     fn check_unused(&self, _state: &State) -> Check {
@@ -106,10 +143,16 @@ impl Kind for ApiKey {
         };
         if let Some(old) = old {
             lookup.keys_of.remove(&place(old));
+            old.ends_at().map(|at| lookup.keys_by_end.remove(&(at, old.id.clone())));
+            lookup.run_as.remove(&old.id);
             by_issuer(old).map(|place| lookup.keys_by_issuer.remove(&place));
         }
         if let Some(new) = new {
             lookup.keys_of.insert(place(new));
+            new.ends_at().map(|at| lookup.keys_by_end.insert((at, new.id.clone())));
+            if new.run_as.is_some() && new.revoked_at.is_none() {
+                lookup.run_as.insert(new.id.clone());
+            }
             by_issuer(new).map(|place| lookup.keys_by_issuer.insert(place));
         }
     }
@@ -127,6 +170,11 @@ pub(in crate::apply) fn rotate(
     let now = change.now();
     ensure(!is_past(old.revoked_at, now), "old", "is revoked")?;
     ensure(old.has_secret(), "old", "has no secret to replace: tokens prove it")?;
+    ensure(
+        old.run_as.is_none() && new.run_as.is_none(),
+        "old",
+        "acts as another person, and is not renewed",
+    )?;
     may_act_as(change, &old.tenant, &old.principal)?;
     let new = ApiKey {
         principal: old.principal.clone(),
@@ -157,6 +205,10 @@ pub(in crate::apply) fn revoke(
     let level = change.state.feature_level();
     let report = Report::changed(Some(old.describe(level)), Some(new.describe(level)));
     let report = if old.login.is_some() { report.kind(EventKind::LogoutUser) } else { report };
+    let report = match old.login.as_ref().filter(|_| level >= limits::FEATURE_LEVEL_PEOPLE) {
+        Some(login) => report.detail("provider", login.provider.as_str()),
+        None => report,
+    };
     change.put(new);
     change.policy_changed(Some(tenant));
     Ok(report)
@@ -184,6 +236,12 @@ pub(in crate::apply) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> 
     if !principal.enabled {
         change.put(Principal { enabled: true, ..principal });
         report = report.detail("principal", "enabled again");
+    }
+    // The new key shows no second factor.
+    let policy = change.state.login_policy(&key.tenant).filter(|policy| !policy.mfa_roles.is_empty());
+    if let Some(mut policy) = policy.cloned() {
+        report = report.detail("mfa_roles_lifted", std::mem::take(&mut policy.mfa_roles).join(" "));
+        change.put(policy);
     }
     let held = Holdings::of(change.state, &key.tenant, &key.principal, change.now());
     if !held.has(&Permission::GlobalAdmin) {
@@ -222,10 +280,17 @@ pub(in crate::apply) fn ensure_room(
     Ok(())
 }
 
-fn may_act_as(change: &Change<'_>, tenant: &TenantId, principal: &PrincipalId) -> Check {
+/// Checks that the actor gains nothing by a secret of the principal.
+pub(in crate::apply) fn may_act_as(change: &Change<'_>, tenant: &TenantId, principal: &PrincipalId) -> Check {
+    run_as::refuse(change)?;
     let actor = change.actor();
     if actor.tenant == *tenant && actor.principal == *principal {
         return Ok(());
+    }
+    // Who provisions people decides who has the provider's roles, like an administrator.
+    let mut providers = crate::lookup::of_tenant(&change.state.plain.providers, tenant);
+    if providers.any(|provider| provider.scim_principal == principal.as_str()) {
+        return may_give(change, tenant, &Holdings::everything());
     }
     let given = Holdings::of(change.state, tenant, principal, change.now());
     may_give(change, tenant, &given)

@@ -3,11 +3,13 @@
 
 pub(in crate::apply) mod api_key;
 mod budget;
+mod credential;
 mod deny;
 mod discount;
 mod exchange_rate;
 mod grant;
 mod link;
+mod login_policy;
 mod metering;
 mod note;
 pub(in crate::apply) mod price;
@@ -17,6 +19,9 @@ mod residency;
 mod restriction;
 mod role;
 mod role_graph;
+mod scim_group;
+mod scim_user;
+mod sender;
 pub(in crate::apply) mod tenant;
 mod token_rule;
 pub(in crate::apply) mod upstream;
@@ -26,9 +31,14 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
+pub use self::credential::Credential;
 pub use self::link::Link;
+pub use self::login_policy::LoginPolicy;
 pub use self::note::Note;
-pub use self::provider::Provider;
+pub use self::provider::{Preset, Protocol, Provider};
+pub use self::scim_group::ScimGroup;
+pub use self::scim_user::ScimUser;
+pub use self::sender::Sender;
 use crate::apply::records::{EachKind, Kind, KindVisitor, RecordVisitor, Stored, kinds, rows};
 use crate::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, MeteringId, PriceId, PrincipalId, RecordId, RoleId, RuleId,
@@ -62,11 +72,20 @@ kinds! {
     }
     // All others, in the order of their names.
     plain {
+        /// A person's password and second factors.
+        Credential(Credential) in credentials;
         /// Which person a login at an identity provider belongs to.
         Link(Link) in links;
+        /// How long a tenant's logins last, and who needs a second factor.
+        LoginPolicy(LoginPolicy) in login_policies;
         /// What administrators should know of a tenant.
         Note(Note) in notes;
         /// Where a company's people log in.
         Provider(Provider) in providers;
+        /// The groups and people that a provider keeps here.
+        ScimGroup(ScimGroup) in scim_groups;
+        ScimUser(ScimUser) in scim_users;
+        /// How mail and text messages reach people.
+        Sender(Sender) in senders;
     }
 }

@@ -5,12 +5,13 @@ use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
-use crate::apply::kinds::Link;
 use crate::apply::kinds::tenant::not_found;
+use crate::apply::kinds::{Credential, Link, ScimUser, api_key};
 use crate::apply::records::{Kind, Must, sum, texts};
 use crate::apply::subject;
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
 use crate::audit::EventKind;
+use crate::command::Command;
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::model::{ApiKey, Grant, Permission, Principal, PrincipalKind, Quota, ResourceQuotas, SlotPart};
@@ -103,6 +104,11 @@ impl Kind for Principal {
         if old.is_none() {
             subject::ensure_room(change.state, self)?;
         }
+        // Who sets the address chooses who gets the record, and `apply` cannot see whether a sealed one changes.
+        let by_hand = matches!(change.entry.command, Command::Record(_) | Command::Change(_));
+        if by_hand && old.is_some() && self.enabled && can_be_claimed(change.state, self) {
+            api_key::may_act_as(change, &self.tenant, &self.id)?;
+        }
         let accepted = subject::accept_record(change, self)?;
         Ok(Self { created_at: old.map_or(self.created_at, |old| old.created_at), ..accepted })
     }
@@ -126,6 +132,14 @@ impl Kind for Principal {
     }
 }
 
+/// Whether somebody's first login can take the record over by its mail address.
+fn can_be_claimed(state: &State, person: &Principal) -> bool {
+    state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE
+        && person.kind == PrincipalKind::Person
+        && state.login_providers(&person.tenant).any(|provider| !provider.mail_domains.is_empty())
+        && state.never_came(&person.tenant, &person.id)
+}
+
 /// Deletes the grants and keys of a deleted principal, and lists them in the report.
 fn delete_grants_and_keys(
     change: &mut Change<'_>,
@@ -139,6 +153,9 @@ fn delete_grants_and_keys(
     keys.iter().for_each(|key| change.remove::<ApiKey>(key));
     let links: Vec<RecordId> = change.state.lookup.links_of(tenant, id).cloned().collect();
     links.into_iter().for_each(|link| change.remove::<Link>(&(tenant.clone(), link)));
+    let own = (tenant.clone(), RecordId::from(id));
+    change.remove::<Credential>(&own);
+    change.remove::<ScimUser>(&own);
     report
         .detail("deleted_grants", joined(&grants))
         .detail("deleted_grant_count", grants.len().to_string())

@@ -64,6 +64,10 @@ impl Kind for Role {
             .bounded()
     }
 
+    fn since_level(&self) -> u32 {
+        if self.permissions.contains(&Permission::UserImpersonate) { limits::FEATURE_LEVEL_PEOPLE } else { 0 }
+    }
+
     fn check_key((_, id): &(TenantId, RoleId)) -> Check {
         if !is_built_in(id) {
             return Ok(());

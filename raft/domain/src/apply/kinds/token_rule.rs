@@ -24,7 +24,12 @@ impl TokenRule {
     pub(super) fn check(&self, state: &State) -> Check {
         let supported = state.feature_level() >= limits::FEATURE_LEVEL_TOKENS;
         ensure(supported, "token", "needs feature level 10: run `ctl cluster upgrade finish`")?;
-        url("token.issuer", &self.issuer)?;
+        if self.jwks.is_empty() || state.feature_level() < limits::FEATURE_LEVEL_PEOPLE {
+            url("token.issuer", &self.issuer)?;
+        } else {
+            // Nothing is fetched, so it may be a SPIFFE trust domain, or a program that signs for itself.
+            filled("token.issuer", &self.issuer, limits::URL_BYTES_MAX)?;
+        }
         let is_safe =
             !self.jwks.is_empty() || self.issuer.starts_with("https://") || is_on_loopback(&self.issuer);
         ensure(is_safe, "token.issuer", "is not an https address, so its keys must be given")?;

@@ -7,6 +7,7 @@ use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::visit_kind;
+use crate::apply::people::administrators;
 use crate::apply::records::source::{self, RecordName};
 use crate::apply::records::{
     ChangeVisitor, How, Key as _, Kind, KindVisitor, Must, RecordVisitor, visit_command, write,
@@ -57,7 +58,7 @@ fn run_all(change: &mut Change<'_>, changes: &Changes, reports: &mut Vec<Report>
     if had_administrator && !has_administrator(change.state) {
         return Err(Rejection::LastAdministrator {});
     }
-    Ok(())
+    administrators::keep_at_work(change, changes)
 }
 
 /// Returns what `visitor` makes of the write.

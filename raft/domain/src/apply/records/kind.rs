@@ -92,6 +92,11 @@ pub(in crate::apply) trait Kind:
 
     fn key(&self) -> Self::Key;
 
+    /// The feature level that this record needs, which is a later one than its kind's if it uses newer fields.
+    fn since_level(&self) -> u32 {
+        Self::SINCE_LEVEL
+    }
+
     /// The key of the row of the record with that key.
     fn row_key(key: &Self::Key) -> RowKey {
         let table = RowKey::of(Self::TABLE);

@@ -15,7 +15,6 @@ macro_rules! kinds {
     ) => {
         /// A record of any kind.
         #[derive(Clone, PartialEq, Debug)]
-        #[expect(clippy::large_enum_variant, reason = "commands box it, and nothing else keeps many")]
         pub enum AnyRecord {
             $($variant($kind),)*
             $($new($new_kind),)*
@@ -141,8 +140,8 @@ impl AnyRecord {
         impl RecordVisitor for Since {
             type Output = u32;
 
-            fn visit<T: Kind>(self, _record: &T) -> u32 {
-                T::SINCE_LEVEL
+            fn visit<T: Kind>(self, record: &T) -> u32 {
+                record.since_level()
             }
         }
         self.visit(Since)

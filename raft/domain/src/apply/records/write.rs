@@ -33,8 +33,8 @@ pub(in crate::apply) fn put<T: Kind>(
     how: How,
     options: &T::Options,
 ) -> Result<Report, Rejection> {
-    let supported = change.state.feature_level() >= T::SINCE_LEVEL;
-    ensure(supported, T::NAME, &format!("needs feature level {}", T::SINCE_LEVEL))?;
+    let supported = change.state.feature_level() >= record.since_level();
+    ensure(supported, T::NAME, &format!("needs feature level {}", record.since_level()))?;
     let key = record.key();
     record.check_place(change.state, options)?;
     T::check_key(&key)?;

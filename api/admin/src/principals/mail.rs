@@ -1,0 +1,36 @@
+//! Tells a person by mail what an administrator did to its account.
+
+use only1mcp_domain::apply::Sender;
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use tokio::time::{Instant, timeout};
+
+use crate::call::Call;
+use crate::core::Core;
+use crate::ports::Letter;
+use crate::subjects::open_principal;
+
+/// Returns why no mail went out; empty if one did.
+pub(super) async fn tell(
+    core: &Core,
+    call: &Call,
+    person: (TenantId, PrincipalId),
+    subject: &str,
+    text: String,
+) -> String {
+    let state = core.ports.cluster.view().state;
+    let Some(sender) = state.sender(&person.0, Sender::MAIL).cloned() else {
+        return "the tenant has no sender `mail`".to_owned();
+    };
+    let to = state.principals.get(&person).map(|record| open_principal(core, &state, &record.value).email);
+    let Some(to) = to.filter(|to| !to.is_empty()) else {
+        return "this node knows no mail address of the person".to_owned();
+    };
+    let subject = format!("{subject} (MCP gateway, {})", person.0);
+    let host = core.ports.host.clone();
+    // A caller who hangs up does not keep the person from being told, and a slow server costs it no answer.
+    let sending = tokio::spawn(async move { host.send_mail(sender, Letter { to, subject, text }).await });
+    match timeout(call.deadline.saturating_duration_since(Instant::now()) / 2, sending).await {
+        Ok(Ok(sent)) => sent.err().unwrap_or_default(),
+        _ => "the mail server has not answered yet".to_owned(),
+    }
+}

@@ -1,0 +1,89 @@
+//! Helps a person in: lifts locks, invites it to choose a password, takes lost second factors away.
+
+use only1mcp_domain::apply::Protocol;
+use only1mcp_domain::command::Command;
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{Permission, Reset};
+use only1mcp_domain::secret;
+use only1mcp_proto::admin as pb;
+
+use super::mail;
+use crate::authority::Need;
+use crate::call::Call;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::ports::View;
+use crate::write::derive_secret_id;
+use crate::{hex, wire};
+
+pub(super) async fn reset(
+    core: &Core,
+    call: &Call,
+    message: pb::ResetCredentialRequest,
+) -> Result<pb::ResetCredentialResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let principal: PrincipalId = wire::id("principal", &message.principal)?;
+    let (factors, text) = (message.factors, hex::encode(&core.random::<32>()));
+    let mut link = String::new();
+    let write = core.write(call, &message, tenant.clone(), |draft, view| {
+        wire::check_level("credential", limits::FEATURE_LEVEL_PEOPLE, view)?;
+        if factors && !may_take_factors(call, view, &tenant) {
+            let problem =
+                "are reset by somebody who has shown a second factor: run `ctl login`, or ask an operator";
+            return Err(AdminError::invalid("factors", problem));
+        }
+        // Who has the link sets up the second factor, and must not gain by it what its own key lacks.
+        let gives_factor = message.invite && view.state.is_asked_second_factor(&tenant, &principal);
+        if gives_factor && !may_take_factors(call, view, &tenant) {
+            core.authorize_need(call, view, &tenant, &Need::InTenant(Permission::GlobalAdmin))?;
+        }
+        let mut invitation = None;
+        if let Some(cluster) = view.state.cluster.as_ref().filter(|_| message.invite) {
+            let provider =
+                view.state.login_providers(&tenant).find(|one| one.protocol() == Protocol::Password);
+            let none =
+                || AdminError::invalid("invite", "needs a provider with `type: password` in the tenant");
+            let person = principal.as_str().replace('+', "%2B");
+            link = format!(
+                "{}/invitation?person={person}&secret={text}",
+                provider.ok_or_else(none)?.own_issuer()
+            );
+            let id = secret::token_id(derive_secret_id(draft.command_id));
+            invitation = Some((id, secret::mac(&cluster.key_hash_key, &text)));
+        }
+        Ok(Command::ResetCredential(Reset {
+            tenant: tenant.clone(),
+            principal: principal.clone(),
+            factors,
+            invitation,
+        }))
+    });
+    let result = write.await?;
+    let by = &call.identity.principal;
+    let taken = format!(
+        "{by} has taken your second factors away. If you did not ask for that, tell your security team.\n"
+    );
+    let invited = format!(
+        "{by} invites you to choose a password. This link works once, within three days:\n\n{link}\n"
+    );
+    let letter = match (factors, message.invite) {
+        (false, false) => None,
+        (false, true) => Some(("Choose your password", invited)),
+        (true, false) => Some(("Your second factors were reset", taken)),
+        (true, true) => Some(("Your second factors were reset", format!("{taken}\n{invited}"))),
+    };
+    let not_mailed = match letter {
+        Some((subject, text)) => mail::tell(core, call, (tenant, principal), subject, text).await,
+        None => String::new(),
+    };
+    Ok(pb::ResetCredentialResponse { result, invitation: link, not_mailed })
+}
+
+/// One factor must not be enough to take a second one away. Operators help a tenant whose only administrator lost it.
+fn may_take_factors(call: &Call, view: &View, tenant: &TenantId) -> bool {
+    let key = call.identity.key.as_ref().and_then(|id| view.state.api_keys.get(id));
+    call.identity.mfa
+        || key.is_some_and(|key| key.value.shows_second_factor())
+        || call.identity.tenant != *tenant
+}

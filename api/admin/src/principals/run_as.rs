@@ -1,0 +1,58 @@
+//! Gives the caller a key of another person for a while, and tells that person.
+
+use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::ids::PrincipalId;
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{ApiKey, RunAs};
+use only1mcp_proto::admin as pb;
+
+use super::keys::generate_key;
+use super::mail;
+use crate::call::Call;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::wire;
+
+pub(super) async fn run_as(
+    core: &Core,
+    call: &Call,
+    message: pb::RunAsRequest,
+) -> Result<pb::RunAsResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let principal: PrincipalId = wire::id("principal", &message.principal)?;
+    let (by, reason) = (&call.identity, message.reason.trim());
+    let mut answer = pb::RunAsResponse::default();
+    let write = core.write(call, &message, tenant.clone(), |draft, view| {
+        wire::check_level("run_as", limits::FEATURE_LEVEL_PEOPLE, view)?;
+        let (id, text, mac) = generate_key(draft, view, &core.random())?;
+        let expires_at = draft.now.plus_ms(message.ttl_ms);
+        (answer.key_id, answer.key, answer.expires_at_ms) = (id.to_string(), text, expires_at.0);
+        let run_as =
+            RunAs { tenant: by.tenant.clone(), principal: by.principal.clone(), reason: reason.to_owned() };
+        Ok(Command::Record(RecordCommand::CreateApiKey(ApiKey {
+            id,
+            tenant: tenant.clone(),
+            principal: principal.clone(),
+            mac,
+            label: format!("run-as by {}", by.principal),
+            created_at: draft.now,
+            expires_at: Some(expires_at),
+            revoked_at: None,
+            projects: Vec::new(),
+            tools: Vec::new(),
+            last_used_at: None,
+            rotated_from: None,
+            token: None,
+            login: None,
+            run_as: Some(Box::new(run_as)),
+        })))
+    });
+    answer.result = write.await?;
+    let text = format!(
+        "{} can act in your name for the next {} minutes.\n\nReason: {reason}\n\nThe audit trail names you both for all that is done that way.\n",
+        by.principal,
+        message.ttl_ms.div_ceil(60_000),
+    );
+    answer.not_mailed = mail::tell(core, call, (tenant, principal), "Somebody acts in your name", text).await;
+    Ok(answer)
+}

@@ -1,0 +1,76 @@
+//! Asks an LDAP directory who somebody is.
+
+use only1mcp_domain::apply::Provider;
+use only1mcp_ldap::{Directory, LdapError};
+use serde_json::{Map, Value};
+use tokio::sync::Semaphore;
+
+use crate::person::{self, Person};
+use crate::preset;
+use crate::providers::ProviderError;
+
+/// Passwords that a node tries at once. Anybody can have one tried.
+const ATTEMPTS_MAX: usize = 32;
+
+pub struct Directories {
+    attempts: Semaphore,
+}
+
+impl Default for Directories {
+    fn default() -> Self {
+        Self { attempts: Semaphore::new(ATTEMPTS_MAX) }
+    }
+}
+
+pub(crate) fn of(provider: &Provider) -> Directory<'_> {
+    let mut attributes = [preset::names(provider, "email"), preset::names(provider, "name")].concat();
+    attributes.extend(provider.attribute_mapping.values().map(String::as_str));
+    attributes.extend(Some(provider.groups_claim.as_str()).filter(|name| !name.is_empty()));
+    attributes.sort_unstable();
+    attributes.dedup();
+    Directory {
+        server: &provider.server,
+        authority: &provider.certificate_authority,
+        bind_dn: &provider.bind_dn,
+        bind_password: &provider.bind_password,
+        search_base: &provider.search_base,
+        search_filter: &provider.search_filter,
+        group_search_base: &provider.group_search_base,
+        group_search_filter: &provider.group_search_filter,
+        attributes,
+    }
+}
+
+impl Directories {
+    /// Returns the person of that name; `None` if there is none, it is disabled, or the password is not its own.
+    pub async fn ask(
+        &self,
+        provider: &Provider,
+        name: &str,
+        password: Option<&str>,
+    ) -> Result<Option<Person>, ProviderError> {
+        let directory = of(provider);
+        let found = match password {
+            Some(password) => {
+                let busy = |_| ProviderError::Unusable("too many passwords are tried at once".to_owned());
+                let _turn = self.attempts.try_acquire().map_err(busy)?;
+                Box::pin(directory.log_in(name, password)).await
+            }
+            None => Box::pin(directory.find(name)).await,
+        };
+        let account = match found {
+            Ok(account) => account,
+            Err(LdapError::Unknown) => return Ok(None),
+            Err(LdapError::Refused(why)) => return Err(ProviderError::Refused(why)),
+            Err(LdapError::Unusable(why)) => return Err(ProviderError::Unusable(why)),
+        };
+        // Directories know no case in names.
+        let named = provider.roles.keys().chain(provider.projects.keys());
+        let groups = named.filter(|named| account.groups.iter().any(|own| own.eq_ignore_ascii_case(named)));
+        let told = account.attributes.into_iter().filter(|(_, values)| !values.is_empty());
+        let mut claims: Map<String, Value> = told.map(|(name, values)| (name, values.into())).collect();
+        claims.insert("groups".to_owned(), groups.cloned().collect());
+        claims.insert("sub".to_owned(), account.id.into());
+        Ok(Some(Person { refresh_token: Some(name.to_owned()), ..person::read(provider, &claims)? }))
+    }
+}

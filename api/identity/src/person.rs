@@ -1,0 +1,226 @@
+//! Reads a person from what a provider says: claims of tokens, SAML attributes and entries of directories alike.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use only1mcp_domain::apply::{Preset, Protocol, Provider};
+use serde_json::{Map, Value};
+
+use crate::preset::{self, FIELDS};
+use crate::providers::ProviderError;
+
+/// Entra ID sends this in place of more than 150 groups.
+const SAML_OVERAGE: &str = "http://schemas.microsoft.com/claims/groups.link";
+const SAML_METHODS: &str = "http://schemas.microsoft.com/claims/authnmethodsreferences";
+
+type Claims = Map<String, Value>;
+
+/// A person, as a provider describes it.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct Person {
+    /// Names the person at the provider, for ever.
+    pub subject: String,
+    /// May be empty.
+    pub name: String,
+    /// An address that the provider has verified.
+    pub email: Option<String>,
+    pub groups: Vec<String>,
+    pub attributes: BTreeMap<String, String>,
+    /// Other names that the provider alone gives out, and may have told by SCIM.
+    pub aliases: Vec<String>,
+    pub second_factor: bool,
+    /// With what the provider can be asked again: its token, or the name in a directory.
+    pub refresh_token: Option<String>,
+    /// Names the login when the person logs out at the provider.
+    pub id_token: Option<String>,
+}
+
+impl fmt::Debug for Person {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Person").finish_non_exhaustive()
+    }
+}
+
+/// The attributes that a person gets here, each with its name at the provider.
+pub fn mapped_attributes(provider: &Provider) -> impl Iterator<Item = (&String, &String)> {
+    provider.attribute_mapping.iter().filter(|(ours, _)| !FIELDS.contains(&ours.as_str()))
+}
+
+/// A name with dots that is no claim leads into one.
+fn claim<'c>(claims: &'c Claims, name: &str) -> Option<&'c Value> {
+    let mut path = name.split('.');
+    let first = path.next()?;
+    claims.get(name).or_else(|| path.try_fold(claims.get(first)?, |value, step| value.get(step)))
+}
+
+fn texts(value: Option<&Value>) -> Vec<String> {
+    match value {
+        Some(Value::Array(all)) => all.iter().flat_map(|one| texts(Some(one))).collect(),
+        Some(Value::String(one)) if !one.is_empty() => vec![one.clone()],
+        Some(one @ (Value::Number(_) | Value::Bool(_))) => vec![one.to_string()],
+        _ => Vec::new(),
+    }
+}
+
+fn field<'c>(provider: &Provider, claims: &'c Claims, field: &str) -> Option<&'c Value> {
+    preset::names(provider, field)
+        .into_iter()
+        .find_map(|name| claim(claims, name).filter(|value| !value.is_null()))
+}
+
+/// Whether the provider should be asked for more than these claims.
+pub(crate) fn lacks_some(provider: &Provider, claims: &Claims) -> bool {
+    let best = FIELDS.iter().filter_map(|field| preset::names(provider, field).first().copied());
+    best.chain(mapped_attributes(provider).map(|(_, theirs)| theirs.as_str()))
+        .any(|name| claim(claims, name).is_none())
+}
+
+pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, ProviderError> {
+    let first = |name: &str| texts(field(provider, claims, name)).into_iter().next();
+    let subject = first("subject")
+        .ok_or_else(|| ProviderError::Unusable("it does not say who logged in".to_owned()))?;
+    let mut methods = ["amr", "acr", SAML_METHODS].into_iter().flat_map(|name| texts(claims.get(name)));
+    let attribute = |(ours, theirs): (&String, &String)| {
+        Some((ours.clone(), texts(claim(claims, theirs)).into_iter().next()?))
+    };
+    let aliases = match provider.protocol() {
+        Protocol::OpenId if preset::is_entra(provider) => {
+            [vec![subject.clone()], texts(claims.get("oid"))].concat()
+        }
+        Protocol::OpenId | Protocol::Saml | Protocol::Ldap => vec![subject.clone()],
+        Protocol::OAuth | Protocol::Password | Protocol::Tokens => Vec::new(),
+    };
+    Ok(Person {
+        subject,
+        name: first("name").unwrap_or_default(),
+        email: first("email").filter(|address| is_verified(provider, claims, address)),
+        groups: groups(provider, claims)?,
+        attributes: mapped_attributes(provider).filter_map(attribute).collect(),
+        aliases,
+        second_factor: methods.any(|method| preset::is_second_factor(provider, &method)),
+        refresh_token: None,
+        id_token: None,
+    })
+}
+
+fn is_verified(provider: &Provider, claims: &Claims, address: &str) -> bool {
+    // Some providers send the flag as text. It speaks of the claim `email` alone.
+    let flag = ["email_verified", "verified_email", "xms_edov"].into_iter().find_map(|name| claims.get(name));
+    match flag.filter(|_| claims.get("email").is_some_and(|own| own == address)) {
+        Some(flag) => *flag == true || *flag == "true",
+        None => provider.mail_is_verified || matches!(provider.protocol(), Protocol::Saml | Protocol::Ldap),
+    }
+}
+
+fn groups(provider: &Provider, claims: &Claims) -> Result<Vec<String>, ProviderError> {
+    let told = field(provider, claims, "groups");
+    // Entra ID leaves out the groups of a person who is in more than 200, and says so here.
+    let is_elsewhere =
+        |name: &&str| claims.get("_claim_names").is_some_and(|names| names.get(name).is_some());
+    let left_out = preset::names(provider, "groups").iter().any(is_elsewhere)
+        || claims.get("hasgroups").is_some_and(|has| *has == true)
+        || claims.contains_key(SAML_OVERAGE);
+    // SCIM tells of any number of groups.
+    if left_out
+        && told.is_none()
+        && provider.scim_principal.is_empty()
+        && provider.protocol() != Protocol::Tokens
+    {
+        let why = "the provider leaves out your groups because they are too many: its administrator can have it send \
+                   only those assigned to this application";
+        return Err(ProviderError::Refused(why.to_owned()));
+    }
+    if let (Protocol::Tokens, Some(Value::String(scopes))) = (provider.protocol(), told) {
+        return Ok(scopes.split(' ').map(str::to_owned).collect());
+    }
+    let mut groups = texts(told);
+    if provider.preset() == Some(Preset::Keycloak) {
+        groups.extend(texts(told).iter().filter_map(|path| path.strip_prefix('/')).map(str::to_owned));
+    }
+    Ok(groups)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn read(claims: Value) -> Result<Person, ProviderError> {
+        super::read(&crate::tests::provider(), claims.as_object().unwrap())
+    }
+
+    #[test]
+    fn only_verified_addresses_count() {
+        for (flag, counts) in
+            [(json!(true), true), (json!("true"), true), (json!("false"), false), (json!(null), false)]
+        {
+            let found =
+                read(json!({"sub": "1", "email": "ann@example.com", "email_verified": flag})).unwrap();
+            assert_eq!(found.email.is_some(), counts, "{flag}");
+        }
+        assert_eq!(read(json!({"sub": "1", "email": "ann@example.com"})).unwrap().email, None);
+    }
+
+    #[test]
+    fn groups_that_are_left_out_are_not_none() {
+        let overage = json!({"sub": "1", "_claim_names": {"groups": "src1"}, "_claim_sources": {}});
+        assert!(matches!(read(overage), Err(ProviderError::Refused(why)) if why.contains("too many")));
+        assert!(matches!(read(json!({"sub": "1", "hasgroups": true})), Err(ProviderError::Refused(_))));
+        assert_eq!(read(json!({"sub": "1", "groups": "one"})).unwrap().groups, ["one"]);
+        assert_eq!(read(json!({"sub": "1"})).unwrap().groups, Vec::<String>::new());
+    }
+
+    #[test]
+    fn second_factor_is_what_the_provider_says() {
+        assert!(read(json!({"sub": "1", "amr": ["pwd", "mfa"]})).unwrap().second_factor);
+        assert!(!read(json!({"sub": "1", "amr": ["pwd"]})).unwrap().second_factor);
+    }
+
+    #[test]
+    fn presets_know_the_habits_of_their_products() {
+        let by = |r#type: &str, preset: &str, claims: Value| {
+            let provider =
+                Provider { r#type: r#type.into(), preset: preset.into(), ..crate::tests::provider() };
+            super::read(&provider, claims.as_object().unwrap())
+        };
+        assert_eq!(
+            by("", "google", json!({"sub": "1", "hd": "acme.example"})).unwrap().groups,
+            ["acme.example"]
+        );
+        assert_eq!(
+            by("", "keycloak", json!({"sub": "1", "groups": ["/a/b"]})).unwrap().groups,
+            ["/a/b", "a/b"]
+        );
+        for (preset, acr) in [("okta", "urn:okta:loa:2fa:any"), ("ping", "Multi_Factor")] {
+            assert!(by("", preset, json!({"sub": "1", "acr": acr})).unwrap().second_factor);
+            assert!(!by("", "", json!({"sub": "1", "acr": acr})).unwrap().second_factor);
+        }
+        let entra =
+            by("", "entra", json!({"sub": "1", "oid": "2", "email": "a@b", "xms_edov": true})).unwrap();
+        assert_eq!(
+            (entra.email.as_deref(), &*entra.aliases),
+            (Some("a@b"), &["1".to_owned(), "2".to_owned()][..])
+        );
+        let overage = by("saml", "", json!({"NameID": "1", SAML_OVERAGE: ["https://graph.example"]}));
+        assert!(matches!(overage, Err(ProviderError::Refused(why)) if why.contains("too many")));
+    }
+
+    #[test]
+    fn mapping_names_claims_and_attributes() {
+        let mapping =
+            [("groups", "realm_access.roles"), ("email", "upn"), ("team", "https://acme.example/team")];
+        let provider = Provider {
+            attribute_mapping: mapping.map(|(ours, theirs)| (ours.to_owned(), theirs.to_owned())).into(),
+            mfa_contexts: vec!["gold".to_owned()],
+            ..crate::tests::provider()
+        };
+        let claims = json!({"sub": "1", "realm_access": {"roles": ["a"]}, "https://acme.example/team": 7, "acr": "gold",
+            "upn": "boss@acme.example", "email": "me@acme.example", "email_verified": true});
+        let found = super::read(&provider, claims.as_object().unwrap()).unwrap();
+        assert_eq!((&*found.groups[0], &*found.attributes["team"], found.second_factor), ("a", "7", true));
+        assert_eq!(found.email, None, "another address was verified");
+        let trusted = Provider { mail_is_verified: true, ..provider };
+        assert!(super::read(&trusted, claims.as_object().unwrap()).unwrap().email.is_some());
+    }
+}

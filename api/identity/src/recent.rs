@@ -1,0 +1,35 @@
+//! Remembers what was found out for a minute, so that strangers cannot have it done over and over.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+use tokio::time::{Duration, Instant};
+
+const REMEMBERED: Duration = Duration::from_secs(60);
+/// Entries beyond this number are forgotten, all at once.
+const KNOWN_MAX: usize = 1_000;
+
+pub struct Recent<T>(Mutex<BTreeMap<String, (Instant, T)>>);
+
+impl<T> Default for Recent<T> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<T: Clone> Recent<T> {
+    /// Returns what is known under the name, or else awaits `fetch`.
+    pub async fn get<E>(&self, name: &str, fetch: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+        let known = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, found)) = known().get(name).filter(|(at, _)| at.elapsed() < REMEMBERED) {
+            return Ok(found.clone());
+        }
+        let found = fetch.await?;
+        let mut known = known();
+        if known.len() >= KNOWN_MAX {
+            known.clear();
+        }
+        known.insert(name.to_owned(), (Instant::now(), found.clone()));
+        Ok(found)
+    }
+}

@@ -1,0 +1,98 @@
+//! Asks a SAML provider who somebody is.
+
+use std::sync::Arc;
+
+use http::Request;
+use only1mcp_domain::apply::Provider;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_saml::{IdentityProvider, SamlError, Service};
+use serde_json::{Map, Value};
+use tokio::sync::Semaphore;
+use tokio::time::{Duration, timeout};
+
+use crate::issuers::{Fetch, get};
+use crate::openid::unusable;
+use crate::person::{self, Person};
+use crate::providers::{ProviderError, Ties, return_address};
+
+/// Anybody can send a response, and reading a large one takes a core for a while: one at a time in a process.
+static VERIFYING: Semaphore = Semaphore::const_new(1);
+const WAIT: Duration = Duration::from_secs(10);
+
+pub struct Saml<'p> {
+    pub(crate) provider: &'p Provider,
+    pub(crate) known: Arc<IdentityProvider>,
+}
+
+impl From<SamlError> for ProviderError {
+    fn from(error: SamlError) -> Self {
+        match error {
+            SamlError::Unusable(why) => Self::Unusable(why),
+            SamlError::Refused(why) => Self::Refused(why),
+        }
+    }
+}
+
+pub(crate) async fn discover(
+    provider: &Provider,
+    fetch: &dyn Fetch,
+) -> Result<Arc<IdentityProvider>, ProviderError> {
+    if !provider.metadata.is_empty() {
+        return Ok(Arc::new(IdentityProvider::parse(&provider.metadata)?));
+    }
+    let request = Request::get(&provider.metadata_url).body(Vec::new()).map_err(unusable)?;
+    let text =
+        get(fetch, request).await.map_err(|why| ProviderError::Unusable(format!("its metadata: {why}")))?;
+    Ok(Arc::new(IdentityProvider::parse(&String::from_utf8_lossy(&text))?))
+}
+
+/// Does something with the gateway, as the provider knows it.
+fn as_service<T>(provider: &Provider, work: impl FnOnce(&Service<'_>) -> T) -> T {
+    let own = provider.own_issuer();
+    let entity_id = if provider.entity_id.is_empty() { &own } else { &provider.entity_id };
+    work(&Service { entity_id, consumer_url: &return_address(provider) })
+}
+
+/// The metadata by which the gateway is registered at the provider.
+pub fn service_metadata(provider: &Provider) -> Result<String, ProviderError> {
+    Ok(as_service(provider, |service| service.metadata())?)
+}
+
+fn request_id(ties: &Ties) -> String {
+    format!("_{}", ties.nonce)
+}
+
+impl Saml<'_> {
+    pub(crate) fn login_address(&self, ties: &Ties, now: TimestampMs) -> Result<String, ProviderError> {
+        Ok(as_service(self.provider, |service| {
+            self.known.login_address(service, &request_id(ties), &ties.state, now.0)
+        })?)
+    }
+
+    pub(crate) async fn person(
+        &self,
+        response: &str,
+        ties: &Ties,
+        now: TimestampMs,
+    ) -> Result<Person, ProviderError> {
+        let turn = timeout(WAIT, VERIFYING.acquire()).await;
+        let turn =
+            turn.map_err(|_| ProviderError::Refused("too many log in at the moment, try again".to_owned()))?;
+        let (provider, known) = (self.provider.clone(), self.known.clone());
+        let (response, request) = (response.to_owned(), request_id(ties));
+        let verified = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            as_service(&provider, |service| known.verify(service, &response, &request, now.0))
+        });
+        let assertion = verified.await.map_err(unusable)??;
+        if assertion.is_transient && !self.provider.attribute_mapping.contains_key("subject") {
+            let why = "the provider calls you something else each time: its administrator can choose a persistent NameID";
+            return Err(ProviderError::Refused(why.to_owned()));
+        }
+        let mut claims: Map<String, Value> =
+            assertion.attributes.into_iter().map(|(name, values)| (name, values.into())).collect();
+        claims.insert("NameID".to_owned(), assertion.name_id.into());
+        claims.insert("acr".to_owned(), assertion.context.into());
+        person::read(self.provider, &claims)
+    }
+}

@@ -1,0 +1,142 @@
+//! The page of a person who is logged in: its logins, its second factors, and who has acted in its name.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::ApiKey;
+use only1mcp_identity::Person;
+
+use crate::Inner;
+use crate::answer::{Answer, see_other};
+use crate::asked::{Asked, COOKIE_BYTES_MAX};
+use crate::authorize::with_providers;
+use crate::go_on::Guest;
+use crate::own::Stop;
+use crate::page::{Page, time_text};
+use crate::seal::Purpose;
+use crate::site::Site;
+use crate::visit::Visit;
+
+const ID_TOKEN: &str = "only1mcp-id-token";
+/// The cookie that names the last run-as key of which this browser has told.
+const NOTED: &str = "only1mcp-noted";
+/// How long a login tells of it. Units: seconds.
+const NOTICE_S: u64 = 90 * 24 * 3_600;
+
+pub(crate) async fn begin(
+    State(inner): State<Arc<Inner>>,
+    Path(tenant): Path<String>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let site = inner.site(&tenant, &visit)?;
+    let asked = Asked::new(&site)?;
+    let page = site.page("Log in to your account").text("There you see your logins and second factors.");
+    Ok(asked.keep(&site, with_providers(page, &site, &asked).done()))
+}
+
+/// Has the browser keep what the provider wants to see when the person logs out.
+pub(crate) fn keep_id_token(site: &Site, person: &Person, answer: Answer) -> Answer {
+    let sealed = person.id_token.as_ref().and_then(|token| site.sealer.seal(Purpose::IdToken, token));
+    let sealed = sealed.filter(|sealed| sealed.len() <= COOKIE_BYTES_MAX).unwrap_or_default();
+    site.with_cookie(answer, (ID_TOKEN, &sealed), limits::LOGIN_STEPS_MS / 1_000)
+}
+
+impl Guest<'_> {
+    fn keys(&self) -> impl Iterator<Item = &ApiKey> {
+        self.site.state.keys_of(&self.key.tenant, &self.key.principal)
+    }
+
+    fn other_logins(&self) -> Vec<&ApiKey> {
+        self.keys()
+            .filter(|key| key.login.is_some() && key.check(self.site.now).is_ok() && key.id != self.key.id)
+            .collect()
+    }
+
+    pub(crate) fn account_page(&self, alert: &str) -> Result<Answer, Answer> {
+        let Self { site, key, .. } = self;
+        let holder = self.holder().map_err(|stop| stop.answer(site))?;
+        let mut page = site.page("You are logged in").alert(alert);
+        page = page
+            .text(&format!("You are {}. Connect your programs to:", holder.name()))
+            .code(&format!("{}/mcp", site.issuer));
+        page = page.heading("Logins");
+        for other in self.other_logins() {
+            let text = format!("End {} (since {})", other.label, time_text(other.created_at));
+            page = page.form(self.form("end", None).hidden("login", other.id.as_str()).plain_button(&text));
+        }
+        page = self.with_factors(page.form(self.form("logout", None).button("Log out everywhere")), &holder);
+        if site.state.keys_of(&key.tenant, &key.principal).any(|key| key.run_as.is_some()) {
+            page = self.with_impersonators(page.heading("In your name"));
+        }
+        Ok(page.done())
+    }
+
+    fn with_impersonators<'s>(&self, page: Page<'s>) -> Page<'s> {
+        self.keys().filter_map(|key| Some((key, key.run_as.as_ref()?))).fold(page, |page, (key, by)| {
+            let until = key.revoked_at.or(key.expires_at).map(time_text).unwrap_or_default();
+            page.text(&format!(
+                "{}, from {} until {until}. Reason: {}",
+                by.principal,
+                time_text(key.created_at),
+                by.reason
+            ))
+        })
+    }
+
+    fn latest_run_as(&self) -> Option<&ApiKey> {
+        let is_recent = |key: &&ApiKey| self.site.now.since_ms(key.created_at) < NOTICE_S * 1_000;
+        self.keys().filter(|key| key.run_as.is_some()).max_by_key(|key| key.created_at).filter(is_recent)
+    }
+
+    /// Tells the person, once in each browser, that somebody has acted in its name.
+    pub(crate) fn notice(&self) -> Option<Answer> {
+        self.latest_run_as().filter(|key| self.visit.cookie(NOTED) != Some(key.id.as_str()))?;
+        let page = self.with_impersonators(self.site.page("Somebody has acted in your name"));
+        Some(
+            page.text("If that surprises you, tell your security team.")
+                .form(self.form("noted", None).button("Continue"))
+                .done(),
+        )
+    }
+
+    pub(crate) fn noted(&self) -> Answer {
+        self.site.with_cookie(
+            self.again(),
+            (NOTED, self.latest_run_as().map_or("", |key| key.id.as_str())),
+            NOTICE_S,
+        )
+    }
+
+    pub(crate) async fn end_one(&self) -> Result<Answer, Stop> {
+        if let Some(key) =
+            self.other_logins().into_iter().find(|key| key.id.as_str() == self.visit.get("login"))
+        {
+            self.inner.end(key, self.visit).await.map_err(|_| Stop::NotNow)?;
+        }
+        Ok(self.again())
+    }
+
+    /// Ends all logins here, and then the one at the provider if it has an address for that.
+    pub(crate) async fn log_out(&self) -> Result<Answer, Stop> {
+        let Self { inner, site, visit, .. } = self;
+        for key in self.other_logins().into_iter().chain([&self.key]) {
+            inner.end(key, visit).await.map_err(|_| Stop::NotNow)?;
+        }
+        let id_token: Option<String> =
+            visit.cookie(ID_TOKEN).and_then(|kept| site.sealer.open(Purpose::IdToken, kept));
+        let is_its = |text: &&str| {
+            only1mcp_identity::Token::parse(text)
+                .is_some_and(|token| *token.issuer() == self.provider.realm())
+        };
+        let voucher = inner.providers.open(&self.provider).await.ok();
+        let answer =
+            match voucher.and_then(|voucher| voucher.logout_address(id_token.as_deref().filter(is_its))) {
+                Some(address) => see_other(&address),
+                None => {
+                    site.page("You are logged out").text("All your logins at this gateway have ended.").done()
+                }
+            };
+        Ok(site.with_cookie(self.asked.forget(site, answer), (ID_TOKEN, ""), 0))
+    }
+}

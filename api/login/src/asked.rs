@@ -1,0 +1,129 @@
+//! A login on its way. The browser keeps it in a sealed cookie, and every form names it by an id that no other site knows.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::StatusCode;
+use only1mcp_domain::command::Secret32;
+use only1mcp_domain::{limits, secret};
+use only1mcp_identity::Ties;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+use url::Url;
+
+use crate::answer::{Answer, see_other};
+use crate::page::Form;
+use crate::seal::Purpose;
+use crate::site::Site;
+use crate::visit::Visit;
+
+/// Browsers drop cookies of more than 4,096 bytes in silence.
+pub(crate) const COOKIE_BYTES_MAX: usize = 3_900;
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Asked {
+    /// Random. The browser's cookie is named after it, and the provider returns it.
+    pub(crate) id: String,
+    pub(crate) client: String,
+    pub(crate) client_id: String,
+    /// `None`: no client asks, the person wants to see its account.
+    pub(crate) redirect: Option<Url>,
+    pub(crate) state: String,
+    pub(crate) challenge: String,
+    pub(crate) resource: String,
+    pub(crate) until: u64,
+    /// The person's login, once it is known who came. A cookie that somebody planted before does not have it.
+    pub(crate) login: Option<String>,
+}
+
+/// What codes and tokens keep of a client's id.
+pub(crate) fn short(client_id: &str) -> String {
+    URL_SAFE_NO_PAD.encode(Sha256::digest(client_id.as_bytes()))
+}
+
+fn cookie_name(id: &str) -> String {
+    format!("only1mcp-login-{id}")
+}
+
+pub(crate) fn random<const N: usize>() -> Option<[u8; N]> {
+    let mut bytes = [0u8; N];
+    aws_lc_rs::rand::fill(&mut bytes).ok().map(|()| bytes)
+}
+
+impl Asked {
+    /// Begins a login that leads to the person's account.
+    pub(crate) fn new(site: &Site) -> Result<Self, Answer> {
+        let id = URL_SAFE_NO_PAD.encode(random::<16>().ok_or_else(|| site.not_now())?);
+        Ok(Self {
+            id,
+            client: "Account page".to_owned(),
+            until: site.now.0 + limits::LOGIN_STEPS_MS,
+            ..Self::default()
+        })
+    }
+
+    /// Ties the provider's answer to this request. All of it follows from the id, which only this browser has.
+    pub(crate) fn ties(&self, cluster: &Secret32) -> Ties {
+        let derived =
+            |purpose: &str| secret::mac(cluster, &format!("{purpose} of login {}", self.id)).to_string();
+        Ties { state: self.id.clone(), nonce: derived("nonce"), verifier: derived("verifier") }
+    }
+
+    pub(crate) fn form(&self, site: &Site, page: &str) -> Form {
+        Form::to(&site.path(page)).hidden("request", &self.id)
+    }
+
+    /// Has the browser keep the request.
+    pub(crate) fn keep(&self, site: &Site, answer: Answer) -> Answer {
+        match site.sealer.seal(Purpose::Request, self) {
+            Some(kept) if kept.len() <= COOKIE_BYTES_MAX => {
+                site.with_cookie(answer, (&cookie_name(&self.id), &kept), limits::LOGIN_STEPS_MS / 1_000)
+            }
+            Some(_) => site.problem(
+                StatusCode::BAD_REQUEST,
+                "Your program sends a longer state than a browser can keep.",
+            ),
+            None => site.not_now(),
+        }
+    }
+
+    /// Has the browser forget a request that is done.
+    pub(crate) fn forget(&self, site: &Site, answer: Answer) -> Answer {
+        site.with_cookie(answer, (&cookie_name(&self.id), ""), 0)
+    }
+
+    /// Ends the request, and sends the person back to the client with these parameters.
+    pub(crate) fn back(&self, site: &Site, parameters: &[(&str, &str)]) -> Answer {
+        let Some(mut address) = self.redirect.clone() else {
+            return self.forget(site, site.refused("Your company's login let nobody in."));
+        };
+        let state = Some(("state", &self.state)).filter(|_| !self.state.is_empty());
+        // `iss` tells clients of several servers apart who answers (RFC 9207).
+        address
+            .query_pairs_mut()
+            .extend_pairs(parameters)
+            .extend_pairs(state)
+            .append_pair("iss", &site.issuer);
+        self.forget(site, see_other(address.as_str()))
+    }
+}
+
+impl Site {
+    /// Returns the request that this browser keeps under the id.
+    pub(crate) fn kept(&self, visit: &Visit, id: &str) -> Option<Asked> {
+        let kept = self.sealer.open(Purpose::Request, visit.cookie(&cookie_name(id))?);
+        kept.filter(|asked: &Asked| asked.id == id && self.now.0 < asked.until)
+    }
+
+    /// Like [`Site::kept`], while it is not known who comes.
+    pub(crate) fn asked(&self, visit: &Visit, id: &str) -> Result<Asked, Answer> {
+        self.kept(visit, id).filter(|asked| asked.login.is_none()).ok_or_else(|| self.expired())
+    }
+
+    pub(crate) fn expired(&self) -> Answer {
+        let what = format!(
+            "This login has expired, or was begun in another browser. Connect your program again, or open {}/account.",
+            self.issuer
+        );
+        self.problem(StatusCode::BAD_REQUEST, &what)
+    }
+}

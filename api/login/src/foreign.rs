@@ -1,0 +1,96 @@
+//! A caller brings an access token of an issuer that the tenant trusts. Its first one begins a login, which all its
+//! tokens with the same scopes share, so that later calls write nothing and MCP sessions outlive a token.
+
+use std::net::IpAddr;
+
+use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RoleId, TenantId};
+use only1mcp_identity::{Person, Token, TokenError};
+
+use crate::let_in::{Arrival, NotLetIn, login_id};
+use crate::visit::Visit;
+use crate::{Inner, Logins, people};
+
+type Found = Result<(PrincipalId, ApiKeyId), TokenError>;
+
+impl Logins {
+    /// Returns the caller and its login.
+    /// Errors: what is wrong with the token for the provider that it comes nearest to.
+    pub async fn by_foreign_token(
+        &self,
+        tenant: &TenantId,
+        token: &Token<'_>,
+        source: Option<IpAddr>,
+    ) -> Found {
+        let (state, now) = self.0.port.state();
+        let trusted: Vec<&Provider> =
+            state.login_providers(tenant).filter(|one| one.protocol() == Protocol::Tokens).collect();
+        let mut nearest = TokenError::Untrusted;
+        for provider in trusted {
+            match self.0.tokens.bearer(provider, token, now).await {
+                Ok(person) => return self.0.let_in_bearer(provider, &person, source).await,
+                Err(why) => nearest = nearest.max(why),
+            }
+        }
+        Err(nearest)
+    }
+}
+
+impl Inner {
+    async fn let_in_bearer(&self, provider: &Provider, person: &Person, source: Option<IpAddr>) -> Found {
+        let (state, _) = self.port.state();
+        let roles: Vec<RoleId> = provider.roles_of(&state, &person.groups).into_iter().collect();
+        if roles.is_empty() {
+            return Err(TokenError::Scope(provider.roles.keys().cloned().collect::<Vec<_>>().join(" ")));
+        }
+        let owner = people::linked(&state, provider, &person.subject);
+        let owner = owner.and_then(|id| state.principals.get(&(provider.tenant.clone(), id.clone())));
+        if owner.is_some_and(|owner| !owner.value.enabled) {
+            return Err(TokenError::NotLetIn("it is disabled".to_owned()));
+        }
+        let named: Vec<&str> = roles.iter().map(RoleId::as_str).collect();
+        let (tenant, realm, Person { subject, second_factor, .. }) =
+            (&provider.tenant, provider.realm(), person);
+        let id = login_id(
+            &state,
+            &format!("bearer\n{tenant} {realm} {} {second_factor} {subject}", named.join(",")),
+        );
+        if let Some(found) = self.running(provider, subject, &id) {
+            return found;
+        }
+        let lasts_ms = state.session_ms(provider);
+        let arrival = Arrival {
+            provider,
+            person,
+            client: "access tokens",
+            lasts_ms,
+            id: &id,
+            has_browser: false,
+            roles,
+        };
+        let rejection = async {
+            let Err(NotLetIn::Refused(why)) = self.log_in(&arrival, &Visit::from(source)).await else {
+                return Err(());
+            };
+            // Another call may have been faster.
+            self.port.catch_up().await;
+            Ok(why)
+        };
+        let why = self
+            .rejected
+            .get(id.as_str(), Box::pin(rejection))
+            .await
+            .map_or(TokenError::NotNow, TokenError::NotLetIn);
+        self.running(provider, subject, &id).unwrap_or(Err(why))
+    }
+
+    /// `None` if there is no such login, or it has expired. One that was revoked is refused until then.
+    fn running(&self, provider: &Provider, subject: &str, id: &ApiKeyId) -> Option<Found> {
+        let (state, now) = self.port.state();
+        let key = &state.api_keys.get(id)?.value;
+        let is_own = key.tenant == provider.tenant
+            && people::linked(&state, provider, subject) == Some(&key.principal);
+        key.expires_at.filter(|at| now < *at && is_own)?;
+        Some(key.check(now).map(|()| (key.principal.clone(), id.clone())).map_err(|_| TokenError::Ended))
+    }
+}

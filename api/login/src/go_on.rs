@@ -1,0 +1,191 @@
+//! What follows once it is known who came: a second factor if the login waits for one, what the person should know,
+//! and then the way back to the client, or the person's account.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{ApiKey, Login, Method, Step};
+use only1mcp_identity::Person;
+
+use crate::answer::{Answer, see_other};
+use crate::asked::Asked;
+use crate::let_in::{Arrival, NotLetIn, login_id};
+use crate::own::{Holder, Stop};
+use crate::page::Form;
+use crate::seal::Purpose;
+use crate::site::Site;
+use crate::token::{CODE_MS, Code};
+use crate::visit::Visit;
+use crate::{Inner, account};
+
+/// A request of a person who was recognised.
+pub(crate) struct Guest<'g> {
+    pub(crate) inner: &'g Inner,
+    pub(crate) visit: &'g Visit,
+    pub(crate) site: Site,
+    pub(crate) asked: Asked,
+    pub(crate) provider: Provider,
+    pub(crate) key: ApiKey,
+    pub(crate) login: Login,
+}
+
+impl Inner {
+    /// Begins the login of a person whose browser has shown who it is.
+    pub(crate) async fn welcome(
+        &self,
+        site: &Site,
+        asked: &Asked,
+        (provider, person): (&Provider, &Person),
+        visit: &Visit,
+    ) -> Result<Answer, Answer> {
+        // The provider may have told another node of the person a moment ago.
+        if !self.port.catch_up().await {
+            return Err(site.not_now());
+        }
+        let id = login_id(&site.state, &format!("request\n{}", asked.id));
+        let is_for_client = asked.redirect.is_some();
+        let lasts_ms = if is_for_client { site.state.session_ms(provider) } else { limits::LOGIN_STEPS_MS };
+        let arrival = Arrival {
+            provider,
+            person,
+            client: &asked.client,
+            lasts_ms,
+            id: &id,
+            has_browser: true,
+            roles: Vec::new(),
+        };
+        self.log_in(&arrival, visit).await.map_err(|why| match why {
+            NotLetIn::Refused(why) => site.refused(&format!("You cannot log in here: {why}.")),
+            NotLetIn::NotNow => site.not_now(),
+        })?;
+        let asked = Asked {
+            login: Some(id.to_string()),
+            until: site.now.0 + limits::LOGIN_STEPS_MS,
+            ..asked.clone()
+        };
+        let guest = self.guest(site.tenant.id.as_str(), asked, visit)?;
+        if is_for_client && !guest.login.waits && guest.notice().is_none() {
+            return Box::pin(guest.go_on()).await;
+        }
+        let answer = guest.asked.keep(site, guest.again());
+        Ok(if is_for_client { answer } else { account::keep_id_token(site, person, answer) })
+    }
+
+    fn guest<'g>(&'g self, tenant: &str, asked: Asked, visit: &'g Visit) -> Result<Guest<'g>, Answer> {
+        let site = self.site(tenant, visit)?;
+        // Once a client has the login, the browser has it no more.
+        let found =
+            asked.login.as_ref().and_then(|id| site.login(id)).filter(|(_, login)| login.renewals == 0);
+        let found = found.and_then(|(key, login)| {
+            Some((key.clone(), login.clone(), site.provider(login.provider.as_str())?.clone()))
+        });
+        let (key, login, provider) = found.ok_or_else(|| site.expired())?;
+        Ok(Guest { inner: self, visit, site, asked, provider, key, login })
+    }
+
+    async fn returning<'g>(&'g self, tenant: &str, visit: &'g Visit) -> Result<Guest<'g>, Answer> {
+        let site = self.site(tenant, visit)?;
+        let asked = site.kept(visit, visit.get("request")).filter(|asked| asked.login.is_some());
+        let asked = asked.ok_or_else(|| site.expired())?;
+        // The step before may have been on another node. INVARIANT: P4
+        if self.port.catch_up().await { self.guest(tenant, asked, visit) } else { Err(site.not_now()) }
+    }
+}
+
+pub(crate) async fn show(
+    State(inner): State<Arc<Inner>>,
+    Path(tenant): Path<String>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    Box::pin(inner.returning(&tenant, &visit).await?.go_on()).await
+}
+
+pub(crate) async fn act(
+    State(inner): State<Arc<Inner>>,
+    Path(tenant): Path<String>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let guest = inner.returning(&tenant, &visit).await?;
+    match Box::pin(guest.act()).await {
+        Ok(answer) => Ok(answer),
+        Err(Stop::NotNow) => Err(guest.site.not_now()),
+        Err(Stop::Said(what)) if guest.login.waits => guest.factor_page(&what),
+        Err(Stop::Said(what)) => guest.account_page(&what),
+    }
+}
+
+impl Guest<'_> {
+    pub(crate) fn holder(&self) -> Result<Holder<'_>, Stop> {
+        let holder = Holder::open(self.inner, (&self.site, &self.provider), &self.key.principal, self.visit)?;
+        Ok(Holder { login: Some(self.key.id.clone()), ..holder })
+    }
+
+    /// A form that does `what`, see [`Guest::act`].
+    pub(crate) fn form(&self, what: &str, method: Option<Method>) -> Form {
+        self.asked.form(&self.site, "me").hidden("do", what).hidden("method", method.map_or("", Method::name))
+    }
+
+    /// Has the browser ask what comes next.
+    pub(crate) fn again(&self) -> Answer {
+        see_other(&self.site.path(&format!("me?request={}", self.asked.id)))
+    }
+
+    async fn act(&self) -> Result<Answer, Stop> {
+        let has_factor =
+            self.site.state.credential(&self.key.tenant, &self.key.principal).has_second_factor();
+        let in_account = !self.login.waits && self.asked.redirect.is_none();
+        let may_add = in_account || (self.login.waits && !has_factor);
+        let method = Method::parse(self.visit.get("method"));
+        match (self.visit.get("do"), method) {
+            ("show", Some(method)) if self.login.waits => self.show_factor(method).await,
+            ("send", _) if self.login.waits => self.send_code().await,
+            ("begin", Some(method)) if may_add => self.begin_factor(method).await,
+            ("add", Some(method)) if may_add => self.add_factor(method).await,
+            ("change", Some(method)) if in_account => self.change(method).await,
+            ("remove", Some(method)) if in_account => self.remove(method).await,
+            ("end", _) if in_account => self.end_one().await,
+            ("logout", _) if in_account => self.log_out().await,
+            ("noted", _) => Ok(self.noted()),
+            _ => Ok(self.again()),
+        }
+    }
+
+    async fn go_on(&self) -> Result<Answer, Answer> {
+        let Self { site, asked, login, .. } = self;
+        if login.waits && !login.second_factor {
+            return self.factor_page("");
+        }
+        if login.waits {
+            let finished = async { self.holder()?.tell(Step::Finished, None, None).await };
+            finished.await.map_err(|stop| stop.answer(site))?;
+        }
+        let answer = match (self.notice(), &asked.redirect) {
+            (Some(notice), _) => notice,
+            (None, None) => self.account_page("")?,
+            (None, Some(redirect)) => {
+                let (state, now) = self.inner.port.state();
+                let code = Code {
+                    key: self.key.id.to_string(),
+                    client_id: asked.client_id.clone(),
+                    redirect: redirect.to_string(),
+                    challenge: asked.challenge.clone(),
+                    resource: asked.resource.clone(),
+                    until: now.0 + CODE_MS,
+                    index: state.last_applied,
+                };
+                asked.back(
+                    site,
+                    &[("code", &site.sealer.seal(Purpose::Code, &code).ok_or_else(|| site.not_now())?)],
+                )
+            }
+        };
+        match self.holder() {
+            Ok(holder) if self.provider.protocol() == Protocol::Password => {
+                Ok(holder.remember_browser(answer))
+            }
+            _ => Ok(answer),
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! A login waits, and its person shows a second factor.
+
+use only1mcp_domain::apply::Sender;
+use only1mcp_domain::model::{Counter, Method, Step};
+use only1mcp_factors::{FactorError, digits, same_code};
+use only1mcp_senders::{SendError, Sms};
+
+use super::challenge::{Challenge, out_of_date};
+use super::{Holder, Stop};
+use crate::answer::Answer;
+use crate::go_on::Guest;
+use crate::page::Input;
+
+/// How long the code of a text message is good.
+const MESSAGE_MS: u64 = 5 * 60_000;
+
+impl Guest<'_> {
+    pub(crate) fn factor_page(&self, alert: &str) -> Result<Answer, Answer> {
+        let Self { site, provider, asked, .. } = self;
+        let holder = self.holder().map_err(|stop| stop.answer(site))?;
+        if !holder.credential.has_second_factor() {
+            let page = site.page("Set up a second factor").alert(alert).text("Your role asks for one.");
+            if !Method::FACTORS.into_iter().any(|method| site.offers(provider, method)) {
+                return Ok(page
+                    .alert("None of those that your company allows works here. Tell your administrator.")
+                    .done());
+            }
+            return Ok(self.with_new_factors(page, &holder).done());
+        }
+        let form = |what, method| {
+            (holder.secrets.has(method) && site.offers(provider, method))
+                .then(|| self.form(what, Some(method)))
+        };
+        let passkey = form("show", Method::WebAuthn)
+            .and_then(|form| site.ask_passkey(form, (provider, asked), &holder.secrets.passkeys));
+        let page = site
+            .page("Show your second factor")
+            .alert(alert)
+            .form(passkey.map(|form| form.button("Use your passkey")))
+            .form(
+                form("show", Method::Totp)
+                    .map(|form| form.field("Code of your app", Input::Digits).button("Continue")),
+            )
+            .form(form("send", Method::Sms).map(|form| form.button("Send me a text message")))
+            .heading("Lost it?")
+            .form(form("show", Method::BackupCode).map(|form| {
+                form.field("Backup code", Input::BackupCode).plain_button("Use the backup code")
+            }));
+        Ok(page.text("Your administrator can reset your second factors.").done())
+    }
+
+    pub(crate) async fn show_factor(&self, method: Method) -> Result<Answer, Stop> {
+        let Self { site, visit, .. } = self;
+        let (mut holder, code) = (self.holder()?, visit.get("code"));
+        let challenge = Challenge::of(site, &self.asked, visit);
+        let found = match (method, &challenge, &mut holder.secrets.totp) {
+            _ if !site.offers(&self.provider, method) => return Err(out_of_date()),
+            (Method::Totp, _, Some(totp)) => totp.verify(code, site.now.0),
+            (Method::BackupCode, ..) => holder.secrets.backup_codes.spend(code),
+            (Method::WebAuthn, Some(Challenge::Passkey(state)), _) => holder.check_passkey(state),
+            // A message that was sent while the person had no factor yet went to any number.
+            (Method::Sms, Some(sent @ Challenge::Sent { phone, .. }), _)
+                if holder.secrets.phone.as_ref() == Some(phone) =>
+            {
+                self.check_code(sent)
+            }
+            _ => return Err(out_of_date()),
+        };
+        let judged = match found {
+            Ok(()) if method == Method::WebAuthn => holder.tell(Step::Passed, Some(method), None).await,
+            found => holder.judge(method, Counter::SecondFactor, found).await,
+        };
+        match (judged, &challenge) {
+            (Err(Stop::Said(what)), Some(sent @ Challenge::Sent { .. })) => {
+                Ok(self.message_page("show", sent, &what))
+            }
+            (judged, _) => judged.map(|()| self.again()),
+        }
+    }
+
+    pub(crate) async fn send_code(&self) -> Result<Answer, Stop> {
+        let holder = self.holder()?;
+        let phone = holder.secrets.phone.clone().filter(|_| self.site.offers(&self.provider, Method::Sms));
+        Ok(self.message_page("show", &holder.send_code(phone.ok_or_else(out_of_date)?).await?, ""))
+    }
+
+    pub(super) fn check_code(&self, sent: &Challenge) -> Result<(), FactorError> {
+        match sent {
+            Challenge::Sent { code, until, .. }
+                if self.site.now.0 < *until && same_code(self.visit.get("code"), code) =>
+            {
+                Ok(())
+            }
+            _ => Err(FactorError::Wrong),
+        }
+    }
+
+    pub(super) fn message_page(&self, what: &str, sent: &Challenge, alert: &str) -> Answer {
+        let form = sent.put_into(self.form(what, Some(Method::Sms)), &self.site, &self.asked);
+        let page = self
+            .site
+            .page("We have sent you a text message")
+            .alert(alert)
+            .text("Its code is good for five minutes.");
+        page.form(form.field("Code of the message", Input::Digits).button("Continue"))
+            .form(self.form("", None).plain_button("Back"))
+            .done()
+    }
+}
+
+impl Holder<'_> {
+    pub(super) async fn send_code(&self, phone: String) -> Result<Challenge, Stop> {
+        let site = self.site;
+        let Sender { url, user: account, password: token, from, .. } =
+            site.state.sender(&site.tenant.id, Sender::SMS).ok_or_else(out_of_date)?;
+        // Messages cost money, so they are counted before they go.
+        let counter =
+            if self.secrets.phone.as_ref() == Some(&phone) { Counter::Messages } else { Counter::NewNumbers };
+        if counter == Counter::NewNumbers
+            && site.state.lookup.grants_of(&site.tenant.id, &self.person.id).next().is_none()
+        {
+            return Err(Stop::said("Only people who have a role here get text messages."));
+        }
+        self.tell(Step::AskedForCode, Some(Method::Sms), Some(counter)).await?;
+        let code = digits()?;
+        let text = format!("{code} is your code for {}. Tell it to nobody.", site.name());
+        let sent = async {
+            let request = Sms { url, account, token, from }.request(&phone, &text)?;
+            Sms::outcome(&self.inner.fetch.send(request).await.map_err(SendError::NotNow)?)
+        };
+        sent.await.map_err(|error| {
+            tracing::warn!(code = "MESSAGE_NOT_SENT", tenant = %site.tenant.id, %error, "a code was not sent");
+            Stop::said("The message could not be sent. Use another factor, or tell your administrator.")
+        })?;
+        Ok(Challenge::Sent { phone, code, until: site.now.0 + MESSAGE_MS })
+    }
+}

@@ -1,0 +1,253 @@
+//! A person's secrets, opened for one request, and the way by which the cluster learns what the person did with them.
+
+use only1mcp_domain::apply::{Credential, Provider};
+use only1mcp_domain::command::Command;
+use only1mcp_domain::ids::{ApiKeyId, PrincipalId};
+use only1mcp_domain::model::{Confidential, Counter, Kept, Method, Principal, Proof, Step};
+use only1mcp_domain::outcome::Rejection;
+use only1mcp_factors::{BackupCodes, FactorError, Passkey, Totp};
+use serde::{Deserialize, Serialize};
+
+use crate::answer::Answer;
+use crate::port::NotProposed;
+use crate::site::Site;
+use crate::visit::Visit;
+use crate::{Inner, people};
+
+const KNOWN_BROWSER: &str = "only1mcp-browser";
+const KNOWN_BROWSER_S: u64 = 365 * 24 * 3_600;
+const LOCKED: &str =
+    "There were too many attempts. Try again later, or ask your administrator to unlock you.";
+
+/// Why a step did not succeed.
+pub(crate) enum Stop {
+    /// Whole sentences for the person.
+    Said(String),
+    NotNow,
+}
+
+impl Stop {
+    pub(crate) fn said(what: &str) -> Self {
+        Self::Said(what.to_owned())
+    }
+
+    pub(crate) fn answer(self, site: &Site) -> Answer {
+        match self {
+            Self::Said(what) => site.refused(&what),
+            Self::NotNow => site.not_now(),
+        }
+    }
+}
+
+impl From<FactorError> for Stop {
+    fn from(error: FactorError) -> Self {
+        match error {
+            FactorError::Wrong => Self::said("That is not right, or was used before. Try again."),
+            FactorError::Unfit(what) => Self::Said(what),
+            FactorError::Busy => Self::NotNow,
+        }
+    }
+}
+
+/// Stored as JSON: fields are added, and never renamed.
+#[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Secrets {
+    /// Its hash.
+    pub(crate) password: Option<String>,
+    pub(crate) totp: Option<Totp>,
+    pub(crate) passkeys: Vec<Passkey>,
+    pub(crate) phone: Option<String>,
+    pub(crate) backup_codes: BackupCodes,
+}
+
+impl Secrets {
+    pub(crate) fn has(&self, method: Method) -> bool {
+        match method {
+            Method::Password => self.password.is_some(),
+            Method::Totp => self.totp.is_some(),
+            Method::WebAuthn => !self.passkeys.is_empty(),
+            Method::Sms => self.phone.is_some(),
+            Method::BackupCode => self.backup_codes.left() > 0,
+        }
+    }
+
+    pub(crate) fn remove(&mut self, method: Method) {
+        match method {
+            Method::Password => self.password = None,
+            Method::Totp => self.totp = None,
+            Method::WebAuthn => self.passkeys.clear(),
+            Method::Sms => self.phone = None,
+            Method::BackupCode => self.backup_codes = BackupCodes::default(),
+        }
+    }
+}
+
+/// The hash under which a person is found by a name that it types.
+pub(crate) fn login_name(site: &Site, name: &str) -> String {
+    let name = format!("name\n{} {}", site.tenant.id, name.trim().to_lowercase());
+    people::hex(people::hash(&site.state, &name).into_iter().take(16))
+}
+
+pub(crate) struct Holder<'h> {
+    pub(crate) inner: &'h Inner,
+    pub(crate) site: &'h Site,
+    pub(crate) provider: &'h Provider,
+    pub(crate) visit: &'h Visit,
+    pub(crate) person: Principal,
+    pub(crate) credential: Credential,
+    /// Changes are stored by [`Holder::tell`].
+    pub(crate) secrets: Secrets,
+    /// The login within which the person acts.
+    pub(crate) login: Option<ApiKeyId>,
+}
+
+impl<'h> Holder<'h> {
+    pub(crate) fn open(
+        inner: &'h Inner,
+        (site, provider): (&'h Site, &'h Provider),
+        id: &PrincipalId,
+        visit: &'h Visit,
+    ) -> Result<Self, Stop> {
+        let stored =
+            &site.state.principals.get(&(site.tenant.id.clone(), id.clone())).ok_or(Stop::NotNow)?.value;
+        let person = inner.port.open_person(&site.state, stored).unwrap_or_else(|| stored.clone());
+        let credential = site.state.credential(&site.tenant.id, id);
+        let mut secrets: Secrets =
+            match &*inner.port.open(&site.state, &credential.secrets).ok_or(Stop::NotNow)? {
+                "" => Secrets::default(),
+                text => serde_json::from_str(text).map_err(|_| Stop::NotNow)?,
+            };
+        // An administrator takes factors away without opening them.
+        Method::ALL
+            .iter()
+            .filter(|method| !credential.has(**method))
+            .for_each(|method| secrets.remove(*method));
+        Ok(Self { inner, site, provider, visit, person, credential, secrets, login: None })
+    }
+
+    /// What the person knows itself by.
+    pub(crate) fn name(&self) -> &str {
+        let names = [&self.person.email, &self.person.display_name];
+        names.into_iter().find(|name| !name.is_empty()).map_or(self.person.id.as_str(), String::as_str)
+    }
+
+    /// What passkeys know the person by.
+    pub(crate) fn handle(&self) -> [u8; 16] {
+        let handle =
+            people::hash(&self.site.state, &format!("handle\n{} {}", self.person.tenant, self.person.id));
+        handle.first_chunk().copied().unwrap_or_default()
+    }
+
+    /// Shows that a browser has been through a whole login with the present password.
+    fn browser_mark(&self) -> String {
+        let password = self.secrets.password.as_deref().unwrap_or_default();
+        people::hex(people::hash(
+            &self.site.state,
+            &format!("browser\n{} {password}", people::hex(self.handle())),
+        ))
+    }
+
+    pub(crate) fn remember_browser(&self, answer: Answer) -> Answer {
+        self.site.with_cookie(answer, (KNOWN_BROWSER, &self.browser_mark()), KNOWN_BROWSER_S)
+    }
+
+    /// Where wrong passwords from this browser count.
+    pub(crate) fn password_counter(&self) -> Counter {
+        let mark = self.visit.cookie(KNOWN_BROWSER).unwrap_or_default();
+        let is_known = aws_lc_rs::constant_time::verify_slices_are_equal(
+            mark.as_bytes(),
+            self.browser_mark().as_bytes(),
+        );
+        if is_known.is_ok() { Counter::KnownBrowser } else { Counter::Password }
+    }
+
+    /// Has the cluster count an attempt. Nobody learns whether it was right unless it was counted.
+    pub(crate) async fn judge(
+        &self,
+        method: Method,
+        counter: Counter,
+        found: Result<(), FactorError>,
+    ) -> Result<(), Stop> {
+        if matches!(found, Err(FactorError::Busy)) {
+            return Err(Stop::NotNow);
+        }
+        self.tell(if found.is_ok() { Step::Passed } else { Step::Failed }, Some(method), Some(counter))
+            .await?;
+        Ok(found?)
+    }
+
+    pub(crate) async fn tell(
+        &self,
+        step: Step,
+        method: Option<Method>,
+        counter: Option<Counter>,
+    ) -> Result<(), Stop> {
+        let Self { inner, site, provider, visit, person, credential, .. } = self;
+        // `apply` would refuse it too, with an event for each attempt.
+        if !person.enabled || counter.is_some_and(|counter| credential.is_locked(counter, site.now)) {
+            inner.port.failed(Some(provider), visit.source);
+            return Err(Stop::said(LOCKED));
+        }
+        let changes = match step {
+            Step::Failed | Step::AskedForCode | Step::Finished => false,
+            Step::Passed => method != Some(Method::Password) || self.kept(step)?.names != credential.names,
+            Step::Accepted | Step::Added | Step::Changed | Step::Removed => true,
+        };
+        let proof = Proof {
+            tenant: person.tenant.clone(),
+            principal: person.id.clone(),
+            provider: provider.id.clone(),
+            step,
+            method,
+            counter,
+            version: credential.version,
+            login: self.login.clone(),
+            kept: changes.then(|| self.kept(step)).transpose()?,
+        };
+        match inner
+            .port
+            .propose(inner.entry(&person.tenant, &person.id, visit, Command::Prove(Box::new(proof))))
+            .await
+        {
+            Ok(_) => Ok(()),
+            Err(NotProposed::Rejected(Rejection::Invalid { field, .. })) if field == "credential" => {
+                Err(Stop::said(LOCKED))
+            }
+            Err(NotProposed::Rejected(Rejection::RevisionMismatch { .. })) => Err(FactorError::Wrong.into()),
+            Err(NotProposed::Rejected(why)) => Err(Stop::Said(format!("That cannot be done: {why}."))),
+            Err(NotProposed::NotNow(why)) => {
+                tracing::warn!(code = "LOGIN_WAITS", why, "a step of a login was not committed");
+                Err(Stop::NotNow)
+            }
+        }
+    }
+
+    fn kept(&self, step: Step) -> Result<Kept, Stop> {
+        let text = serde_json::to_string(&self.secrets).map_err(|_| Stop::NotNow)?;
+        let methods = Method::ALL
+            .iter()
+            .filter(|method| self.secrets.has(**method))
+            .map(|method| method.name().to_owned());
+        let mut names = Vec::new();
+        // Only an invitation lets somebody in without the company's provider.
+        if step == Step::Accepted || !self.credential.names.is_empty() {
+            let typed =
+                [self.person.id.as_str(), &self.person.email].into_iter().filter(|name| !name.is_empty());
+            names.extend(typed.map(|name| login_name(self.site, name)).chain([people::hex(self.handle())]));
+        }
+        Ok(Kept { secrets: Confidential::new(text), methods: methods.collect(), names })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_secrets_keep_their_names() {
+        let stored = serde_json::to_value(Secrets::default()).unwrap();
+        let names: Vec<&String> = stored.as_object().unwrap().keys().collect();
+        assert_eq!(names, ["password", "totp", "passkeys", "phone", "backup_codes"]);
+    }
+}

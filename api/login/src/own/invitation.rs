@@ -1,0 +1,94 @@
+//! A person follows an administrator's link, and chooses a password or a passkey. Opening the link uses nothing up,
+//! because mail scanners open links.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use only1mcp_domain::apply::Protocol;
+use only1mcp_domain::ids::PrincipalId;
+use only1mcp_domain::model::{Method, Step};
+
+use super::challenge::Challenge;
+use super::{Holder, Stop};
+use crate::answer::Answer;
+use crate::asked::Asked;
+use crate::page::Input;
+use crate::site::Site;
+use crate::visit::Visit;
+use crate::{Inner, people};
+
+fn invited<'h>(inner: &'h Inner, site: &'h Site, visit: &'h Visit) -> Result<Holder<'h>, Answer> {
+    let provider = site.providers.iter().find(|provider| provider.protocol() == Protocol::Password);
+    let shown = people::hex(people::hash(&site.state, visit.get("secret")));
+    let person = PrincipalId::new(visit.get("person")).ok().filter(|person| {
+        let credential = site.state.credential(&site.tenant.id, person);
+        credential.is_invited(site.now) && credential.invitation == shown
+    });
+    let Some((provider, person)) = provider.zip(person) else {
+        inner.port.failed(provider, visit.source);
+        return Err(
+            site.refused("This invitation was used, or has expired. Ask your administrator for another.")
+        );
+    };
+    Holder::open(inner, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
+}
+
+fn page(holder: &Holder<'_>, asked: &Asked, alert: &str) -> Answer {
+    let Holder { site, visit, person, .. } = holder;
+    let form = asked
+        .form(site, "invitation")
+        .hidden("person", visit.get("person"))
+        .hidden("secret", visit.get("secret"));
+    let passkey =
+        holder.ask_new_passkey(form.clone(), asked).filter(|_| !holder.credential.has_second_factor());
+    let name = if person.email.is_empty() { person.id.as_str() } else { &person.email };
+    site.page("Choose how you log in")
+        .alert(alert)
+        .text(&format!("Your name here is {name}."))
+        .form(
+            form.field("New password, of 12 characters or more", Input::NewPassword)
+                .button("Set the password"),
+        )
+        .form(passkey.map(|form| form.plain_button("Use a passkey instead")))
+        .done()
+}
+
+pub(crate) async fn show(
+    State(inner): State<Arc<Inner>>,
+    Path(tenant): Path<String>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let site = inner.site(&tenant, &visit)?;
+    let asked = Asked::new(&site)?;
+    Ok(asked.keep(&site, page(&invited(&inner, &site, &visit)?, &asked, "")))
+}
+
+pub(crate) async fn accept(
+    State(inner): State<Arc<Inner>>,
+    Path(tenant): Path<String>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let site = inner.site(&tenant, &visit)?;
+    let asked = site.asked(&visit, visit.get("request"))?;
+    let mut holder = invited(&inner, &site, &visit)?;
+    match choose(&mut holder, &asked).await {
+        Ok(method) => {
+            Box::pin(inner.welcome(&site, &asked, (holder.provider, &holder.recognised_by(method)), &visit))
+                .await
+        }
+        Err(Stop::Said(what)) => Err(page(&holder, &asked, &what)),
+        Err(Stop::NotNow) => Err(site.not_now()),
+    }
+}
+
+async fn choose(holder: &mut Holder<'_>, asked: &Asked) -> Result<Method, Stop> {
+    let method = if let Some(Challenge::NewPasskey(state)) = Challenge::of(holder.site, asked, holder.visit) {
+        holder.add_passkey(&state)?;
+        holder.secrets.password = None;
+        Method::WebAuthn
+    } else {
+        holder.secrets.password = Some(holder.inner.passwords.hash(holder.visit.get("password")).await?);
+        Method::Password
+    };
+    holder.tell(Step::Accepted, Some(method), None).await.map(|()| method)
+}

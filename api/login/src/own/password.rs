@@ -1,0 +1,172 @@
+//! A person types a name and a password, which the gateway or a directory knows, or shows a passkey. A stranger learns
+//! neither which names there are nor which are locked.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+
+use axum::extract::{Path, State};
+use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::limits::FAILURES_MAX;
+use only1mcp_domain::model::{Method, Principal, Step};
+use only1mcp_factors::{FactorError, RelyingParty};
+use only1mcp_identity::{Person, ProviderError};
+use tokio::time::{Duration, Instant, sleep_until};
+
+use super::challenge::Challenge;
+use super::holder::login_name;
+use super::{Holder, Stop};
+use crate::answer::Answer;
+use crate::asked::Asked;
+use crate::authorize::{title, unreachable};
+use crate::page::Input;
+use crate::site::Site;
+use crate::visit::Visit;
+use crate::{Inner, people};
+
+/// No refusal comes sooner, so that its time does not tell whether there was somebody to count it for.
+const REFUSAL_TIME: Duration = Duration::from_millis(500);
+const WRONG: &str = "The name or the password is wrong.";
+const MAY_BE_LOCKED: &str = "After five wrong passwords, wait a quarter of an hour, or use a passkey or a browser in which \
+                             you have logged in before.";
+
+pub(crate) fn page(site: &Site, asked: &Asked, provider: &Provider, alert: &str) -> Answer {
+    let form = asked.form(site, "password").hidden("provider", provider.id.as_str());
+    let is_own = provider.protocol() == Protocol::Password;
+    let passkey = is_own.then(|| site.ask_passkey(form.clone(), (provider, asked), &[])).flatten();
+    let form = form.field(if is_own { "Mail address or user name" } else { "User name" }, Input::Name);
+    site.page(&format!("Log in with {}", title(provider)))
+        .alert(alert)
+        .form(form.field("Password", Input::Password).button("Log in"))
+        .form(passkey.map(|form| form.plain_button("Use a passkey")))
+        .text("If you have forgotten your password, ask your administrator.")
+        .done()
+}
+
+pub(crate) async fn check(
+    State(inner): State<Arc<Inner>>,
+    Path(tenant): Path<String>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let (site, began) = (inner.site(&tenant, &visit)?, Instant::now());
+    let asked = site.asked(&visit, visit.get("request"))?;
+    let provider = site.provider(visit.get("provider")).ok_or_else(|| site.expired())?;
+    let found = match (provider.protocol(), Challenge::of(&site, &asked, &visit)) {
+        (Protocol::Ldap, _) => {
+            inner.by_directory(&site, &asked, provider, &visit).await?.ok_or_else(|| Stop::said(WRONG))
+        }
+        (Protocol::Password, Some(Challenge::Passkey(state))) => {
+            inner.by_passkey(&site, provider, &state, &visit).await
+        }
+        (Protocol::Password, _) => {
+            inner.by_password(&site, provider, &visit).await.map_err(|stop| match stop {
+                Stop::Said(_) => Stop::Said(format!("{WRONG} {MAY_BE_LOCKED}")),
+                Stop::NotNow => Stop::NotNow,
+            })
+        }
+        _ => return Err(site.expired()),
+    };
+    match found {
+        Ok(person) => Box::pin(inner.welcome(&site, &asked, (provider, &person), &visit)).await,
+        Err(Stop::NotNow) => Err(site.not_now()),
+        Err(Stop::Said(what)) => {
+            sleep_until(began + REFUSAL_TIME).await;
+            Err(page(&site, &asked, provider, &what))
+        }
+    }
+}
+
+impl Holder<'_> {
+    /// A passkey is two factors: the device, and what unlocks it.
+    pub(super) fn recognised_by(&self, method: Method) -> Person {
+        Person {
+            subject: self.person.id.to_string(),
+            second_factor: method == Method::WebAuthn,
+            ..Person::default()
+        }
+    }
+}
+
+impl Inner {
+    async fn by_directory(
+        &self,
+        site: &Site,
+        asked: &Asked,
+        provider: &Provider,
+        visit: &Visit,
+    ) -> Result<Option<Person>, Answer> {
+        let name = visit.get("name").trim();
+        let by = format!("{} {:?}", login_name(site, name), visit.source);
+        let Ok(guesses) = self.guesses.get(&by, async { Ok::<_, Infallible>(Arc::default()) }).await;
+        if guesses.fetch_add(1, Relaxed) >= FAILURES_MAX {
+            self.port.failed(Some(provider), visit.source);
+            return Err(page(site, asked, provider, "There were too many attempts. Wait a minute."));
+        }
+        match self.providers.directories.ask(provider, name, Some(visit.get("password"))).await {
+            Ok(Some(person)) => {
+                guesses.store(0, Relaxed);
+                return Ok(Some(person));
+            }
+            Ok(None) => {}
+            Err(error @ ProviderError::Refused(_)) => {
+                tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "a person could not log in");
+            }
+            Err(error) => return Err(unreachable(site, provider, &error)),
+        }
+        self.port.failed(Some(provider), visit.source);
+        Ok(None)
+    }
+
+    /// Returns the one enabled person who goes by the name with that hash.
+    fn named<'h>(
+        &'h self,
+        (site, provider): (&'h Site, &'h Provider),
+        hash: &str,
+        visit: &'h Visit,
+    ) -> Result<Option<Holder<'h>>, Stop> {
+        let mut ids = site.state.lookup.named(&site.tenant.id, hash);
+        ids.retain(|id| {
+            site.state
+                .principals
+                .get(&(site.tenant.id.clone(), id.clone()))
+                .is_some_and(|one| one.value.enabled)
+        });
+        if ids.len() > 1 {
+            // A person keeps its earlier address until it logs in again, unless somebody else has got it.
+            let has_it = |person: Principal| login_name(site, &person.email) == hash;
+            ids.retain(|id| self.person(&site.state, &site.tenant.id, id).is_some_and(has_it));
+        }
+        let [id] = &*ids else { return Ok(None) };
+        Holder::open(self, (site, provider), id, visit).map(Some)
+    }
+
+    async fn by_password(&self, site: &Site, provider: &Provider, visit: &Visit) -> Result<Person, Stop> {
+        let holder = self.named((site, provider), &login_name(site, visit.get("name")), visit)?;
+        let hash = holder.as_ref().and_then(|holder| holder.secrets.password.as_deref());
+        let found = self.passwords.verify(visit.get("password"), hash).await;
+        let Some(holder) = holder else {
+            self.port.failed(Some(provider), visit.source);
+            return Err(found.err().unwrap_or(FactorError::Wrong).into());
+        };
+        holder.judge(Method::Password, holder.password_counter(), found).await?;
+        Ok(holder.recognised_by(Method::Password))
+    }
+
+    async fn by_passkey(
+        &self,
+        site: &Site,
+        provider: &Provider,
+        state: &str,
+        visit: &Visit,
+    ) -> Result<Person, Stop> {
+        let handle = RelyingParty::handle_of(visit.get("answer")).map(people::hex).unwrap_or_default();
+        if let Some(mut holder) = self.named((site, provider), &handle, visit)?
+            && holder.check_passkey(state).is_ok()
+        {
+            holder.tell(Step::Passed, Some(Method::WebAuthn), None).await?;
+            return Ok(holder.recognised_by(Method::WebAuthn));
+        }
+        self.port.failed(Some(provider), visit.source);
+        Err(Stop::said("That passkey lets nobody in here."))
+    }
+}

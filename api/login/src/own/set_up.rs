@@ -1,0 +1,177 @@
+//! A person sets second factors up, removes them, and changes its password.
+
+use only1mcp_domain::apply::Protocol;
+use only1mcp_domain::limits;
+use only1mcp_domain::model::{Counter, Method, Step};
+use only1mcp_factors::{BackupCodes, Totp};
+use only1mcp_senders::phone_number;
+
+use super::challenge::{Challenge, out_of_date};
+use super::{Holder, Stop};
+use crate::answer::Answer;
+use crate::go_on::Guest;
+use crate::page::{Input, Page};
+
+impl Guest<'_> {
+    /// Adds the part of the account's page that is about second factors and the password.
+    pub(crate) fn with_factors<'s>(&self, mut page: Page<'s>, holder: &Holder<'_>) -> Page<'s> {
+        let secrets = &holder.secrets;
+        if self.site.offers(&self.provider, Method::BackupCode) {
+            page = self.with_new_factors(page.heading("Second factors"), holder);
+            for (number, passkey) in (1..).zip(&secrets.passkeys) {
+                let form = self.form("remove", Some(Method::WebAuthn)).hidden("passkey", passkey.id());
+                page = page.form(form.plain_button(&format!("Remove passkey {number}")));
+            }
+            let remove = |method, what: &str| {
+                self.form("remove", Some(method)).plain_button(&format!("Remove {what}"))
+            };
+            let codes = format!("Get new backup codes ({} are left)", secrets.backup_codes.left());
+            page = page
+                .form(secrets.totp.as_ref().map(|_| remove(Method::Totp, "the app")))
+                .form(secrets.phone.as_ref().map(|phone| remove(Method::Sms, phone)))
+                .form(
+                    holder
+                        .credential
+                        .has_second_factor()
+                        .then(|| self.form("change", Some(Method::BackupCode)).plain_button(&codes)),
+                );
+        }
+        if self.provider.protocol() != Protocol::Password {
+            return page;
+        }
+        let form = self.form("change", Some(Method::Password)).field("New password", Input::NewPassword);
+        page.heading("Password").form(form.plain_button("Change the password, and end other logins"))
+    }
+
+    pub(super) fn with_new_factors<'s>(&self, page: Page<'s>, holder: &Holder<'_>) -> Page<'s> {
+        let begin = |method| {
+            (self.site.offers(&self.provider, method) && !holder.secrets.has(method))
+                .then(|| self.form("begin", Some(method)))
+        };
+        let passkey = holder.ask_new_passkey(self.form("add", Some(Method::WebAuthn)), &self.asked);
+        page.form(passkey.map(|form| form.button("Add a passkey")))
+            .form(begin(Method::Totp).map(|form| form.button("Add an authenticator app")))
+            .form(begin(Method::Sms).map(|form| {
+                form.field("Mobile number, with + and the country", Input::Phone)
+                    .plain_button("Add the number")
+            }))
+    }
+
+    pub(crate) async fn begin_factor(&self, method: Method) -> Result<Answer, Stop> {
+        let holder = self.holder()?;
+        match Some(method).filter(|method| self.site.offers(&self.provider, *method)) {
+            Some(Method::Totp) => Ok(self.app_page(&holder, Totp::new()?, "")),
+            Some(Method::Sms) => {
+                let phone = phone_number(self.visit.get("phone"));
+                let phone = phone
+                    .ok_or_else(|| Stop::said("Write the number with + and the code of its country."))?;
+                Ok(self.message_page("add", &holder.send_code(phone).await?, ""))
+            }
+            _ => Err(out_of_date()),
+        }
+    }
+
+    fn app_page(&self, holder: &Holder<'_>, totp: Totp, alert: &str) -> Answer {
+        let site = &self.site;
+        let page = site
+            .page("Add an authenticator app")
+            .alert(alert)
+            .text("Scan the picture with your app, or type in the key below it.");
+        let page = page.markup(&totp.picture(site.name(), holder.name())).code(&totp.secret_text());
+        let form = Challenge::NewTotp(totp).put_into(self.form("add", Some(Method::Totp)), site, &self.asked);
+        page.form(form.field("Code of your app", Input::Digits).button("Continue"))
+            .form(self.form("", None).plain_button("Back"))
+            .done()
+    }
+
+    pub(crate) async fn add_factor(&self, method: Method) -> Result<Answer, Stop> {
+        let Self { site, visit, .. } = self;
+        let mut holder = self.holder()?;
+        let challenge =
+            Challenge::of(site, &self.asked, visit).filter(|_| site.offers(&self.provider, method));
+        // The code of a message could be guessed, for a number that is somebody else's.
+        let counter = (method == Method::Sms).then_some(Counter::SecondFactor);
+        match (method, challenge.ok_or_else(out_of_date)?) {
+            (Method::WebAuthn, Challenge::NewPasskey(state)) => holder.add_passkey(&state)?,
+            (Method::Totp, Challenge::NewTotp(mut totp)) => {
+                if totp.verify(visit.get("code"), site.now.0).is_err() {
+                    return Ok(self.app_page(
+                        &holder,
+                        totp,
+                        "That code is not right. Is the clock of your telephone?",
+                    ));
+                }
+                holder.secrets.totp = Some(totp);
+            }
+            (Method::Sms, ref sent @ Challenge::Sent { ref phone, .. }) => {
+                if self.check_code(sent).is_err() {
+                    holder.tell(Step::Failed, Some(method), counter).await?;
+                    return Ok(self.message_page("add", sent, "That code is not right, or has expired."));
+                }
+                holder.secrets.phone = Some(phone.clone());
+            }
+            _ => return Err(out_of_date()),
+        }
+        let answer =
+            if holder.secrets.has(Method::BackupCode) { self.again() } else { self.new_codes(&mut holder)? };
+        holder.tell(Step::Added, Some(method), counter).await.map(|()| answer)
+    }
+
+    /// Replaces the backup codes. Returns the page that shows them.
+    fn new_codes(&self, holder: &mut Holder<'_>) -> Result<Answer, Stop> {
+        let count = self.site.state.login_setting(&self.key.tenant, |policy| policy.backup_codes.into());
+        let count = usize::try_from(count.unwrap_or(limits::BACKUP_CODES_DEFAULT.into()))
+            .map_err(|_| Stop::NotNow)?;
+        let (stored, codes) = BackupCodes::new(count)?;
+        holder.secrets.backup_codes = stored;
+        let page = self
+            .site
+            .page("Keep your backup codes")
+            .text("Each stands in for your second factor once. They are not shown again.");
+        Ok(codes
+            .iter()
+            .fold(page, |page, code| page.code(code))
+            .form(self.form("", None).button("I have kept them"))
+            .done())
+    }
+
+    pub(crate) async fn change(&self, method: Method) -> Result<Answer, Stop> {
+        let mut holder = self.holder()?;
+        let answer = match method {
+            Method::BackupCode if holder.credential.has_second_factor() => self.new_codes(&mut holder)?,
+            Method::Password if self.provider.protocol() == Protocol::Password => {
+                holder.secrets.password = Some(self.inner.passwords.hash(self.visit.get("password")).await?);
+                holder.remember_browser(
+                    self.site
+                        .page("Your password is changed")
+                        .form(self.form("", None).button("Continue"))
+                        .done(),
+                )
+            }
+            _ => return Err(out_of_date()),
+        };
+        holder.tell(Step::Changed, Some(method), None).await.map(|()| answer)
+    }
+
+    pub(crate) async fn remove(&self, method: Method) -> Result<Answer, Stop> {
+        let mut holder = self.holder()?;
+        let secrets = &mut holder.secrets;
+        match method {
+            Method::WebAuthn => secrets.passkeys.retain(|passkey| passkey.id() != self.visit.get("passkey")),
+            Method::Totp | Method::Sms => secrets.remove(method),
+            Method::Password | Method::BackupCode => return Err(out_of_date()),
+        }
+        if self.provider.protocol() == Protocol::Password
+            && !secrets.has(Method::Password)
+            && !secrets.has(Method::WebAuthn)
+        {
+            return Err(Stop::said(
+                "You could not log in any more. Set a password or add another passkey first.",
+            ));
+        }
+        if !Method::FACTORS.into_iter().any(|method| secrets.has(method)) {
+            secrets.remove(Method::BackupCode);
+        }
+        holder.tell(Step::Removed, Some(method), None).await.map(|()| self.again())
+    }
+}

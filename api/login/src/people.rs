@@ -1,0 +1,152 @@
+//! Finds the record of a person whom a provider names, and describes the person as the provider does.
+
+use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
+use only1mcp_domain::model::{Principal, PrincipalKind};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits, secret};
+use only1mcp_identity::{Person, mapped_attributes};
+
+use crate::Inner;
+use crate::asked::random;
+
+/// A hash from which nobody learns the text. It stays the same when the cluster is restored.
+pub(crate) fn hash(state: &State, text: &str) -> [u8; 32] {
+    state.cluster.as_ref().map(|cluster| secret::mac(&cluster.key_hash_key, text).0).unwrap_or_default()
+}
+
+pub(crate) fn hex(bytes: impl IntoIterator<Item = u8>) -> String {
+    bytes.into_iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Names a person's account at a provider. Issuer and subject mean one person for ever; names and addresses can be given
+/// to somebody else.
+pub(crate) fn link(state: &State, provider: &Provider, subject: &str) -> Option<RecordId> {
+    let account = hash(state, &format!("{} {} {subject}", provider.tenant, provider.realm()));
+    RecordId::new(hex(account.into_iter().take(20))).ok()
+}
+
+/// The person who has logged in at the provider as `subject`.
+pub(crate) fn linked<'s>(state: &'s State, provider: &Provider, subject: &str) -> Option<&'s PrincipalId> {
+    state.linked_person(&provider.tenant, &link(state, provider, subject)?)
+}
+
+/// The attributes by which SCIM users are found.
+pub(crate) const SCIM_NAMES: [&str; 2] = ["userName", "externalId"];
+
+pub(crate) fn scim_name(state: &State, provider: &Provider, attribute: &str, name: &str) -> String {
+    let name = format!("scim\n{} {} {attribute} {}", provider.tenant, provider.id, name.to_lowercase());
+    hex(hash(state, &name).into_iter().take(16))
+}
+
+/// The persons whom the provider has told of under that name, also those that it has deleted.
+pub(crate) fn scim_named(
+    state: &State,
+    provider: &Provider,
+    attribute: &str,
+    name: &str,
+) -> Vec<PrincipalId> {
+    state.lookup.named(&provider.tenant, &scim_name(state, provider, attribute, name))
+}
+
+impl Inner {
+    pub(crate) fn person(&self, state: &State, tenant: &TenantId, id: &PrincipalId) -> Option<Principal> {
+        self.port.open_person(state, &state.principals.get(&(tenant.clone(), id.clone()))?.value)
+    }
+
+    /// Returns the record that was prepared under the person's mail address.
+    pub(crate) fn expected(
+        &self,
+        state: &State,
+        provider: &Provider,
+        person: &Person,
+    ) -> Option<PrincipalId> {
+        let address = person.email.as_deref().filter(|address| is_trusted(provider, address))?;
+        self.by_mail(state, provider, address, |id| state.never_came(&provider.tenant, id))
+    }
+
+    /// Returns the first of the `chosen` persons who has that mail address.
+    pub(crate) fn by_mail(
+        &self,
+        state: &State,
+        provider: &Provider,
+        address: &str,
+        chosen: impl Fn(&PrincipalId) -> bool,
+    ) -> Option<PrincipalId> {
+        let all = state
+            .principals_of(&provider.tenant)
+            .filter(|known| known.kind == PrincipalKind::Person && chosen(&known.id));
+        let mut all = all.filter_map(|known| self.port.open_person(state, known));
+        all.find(|known| known.email.eq_ignore_ascii_case(address)).map(|known| known.id)
+    }
+}
+
+/// Returns the record that the provider has made for the person by SCIM, unless somebody has logged in as that.
+pub(crate) fn provisioned(state: &State, provider: &Provider, person: &Person) -> Option<PrincipalId> {
+    let by_alias = person.aliases.iter().flat_map(|alias| SCIM_NAMES.map(|attribute| (attribute, alias)));
+    let address = person.email.iter().filter(|address| is_trusted(provider, address));
+    let by_mail = address.flat_map(|address| [("userName", address), ("email", address)]);
+    let told =
+        by_alias.chain(by_mail).flat_map(|(attribute, name)| scim_named(state, provider, attribute, name));
+    let is_deleted = |id: &PrincipalId| state.scim_user(provider, id).is_some_and(|user| user.value.deleted);
+    told.filter(|id| state.is_awaited_by(provider, id)).min_by_key(is_deleted)
+}
+
+/// Whether the provider gives out the addresses of that domain.
+pub(crate) fn is_trusted(provider: &Provider, address: &str) -> bool {
+    let domain = address.rsplit_once('@').map(|(_, domain)| domain);
+    provider
+        .mail_domains
+        .iter()
+        .any(|trusted| domain.is_some_and(|domain| domain.eq_ignore_ascii_case(trusted)))
+}
+
+/// Whether the provider's subjects are names that it may also tell by SCIM.
+pub(crate) fn has_own_subjects(provider: &Provider) -> bool {
+    provider.protocol() != Protocol::OAuth && !provider.is_github()
+}
+
+/// The id names nobody, because it stays in the audit trail when the person is erased. It is random, as that of an erased
+/// person is not given again.
+pub(crate) fn new_person(provider: &Provider, now: TimestampMs) -> Option<Principal> {
+    let number = hex(random::<5>()?);
+    Some(Principal {
+        tenant: provider.tenant.clone(),
+        id: PrincipalId::new(format!("{}-{number}", provider.id))
+            .or_else(|_| PrincipalId::new(number))
+            .ok()?,
+        kind: PrincipalKind::Person,
+        display_name: String::new(),
+        email: String::new(),
+        personal: None,
+        projects: Vec::new(),
+        attributes: Default::default(),
+        enabled: true,
+        created_at: now,
+        updated_at: now,
+    })
+}
+
+/// Returns the record with the name, address and attributes that the provider tells.
+pub(crate) fn described(mut record: Principal, provider: &Provider, person: &Person) -> Principal {
+    let shorten = |text: &str| -> String {
+        let mut text: String = text.chars().filter(|c| !c.is_control()).collect();
+        text.truncate(text.floor_char_boundary(limits::LABEL_BYTES_MAX));
+        text
+    };
+    if !person.name.is_empty() {
+        record.display_name = shorten(&person.name);
+    }
+    if let Some(address) = &person.email {
+        record.email = shorten(address);
+    }
+    for (name, _) in mapped_attributes(provider) {
+        match person.attributes.get(name) {
+            Some(value) => drop(record.attributes.insert(name.clone(), shorten(value))),
+            // With SCIM there are two who tell, and each may know only some.
+            None if provider.scim_principal.is_empty() => drop(record.attributes.remove(name)),
+            None => {}
+        }
+    }
+    record
+}

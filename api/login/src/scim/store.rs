@@ -1,0 +1,215 @@
+//! The users and groups of one provider, read from the state and changed through the log.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::State;
+use only1mcp_domain::apply::Provider;
+use only1mcp_domain::command::Command;
+use only1mcp_domain::ids::{PrincipalId, RecordId};
+use only1mcp_domain::model::{ApiKey, Confidential, Principal, Provision, Provisioned};
+use only1mcp_domain::outcome::Rejection;
+use only1mcp_identity::{Person, mapped_attributes};
+use only1mcp_scim::{Group, Stamp, Store, StoreError, User};
+
+use crate::Inner;
+use crate::asked::random;
+use crate::people::{self, SCIM_NAMES, scim_name, scim_named};
+use crate::port::NotProposed;
+use crate::visit::Visit;
+
+pub(super) struct Cluster<'c> {
+    pub(super) inner: &'c Inner,
+    pub(super) provider: Provider,
+    pub(super) key: ApiKey,
+    pub(super) visit: Visit,
+}
+
+fn sealed() -> StoreError {
+    StoreError::NotNow("this node cannot read or write the tenant's personal data".to_owned())
+}
+
+impl Cluster<'_> {
+    fn state(&self) -> Arc<State> {
+        self.inner.port.state().0
+    }
+
+    async fn propose(&self, id: &str, revision: u64, what: Provisioned) -> Result<(), StoreError> {
+        let Self { inner, provider, key, visit } = self;
+        let id = RecordId::new(id).map_err(|_| StoreError::NotFound)?;
+        let told =
+            Provision { tenant: provider.tenant.clone(), provider: provider.id.clone(), id, revision, what };
+        let why =
+            match inner.port.propose(inner.entry_by(key, visit, Command::Provision(Box::new(told)))).await {
+                Ok(_) => return Ok(()),
+                Err(NotProposed::NotNow(why)) => return Err(StoreError::NotNow(why)),
+                Err(NotProposed::Rejected(why)) => why,
+            };
+        Err(match why {
+            Rejection::RevisionMismatch { .. } => {
+                inner.port.catch_up().await;
+                StoreError::Changed
+            }
+            Rejection::AlreadyExists { .. } => StoreError::Taken(why.to_string()),
+            Rejection::NotFound { .. } => StoreError::NotFound,
+            Rejection::Forbidden { .. } => StoreError::Forbidden(why.to_string()),
+            _ => StoreError::Invalid(why.to_string()),
+        })
+    }
+
+    /// Returns the record that a new user has already: it has logged in, was given roles under its mail address, or
+    /// is back under its old external id. A name alone may have been given to somebody else.
+    fn known(&self, state: &State, user: &User) -> Option<PrincipalId> {
+        let (provider, address) = (&self.provider, user.email());
+        let is_free =
+            |id: &PrincipalId| !state.plain.scim_users.contains_key(&(provider.tenant.clone(), id.into()));
+        let is_deleted =
+            |id: &PrincipalId| state.scim_user(provider, id).is_some_and(|user| user.value.deleted);
+        let subjects =
+            [user.external_id(), user.user_name()].into_iter().filter(|_| people::has_own_subjects(provider));
+        let mut came = subjects.filter_map(|subject| people::linked(state, provider, subject).cloned());
+        let may_be = |id: &PrincipalId| {
+            people::is_trusted(provider, address)
+                && is_free(id)
+                && (state.never_came(&provider.tenant, id) || state.came_by(provider, id))
+        };
+        scim_named(state, provider, "externalId", user.external_id())
+            .into_iter()
+            .find(is_deleted)
+            .or_else(|| came.find(|id| is_free(id) || is_deleted(id)))
+            .or_else(|| self.inner.by_mail(state, provider, address, may_be))
+    }
+
+    /// The person's record, as the user describes it.
+    fn record(&self, user: &User) -> Result<Principal, StoreError> {
+        let (provider, (state, now)) = (&self.provider, self.inner.port.state());
+        let record = match PrincipalId::new(&user.id).ok().or_else(|| self.known(&state, user)) {
+            Some(id) => self.inner.person(&state, &provider.tenant, &id),
+            None => people::new_person(provider, now),
+        };
+        let attribute = |(ours, theirs): (&String, &String)| {
+            Some((ours.clone(), user.text(theirs).or(user.text(ours))?.to_owned()))
+        };
+        let told = Person {
+            name: user.display_name(),
+            email: Some(user.email().to_owned()).filter(|address| !address.is_empty()),
+            attributes: mapped_attributes(provider).filter_map(attribute).collect(),
+            ..Person::default()
+        };
+        Ok(Principal {
+            enabled: user.is_active(),
+            updated_at: now,
+            ..people::described(record.ok_or_else(sealed)?, provider, &told)
+        })
+    }
+}
+
+impl Store for Cluster<'_> {
+    fn user_ids(&self) -> Vec<String> {
+        self.state()
+            .scim_users(&self.provider)
+            .filter(|user| !user.deleted)
+            .map(|user| user.id.to_string())
+            .collect()
+    }
+
+    fn user(&self, id: &str) -> Result<Option<User>, StoreError> {
+        let (provider, state) = (&self.provider, self.state());
+        let found = PrincipalId::new(id).ok().and_then(|id| {
+            let user = state.scim_user(provider, &id).filter(|user| !user.value.deleted)?;
+            Some((user, &state.principals.get(&(provider.tenant.clone(), id))?.value))
+        });
+        let Some((user, person)) = found else { return Ok(None) };
+        let profile = self.inner.port.open(&state, &user.value.profile).ok_or_else(sealed)?;
+        let named = |id: &String| Some((id.clone(), state.scim_group(provider, id)?.value.name.clone()));
+        Ok(Some(User {
+            id: id.to_owned(),
+            stamp: Stamp {
+                revision: user.revision,
+                created_ms: person.created_at.0,
+                modified_ms: person.updated_at.0,
+            },
+            // After a restore without its key nothing is left of it, and it must still be possible to deactivate it.
+            document: serde_json::from_str(&profile).unwrap_or_else(|_| {
+                [("userName".to_owned(), id.into()), ("active".to_owned(), user.value.active.into())]
+                    .into_iter()
+                    .collect()
+            }),
+            groups: user.value.groups.iter().filter_map(named).collect(),
+        }))
+    }
+
+    fn users_named(&self, name: &str) -> Vec<String> {
+        let state = self.state();
+        let found: BTreeSet<PrincipalId> = SCIM_NAMES
+            .iter()
+            .flat_map(|attribute| scim_named(&state, &self.provider, attribute, name))
+            .collect();
+        let exists =
+            |id: &&PrincipalId| state.scim_user(&self.provider, id).is_some_and(|user| !user.value.deleted);
+        found.iter().filter(exists).map(ToString::to_string).collect()
+    }
+
+    fn group_ids(&self) -> Vec<String> {
+        self.state().scim_groups(&self.provider).map(|group| group.id.to_string()).collect()
+    }
+
+    fn group(&self, id: &str) -> Option<Group> {
+        let state = self.state();
+        let (revision, group) =
+            state.scim_group(&self.provider, id).map(|found| (found.revision, &found.value))?;
+        Some(Group {
+            id: id.to_owned(),
+            stamp: Stamp { revision, created_ms: group.created_at_ms, modified_ms: group.updated_at_ms },
+            name: group.name.clone(),
+            external_id: group.external_id.clone(),
+            members: state.lookup.members(&group.tenant, &group.id).iter().map(ToString::to_string).collect(),
+        })
+    }
+
+    fn put_user(&self, user: User) -> BoxFuture<'_, Result<String, StoreError>> {
+        Box::pin(async move {
+            let (person, state) = (Box::new(self.record(&user)?), self.state());
+            let names =
+                [("userName", user.user_name()), ("externalId", user.external_id()), ("email", user.email())];
+            let names = names.into_iter().filter(|(_, name)| !name.is_empty());
+            let names =
+                names.map(|(attribute, name)| scim_name(&state, &self.provider, attribute, name)).collect();
+            let (id, profile) = (
+                person.id.to_string(),
+                Confidential::new(serde_json::Value::from(user.document).to_string()),
+            );
+            self.propose(&id, user.stamp.revision, Provisioned::User { person, profile, names })
+                .await
+                .map(|()| id)
+        })
+    }
+
+    fn put_group(&self, group: Group) -> BoxFuture<'_, Result<String, StoreError>> {
+        Box::pin(async move {
+            let Group { id, stamp, name, external_id, members } = group;
+            let before = self.group(&id).map(|group| group.members).unwrap_or_default();
+            let only_in = |these: &BTreeSet<String>, others| {
+                let ids = these.difference(others).map(PrincipalId::new).collect::<Result<Vec<_>, _>>();
+                ids.map_err(|error| StoreError::Invalid(format!("a member is no user: {error}")))
+            };
+            let what = Provisioned::Group {
+                name,
+                external_id,
+                joined: only_in(&members, &before)?,
+                left: only_in(&before, &members)?,
+            };
+            let id = if id.is_empty() { people::hex(random::<8>().ok_or_else(sealed)?) } else { id };
+            self.propose(&id, stamp.revision, what).await.map(|()| id)
+        })
+    }
+
+    fn delete_user<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(self.propose(id, 0, Provisioned::UserGone))
+    }
+
+    fn delete_group<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(self.propose(id, 0, Provisioned::GroupGone))
+    }
+}

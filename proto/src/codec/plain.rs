@@ -1,0 +1,125 @@
+//! The kinds of records without a table of their own, and their secrets.
+
+use only1mcp_domain::apply::{
+    AnyRecord, Credential, Link, LoginPolicy, Note, Provider, ScimGroup, ScimUser, Sender,
+};
+
+use super::error::DecodeError;
+use super::parts::{Text as _, required, text};
+use crate::model;
+use crate::model::plain_record::Kind;
+
+/// Converts the kinds of `records.proto`. A field is an identifier (after `in`), the same on both sides, or sealed.
+macro_rules! plain_records {
+    ($($kind:ident in { $($id:ident),* } { $($field:ident),* } $(+ $sealed:ident)?)*) => {
+        /// Returns the record's message; `None` for kinds with a message of their own in log and rows.
+        pub(super) fn write_plain(record: &AnyRecord) -> Option<model::PlainRecord> {
+            let kind = match record {
+                $(AnyRecord::$kind(record) => Kind::$kind(model::$kind {
+                    $($id: record.$id.to_wire(),)*
+                    $($field: record.$field.clone(),)*
+                    $($sealed: Some((&record.$sealed).into()),)?
+                }.into()),)*
+                _ => return None,
+            };
+            Some(model::PlainRecord { kind: Some(kind) })
+        }
+
+        impl model::PlainRecord {
+            /// Puts a record that names no tenant into `tenant`.
+            pub fn within(mut self, tenant: &str) -> Self {
+                match &mut self.kind {
+                    $(Some(Kind::$kind(record)) if record.tenant.is_empty() => {
+                        tenant.clone_into(&mut record.tenant);
+                    })*
+                    _ => {}
+                }
+                self
+            }
+        }
+
+        impl TryFrom<model::PlainRecord> for AnyRecord {
+            type Error = DecodeError;
+
+            fn try_from(wire: model::PlainRecord) -> Result<Self, DecodeError> {
+                Ok(match required("PlainRecord.kind", wire.kind)? {
+                    $(Kind::$kind(record) => Self::$kind($kind {
+                        $($id: text(concat!(stringify!($kind), ".", stringify!($id)), &record.$id)?,)*
+                        $($field: record.$field,)*
+                        $($sealed: record.$sealed.unwrap_or_default().try_into()?,)?
+                    }),)*
+                })
+            }
+        }
+    };
+}
+
+plain_records! {
+    Note in { tenant, id } { title, description, link }
+    Provider in { tenant, id } {
+        title, issuer, client_id, client_secret, scopes, address, groups_claim, roles, mail_domains,
+        known_people_only, enabled, session_ms, idle_ms, r#type, preset, attribute_mapping, projects,
+        mail_is_verified, mfa_contexts, scim_principal, metadata_url, metadata, entity_id, authorize_url, token_url,
+        userinfo_url, server, certificate_authority, bind_dn, bind_password, search_base, search_filter,
+        group_search_base, group_search_filter, audience
+    }
+    Link in { tenant, id, provider, principal } {}
+    LoginPolicy in { tenant, id } {
+        jwt_secret, access_token_ms, refresh_token_ms, session_ms, idle_ms, administrator_idle_ms, mfa_roles,
+        mfa_methods, backup_codes, colour, client_documents
+    }
+    Sender in { tenant, id } { url, certificate_authority, user, password, from }
+    Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets
+    ScimUser in { tenant, id, provider } { names, groups, active, deleted } + profile
+    ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
+}
+
+/// Stands for a secret that is not shown. Whoever sends it back keeps the secret.
+pub const HIDDEN_SECRET: &str = "[hidden]";
+
+impl model::PlainRecord {
+    /// The secrets that administrators give, each with the fields that say where it is sent.
+    fn secrets(&mut self) -> Vec<(&mut String, Vec<&String>)> {
+        match &mut self.kind {
+            Some(Kind::Provider(of)) => {
+                let issuer = if of.issuer.is_empty() { &of.preset } else { &of.issuer };
+                vec![
+                    (&mut of.client_secret, vec![issuer, &of.token_url, &of.client_id]),
+                    (&mut of.bind_password, vec![&of.server, &of.bind_dn, &of.certificate_authority]),
+                ]
+            }
+            Some(Kind::Sender(of)) => {
+                vec![(&mut of.password, vec![&of.url, &of.user, &of.certificate_authority])]
+            }
+            Some(Kind::LoginPolicy(of)) => vec![(&mut of.jwt_secret, Vec::new())],
+            Some(
+                Kind::Note(_) | Kind::Link(_) | Kind::Credential(_) | Kind::ScimUser(_) | Kind::ScimGroup(_),
+            )
+            | None => Vec::new(),
+        }
+    }
+
+    /// Replaces the record's secrets by what `shown` returns, and takes out those of people.
+    pub fn replace_secrets(&mut self, shown: impl Fn(&str) -> String) {
+        for (secret, _) in self.secrets().into_iter().filter(|(secret, _)| !secret.is_empty()) {
+            *secret = shown(secret);
+        }
+        match &mut self.kind {
+            Some(Kind::Credential(of)) => (of.secrets, of.names, of.invitation) = Default::default(),
+            Some(Kind::ScimUser(of)) => (of.profile, of.names) = Default::default(),
+            _ => {}
+        }
+    }
+
+    /// Fills in absent secrets from the stored record. Whoever changes where a secret is sent must know it.
+    pub fn fill_secrets_from(&mut self, stored: Option<&AnyRecord>) {
+        let mut stored = stored.and_then(write_plain).unwrap_or_default();
+        let mut stored = stored.secrets().into_iter();
+        for (secret, sent_to) in self.secrets() {
+            let kept = stored.next().filter(|(_, before)| *before == sent_to);
+            if ["", HIDDEN_SECRET].contains(&secret.as_str()) {
+                *secret = kept.map(|(kept, _)| kept.clone()).unwrap_or_default();
+            }
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! The types of providers: which fields each has, and what they must hold.
+
+use std::collections::BTreeMap;
+
+use super::Provider;
+use crate::apply::json::Object;
+use crate::apply::kinds::principal;
+use crate::apply::records::{sum, texts};
+use crate::apply::validate::{Check, document, ensure, filled, invalid, list, safe_url, server, text};
+use crate::ids::{PrincipalId, ProjectId};
+use crate::limits;
+use crate::model::{PrincipalKind, named};
+use crate::state::State;
+
+named! {
+    Protocol {
+        OpenId = "oidc",
+        OAuth = "oauth2",
+        Saml = "saml",
+        Ldap = "ldap",
+        /// The gateway's own passwords and passkeys.
+        Password = "password",
+        /// Nobody logs in: callers bring the issuer's access tokens.
+        Tokens = "tokens",
+    }
+}
+
+named! {
+    /// A product whose habits are known.
+    Preset {
+        Okta = "okta",
+        Entra = "entra",
+        Google = "google",
+        Keycloak = "keycloak",
+        Ping = "ping",
+        GitHub = "github",
+    }
+}
+
+use Protocol::{Ldap, OAuth, OpenId, Password, Saml, Tokens};
+
+const GITHUB: &str = "https://github.com";
+/// Stands in an issuer for the company's id at the provider, until somebody fills it in.
+const PLACEHOLDER: &str = "{tenant}";
+
+/// A field that is set: its name, the types that have it, and its texts.
+type Field = (&'static str, &'static [Protocol], Vec<String>);
+
+impl Provider {
+    pub fn protocol(&self) -> Protocol {
+        Protocol::parse(&self.r#type).unwrap_or(OpenId)
+    }
+
+    pub fn preset(&self) -> Option<Preset> {
+        Preset::parse(&self.preset)
+    }
+
+    pub fn is_github(&self) -> bool {
+        self.realm() == GITHUB
+    }
+
+    /// Whether its issuer still lacks the company's id. Nobody logs in there until then.
+    pub fn is_unfinished(&self) -> bool {
+        self.issuer.contains(PLACEHOLDER)
+    }
+
+    /// Within what a subject names one person: the issuer, where there is one.
+    pub fn realm(&self) -> String {
+        match (self.protocol(), self.preset()) {
+            (OpenId, _) if !self.issuer.is_empty() => self.issuer.clone(),
+            (OpenId | OAuth, Some(Preset::GitHub)) => GITHUB.to_owned(),
+            (OpenId, Some(Preset::Google)) => "https://accounts.google.com".to_owned(),
+            (OpenId, _) => String::new(),
+            (OAuth, _) if self.token_url == format!("{GITHUB}/login/oauth/access_token") => GITHUB.to_owned(),
+            (OAuth, _) => format!("oauth2:{}", self.token_url),
+            (Tokens, _) => format!("tokens:{}:{}", self.id, self.issuer),
+            (Saml | Ldap | Password, _) => format!("{}:{}", self.r#type, self.id),
+        }
+    }
+
+    /// The fields of feature level 11 that are set.
+    pub(super) fn newer_fields(&self) -> Vec<Field> {
+        const ANY: &[Protocol] = Protocol::ALL;
+        const COMPANY: &[Protocol] = &[OpenId, OAuth, Saml, Ldap, Tokens];
+        let one = |value: &str| Vec::from_iter((!value.is_empty()).then(|| value.to_owned()));
+        let pairs =
+            |map: &BTreeMap<String, String>| map.iter().map(|(from, to)| format!("{from}={to}")).collect();
+        let mut fields: Vec<Field> = vec![
+            ("type", ANY, one(&self.r#type)),
+            ("preset", COMPANY, one(&self.preset)),
+            ("attribute_mapping", COMPANY, pairs(&self.attribute_mapping)),
+            ("projects", &[OpenId, OAuth, Saml, Ldap, Password], pairs(&self.projects)),
+            ("mail_is_verified", COMPANY, one(if self.mail_is_verified { "true" } else { "" })),
+            ("mfa_contexts", &[OpenId, Saml, Tokens], self.mfa_contexts.clone()),
+            ("scim_principal", &[OpenId, OAuth, Saml, Ldap, Password], one(&self.scim_principal)),
+            ("metadata_url", &[Saml], one(&self.metadata_url)),
+            ("metadata", &[Saml], one(&self.metadata)),
+            ("entity_id", &[Saml], one(&self.entity_id)),
+            ("authorize_url", &[OAuth], one(&self.authorize_url)),
+            ("token_url", &[OAuth], one(&self.token_url)),
+            ("userinfo_url", &[OAuth], one(&self.userinfo_url)),
+            ("server", &[Ldap], one(&self.server)),
+            ("certificate_authority", &[Ldap], one(&self.certificate_authority)),
+            ("bind_dn", &[Ldap], one(&self.bind_dn)),
+            ("bind_password", &[Ldap], one(&self.bind_password)),
+            ("search_base", &[Ldap], one(&self.search_base)),
+            ("search_filter", &[Ldap], one(&self.search_filter)),
+            ("group_search_base", &[Ldap], one(&self.group_search_base)),
+            ("group_search_filter", &[Ldap], one(&self.group_search_filter)),
+            ("audience", &[Tokens], one(&self.audience)),
+        ];
+        fields.retain(|(_, _, values)| !values.is_empty());
+        fields
+    }
+
+    pub(super) fn newer_bytes(&self) -> usize {
+        sum(self.newer_fields().iter().map(|(_, _, values)| texts(values)))
+    }
+
+    pub(super) fn describe_newer(&self, object: Object) -> Object {
+        use sha3::{Digest as _, Sha3_256};
+        self.newer_fields().into_iter().fold(object, |object, (name, _, values)| match name {
+            "bind_password" => object,
+            "metadata" | "certificate_authority" => object
+                .text(name, format!("sha3:{}", crate::ids::Digest(Sha3_256::digest(values.concat()).into()))),
+            "attribute_mapping" | "projects" | "mfa_contexts" => object.texts(name, values),
+            _ => object.text(name, values.concat()),
+        })
+    }
+
+    pub(super) fn check_protocol(&self, state: &State) -> Check {
+        self.check_newer(state)?;
+        let has_client = || filled("client_id", &self.client_id, limits::URL_BYTES_MAX);
+        match self.protocol() {
+            OpenId => {
+                let may_wait = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+                let issuer = self.realm();
+                safe_url("issuer", &if may_wait { issuer.replace(PLACEHOLDER, "tenant") } else { issuer })?;
+                has_client()
+            }
+            OAuth if self.is_github() => {
+                let is_own =
+                    |url: &&String| url.is_empty() || url.starts_with(&format!("{GITHUB}/login/oauth/"));
+                let all_own = [&self.authorize_url, &self.token_url, &self.userinfo_url].iter().all(is_own);
+                ensure(all_own, "authorize_url", "and the other addresses are not all those of github.com")?;
+                has_client()
+            }
+            OAuth => {
+                safe_url("authorize_url", &self.authorize_url)?;
+                safe_url("token_url", &self.token_url)?;
+                safe_url("userinfo_url", &self.userinfo_url)?;
+                has_client()
+            }
+            Saml if self.metadata.is_empty() => safe_url("metadata_url", &self.metadata_url),
+            Saml => ensure(self.metadata_url.is_empty(), "metadata_url", "is given beside `metadata`"),
+            Ldap => {
+                server("server", &self.server, "ldap")?;
+                filled("search_base", &self.search_base, limits::URL_BYTES_MAX)?;
+                ensure(self.search_filter.contains("{username}"), "search_filter", "lacks {username}")?;
+                let groups = &self.group_search_filter;
+                let is_personal =
+                    groups.is_empty() || groups.contains("{dn}") || groups.contains("{username}");
+                ensure(is_personal, "group_search_filter", "lacks {dn}, so everybody would be in every group")
+            }
+            Password => Ok(()),
+            Tokens => {
+                safe_url("issuer", &self.issuer)?;
+                filled("audience", &self.audience, limits::URL_BYTES_MAX)?;
+                ensure(self.mail_domains.is_empty(), "mail_domains", "means nothing for the type tokens")?;
+                ensure(!self.roles.is_empty(), "roles", "is empty: say which role each scope gives")
+            }
+        }
+    }
+
+    fn check_newer(&self, state: &State) -> Check {
+        let is_known = self.r#type.is_empty() || Protocol::parse(&self.r#type).is_some();
+        ensure(is_known, "type", "is none of oidc, oauth2, saml, ldap, password, tokens")?;
+        let is_known = self.preset.is_empty() || self.preset().is_some();
+        ensure(is_known, "preset", "is none of okta, entra, google, keycloak, ping, github")?;
+        let protocol = self.protocol();
+        let foreign = format!("means nothing for the type {}", protocol.name());
+        ensure(matches!(protocol, OpenId | Tokens) || self.issuer.is_empty(), "issuer", &foreign)?;
+        let is_client = matches!(protocol, OpenId | OAuth);
+        ensure(is_client || self.client_id.is_empty(), "client_id", &foreign)?;
+        ensure(is_client || self.client_secret.is_empty(), "client_secret", &foreign)?;
+        ensure(is_client || self.scopes.is_empty(), "scopes", &foreign)?;
+        for (name, types, values) in self.newer_fields() {
+            ensure(types.contains(&protocol), name, &foreign)?;
+            list(name, values.len())?;
+            values.iter().try_for_each(|value| match name {
+                "metadata" | "certificate_authority" => document(name, value),
+                _ => text(name, value, limits::URL_BYTES_MAX),
+            })?;
+        }
+        for name in self.attribute_mapping.keys() {
+            filled("attribute_mapping", name, limits::NAME_BYTES_MAX)?;
+        }
+        for id in self.projects.values() {
+            ProjectId::new(id).map_err(|error| invalid("projects", error.to_string()))?;
+        }
+        if self.scim_principal.is_empty() {
+            return Ok(());
+        }
+        let id = PrincipalId::new(&self.scim_principal)
+            .map_err(|error| invalid("scim_principal", error.to_string()))?;
+        let is_service = principal::find(state, &self.tenant, &id)?.value.kind == PrincipalKind::Service;
+        ensure(is_service, "scim_principal", "is no service account")
+    }
+}

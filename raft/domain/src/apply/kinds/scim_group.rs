@@ -1,0 +1,67 @@
+//! SCIM groups, which a provider keeps here. Members name their groups, so that a group of any size fits into a row.
+
+use crate::apply::json::Object;
+use crate::apply::kinds::Provider;
+use crate::apply::records::{Kind, texts};
+use crate::apply::validate::{Check, invalid};
+use crate::ids::{RecordId, TenantId};
+use crate::limits;
+use crate::lookup::of_tenant;
+use crate::model::Permission;
+use crate::state::{State, Versioned};
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ScimGroup {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    pub provider: RecordId,
+    pub name: String,
+    /// Its id at the provider; may be empty.
+    pub external_id: String,
+    pub created_at_ms: u64,
+    pub updated_at_ms: u64,
+}
+
+impl State {
+    pub fn scim_group(&self, provider: &Provider, id: &str) -> Option<&Versioned<ScimGroup>> {
+        let found = self.plain.scim_groups.get(&(provider.tenant.clone(), RecordId::new(id).ok()?));
+        found.filter(|group| group.value.provider == provider.id)
+    }
+
+    pub fn scim_groups<'s>(&'s self, provider: &'s Provider) -> impl Iterator<Item = &'s ScimGroup> {
+        of_tenant(&self.plain.scim_groups, &provider.tenant).filter(|group| group.provider == provider.id)
+    }
+}
+
+impl Kind for ScimGroup {
+    const NAME: &'static str = "scim_group";
+    const PERMISSION: Permission = Permission::GlobalAdmin;
+    const BOUND: (usize, &'static str) = (limits::SCIM_GROUPS_PER_TENANT_MAX, "SCIM groups in one tenant");
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
+
+    type Options = ();
+
+    fn key(&self) -> (TenantId, RecordId) {
+        (self.tenant.clone(), self.id.clone())
+    }
+
+    fn tenant(&self) -> &TenantId {
+        &self.tenant
+    }
+
+    fn size_bytes(&self) -> usize {
+        texts([self.tenant.as_str(), self.id.as_str(), self.provider.as_str(), &self.name, &self.external_id])
+    }
+
+    fn describe(&self, _level: u32) -> String {
+        Object::new().text("name", &self.name).text("external_id", &self.external_id).bounded()
+    }
+
+    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+        self.check_unused(state)
+    }
+
+    fn check_unused(&self, _state: &State) -> Check {
+        Err(invalid(Self::NAME, "is changed at its provider"))
+    }
+}

@@ -1,0 +1,87 @@
+//! Senders: how a tenant's mail and text messages reach people.
+
+use std::fmt;
+
+use crate::apply::json::Object;
+use crate::apply::records::{Kind, texts};
+use crate::apply::validate::{Check, document, ensure, filled, invalid, safe_url, server, text};
+use crate::ids::{RecordId, TenantId};
+use crate::limits;
+use crate::lookup::of_tenant;
+use crate::model::Permission;
+use crate::state::State;
+
+#[derive(Clone, PartialEq, Eq)]
+pub struct Sender {
+    pub tenant: TenantId,
+    /// [`Sender::MAIL`] or [`Sender::SMS`].
+    pub id: RecordId,
+    /// The SMTP server, or Twilio's interface; empty: Twilio's own.
+    pub url: String,
+    /// Who signed the SMTP server's certificate, in PEM, if the system does not know.
+    pub certificate_authority: String,
+    pub user: String,
+    /// Secret.
+    pub password: String,
+    pub from: String,
+}
+
+impl fmt::Debug for Sender {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Sender({} of {})", self.id, self.tenant)
+    }
+}
+
+impl Sender {
+    pub const MAIL: &'static str = "mail";
+    pub const SMS: &'static str = "sms";
+}
+
+impl State {
+    pub fn sender<'s>(&'s self, tenant: &'s TenantId, id: &str) -> Option<&'s Sender> {
+        of_tenant(&self.plain.senders, tenant).find(|sender| sender.id.as_str() == id)
+    }
+}
+
+impl Kind for Sender {
+    const NAME: &'static str = "sender";
+    const PERMISSION: Permission = Permission::GlobalAdmin;
+    const BOUND: (usize, &'static str) = (2, "senders in one tenant");
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
+
+    type Options = ();
+
+    fn key(&self) -> (TenantId, RecordId) {
+        (self.tenant.clone(), self.id.clone())
+    }
+
+    fn tenant(&self) -> &TenantId {
+        &self.tenant
+    }
+
+    fn size_bytes(&self) -> usize {
+        let Self { tenant, id, url, certificate_authority, user, password, from } = self;
+        texts([tenant.as_str(), id.as_str(), url, certificate_authority, user, password, from])
+    }
+
+    fn describe(&self, _level: u32) -> String {
+        let object = Object::new().text("id", &self.id).text("url", &self.url);
+        object.text("user", &self.user).text("from", &self.from).bounded()
+    }
+
+    fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {
+        filled("from", &self.from, limits::LABEL_BYTES_MAX)?;
+        text("user", &self.user, limits::LABEL_BYTES_MAX)?;
+        text("password", &self.password, limits::URL_BYTES_MAX)?;
+        document("certificate_authority", &self.certificate_authority)?;
+        match self.id.as_str() {
+            Self::MAIL => server("url", &self.url, "smtp"),
+            Self::SMS => {
+                ensure(self.certificate_authority.is_empty(), "certificate_authority", "is for mail alone")?;
+                ensure(!self.user.is_empty(), "user", "is empty: give the account's SID")?;
+                if self.url.is_empty() { Ok(()) } else { safe_url("url", &self.url) }
+            }
+            _ => Err(invalid("id", "is neither `mail` nor `sms`")),
+        }
+    }
+}

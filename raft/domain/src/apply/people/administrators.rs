@@ -1,0 +1,88 @@
+//! Refuses a change after which every administrator of a tenant is asked a second factor that none can show.
+
+use std::collections::BTreeSet;
+
+use crate::apply::change::Change;
+use crate::apply::holdings::{Holdings, grants, reachable_roles, role};
+use crate::apply::kinds::{LoginPolicy, Protocol, Provider};
+use crate::apply::records::Kind as _;
+use crate::apply::validate::{Check, ensure};
+use crate::command::{Changes, RecordWrite};
+use crate::ids::{PrincipalId, RoleId, TenantId};
+use crate::lookup::of_tenant;
+use crate::model::{Grant, Permission};
+use crate::state::State;
+
+/// Checks `system`, and the tenants whose ways of logging in the changes concern.
+pub(in crate::apply) fn keep_at_work(change: &Change<'_>, changes: &Changes) -> Check {
+    let written = changes.list.iter().map(|one| match &one.write {
+        RecordWrite::Put { record, .. } => {
+            let name = record.name();
+            (name.kind, name.tenant)
+        }
+        RecordWrite::Delete { kind, tenant, .. } => (kind.clone(), tenant.clone()),
+    });
+    let concerns = |(kind, tenant): &(String, TenantId)| {
+        // An operator can always shut a tenant's provider, such as one that was broken into.
+        let by_itself = change.actor().tenant == *tenant;
+        tenant.is_system() || kind == LoginPolicy::NAME || (kind == Provider::NAME && by_itself)
+    };
+    let tenants: BTreeSet<TenantId> = written.filter(concerns).map(|(_, tenant)| tenant).collect();
+    tenants.iter().try_for_each(|tenant| keep_one_at_work(change, tenant))
+}
+
+pub(in crate::apply) fn keep_one_at_work(change: &Change<'_>, tenant: &TenantId) -> Check {
+    let asks = change.state.login_policy(tenant).is_some_and(|policy| !policy.mfa_roles.is_empty());
+    ensure(
+        !asks || has_one_at_work(change.state, tenant) || !has_one_at_work(change.judged_by(), tenant),
+        "mfa_roles",
+        "would leave no administrator who can work, because an API key shows no second factor. First have an \
+         administrator log in with one (apply the providers without `required_for_roles`, then open \
+         /t/TENANT/account), or give a service account a key and `ctl grant create --role admin --waive-mfa`",
+    )
+}
+
+fn has_one_at_work(state: &State, tenant: &TenantId) -> bool {
+    let now = state.log_time;
+    of_tenant(&state.principals, tenant).filter(|one| one.enabled).any(|one| {
+        grants(state, tenant, &one.id, now).any(|grant| {
+            let roles = reachable_roles(state, tenant, &grant.role);
+            let waived =
+                || grant.waive_mfa && state.keys_of(tenant, &one.id).any(|key| key.check(now).is_ok());
+            Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin)
+                && (!asks_second_factor(state, grant) || waived() || can_show_one(state, tenant, &one.id))
+        })
+    })
+}
+
+/// Whether the person has shown a second factor at a provider that still lets it in.
+fn can_show_one(state: &State, tenant: &TenantId, person: &PrincipalId) -> bool {
+    let credential = state.credential(tenant, person);
+    state.browser_providers(tenant).any(|provider| {
+        let mut logins = state.keys_of(tenant, person).filter_map(|key| key.login.as_deref());
+        let is_own = provider.protocol() == Protocol::Password && !credential.names.is_empty();
+        if credential.has_second_factor() {
+            let counts = state.second_factors(provider).into_iter().any(|method| credential.has(method));
+            return counts && (is_own || state.came_by(provider, person));
+        }
+        logins.any(|login| login.second_factor && login.provider == provider.id)
+    })
+}
+
+fn asks_second_factor(state: &State, grant: &Grant) -> bool {
+    let tenant = &grant.tenant;
+    let asks = |id: &RoleId| {
+        state.policy_asks_second_factor(tenant, id)
+            || role(state, tenant, id).is_some_and(|role| role.constraints.mfa_required)
+    };
+    grant.conditions.mfa_required
+        || state.tenants.get(tenant).is_some_and(|tenant| tenant.value.constraints.mfa_required)
+        || reachable_roles(state, tenant, &grant.role).iter().any(asks)
+}
+
+impl State {
+    /// Whether some right of the person counts only with a second factor.
+    pub fn is_asked_second_factor(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
+        grants(self, tenant, person, self.log_time).any(|grant| asks_second_factor(self, grant))
+    }
+}

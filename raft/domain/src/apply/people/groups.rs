@@ -1,0 +1,180 @@
+//! Turns a person's groups at a provider into grants and projects.
+
+use std::collections::BTreeSet;
+
+use sha3::{Digest as _, Sha3_256};
+
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::kinds::{Protocol, Provider, principal};
+use crate::apply::validate::{at_most, invalid, list};
+use crate::ids::{Digest, GrantId, PrincipalId, ProjectId, RoleId};
+use crate::limits;
+use crate::model::{Constraints, Grant, Principal};
+use crate::outcome::Rejection;
+use crate::state::State;
+
+/// How the groups became known. Each way has grants of its own.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Told {
+    AtLogin,
+    ByScim,
+}
+
+impl Provider {
+    /// The roles that these groups give. A role may have been deleted since it was named.
+    pub fn roles_of(&self, state: &State, groups: &[String]) -> BTreeSet<RoleId> {
+        let roles = self.roles.iter().filter(|(group, _)| *group == "*" || groups.contains(group));
+        let roles = roles.filter_map(|(_, role)| RoleId::new(role).ok());
+        roles.filter(|role| crate::apply::role_in(state, &self.tenant, role).is_some()).collect()
+    }
+
+    pub(super) fn projects_of(&self, groups: &[String]) -> BTreeSet<ProjectId> {
+        let projects = self.projects.iter().filter(|(group, _)| *group == "*" || groups.contains(group));
+        projects.filter_map(|(_, project)| ProjectId::new(project).ok()).collect()
+    }
+
+    /// Nobody else's grants are made by such a name: it has a space.
+    fn grantor(&self, told: Told) -> String {
+        match told {
+            Told::AtLogin => format!("provider {}", self.id),
+            Told::ByScim => format!("scim {}", self.id),
+        }
+    }
+}
+
+/// What a person's groups gave or took.
+#[derive(Default)]
+pub(super) struct Changes {
+    given: Vec<String>,
+    pub(super) taken: Vec<String>,
+    /// All of the person's, if they changed.
+    projects: Option<Vec<String>>,
+}
+
+impl Changes {
+    pub(super) fn is_empty(&self) -> bool {
+        self.given.is_empty() && self.taken.is_empty() && self.projects.is_none()
+    }
+
+    pub(super) fn tell(&self, report: Report) -> Report {
+        let tell = |report: Report, name, roles: &[String]| {
+            if roles.is_empty() { report } else { report.detail(name, roles.join(" ")) }
+        };
+        let report = tell(tell(report, "roles_given", &self.given), "roles_taken", &self.taken);
+        self.projects.iter().fold(report, |report, projects| report.detail("projects", projects.join(" ")))
+    }
+}
+
+/// Follows the groups that a provider names at a login or its renewal.
+pub(super) fn follow_login(
+    change: &mut Change<'_>,
+    provider: &Provider,
+    person: &PrincipalId,
+    groups: &[String],
+) -> Result<Changes, Rejection> {
+    list("groups", groups.len())?;
+    let mut roles = provider.roles_of(change.state, groups);
+    if provider.protocol() == Protocol::Tokens {
+        // The caller's other tokens have other scopes. Each login counts the roles of its own alone.
+        let held = granted(change.state, provider, person, Told::AtLogin).into_iter().map(|grant| grant.role);
+        roles.extend(held);
+    }
+    let changes = give_roles(change, provider, person, &roles, Told::AtLogin)?;
+    let all: Vec<String> = provider.projects.keys().cloned().collect();
+    let own = [groups, &scim_groups(change.state, provider, person)].concat();
+    let projects =
+        move_projects(change, provider, person, (&provider.projects_of(&all), &provider.projects_of(&own)))?;
+    Ok(Changes { projects, ..changes })
+}
+
+/// The names and external ids of the groups that SCIM has the person in.
+pub(super) fn scim_groups(state: &State, provider: &Provider, person: &PrincipalId) -> Vec<String> {
+    let ids = state.scim_user(provider, person).into_iter().flat_map(|user| &user.value.groups);
+    let groups = ids.filter_map(|id| state.scim_group(provider, id)).map(|group| &group.value);
+    groups
+        .flat_map(|group| [&group.name, &group.external_id])
+        .filter(|name| !name.is_empty())
+        .cloned()
+        .collect()
+}
+
+/// Takes the person out of the projects `from`, and puts it into `to`. Returns all its projects, if they changed.
+pub(super) fn move_projects(
+    change: &mut Change<'_>,
+    provider: &Provider,
+    person: &PrincipalId,
+    (from, to): (&BTreeSet<ProjectId>, &BTreeSet<ProjectId>),
+) -> Result<Option<Vec<String>>, Rejection> {
+    let old = principal::find(change.state, &provider.tenant, person)?.value.clone();
+    let mut projects = old.projects.clone();
+    projects.retain(|project| !from.contains(project) || to.contains(project));
+    projects.extend(to.iter().filter(|project| !old.projects.contains(project)).cloned());
+    if projects == old.projects {
+        return Ok(None);
+    }
+    list("projects", projects.len())?;
+    let new = Principal { projects, ..old };
+    crate::apply::records::fits_row(&new)?;
+    let names = new.projects.iter().map(ToString::to_string).collect();
+    change.put(new);
+    Ok(Some(names))
+}
+
+pub(super) fn granted(state: &State, provider: &Provider, person: &PrincipalId, told: Told) -> Vec<Grant> {
+    let (tenant, grantor) = (&provider.tenant, provider.grantor(told));
+    let held = state
+        .lookup
+        .grants_of(tenant, person)
+        .filter_map(|id| state.grants.get(&(tenant.clone(), id.clone())));
+    held.map(|grant| &grant.value).filter(|grant| grant.created_by == grantor).cloned().collect()
+}
+
+/// Makes the person's grants of this provider those of `roles`. Other grants stay.
+pub(super) fn give_roles(
+    change: &mut Change<'_>,
+    provider: &Provider,
+    person: &PrincipalId,
+    roles: &BTreeSet<RoleId>,
+    told: Told,
+) -> Result<Changes, Rejection> {
+    let tenant = &provider.tenant;
+    let held = granted(change.state, provider, person, told);
+    let mut changes = Changes::default();
+    for grant in held.iter().filter(|grant| !roles.contains(&grant.role)) {
+        change.remove::<Grant>(&(tenant.clone(), grant.id.clone()));
+        changes.taken.push(grant.role.to_string());
+    }
+    for role in roles.iter().filter(|role| !held.iter().any(|grant| grant.role == **role)) {
+        change.put(Grant {
+            tenant: tenant.clone(),
+            id: grant_id(provider, person, role, told)?,
+            principal: person.clone(),
+            role: role.clone(),
+            projects: Vec::new(),
+            conditions: Constraints::default(),
+            waive_mfa: false,
+            expires_at: None,
+            created_at: change.entry.observed_at,
+            created_by: provider.grantor(told),
+        });
+        changes.given.push(role.to_string());
+    }
+    let count = change.state.lookup.grants_of(tenant, person).count();
+    at_most(count, limits::GRANTS_PER_PRINCIPAL_MAX, "grants of one principal")?;
+    Ok(changes)
+}
+
+/// The same for the same provider, person and role.
+fn grant_id(
+    provider: &Provider,
+    person: &PrincipalId,
+    role: &RoleId,
+    told: Told,
+) -> Result<GrantId, Rejection> {
+    let parts = [provider.id.as_str(), person.as_str(), role.as_str()].join(" ");
+    let digest = Digest(Sha3_256::digest(parts.as_bytes()).into()).to_string();
+    let way = if told == Told::AtLogin { "login" } else { "scim" };
+    let id = GrantId::new(format!("{way}-{}", digest.get(..32).unwrap_or_default()));
+    id.map_err(|error| invalid("grant", error.to_string()))
+}

@@ -1,0 +1,263 @@
+//! Logins of people through an identity provider, and their renewals.
+
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
+use crate::apply::kinds::{Link, Protocol, Provider, api_key, principal};
+use crate::apply::people::{ends, groups, person};
+use crate::apply::records::{self, How, Must};
+use crate::apply::validate::{Check, ensure, invalid};
+use crate::audit::{EventKind, Severity};
+use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
+use crate::limits;
+use crate::model::{ApiKey, Login, NewLogin, PrincipalKind, Renewal};
+use crate::outcome::Rejection;
+use crate::state::State;
+
+/// Lets a person in, and gives it the roles of its groups.
+pub(in crate::apply) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Result<Report, Rejection> {
+    let NewLogin { key, groups, .. } = new;
+    let (tenant, person) = (&key.tenant, &key.principal);
+    ensure_supported(change.state)?;
+    ensure_open(change.state, tenant)?;
+    let login = key.login.as_deref().ok_or_else(|| invalid("key", "is no login"))?;
+    let provider = find(change.state, tenant, &login.provider)?;
+    let report = settle_link(change, new, &provider)?;
+    ensure(is_enabled(change.state, tenant, person)?, "principal", "is disabled")?;
+    let roles = groups::follow_login(change, &provider, person, groups)?;
+    if provider.protocol() == Protocol::Tokens {
+        forget_if_expired(change, key);
+    }
+    make_room(change, key)?;
+    let waits = login.waits && !login.second_factor && needs_second_factor(change.state, &provider, person);
+    let login = Login { waits, idle_ms: ends::idle_ms(change.state, &provider, person), ..login.clone() };
+    let report = roles.tell(tell(report, &key.id, &login));
+    let key = ApiKey { login: Some(Box::new(login)), ..key.clone() };
+    records::check(change.state, &key, None, &())?;
+    change.put(key);
+    change.policy_changed(Some(tenant));
+    // It is no success yet.
+    Ok(if waits {
+        report.kind(EventKind::DataModification).detail("waits_for", "second_factor")
+    } else {
+        report
+    })
+}
+
+/// Adds what the event of a login says.
+pub(super) fn tell(report: Report, key: &ApiKeyId, login: &Login) -> Report {
+    let report = report.detail("provider", login.provider.as_str()).detail("client", &login.client);
+    let report = report.detail("second_factor", login.second_factor.to_string());
+    report.detail("key", key.as_str()).severity(Severity::Info)
+}
+
+/// Whoever has a second factor shows it, and whoever has a role that asks for one sets it up.
+fn needs_second_factor(state: &State, provider: &Provider, person: &PrincipalId) -> bool {
+    let has_one = || state.credential(&provider.tenant, person).has_second_factor();
+    !state.second_factors(provider).is_empty()
+        && (has_one() || state.is_asked_second_factor(&provider.tenant, person))
+}
+
+/// All tokens of one caller with the same scopes name the same login, which begins anew when it has expired.
+fn forget_if_expired(change: &mut Change<'_>, new: &ApiKey) {
+    let old = change.state.api_keys.get(&new.id).map(|record| &record.value);
+    let old = old.filter(|old| (&old.tenant, &old.principal) == (&new.tenant, &new.principal));
+    if old.and_then(|old| old.expires_at).is_some_and(|at| at <= change.now().max(new.created_at)) {
+        change.remove::<ApiKey>(&new.id);
+    }
+}
+
+/// Continues a login whose client has used up a refresh token. Whoever uses an old one again has stolen it, or was
+/// stolen from, and the login ends.
+pub(in crate::apply) fn renew(change: &mut Change<'_>, renewal: &Renewal) -> Result<Report, Rejection> {
+    let Renewal { tenant, .. } = renewal;
+    ensure_open(change.state, tenant)?;
+    let key = api_key::owned(change, tenant, &renewal.key)?;
+    let login = key.login.as_deref().ok_or_else(|| invalid("key", "is no login"))?;
+    let now = change.now();
+    ensure(key.check(now).is_ok(), "key", "has ended")?;
+    ensure(!login.waits, "key", "waits for a second factor")?;
+    ensure(is_enabled(change.state, tenant, &key.principal)?, "principal", "is disabled")?;
+    let provider = find(change.state, tenant, &login.provider)?;
+    if renewal.refused {
+        return dismiss(change, &provider, &key.principal);
+    }
+    ensure(!is_idle(change.state, &provider, &key, login), "key", "was not used for too long")?;
+    if is_repeated(login, renewal.renewals, now) {
+        return Ok(Report::silent());
+    }
+    if renewal.renewals != login.renewals {
+        change.put(ApiKey { revoked_at: Some(now), ..key.clone() });
+        change.policy_changed(Some(tenant));
+        let report = Report::changed(None, None).detail("reason", "a refresh token was used twice");
+        return Ok(report.kind(EventKind::SecurityAlert).severity(Severity::Warning));
+    }
+    let roles = match &renewal.groups {
+        Some(groups) => groups::follow_login(change, &provider, &key.principal, groups)?,
+        None => groups::Changes::default(),
+    };
+    let provider_token = renewal.provider_token.clone();
+    let idle_ms = ends::idle_ms(change.state, &provider, &key.principal);
+    let login =
+        Login { renewals: login.renewals + 1, renewed_at: now, provider_token, idle_ms, ..login.clone() };
+    change.put(ApiKey { login: Some(Box::new(login)), ..key.clone() });
+    if roles.is_empty() {
+        return Ok(Report::silent());
+    }
+    change.policy_changed(Some(tenant));
+    let report = Report::changed(None, None).detail("provider", provider.id.as_str());
+    Ok(roles.tell(report).kind(EventKind::PermissionChanged))
+}
+
+/// The provider vouches for the person no more: all that it gave ends, until the next login there. INVARIANT: P4
+fn dismiss(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -> Result<Report, Rejection> {
+    person::ensure_supported(change.state, &provider.tenant)?;
+    let roles = groups::give_roles(change, provider, id, &Default::default(), groups::Told::AtLogin)?;
+    let report =
+        Report::changed(None, None).kind(EventKind::LogoutUser).detail("provider", provider.id.as_str());
+    let report = roles.tell(report.detail("reason", "the provider does not confirm the login"));
+    let is_its = |key: &ApiKey| key.login.as_ref().is_some_and(|login| login.provider == provider.id);
+    Ok(person::revoke(change, (&provider.tenant, id), is_its, report))
+}
+
+fn is_idle(state: &State, provider: &Provider, key: &ApiKey, login: &Login) -> bool {
+    let now = state.log_time;
+    let lasts_ms = state.login_setting(&key.tenant, |policy| policy.refresh_token_ms);
+    if lasts_ms.is_some_and(|ms| now >= login.renewed_at.plus_ms(ms)) {
+        return true;
+    }
+    if login.idle_ms > 0 {
+        return key.ends_at().is_some_and(|at| at <= now);
+    }
+    // Logins of feature level 10 know of no use but their renewals.
+    let used_until = login.renewed_at.plus_ms(limits::ACCESS_TOKEN_MS);
+    provider.idle_ms > 0 && now > used_until.plus_ms(provider.idle_ms)
+}
+
+/// Whether the token was used a moment ago. Some clients renew from two places at once, or did not get the answer. The
+/// first token is a code, which counts once.
+fn is_repeated(login: &Login, renewals: u64, now: crate::time::TimestampMs) -> bool {
+    let recent = now <= login.renewed_at.plus_ms(limits::RENEWAL_GRACE_MS);
+    renewals > 0 && renewals.checked_add(1) == Some(login.renewals) && recent
+}
+
+fn ensure_supported(state: &State) -> Check {
+    let supported = state.feature_level() >= limits::FEATURE_LEVEL_TOKENS;
+    ensure(supported, "login", "needs feature level 10: run `ctl cluster upgrade finish`")
+}
+
+pub(super) fn find(state: &State, tenant: &TenantId, id: &RecordId) -> Result<Provider, Rejection> {
+    let found = state.plain.providers.get(&(tenant.clone(), id.clone())).map(|record| &record.value);
+    let enabled = found.filter(|provider| provider.enabled).cloned();
+    enabled.ok_or_else(|| not_found("enabled provider", id.as_str()))
+}
+
+fn is_enabled(state: &State, tenant: &TenantId, person: &PrincipalId) -> Result<bool, Rejection> {
+    Ok(principal::find(state, tenant, person)?.value.enabled)
+}
+
+/// Makes sure that the link is the person's. At the first login it becomes that of a new person, or of one who was
+/// expected and never came.
+fn settle_link(
+    change: &mut Change<'_>,
+    NewLogin { link: id, person, key, .. }: &NewLogin,
+    provider: &Provider,
+) -> Result<Report, Rejection> {
+    let (tenant, owner) = (&key.tenant, &key.principal);
+    if provider.protocol() == Protocol::Password {
+        let is_own = !change.state.credential(tenant, owner).names.is_empty();
+        return ensure(is_own, "principal", "was not invited").map(|()| Report::changed(None, None));
+    }
+    let known = change.state.linked_person(tenant, id).cloned();
+    let may_change = change.state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+    // A record that was made at another time is somebody else's, whose id a new person got by chance.
+    let stored = principal::find(change.state, tenant, owner).ok().map(|stored| stored.value.created_at);
+    let (report, new) = match person {
+        Some(told) if may_change && told.id == *owner && stored == Some(told.created_at) => {
+            (person::describe_anew(change, tenant, told, None)?, None)
+        }
+        new => (Report::changed(None, None), new.as_ref()),
+    };
+    let report = match (known, new) {
+        (Some(known), None) if known == *owner => return Ok(report),
+        // Another login of the same person was faster.
+        (Some(_), _) => return Err(already_exists("link", id.as_str())),
+        (None, Some(person)) => {
+            ensure(!provider.known_people_only, "provider", "lets in nobody who has no record here")?;
+            let fits =
+                person.tenant == *tenant && person.id == *owner && person.kind == PrincipalKind::Person;
+            ensure(fits, "person", "is not the owner of the login")?;
+            let create = How { must: Must::Create, if_revision: None };
+            records::put(change, person, create, &())?.detail("first_login", "created")
+        }
+        (None, None) => {
+            let expected = principal::find(change.state, tenant, owner)?.value.kind == PrincipalKind::Person;
+            let never_came = change.state.never_came(tenant, owner);
+            let is_provisioned = change.state.is_awaited_by(provider, owner);
+            ensure(expected && (never_came || is_provisioned), "principal", "is nobody who is expected")?;
+            report.detail("first_login", "expected")
+        }
+    };
+    let link = Link {
+        tenant: tenant.clone(),
+        id: id.clone(),
+        provider: provider.id.clone(),
+        principal: owner.clone(),
+    };
+    records::put(change, &link, How::default(), &())?;
+    Ok(report)
+}
+
+/// Forgets the person's logins that have ended, and ends the oldest ones if there is no room for one more key.
+fn make_room(change: &mut Change<'_>, key: &ApiKey) -> Check {
+    let now = change.now();
+    let own = change.state.lookup.keys_of(&key.tenant, &key.principal);
+    let own: Vec<&ApiKey> =
+        own.filter_map(|id| change.state.api_keys.get(id)).map(|record| &record.value).collect();
+    let surplus = (own.len() + 1).saturating_sub(limits::KEYS_PER_PRINCIPAL_MAX);
+    let mut logins: Vec<_> = own
+        .iter()
+        .filter_map(|key| Some((key.check(now).is_ok(), key.login.as_ref()?.renewed_at, key)))
+        .collect();
+    // Those that have ended go first.
+    logins.sort_unstable_by_key(|(is_good, renewed_at, key)| (*is_good, *renewed_at, &key.id));
+    let is_over = |key: &ApiKey| {
+        // A caller's tokens would begin a revoked login anew if it were forgotten.
+        let by_tokens = key.login.as_ref().is_some_and(|login| !login.roles.is_empty());
+        key.expires_at.filter(|_| by_tokens).unwrap_or(key.created_at.plus_ms(limits::ASSERTION_MS_MAX))
+            <= now
+    };
+    let gone = logins.into_iter().enumerate();
+    let gone = gone.filter(|(position, (is_good, _, key))| *position < surplus || (!is_good && is_over(key)));
+    let gone: Vec<ApiKeyId> = gone.map(|(_, (_, _, key))| key.id.clone()).collect();
+    gone.iter().for_each(|id| change.remove::<ApiKey>(id));
+    api_key::ensure_room(change, key, None)
+}
+
+impl State {
+    /// Whether nobody has logged in as the person, or was invited to. Only such a record is claimed by its mail address.
+    pub fn never_came(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
+        let own = self.credential(tenant, person);
+        self.lookup.links_of(tenant, person).next().is_none()
+            && own.names.is_empty()
+            && !own.is_invited(self.log_time)
+    }
+
+    /// Whether the person has logged in at the provider.
+    pub fn came_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
+        let links = self.lookup.links_of(&provider.tenant, person);
+        let mut links = links.filter_map(|id| self.plain.links.get(&(provider.tenant.clone(), id.clone())));
+        links.any(|link| link.value.provider == provider.id)
+    }
+
+    /// Whether the provider has told of the person by SCIM, and the person has not logged in there yet.
+    pub fn is_awaited_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
+        self.scim_user(provider, person).is_some() && !self.came_by(provider, person)
+    }
+
+    /// Returns the person to whom a link at an identity provider belongs.
+    pub fn linked_person(&self, tenant: &TenantId, link: &RecordId) -> Option<&PrincipalId> {
+        let owner = &self.plain.links.get(&(tenant.clone(), link.clone()))?.value.principal;
+        self.principals.contains_key(&(tenant.clone(), owner.clone())).then_some(owner)
+    }
+}

@@ -1,0 +1,10 @@
+//! How people come and go. Start at `login.rs`.
+
+pub(super) mod administrators;
+pub(super) mod ends;
+mod groups;
+pub(super) mod login;
+mod person;
+pub(super) mod proof;
+pub(super) mod provision;
+pub(super) mod run_as;

@@ -1,0 +1,68 @@
+//! What logins, credentials and SCIM all do to a person.
+
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::kinds::principal;
+use crate::apply::kinds::tenant::ensure_open;
+use crate::apply::records::{self, How, Must};
+use crate::apply::validate::{Check, ensure};
+use crate::ids::{PrincipalId, TenantId};
+use crate::limits;
+use crate::model::{ApiKey, Principal, PrincipalKind};
+use crate::outcome::Rejection;
+use crate::state::State;
+
+pub(super) fn ensure_supported(state: &State, tenant: &TenantId) -> Check {
+    let supported = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+    ensure(supported, "command", "needs feature level 11: run `ctl cluster upgrade finish`")?;
+    ensure_open(state, tenant)
+}
+
+pub(super) fn find<'s>(
+    state: &'s State,
+    tenant: &TenantId,
+    id: &PrincipalId,
+) -> Result<&'s Principal, Rejection> {
+    let found = &principal::find(state, tenant, id)?.value;
+    ensure(found.kind == PrincipalKind::Person, "principal", "is a service account").map(|()| found)
+}
+
+/// Takes name, address and attributes from `told`. What an administrator decided meanwhile stays.
+pub(super) fn describe_anew(
+    change: &mut Change<'_>,
+    tenant: &TenantId,
+    told: &Principal,
+    enabled: Option<bool>,
+) -> Result<Report, Rejection> {
+    let old = find(change.state, tenant, &told.id)?;
+    let (projects, enabled) = (old.projects.clone(), enabled.unwrap_or(old.enabled));
+    let new = Principal { tenant: tenant.clone(), projects, enabled, ..told.clone() };
+    records::put(change, &new, How { must: Must::Change, if_revision: None }, &())
+}
+
+/// Revokes those of a person's keys and logins that `ends` chooses, and lists them in the report. INVARIANT: P4
+pub(super) fn revoke(
+    change: &mut Change<'_>,
+    (tenant, person): (&TenantId, &PrincipalId),
+    ends: impl Fn(&ApiKey) -> bool,
+    report: Report,
+) -> Report {
+    let now = change.now();
+    let keys = change.state.keys_of(tenant, person).filter(|key| key.check(now).is_ok() && ends(key));
+    let keys: Vec<ApiKey> = keys.cloned().collect();
+    let ids: Vec<String> = keys.iter().map(|key| key.id.to_string()).collect();
+    keys.into_iter().for_each(|key| change.put(ApiKey { revoked_at: Some(now), ..key }));
+    change.policy_changed(Some(tenant));
+    report.detail("revoked_keys", ids.join(" "))
+}
+
+impl State {
+    /// A principal's keys and logins, also those that have ended.
+    pub fn keys_of<'s>(
+        &'s self,
+        tenant: &'s TenantId,
+        owner: &'s PrincipalId,
+    ) -> impl Iterator<Item = &'s ApiKey> {
+        self.lookup.keys_of(tenant, owner).filter_map(|id| self.api_keys.get(id)).map(|record| &record.value)
+    }
+}

@@ -1,0 +1,182 @@
+//! Counts what people show, locks after five failures, and keeps their secrets. A node tells nobody whether a guess
+//! was right before this has let it through, so five are five in the whole cluster, however many are made at once.
+
+use crate::apply::audit::Report;
+use crate::apply::change::Change;
+use crate::apply::kinds::{Credential, Protocol, api_key};
+use crate::apply::people::{login, person, run_as};
+use crate::apply::records::{Kind as _, fits_row};
+use crate::apply::validate::{ensure, invalid, revision};
+use crate::audit::{EventKind, Severity};
+use crate::limits;
+use crate::model::{ApiKey, Confidential, Counter, Kept, Login, Method, Proof, Reset, Step};
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::time::TimestampMs;
+
+impl Proof {
+    pub(in crate::apply) fn event_kind(&self) -> EventKind {
+        let is_password = self.method == Some(Method::Password);
+        match self.step {
+            Step::Failed if is_password => EventKind::LoginFailure,
+            Step::Failed => EventKind::MfaFailure,
+            Step::Passed if !is_password => EventKind::MfaSuccess,
+            Step::Passed | Step::Finished => EventKind::LoginSuccess,
+            Step::AskedForCode => EventKind::DataAccess,
+            Step::Accepted | Step::Added | Step::Changed | Step::Removed => EventKind::PermissionChanged,
+        }
+    }
+}
+
+pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<Report, Rejection> {
+    let Proof { tenant, principal, step, .. } = proof;
+    let now = change.now();
+    person::ensure_supported(change.state, tenant)?;
+    ensure(person::find(change.state, tenant, principal)?.enabled, "principal", "is disabled")?;
+    let mut credential = change.state.credential(tenant, principal);
+    ensure(
+        !proof.counter.is_some_and(|counter| credential.is_locked(counter, now)),
+        "credential",
+        "is locked",
+    )?;
+    revision(Some(proof.version), credential.version)?;
+    let within = within(change, proof)?;
+    let is_password = proof.method == Some(Method::Password);
+    let mut report = Report::changed(None, None).detail("provider", proof.provider.as_str());
+    report = report.detail("method", proof.method.map_or("", Method::name));
+    match step {
+        Step::Finished => return finish(change, within),
+        Step::Failed => report = count(&mut credential, proof.counter, now, report.failure("wrong")),
+        Step::AskedForCode => report = count(&mut credential, proof.counter, now, report),
+        // The login has the event.
+        Step::Passed if is_password => report = Report::silent(),
+        Step::Passed => report = report.severity(Severity::Info),
+        Step::Accepted => {
+            ensure(credential.is_invited(now), "invitation", "has expired")?;
+            ensure(
+                is_password || !credential.has_second_factor(),
+                "invitation",
+                "replaces no second factor",
+            )?;
+            credential.invitation.clear();
+            report = person::revoke(change, (tenant, principal), |key| key.login.is_some(), report);
+        }
+        Step::Added | Step::Changed | Step::Removed => {
+            let may = within
+                .as_ref()
+                .is_some_and(|(_, login)| login.second_factor || !credential.has_second_factor());
+            ensure(may, "login", "has shown no second factor")?;
+            if is_password {
+                let is_other = |key: &ApiKey| key.login.is_some() && Some(&key.id) != proof.login.as_ref();
+                report = person::revoke(change, (tenant, principal), is_other, report);
+            }
+        }
+    }
+    if !matches!(step, Step::Failed | Step::AskedForCode) {
+        succeed(&mut credential, proof);
+    }
+    if let Some((key, login)) = within.filter(|_| matches!(step, Step::Passed | Step::Added) && !is_password)
+    {
+        change.put(ApiKey { login: Some(Box::new(Login { second_factor: true, ..login })), ..key });
+        change.policy_changed(Some(tenant));
+    }
+    fits_row(&credential)?;
+    change.put(credential);
+    Ok(report)
+}
+
+/// The login within which the person acts, if it is the person's and has not ended.
+fn within(change: &Change<'_>, proof: &Proof) -> Result<Option<(ApiKey, Login)>, Rejection> {
+    let Some(id) = &proof.login else { return Ok(None) };
+    let key = api_key::owned(change, &proof.tenant, id)?;
+    let login = key.login.as_deref().cloned().ok_or_else(|| invalid("key", "is no login"))?;
+    ensure(key.principal == proof.principal && key.check(change.now()).is_ok(), "login", "has ended")?;
+    Ok(Some((key, login)))
+}
+
+fn finish(change: &mut Change<'_>, within: Option<(ApiKey, Login)>) -> Result<Report, Rejection> {
+    let shown = within.filter(|(_, login)| login.waits && login.second_factor);
+    let (key, login) = shown.ok_or_else(|| invalid("login", "has shown no second factor"))?;
+    let (now, report) = (change.now(), login::tell(Report::changed(None, None), &key.id, &login));
+    let login = Some(Box::new(Login { waits: false, renewed_at: now, ..login }));
+    change.policy_changed(Some(&key.tenant));
+    change.put(ApiKey { login, last_used_at: Some(now), ..key });
+    Ok(report)
+}
+
+fn succeed(credential: &mut Credential, proof: &Proof) {
+    let answered =
+        (proof.method == Some(Method::Sms) && proof.step != Step::Removed).then_some(Counter::Messages);
+    for counter in proof.counter.into_iter().chain(answered) {
+        credential.failures.remove(counter.name());
+        credential.locked_until.remove(counter.name());
+    }
+    if let Some(Kept { secrets, methods, names }) = proof.kept.clone() {
+        (credential.secrets, credential.methods, credential.names) = (secrets, methods, names);
+        credential.version = credential.version.saturating_add(1);
+    }
+}
+
+fn count(credential: &mut Credential, counter: Option<Counter>, now: TimestampMs, report: Report) -> Report {
+    let Some(counter) = counter else { return report };
+    let failures = credential.failures.entry(counter.name().to_owned()).or_default();
+    *failures = failures.saturating_add(1);
+    if !failures.is_multiple_of(limits::FAILURES_MAX) {
+        return report;
+    }
+    let doublings = if counter == Counter::Password { 0 } else { *failures / limits::FAILURES_MAX - 1 };
+    let until =
+        now.plus_ms(limits::LOCK_MS.saturating_mul(2u64.saturating_pow(doublings)).min(limits::LOCK_MS_MAX));
+    credential.locked_until.insert(counter.name().to_owned(), until.0);
+    report
+        .detail("locked", counter.name())
+        .detail("locked_until_ms", until.0.to_string())
+        .severity(Severity::Warning)
+}
+
+pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<Report, Rejection> {
+    let Reset { tenant, principal, factors, invitation } = reset;
+    person::ensure_supported(change.state, tenant)?;
+    person::find(change.state, tenant, principal)?;
+    api_key::may_act_as(change, tenant, principal)?;
+    let old = change.state.credential(tenant, principal);
+    let is_own = (&change.actor().tenant, &change.actor().principal) == (tenant, principal);
+    let guards = *factors || old.has_second_factor();
+    ensure(!(is_own && guards), "principal", "is yourself: another administrator must do that")?;
+    let mut new = old.clone();
+    new.failures.clear();
+    new.locked_until.clear();
+    new.version = new.version.saturating_add(1);
+    if *factors {
+        new.methods.retain(|name| name == Method::Password.name() && invitation.is_none());
+        new.invitation.clear();
+    }
+    if new.methods.is_empty() {
+        new.secrets = Confidential::default();
+    }
+    if let Some((_, hash)) = invitation {
+        let problem = "logs in at the company's provider, and a password here would outlast its leaving";
+        ensure(!belongs_to_company(change.state, reset), "principal", problem)?;
+        (new.invitation, new.invited_at_ms) = (hash.to_string(), change.now().0);
+    }
+    let level = change.state.feature_level();
+    let report = Report::changed(Some(old.describe(level)), Some(new.describe(level)));
+    change.put(new);
+    if !*factors {
+        return Ok(report);
+    }
+    run_as::revoke_held_by(change, tenant, principal);
+    Ok(person::revoke(
+        change,
+        (tenant, principal),
+        |key| key.login.is_some(),
+        report.severity(Severity::Warning),
+    ))
+}
+
+fn belongs_to_company(state: &State, Reset { tenant, principal, .. }: &Reset) -> bool {
+    let mut providers =
+        state.login_providers(tenant).filter(|provider| provider.protocol() != Protocol::Password);
+    providers
+        .any(|provider| state.came_by(provider, principal) || state.scim_user(provider, principal).is_some())
+}

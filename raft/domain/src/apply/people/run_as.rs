@@ -1,0 +1,65 @@
+//! Somebody acts as another person for a while, by a key of that person which names them both.
+
+use crate::apply::change::Change;
+use crate::apply::holdings::Holdings;
+use crate::apply::people::person;
+use crate::apply::validate::{Check, ensure, filled};
+use crate::audit::EventActor;
+use crate::ids::{ApiKeyId, PrincipalId, TenantId};
+use crate::limits;
+use crate::model::{ApiKey, Permission};
+use crate::standing::CallerId;
+use crate::state::State;
+
+/// Checks a new key, if it is one to run as its owner.
+pub(in crate::apply) fn check(change: &Change<'_>, key: &ApiKey) -> Check {
+    let Some(by) = &key.run_as else { return Ok(()) };
+    let (actor, who) = (change.actor(), (&by.tenant, &by.principal));
+    ensure(who == (&actor.tenant, &actor.principal), "run_as", "names somebody else than who asks")?;
+    ensure(who != (&key.tenant, &key.principal), "principal", "is yourself")?;
+    person::find(change.state, &key.tenant, &key.principal)?;
+    filled("reason", by.reason.trim(), limits::LABEL_BYTES_MAX)?;
+    ensure(key.has_secret(), "token", "cannot prove a key that acts as another person")?;
+    let is_short = key.expires_at.is_some_and(|at| at.since_ms(key.created_at) <= limits::RUN_AS_MS_MAX);
+    ensure(is_short, "ttl", "is more than four hours")
+}
+
+/// Refuses whoever acts as another person, where a secret would outlast that and name nobody else.
+pub(in crate::apply) fn refuse(change: &Change<'_>) -> Check {
+    let is_own = impersonator(change.state, change.actor().key.as_ref()).is_none();
+    ensure(is_own, "key", "acts as another person, and makes no keys or invitations")
+}
+
+/// Who really acts by the key, for events.
+pub(in crate::apply) fn impersonator(state: &State, key: Option<&ApiKeyId>) -> Option<EventActor> {
+    let by = state.api_keys.get(key?)?.value.run_as.as_ref()?;
+    Some(EventActor { tenant: by.tenant.to_string(), id: by.principal.to_string(), via: "run_as".to_owned() })
+}
+
+/// The keys whose holders could not get them now.
+pub(super) fn without_authority(state: &State) -> Vec<ApiKeyId> {
+    let now = state.log_time;
+    let stands = |key: &ApiKey| {
+        let Some(by) = &key.run_as else { return true };
+        let held = Holdings::of(state, &by.tenant, &by.principal, now);
+        let needed =
+            if by.tenant == key.tenant { Permission::UserImpersonate } else { Permission::GlobalAdmin };
+        let caller = CallerId { tenant: &by.tenant, principal: &by.principal, key: None };
+        let gained = Holdings::of(state, &key.tenant, &key.principal, now);
+        state.check_caller(caller, now).is_ok() && held.has(&needed) && held.lacks(&gained).is_none()
+    };
+    let keys = state.lookup.run_as.iter().filter_map(|id| state.api_keys.get(id));
+    keys.filter(|key| !stands(&key.value)).map(|key| key.value.id.clone()).collect()
+}
+
+/// Revokes the keys by which somebody acts as others.
+pub(super) fn revoke_held_by(change: &mut Change<'_>, tenant: &TenantId, holder: &PrincipalId) {
+    let keys = change.state.lookup.run_as.iter().filter_map(|id| change.state.api_keys.get(id));
+    let is_held =
+        |key: &&ApiKey| key.run_as.as_ref().is_some_and(|by| (&by.tenant, &by.principal) == (tenant, holder));
+    let held: Vec<ApiKey> = keys.map(|record| &record.value).filter(is_held).cloned().collect();
+    for key in held {
+        change.policy_changed(Some(&key.tenant));
+        change.put(ApiKey { revoked_at: Some(change.now()), ..key });
+    }
+}

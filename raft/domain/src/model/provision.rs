@@ -1,0 +1,39 @@
+//! What a company's provider tells of its people and groups by SCIM.
+
+use crate::ids::{PrincipalId, RecordId, TenantId};
+use crate::model::{Confidential, Principal};
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Provision {
+    pub tenant: TenantId,
+    pub provider: RecordId,
+    /// The person or the group.
+    pub id: RecordId,
+    /// The revision that the change was made of; 0 for a new record. Deletions need none.
+    pub revision: u64,
+    pub what: Provisioned,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Provisioned {
+    /// `person.enabled` is whether the provider calls it active. The rest are fields of [`crate::apply::ScimUser`].
+    User {
+        person: Box<Principal>,
+        profile: Confidential,
+        names: Vec<String>,
+    },
+    UserGone,
+    Group {
+        name: String,
+        external_id: String,
+        joined: Vec<PrincipalId>,
+        left: Vec<PrincipalId>,
+    },
+    GroupGone,
+}
+
+impl Provision {
+    pub(crate) fn deactivates(&self) -> bool {
+        self.revision > 0 && matches!(&self.what, Provisioned::User { person, .. } if !person.enabled)
+    }
+}
