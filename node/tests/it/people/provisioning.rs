@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::company::be;
 use super::office::{Office, has};
+use crate::cluster::Cluster;
 use crate::http;
 use crate::peers::succeed;
 
@@ -74,5 +75,24 @@ pub async fn people_come_and_go(office: &mut Office, mut provider: Value) {
         office.connect("sso").await;
         has(be(office, name).await, &["is disabled"]);
     }
-    succeed("scim2", &["--url", &base, "--header", &format!("Authorization: {bearer}"), "test"]).await;
+}
+
+/// By itself, because its several hundred requests take a while.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn scim_checker_finds_nothing_wrong() {
+    let cluster = Cluster::start(106).await;
+    let (address, file) = (cluster.http_url(cluster.leader().await), cluster.path("records.json"));
+    let records = json!({
+        "principals": [{"id": "directory", "kind": "service"}],
+        "providers": [{"id": "own", "type": "password", "address": address, "scim_principal": "directory"}],
+    });
+    std::fs::write(&file, records.to_string()).unwrap();
+    cluster.ctl(1, &["apply", "-f", file.to_str().unwrap(), "--tenant", "acme"]).await;
+    let key =
+        cluster.ctl(1, &["key", "create", "--principal", "directory", "--tenant", "acme", "--wait"]).await;
+    let header = format!("Authorization: Bearer {}", key["key"].as_str().unwrap());
+    let told =
+        succeed("scim2", &["--url", &format!("{address}/t/acme/scim/own"), "--header", &header, "test"])
+            .await;
+    assert!(told.matches("SUCCESS").count() > 200, "{told}");
 }
