@@ -48,7 +48,7 @@ const USER_PAIRS: usize = 3;
 
 #[tokio::main]
 async fn main() {
-    let args = Args::parse("bench budgets: what limits cost a call and the log, beside Redis");
+    let args = Args::parse("bench budgets: what limits cost a call and the log, beside Redis", &[]);
     let folder = temp_folder();
     tokio::select! {
         () = measure(&args, folder.path()) => {}

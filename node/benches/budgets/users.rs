@@ -49,7 +49,7 @@ async fn session(target: &Target) -> String {
     for _ in 0..KEY_ATTEMPTS {
         match Client::connect(target.clone()).await.initialize().await {
             Err(text) if text.contains("key_unknown") => sleep(RETRY_PAUSE).await,
-            session => return session.unwrap(),
+            session => return session.unwrap().unwrap(),
         }
     }
     panic!("the key of a user did not come to {}", target.address)

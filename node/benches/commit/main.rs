@@ -55,7 +55,7 @@ async fn main() {
         let folder = words.next().unwrap();
         return server::serve(Path::new(&folder)).await;
     }
-    let args = Args::parse("bench commit: one 256-byte append for each request, ours against etcd's");
+    let args = Args::parse("bench commit: one 256-byte append for each request, ours against etcd's", &[]);
     let folder = temp_folder();
     tokio::select! {
         rows = measure(&args, folder.path()) => print(rows, &args),

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::common::{Guard, pick_ports};
 use crate::load::{Client, Target};
 
-const BINARY: &str = env!("CARGO_BIN_EXE_only1mcp");
+pub const BINARY: &str = env!("CARGO_BIN_EXE_only1mcp");
 const READY: Duration = Duration::from_secs(60);
 
 pub struct Cluster {
@@ -36,11 +36,13 @@ pub enum Protection {
 const UNSIGNED: u32 = only1mcp_domain::limits::FEATURE_LEVEL_SIGNING - 1;
 
 impl Cluster {
+    #[allow(dead_code, reason = "not every benchmark measures this build alone")]
     pub async fn start(folder: &Path, nodes: u16, upstream: SocketAddr, clients: usize) -> Self {
-        Self::start_with(folder, nodes, upstream, clients, Protection::All).await
+        Self::start_with(BINARY, folder, nodes, upstream, clients, Protection::All).await
     }
 
     pub async fn start_with(
+        program: &str,
         folder: &Path,
         nodes: u16,
         upstream: SocketAddr,
@@ -50,7 +52,7 @@ impl Cluster {
         let dir: PathBuf = folder.join(format!("cluster-{nodes}-{protection:?}"));
         let log = dir.with_extension("log");
         let file = std::fs::File::create(&log).unwrap();
-        let mut command = Command::new(BINARY);
+        let mut command = Command::new(program);
         if matches!(protection, Protection::None) {
             command.env("ONLY1MCP_TEST_FEATURE_LEVEL_MAX", UNSIGNED.to_string());
         }
@@ -114,21 +116,23 @@ impl Cluster {
         nodes.iter().map(|node| u32::try_from(node["pid"].as_u64().unwrap()).unwrap()).collect()
     }
 
+    /// Makes each call hold on three accounts that have room for the whole run: calls a minute, calls at once, and a
+    /// budget a day for each principal.
+    #[allow(dead_code, reason = "not every benchmark asks")]
+    pub fn set_limits(&self) {
+        let tenant = self.about["tenants"][0]["id"].as_str().unwrap();
+        for quota in ["max_requests_per_minute=100000000", "max_concurrent_requests=100000"] {
+            self.ctl(&["tenant", "update", tenant, "--quota", quota]);
+        }
+        let amount = ["--amount", "100000000calls", "--per-period", "day", "--each", "principal", "--wait"];
+        self.ctl(&[&["budget", "set", "a-day", "--tenant", tenant], amount.as_slice()].concat());
+    }
+
     /// Switches the tenant's seal mode, and returns once receipts of every node name it.
     #[allow(dead_code, reason = "not every benchmark asks")]
     pub async fn seal_mode(&self, mode: &str) {
         let tenant = self.about["tenants"][0]["id"].as_str().unwrap();
-        self.ctl(&[
-            "tenant",
-            "update",
-            tenant,
-            "--seal-mode",
-            mode,
-            "--quota",
-            "max_requests_per_minute=unlimited",
-            "--quota",
-            "max_concurrent_requests=unlimited",
-        ]);
+        self.ctl(&["tenant", "update", tenant, "--seal-mode", mode]);
         for target in self.targets.iter().take(self.addresses.len()) {
             let mut client = Client::connect(target.clone()).await;
             let until = tokio::time::Instant::now() + READY;
@@ -157,7 +161,7 @@ impl Cluster {
         for address in self.addresses.iter().cycle().take(count) {
             let key = Some(key.to_owned());
             let mut target = Target { address: *address, tool: "bench__echo", key, session: None };
-            target.session = Some(Client::connect(target.clone()).await.initialize().await.unwrap());
+            target.session = Client::connect(target.clone()).await.initialize().await.unwrap();
             targets.push(target);
         }
         targets

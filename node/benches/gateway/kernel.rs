@@ -4,7 +4,7 @@
 #[derive(Clone, Copy, Default)]
 pub struct Kernel {
     /// How often a thread was woken after it had waited.
-    pub wake_ups: u64,
+    pub waits: u64,
     /// Bytes that went towards a disk.
     pub bytes_written: u64,
 }
@@ -12,20 +12,20 @@ pub struct Kernel {
 impl Kernel {
     pub fn of(pids: &[u32]) -> Self {
         pids.iter().fold(Self::default(), |all, pid| Self {
-            wake_ups: all.wake_ups + wake_ups(*pid).unwrap_or(0),
+            waits: all.waits + waits(*pid).unwrap_or(0),
             bytes_written: all.bytes_written + bytes_written(*pid).unwrap_or(0),
         })
     }
 
     pub fn since(self, before: Self) -> Self {
         Self {
-            wake_ups: self.wake_ups.saturating_sub(before.wake_ups),
+            waits: self.waits.saturating_sub(before.waits),
             bytes_written: self.bytes_written.saturating_sub(before.bytes_written),
         }
     }
 }
 
-fn wake_ups(pid: u32) -> Option<u64> {
+fn waits(pid: u32) -> Option<u64> {
     let threads = std::fs::read_dir(format!("/proc/{pid}/task")).ok()?;
     let waits = threads.flatten().filter_map(|thread| {
         let status = std::fs::read_to_string(thread.path().join("status")).ok()?;

@@ -65,7 +65,7 @@ impl Client {
         self.target = target.clone();
     }
 
-    async fn post(&mut self, body: String) -> Result<(u16, HeaderMap, Bytes), String> {
+    pub async fn post(&mut self, body: String) -> Result<(u16, HeaderMap, Bytes), String> {
         let mut request = Request::post("/mcp")
             .header("host", self.target.address.to_string())
             .header("content-type", "application/json")
@@ -87,17 +87,18 @@ impl Client {
         tokio::time::timeout(ANSWER_WITHIN, exchange).await.map_err(|_| "no answer".to_owned())?
     }
 
-    /// Opens an MCP session as a real client does, and returns its id, which other clients may use.
-    pub async fn initialize(&mut self) -> Result<String, String> {
+    /// Opens an MCP session as a real client does, and returns its id, which other clients may use. `None`: the server
+    /// keeps no sessions.
+    pub async fn initialize(&mut self) -> Result<Option<String>, String> {
         let params = json!({"protocolVersion": "2025-11-25", "capabilities": {},
                             "clientInfo": {"name": "bench", "version": "1"}});
         let request = json!({"jsonrpc": "2.0", "id": 0, "method": "initialize", "params": params});
         let (status, headers, body) = self.post(request.to_string()).await?;
         let session = headers.get("mcp-session-id").and_then(|id| id.to_str().ok()).map(str::to_owned);
-        let Some(session) = session else {
+        if status != 200 {
             return Err(format!("{status}: {}", String::from_utf8_lossy(&body)));
-        };
-        self.target.session = Some(session.clone());
+        }
+        self.target.session.clone_from(&session);
         self.post(json!({"jsonrpc": "2.0", "method": "notifications/initialized"}).to_string()).await?;
         Ok(session)
     }

@@ -1,7 +1,7 @@
 //! Benchmark of the gateway's overhead: `tools/call` to a local echo server, direct, through nginx, through one node,
 //! and through three.
 //!
-//! `cargo xtask bench gateway [-- --seconds N | --quick]`. Clients, echo server and gateway share the cores of this
+//! `cargo xtask bench gateway -- --help` has the flags. Clients, echo server and gateway share the cores of this
 //! machine, so the ratios mean more than the absolute numbers.
 
 #![allow(
@@ -12,26 +12,44 @@
     reason = "a benchmark may fail loudly, and measures real time"
 )]
 
+mod beside;
 mod cluster;
 #[path = "../common/mod.rs"]
 mod common;
 mod echo;
 mod load;
 mod nginx;
+mod perf;
+mod stages;
 
-use std::net::SocketAddr;
+use std::path::Path;
 
-use cluster::Cluster;
+use beside::Beside;
+use cluster::{BINARY, Cluster, Protection};
 use common::{Args, Table, memory_mib, temp_folder};
 use load::{Sample, Target};
 use nginx::Nginx;
 
-const CLIENTS: [usize; 3] = [1, 32, CLIENTS_MAX];
-const CLIENTS_MAX: usize = 128;
+const FLAGS: [(&str, &str, &str); 5] = [
+    (
+        "--beside",
+        "COMMAND",
+        "another gateway: a shell command that serves $UPSTREAM at http://127.0.0.1:$PORT/mcp",
+    ),
+    ("--before", "PROGRAM", "another build of only1mcp, by its whole path"),
+    ("--nodes", "LIST", "the sizes of clusters (1,3)"),
+    ("--clients", "LIST", "the numbers of clients (1,32,128)"),
+    (
+        "--stages",
+        "LIST",
+        "the numbers of clients for which a call is taken apart with `perf` (1,32); 0 for none",
+    ),
+];
+const BESIDE: &str = "beside";
 
 /// The result of one route to the echo server with one number of clients.
 struct Row {
-    route: &'static str,
+    route: String,
     clients: usize,
     sample: Sample,
     servers: usize,
@@ -46,91 +64,103 @@ impl Row {
         self.sample.latencies.count() as f64 / self.sample.lasted.as_secs_f64()
     }
 
-    /// Returns the servers' wake-ups and written KiB for each of `calls`.
+    /// Returns the servers' waits and written KiB for each of `calls`.
     #[expect(clippy::cast_precision_loss, reason = "counts of a few seconds are far below 2^53")]
     fn of_kernel(&self, calls: f64) -> (f64, f64) {
         let kernel = self.sample.kernel;
-        (kernel.wake_ups as f64 / calls, kernel.bytes_written as f64 / 1_024.0 / calls)
+        (kernel.waits as f64 / calls, kernel.bytes_written as f64 / 1_024.0 / calls)
     }
 }
 
 #[tokio::main]
 async fn main() {
-    let args =
-        Args::parse("bench gateway: tools/call direct, through nginx, through one node and through three");
+    let about = "bench gateway: tools/call direct, through nginx, through one node and through three";
+    let mut run = Run { args: Args::parse(about, &FLAGS), rows: Vec::new(), stages: Vec::new() };
     let folder = temp_folder();
     tokio::select! {
-        rows = measure(&args, folder.path()) => print(rows, &args),
+        () = run.measure(folder.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
+    print(run.rows, &run.args);
+    for (title, table) in run.stages {
+        println!("\n{title}, while `perf` samples. A wake-up is one thread waking another.\n");
+        table.print();
+    }
 }
 
-async fn measure(args: &Args, folder: &std::path::Path) -> Vec<Row> {
-    let echo = echo::start().await;
-    let mut rows = Vec::new();
-    for clients in CLIENTS {
-        rows.push(measure_server("direct", echo, clients, args, &[]).await);
+struct Run {
+    args: Args,
+    rows: Vec<Row>,
+    stages: Vec<(String, Table)>,
+}
+
+impl Run {
+    fn numbers(&self, flag: &str, default: &str) -> Vec<usize> {
+        let list = self.args.own.get(flag).map_or(default, String::as_str).split(',');
+        let numbers: Result<_, _> = list.map(|number| number.trim().parse()).collect();
+        numbers.unwrap_or_else(|_| panic!("{flag} takes numbers, such as {default}"))
     }
-    {
+
+    fn clients(&self) -> Vec<usize> {
+        self.numbers("--clients", "1,32,128")
+    }
+
+    async fn measure(&mut self, folder: &Path) {
+        let (echo, most) = (echo::start().await, self.clients().into_iter().max().unwrap());
+        let plain = |address| vec![Target { address, tool: "echo", key: None, session: None }; most];
+        self.add_rows("direct", &plain(echo), &[], None).await;
         let nginx = Nginx::start(folder, echo).await;
-        for clients in CLIENTS {
-            rows.push(measure_server("nginx", nginx.address, clients, args, &[nginx.pid()]).await);
+        self.add_rows("nginx", &plain(nginx.address), &[nginx.pid()], None).await;
+        drop(nginx);
+        if let Some(command) = self.args.own.get("--beside") {
+            let beside = Beside::start(command, folder, echo).await;
+            self.add_rows(BESIDE, &beside.targets(most).await, &beside.pids(), None).await;
+        }
+        let before = self.args.own.get("--before").cloned();
+        for nodes in self.numbers("--nodes", "1,3") {
+            for (program, label) in before.iter().map(|path| (&**path, ", before")).chain([(BINARY, "")]) {
+                let (folder, size) = (temp_folder(), u16::try_from(nodes).unwrap());
+                let cluster =
+                    Cluster::start_with(program, folder.path(), size, echo, most, Protection::All).await;
+                let route = format!("{nodes} node{}{label}", if nodes == 1 { "" } else { "s" });
+                self.measure_cluster(&cluster, &route, folder.path()).await;
+            }
         }
     }
-    {
-        let one = Cluster::start(folder, 1, echo, CLIENTS_MAX).await;
-        measure_cluster(&one, "1 node, journaled", "journaled", args, &mut rows).await;
-        measure_cluster(&one, "1 node, sealed", "sealed", args, &mut rows).await;
-    }
-    let three = Cluster::start(folder, 3, echo, CLIENTS_MAX).await;
-    measure_cluster(&three, "3 nodes, sealed", "sealed", args, &mut rows).await;
-    rows
-}
 
-async fn measure_server(
-    route: &'static str,
-    address: SocketAddr,
-    clients: usize,
-    args: &Args,
-    pids: &[u32],
-) -> Row {
-    eprintln!("{route}, {clients} clients …");
-    let targets = vec![Target { address, tool: "echo", key: None, session: None }; clients];
-    let sample = load::run(&targets, args, pids).await;
-    Row {
-        route,
-        clients,
-        sample,
-        servers: pids.len(),
-        memory_mib: pids.first().and_then(|pid| memory_mib(*pid)),
-        commit_ms: None,
+    async fn measure_cluster(&mut self, cluster: &Cluster, route: &str, folder: &Path) {
+        cluster.set_limits();
+        cluster.seal_mode("sealed").await;
+        let pids = cluster.pids();
+        self.add_rows(route, &cluster.targets, &pids, Some(cluster)).await;
+        let staged = self.numbers("--stages", "1,32");
+        for clients in self.clients().into_iter().filter(|clients| staged.contains(clients)) {
+            eprintln!("{route}, {clients} clients, by stage …");
+            let table = stages::measure(&cluster.targets[..clients], &pids, &self.args, folder).await;
+            self.stages.push((format!("{route}, {clients} clients"), table));
+        }
     }
-}
 
-async fn measure_cluster(
-    cluster: &Cluster,
-    route: &'static str,
-    mode: &str,
-    args: &Args,
-    rows: &mut Vec<Row>,
-) {
-    cluster.seal_mode(mode).await;
-    let pids = cluster.pids();
-    for clients in CLIENTS {
-        eprintln!("{route}, {clients} clients …");
-        let before = cluster.commits().await;
-        let sample = load::run(&cluster.targets[..clients], args, &pids).await;
-        let after = cluster.commits().await;
-        let commits = after.0 - before.0;
-        let largest = pids.iter().filter_map(|pid| memory_mib(*pid)).fold(0.0, f64::max);
-        rows.push(Row {
-            route,
-            clients,
-            sample,
-            servers: pids.len(),
-            memory_mib: Some(largest),
-            commit_ms: (commits > 0.0).then(|| (after.1 - before.1) * 1_000.0 / commits),
-        });
+    async fn add_rows(&mut self, route: &str, targets: &[Target], pids: &[u32], cluster: Option<&Cluster>) {
+        let commits = async || match cluster {
+            Some(cluster) => cluster.commits().await,
+            None => (0.0, 0.0),
+        };
+        for clients in self.clients() {
+            eprintln!("{route}, {clients} clients …");
+            let before = commits().await;
+            let sample = load::run(&targets[..clients], &self.args, pids).await;
+            let after = commits().await;
+            let commits = after.0 - before.0;
+            self.rows.push(Row {
+                route: route.to_owned(),
+                clients,
+                sample,
+                servers: pids.len(),
+                memory_mib: pids.iter().filter_map(|pid| memory_mib(*pid)).reduce(f64::max),
+                commit_ms: (commits > 0.0).then(|| (after.1 - before.1) * 1_000.0 / commits),
+            });
+        }
     }
 }
 
@@ -148,52 +178,53 @@ fn print(mut rows: Vec<Row>, args: &Args) {
         "p99 ms",
         "p99.9 ms",
         "CPU µs/call",
-        "wake-ups/call",
+        "waits/call",
         "KiB written/call",
         "MiB/server",
         "commit ms",
         "x nginx",
+        "x beside",
         "x direct",
         "failed",
     ];
     let mut table = Table::new(&head);
-    let rates: Vec<(&str, usize, f64)> =
-        rows.iter().map(|row| (row.route, row.clients, row.per_second())).collect();
+    let rates: Vec<(String, usize, f64)> =
+        rows.iter().map(|row| (row.route.clone(), row.clients, row.per_second())).collect();
     let rate = |route: &str, clients: usize| {
-        rates.iter().find(|(w, c, _)| *w == route && *c == clients).map_or(f64::NAN, |(_, _, rate)| *rate)
+        rates.iter().find(|(w, c, _)| *w == route && *c == clients).map(|(_, _, rate)| *rate)
     };
     rows.sort_by_key(|row| row.clients);
     for row in &mut rows {
         let per_second = row.per_second();
         let calls = per_second * row.sample.lasted.as_secs_f64();
         let cpu = row.sample.cpu.as_secs_f64() * 1e6 / calls;
-        let (wake_ups, kib) = row.of_kernel(calls);
+        let (waits, kib) = row.of_kernel(calls);
         let or_dash =
             |value: Option<f64>, digits: usize| value.map_or("-".to_owned(), |v| format!("{v:.digits$}"));
         table.row(vec![
-            row.route.to_owned(),
+            row.route.clone(),
             row.clients.to_string(),
             format!("{per_second:.0}"),
             format!("{:.3}", row.sample.latencies.at_ms(500)),
             format!("{:.3}", row.sample.latencies.at_ms(990)),
             format!("{:.3}", row.sample.latencies.at_ms(999)),
             or_dash((row.servers > 0).then_some(cpu), 0),
-            or_dash((row.servers > 0).then_some(wake_ups), 1),
+            or_dash((row.servers > 0).then_some(waits), 1),
             or_dash((row.servers > 0).then_some(kib), 1),
             or_dash(row.memory_mib, 1),
             or_dash(row.commit_ms, 3),
-            format!("{:.2}", per_second / rate("nginx", row.clients)),
-            format!("{:.2}", per_second / rate("direct", row.clients)),
+            or_dash(rate("nginx", row.clients).map(|rate| per_second / rate), 2),
+            or_dash(rate(BESIDE, row.clients).map(|rate| per_second / rate), 2),
+            or_dash(rate("direct", row.clients).map(|rate| per_second / rate), 2),
             row.sample.failed.to_string(),
         ]);
     }
     table.print();
     println!(
-        "\nCPU, wake-ups and bytes are those of nginx or of all nodes together. MiB is resident memory, of the largest node.\nA wake-up is a thread that ran again after it had waited, as the kernel counts it. commit ms is the"
+        "\nNodes answer `sealed`, encrypt, sign, keep proofs and hold on three accounts. CPU, waits and bytes are those of all\
+\nprocesses together, MiB the largest one's. A wait is a thread asleep: for the network, a disk or another thread."
     );
-    println!(
-        "nodes' own mean from an admission to its being applied (journal and quorum), while the call runs beside it."
-    );
+    println!("commit ms is the nodes' own mean from an admission until the answer may leave.");
     for row in &rows {
         if let Some(why) = &row.sample.first_failure {
             println!(

@@ -38,6 +38,7 @@ const STORED_MIB_QUICK: u64 = 8;
 async fn main() {
     let args = Args::parse(
         "bench protection: processor time of a call with encryption, signatures and proofs, and without",
+        &[],
     );
     let folder = temp_folder();
     tokio::select! {
@@ -54,8 +55,9 @@ async fn measure(args: &Args, folder: &std::path::Path) {
     );
     for nodes in [1, 3] {
         let all = Cluster::start(folder, nodes, echo, CLIENTS).await;
-        let none = Cluster::start_with(folder, nodes, echo, CLIENTS, Protection::None).await;
+        let none = Cluster::start_with(cluster::BINARY, folder, nodes, echo, CLIENTS, Protection::None).await;
         for cluster in [&all, &none] {
+            cluster.set_limits();
             cluster.seal_mode("sealed").await;
         }
         let (with, without) = ((&all, &all.targets[..]), (&none, &none.targets[..]));

@@ -21,9 +21,11 @@ pub async fn measure(folder: &Path, echo: SocketAddr, args: &Args, mebibytes: u6
     let folder = folder.join("rotation");
     std::fs::create_dir(&folder).unwrap();
     let cluster = Cluster::start(&folder, 1, echo, FILLERS).await;
+    cluster.set_limits();
     cluster.seal_mode("sealed").await;
     let own = folder.join("cluster-1-All");
-    let filling = Args { measured: FILL_STEP.min(args.measured * 4), warm_up: Duration::ZERO };
+    let filling =
+        Args { measured: FILL_STEP.min(args.measured * 4), warm_up: Duration::ZERO, ..args.clone() };
     loop {
         let stored = size(&own.join("node-1/segments"));
         eprintln!("{} of {mebibytes} MiB are stored …", stored >> 20);
