@@ -46,6 +46,9 @@ pub trait Engine: Send + Sync + 'static {
     /// was discarded: then it is empty and refuses writes until `replace_all`.
     fn is_complete(&self) -> Result<bool, StorageError>;
 
+    /// Whether an error has closed the engine. Never waits for the disk.
+    fn is_closed(&self) -> bool;
+
     /// The approximate size on disk. Units: bytes.
     fn size_bytes(&self) -> u64;
 

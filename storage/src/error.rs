@@ -34,7 +34,7 @@ impl StorageError {
     }
 
     /// Whether this error closes the store that returned it.
-    pub(crate) fn closes(&self) -> bool {
+    pub fn closes(&self) -> bool {
         !matches!(self, Self::TooLarge { .. } | Self::Refused { .. })
     }
 }

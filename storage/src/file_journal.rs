@@ -84,6 +84,7 @@ impl FileJournal {
             queue: Mutex::new(Queue { next, ..Queue::default() }),
             wake: Condvar::new(),
             segments: Mutex::new(recovered.segments),
+            wants_new_file: AtomicBool::new(false),
             closed: AtomicBool::new(false),
         });
         let writer = Writer { shared: Arc::clone(&shared), file, segment_bytes: options.segment_bytes };
@@ -112,6 +113,7 @@ impl Journal for FileJournal {
         queue.next = queue.next.saturating_add(1);
         queue.bytes = bytes;
         queue.records.push_back((record, flushed));
+        drop(queue);
         self.shared.wake.notify_one();
         Ok(position)
     }
@@ -142,8 +144,15 @@ impl Journal for FileJournal {
         }
         let mut queue = lock(&self.shared.queue)?;
         queue.discard = queue.discard.max(Some(upto.0));
-        self.shared.wake.notify_one();
+        // Most of the time no whole file becomes free, and the writer may sleep on.
+        if queue.oldest_file_end <= upto.0.saturating_add(1) {
+            self.shared.wake.notify_one();
+        }
         Ok(())
+    }
+
+    fn begin_file(&self) {
+        self.shared.wants_new_file.store(true, Ordering::Release);
     }
 
     fn cut_at_open(&self) -> Option<String> {

@@ -1,13 +1,8 @@
-//! [`RaftLog`] over the crate raft-log, with group commits.
-//!
-//! raft-log's worker waits a fixed time for more requests before each sync (1 ms by default). With that wait at zero,
-//! as here, it syncs each request alone. So requests are grouped here: one thread flushes everything appended so far,
-//! waits for its `fdatasync`, and calls back for all records it covered. The next group gathers meanwhile.
+//! [`RaftLog`] over the crate raft-log. `raft_log_groups.rs` brings its records to the disk.
 
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::sync_channel;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -16,14 +11,13 @@ use raft_log::api::raft_log_writer::RaftLogWriter as _;
 
 use crate::error::StorageError;
 use crate::files::CheckedFile;
-use crate::mem_log_content::check_follows;
-use crate::panic_safety::{call, lock};
 use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
-use crate::raft_log_codec::{GroupMark, LogTypes, Payload, Position, Vote};
+use crate::raft_log_codec::{LogTypes, Position, Vote};
+use crate::raft_log_groups::Groups;
 use crate::raft_log_scan::{payload_of, scan_and_cut, scrub_file};
 use crate::seal::SEALED_BYTES;
 
-type Log = raft_log::RaftLog<LogTypes>;
+pub(crate) type Log = raft_log::RaftLog<LogTypes>;
 
 /// The file that marks a log as begun, written when the first log file is durable. With it, an empty folder is damage
 /// and not a new node.
@@ -45,28 +39,9 @@ impl Default for RaftLogOptions {
 
 /// A Raft log in a folder of files.
 pub struct FileRaftLog {
-    shared: Arc<Shared>,
-    flusher: Option<JoinHandle<()>>,
+    groups: Arc<Groups>,
+    helper: Option<JoinHandle<()>>,
     cut: Option<String>,
-}
-
-struct Shared {
-    folder: PathBuf,
-    log: Mutex<Log>,
-    waiting: Mutex<Waiting>,
-    wake: Condvar,
-    closed: AtomicBool,
-    /// The offset at which the group that is not synced yet begins. Only the flushing thread uses it.
-    group: AtomicU64,
-    /// Whether something was written without a callback and is not flushed yet.
-    unwaited: AtomicBool,
-}
-
-#[derive(Default)]
-struct Waiting {
-    /// Callbacks whose records are already appended.
-    flushed: Vec<Flushed>,
-    stop: bool,
 }
 
 impl FileRaftLog {
@@ -86,30 +61,32 @@ impl FileRaftLog {
             return Err(StorageError::corrupt(&format, "missing, although the folder holds a log"));
         }
         let log = open_log(&folder, options)?;
-        let shared = Arc::new(Shared {
-            folder,
-            log: Mutex::new(log),
-            waiting: Mutex::default(),
-            wake: Condvar::new(),
-            closed: AtomicBool::new(false),
-            group: AtomicU64::new(scanned.end),
-            unwaited: AtomicBool::new(false),
-        });
-        let flusher = std::thread::Builder::new()
-            .name("raft-log-flush".to_owned())
+        let groups = Groups::new(folder, log, scanned.end, options.chunk_bytes);
+        let helper = std::thread::Builder::new()
+            .name("raft-log-helper".to_owned())
             .spawn({
-                let shared = Arc::clone(&shared);
-                move || shared.flush_until_stopped()
+                let groups = Arc::clone(&groups);
+                move || groups.help()
             })
-            .map_err(|e| StorageError::io("start thread for", &shared.folder, e))?;
-        let opened = Self { shared, flusher: Some(flusher), cut: if begun { scanned.cut } else { None } };
+            .map_err(|e| StorageError::io("start thread for", &groups.folder, e))?;
+        let opened = Self { groups, helper: Some(helper), cut: if begun { scanned.cut } else { None } };
         if !scanned.marked {
-            opened.shared.write_durably(|_| Ok(()))?;
+            opened.write_durably(|_| Ok(()))?;
         }
         if !begun {
             FORMAT.write(&format, b"")?;
         }
         Ok(opened)
+    }
+
+    fn write_durably(
+        &self,
+        change: impl FnOnce(&mut Log) -> Result<(), StorageError>,
+    ) -> Result<(), StorageError> {
+        let (done, wait) = sync_channel(1);
+        self.groups.with_log(change)?;
+        self.groups.append(Vec::new(), Box::new(move |result| drop(done.send(result))))?;
+        wait.recv().map_err(|_| StorageError::Closed)?
     }
 }
 
@@ -120,7 +97,10 @@ fn open_log(folder: &Path, options: RaftLogOptions) -> Result<Log, StorageError>
     };
     let mut config = raft_log::Config::new(dir);
     config.wal.truncate_incomplete_record = Some(false);
+    // The worker would wait 1 ms for company before each sync.
     config.wal.flush_batch_wait = Some(Duration::ZERO);
+    // The worker hands groups to itself, and must not wait for itself. It has one group at a time.
+    config.wal.flush_queue_max_bytes = Some(usize::MAX / 2);
     config.wal.read_buffer_size = Some(READ_BUFFER_BYTES);
     config.wal.chunk_max_size = Some(options.chunk_bytes);
     config.log_cache_capacity = Some(options.cache_bytes_max);
@@ -128,7 +108,7 @@ fn open_log(folder: &Path, options: RaftLogOptions) -> Result<Log, StorageError>
 }
 
 /// Converts an error of raft-log, which reports damage as `InvalidData` or `UnexpectedEof`.
-fn failed(operation: &'static str, folder: &Path, e: std::io::Error) -> StorageError {
+pub(crate) fn failed(operation: &'static str, folder: &Path, e: std::io::Error) -> StorageError {
     match e.kind() {
         std::io::ErrorKind::InvalidData | std::io::ErrorKind::UnexpectedEof => {
             StorageError::corrupt(folder, format!("{operation}: {e}"))
@@ -138,93 +118,9 @@ fn failed(operation: &'static str, folder: &Path, e: std::io::Error) -> StorageE
     }
 }
 
-impl Shared {
-    fn open(&self) -> Result<MutexGuard<'_, Log>, StorageError> {
-        if self.closed.load(Ordering::Acquire) {
-            return Err(StorageError::Closed);
-        }
-        lock(&self.log)
-    }
-
-    /// Returns `result` unchanged, and closes the log where it is a failure.
-    fn close_on_failure<T>(&self, result: Result<T, StorageError>) -> Result<T, StorageError> {
-        if result.as_ref().is_err_and(StorageError::closes) {
-            self.closed.store(true, Ordering::Release);
-        }
-        result
-    }
-
-    /// Changes the log, and has `flushed` called when the change is on disk.
-    fn write(
-        &self,
-        change: impl FnOnce(&mut Log) -> Result<(), StorageError>,
-        flushed: Flushed,
-    ) -> Result<(), StorageError> {
-        let mut log = self.open()?;
-        self.close_on_failure(change(&mut log))?;
-        // The log is still locked, so callbacks are queued in the order of their records.
-        lock(&self.waiting)?.flushed.push(flushed);
-        self.wake.notify_one();
-        Ok(())
-    }
-
-    fn write_durably(
-        &self,
-        change: impl FnOnce(&mut Log) -> Result<(), StorageError>,
-    ) -> Result<(), StorageError> {
-        let (done, wait) = sync_channel(1);
-        self.write(change, Box::new(move |result| drop(done.send(result))))?;
-        wait.recv().map_err(|_| StorageError::Closed)?
-    }
-
-    fn flush_until_stopped(&self) {
-        loop {
-            let Ok(mut waiting) = self.waiting.lock() else { return };
-            while waiting.flushed.is_empty() && !waiting.stop {
-                let Ok(woken) = self.wake.wait(waiting) else { return };
-                waiting = woken;
-            }
-            if waiting.flushed.is_empty() {
-                drop(waiting);
-                // A log that is closed always ends with a mark.
-                if self.unwaited.load(Ordering::Acquire) {
-                    drop(self.flush());
-                }
-                return;
-            }
-            let group = std::mem::take(&mut waiting.flushed);
-            drop(waiting);
-            let result = self.close_on_failure(self.flush());
-            for flushed in group {
-                call(flushed, result.clone());
-            }
-        }
-    }
-
-    // INVARIANT: P6
-    fn flush(&self) -> Result<(), StorageError> {
-        let (done, wait) = sync_channel(1);
-        let mut log = self.open()?;
-        // INVARIANT: P6: raft-log has one worker, which writes later records only after it has synced this group. So a
-        // record after a mark proves that the mark's group is on disk, and damage in that group was not caused by a
-        // crash.
-        let mark = GroupMark(self.group.load(Ordering::Acquire));
-        let marked = log.save_user_data(Some(mark)).map_err(|e| failed("mark", &self.folder, e))?;
-        log.flush(true, Some(done)).map_err(|e| failed("flush", &self.folder, e))?;
-        self.unwaited.store(false, Ordering::Release);
-        drop(log);
-        // The worker drops the sender when it stops at an error of its own.
-        let result = wait.recv().map_err(|_| StorageError::Closed)?;
-        result.map_err(|e| StorageError::io("fdatasync", &self.folder, e))?;
-        self.group.store(marked.offset.saturating_add(marked.size), Ordering::Release);
-        Ok(())
-    }
-}
-
 impl RaftLog for FileRaftLog {
     fn state(&self) -> Result<LogState, StorageError> {
-        let log = self.shared.open()?;
-        let state = log.log_state();
+        let state = self.groups.with_log(|log| Ok(log.log_state().clone()))?;
         Ok(LogState {
             vote: state.vote().map(|v| v.0),
             last: state.last().map(|p| p.0),
@@ -234,8 +130,8 @@ impl RaftLog for FileRaftLog {
     }
 
     fn save_vote(&self, vote: SavedVote) -> Result<(), StorageError> {
-        let folder = &self.shared.folder;
-        self.shared.write_durably(|log| {
+        let folder = &self.groups.folder;
+        self.write_durably(|log| {
             log.save_vote(Vote(vote)).map(drop).map_err(|e| failed("save vote", folder, e))
         })
     }
@@ -244,50 +140,35 @@ impl RaftLog for FileRaftLog {
         if records.iter().any(|r| r.payload.len() > LOG_RECORD_BYTES_MAX + SEALED_BYTES) {
             return Err(StorageError::TooLarge { what: "log record", max: LOG_RECORD_BYTES_MAX });
         }
-        let folder = &self.shared.folder;
-        let change = |log: &mut Log| {
-            // All records are checked first: raft-log would write those before a bad one.
-            check_follows(log.log_state().last().map(|p| p.0), &records)?;
-            let entries = records.into_iter().map(|r| (Position(r.position), Payload(r.payload)));
-            log.append(entries).map(drop).map_err(|e| failed("append", folder, e))
-        };
-        self.shared.write(change, flushed)
+        self.groups.append(records, flushed)
     }
 
     fn save_committed(&self, committed: LogPosition) -> Result<(), StorageError> {
-        let mut log = self.shared.open()?;
-        let state = log.log_state();
-        // This is a hint: one that is older than the last, or past the end, is ignored.
-        let at = Some(Position(committed));
-        if at.as_ref() <= state.committed() || at.as_ref() > state.last() {
-            return Ok(());
-        }
-        let result = log.commit(Position(committed)).map(drop);
-        self.shared.unwaited.store(true, Ordering::Release);
-        self.shared.close_on_failure(result.map_err(|e| failed("save committed", &self.shared.folder, e)))
+        self.groups.save_committed(committed)
     }
 
     fn read(&self, from: u64, to: u64) -> Result<Vec<LogRecord>, StorageError> {
-        let log = self.shared.open()?;
-        let mut out: Vec<LogRecord> = Vec::new();
-        if from >= to {
-            return Ok(out);
-        }
-        for entry in log.read(from, to) {
-            let (position, payload) =
-                self.shared.close_on_failure(entry.map_err(|e| failed("read", &self.shared.folder, e)))?;
-            if out.last().is_some_and(|l| l.position.index.saturating_add(1) != position.0.index) {
-                let detail = format!("the entry before {} is missing", position.0.index);
-                return self.shared.close_on_failure(Err(StorageError::corrupt(&self.shared.folder, detail)));
+        let folder = &self.groups.folder;
+        self.groups.with_log(|log| {
+            let mut out: Vec<LogRecord> = Vec::new();
+            if from >= to {
+                return Ok(out);
             }
-            out.push(LogRecord { position: position.0, payload: payload.0 });
-        }
-        Ok(out)
+            for entry in log.read(from, to) {
+                let (position, payload) = entry.map_err(|e| failed("read", folder, e))?;
+                if out.last().is_some_and(|l| l.position.index.saturating_add(1) != position.0.index) {
+                    let detail = format!("the entry before {} is missing", position.0.index);
+                    return Err(StorageError::corrupt(folder, detail));
+                }
+                out.push(LogRecord { position: position.0, payload: payload.0 });
+            }
+            Ok(out)
+        })
     }
 
     fn truncate_after(&self, last: Option<LogPosition>) -> Result<(), StorageError> {
-        let folder = &self.shared.folder;
-        self.shared.write_durably(|log| {
+        let folder = &self.groups.folder;
+        self.write_durably(|log| {
             let state = log.log_state();
             let purged = state.purged().map(|p| p.0);
             if last >= state.last().map(|p| p.0) {
@@ -303,7 +184,7 @@ impl RaftLog for FileRaftLog {
     }
 
     fn purge(&self, upto: LogPosition) -> Result<(), StorageError> {
-        let folder = &self.shared.folder;
+        let folder = &self.groups.folder;
         let change = |log: &mut Log| {
             let last = log.log_state().last().map(|p| p.0);
             if log.log_state().purged().is_some_and(|p| p.0.index >= upto.index) {
@@ -314,16 +195,17 @@ impl RaftLog for FileRaftLog {
             }
             log.purge(Position(upto)).map(drop).map_err(|e| failed("purge", folder, e))
         };
+        self.groups.with_log(change)?;
         // Files are removed by the flush that makes the purge durable. Nobody waits for it.
-        self.shared.write(change, Box::new(|_| ()))
+        self.groups.append(Vec::new(), Box::new(|_| ()))
     }
 
     fn scrub(&self, after: Option<u64>) -> Result<Option<(u64, u64)>, StorageError> {
-        self.shared.close_on_failure(scrub_file(&self.shared.folder, after, |_| ()))
+        self.groups.close_on_failure(scrub_file(&self.groups.folder, after, |_| ()))
     }
 
     fn payloads(&self, after: Option<u64>, each: &mut dyn FnMut(&[u8])) -> Result<Option<u64>, StorageError> {
-        let found = scrub_file(&self.shared.folder, after, |record| {
+        let found = scrub_file(&self.groups.folder, after, |record| {
             if let Some(payload) = payload_of(record) {
                 each(payload);
             }
@@ -351,14 +233,10 @@ fn check_stored(log: &Log, position: LogPosition) -> Result<(), StorageError> {
 
 impl Drop for FileRaftLog {
     fn drop(&mut self) {
-        if let Ok(mut waiting) = self.shared.waiting.lock() {
-            waiting.stop = true;
-        }
-        self.shared.wake.notify_one();
-        // The last handle may be dropped in a callback, which runs on the flushing thread itself.
-        if let Some(flusher) = self.flusher.take().filter(|f| f.thread().id() != std::thread::current().id())
+        if self.groups.stop()
+            && let Some(helper) = self.helper.take()
         {
-            drop(flusher.join());
+            drop(helper.join());
         }
     }
 }

@@ -29,6 +29,9 @@ pub trait Journal: Send + Sync + 'static {
     /// Releases the records up to `upto`. Their disk space is freed later, by whole files.
     fn discard(&self, upto: JournalPosition) -> Result<(), StorageError>;
 
+    /// Puts later records into a new file, so that the present one can be freed although it is not full.
+    fn begin_file(&self) {}
+
     /// Returns the ids of the data keys that encrypt the records in the journal's files.
     fn sealed_under(&self) -> Result<BTreeSet<u32>, StorageError> {
         Err(data_keys_unavailable("journal"))

@@ -26,6 +26,7 @@ pub(crate) struct Shared {
     pub wake: Condvar,
     /// The journal's files, oldest first. The last one is being written.
     pub segments: Mutex<Vec<Segment>>,
+    pub wants_new_file: AtomicBool,
     pub closed: AtomicBool,
 }
 
@@ -37,6 +38,8 @@ pub(crate) struct Queue {
     pub next: u64,
     /// The position up to which records may be removed.
     pub discard: Option<u64>,
+    /// No file can be removed before the records up to this position, without it, are released.
+    pub oldest_file_end: u64,
     pub stop: bool,
 }
 
@@ -82,7 +85,8 @@ impl Writer {
         let too_large = StorageError::TooLarge { what: "journal group", max: GROUP_BYTES_MAX };
         let frame = encode_frame(first, records).ok_or(too_large)?;
         let active = self.active()?;
-        let full = (active.len + frame.len()) as u64 > self.segment_bytes;
+        let full = self.shared.wants_new_file.swap(false, Ordering::AcqRel)
+            || (active.len + frame.len()) as u64 > self.segment_bytes;
         let active =
             if full && active.len > FILE_HEADER_BYTES { self.begin_segment(active, first)? } else { active };
         self.file
@@ -126,7 +130,12 @@ impl Writer {
 impl Shared {
     /// Waits for the next group; `None` when the writer has to stop and nothing is queued.
     fn next_work(&self) -> Option<Work> {
+        let oldest_file_end = match self.segments.lock().ok()?.as_slice() {
+            [oldest, _, ..] => oldest.end,
+            _ => u64::MAX,
+        };
         let mut queue = self.queue.lock().ok()?;
+        queue.oldest_file_end = oldest_file_end;
         while queue.records.is_empty() && queue.discard.is_none() && !queue.stop {
             queue = self.wake.wait(queue).ok()?;
         }

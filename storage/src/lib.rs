@@ -32,6 +32,7 @@ mod mem_log_content;
 mod mem_segments;
 mod panic_safety;
 mod raft_log_codec;
+mod raft_log_groups;
 mod raft_log_scan;
 mod segment;
 mod segment_format;
@@ -39,7 +40,6 @@ mod sled_engine;
 mod sled_rows;
 mod sled_store;
 mod torn_write;
-mod write_behind;
 
 pub use engine::{Engine, Resealed, Row, Rows, SealedUnder};
 pub use error::StorageError;
@@ -65,4 +65,3 @@ pub use segment::{
 pub use segment_format::SegmentName;
 pub use segments::{SegmentCopy, Segments};
 pub use sled_engine::SledEngine;
-pub use write_behind::WriteBehind;

@@ -146,6 +146,10 @@ impl Engine for MemEngine {
         self.handle.read(|disk| Ok(!disk.engine.incomplete))
     }
 
+    fn is_closed(&self) -> bool {
+        self.handle.is_closed()
+    }
+
     fn size_bytes(&self) -> u64 {
         let count = |content: &Content| content.iter().map(|(k, v)| (k.len() + v.len()) as u64).sum();
         self.handle.read(|disk| Ok(count(&disk.engine.live))).unwrap_or(0)

@@ -279,6 +279,10 @@ pub(crate) struct Handle {
 }
 
 impl Handle {
+    pub fn is_closed(&self) -> bool {
+        lock(&self.closed).map_or(true, |closed| *closed)
+    }
+
     pub fn read<T>(&self, run: impl FnOnce(&Inner) -> Result<T, StorageError>) -> Result<T, StorageError> {
         self.run(|inner| {
             inner.read_allowed()?;

@@ -52,6 +52,7 @@ pub trait RaftLog: Send + Sync + 'static {
     /// Saves the vote, durably at return.
     fn save_vote(&self, vote: SavedVote) -> Result<(), StorageError>;
     /// Appends records, which are readable at return. `flushed` is called, from any thread, when they are durable.
+    /// This and [`RaftLog::save_committed`] never wait for a disk; every other call may.
     fn append(&self, records: Vec<LogRecord>, flushed: Flushed) -> Result<(), StorageError>;
     /// Saves how far the log is known to be committed. This is a hint and need not be durable. A position older than
     /// the last one or past the end of the log is ignored.

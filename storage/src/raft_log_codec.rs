@@ -6,7 +6,6 @@
 
 use std::cmp::Ordering;
 use std::io::{self, Read, Write};
-use std::sync::mpsc::SyncSender;
 
 use bytes::Bytes;
 use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
@@ -24,7 +23,7 @@ impl raft_log::Types for LogTypes {
     type LogId = Position;
     type LogPayload = Payload;
     type Vote = Vote;
-    type Callback = SyncSender<Result<(), io::Error>>;
+    type Callback = crate::raft_log_groups::Group;
     type UserData = GroupMark;
 
     fn log_index(position: &Position) -> u64 {

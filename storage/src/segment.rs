@@ -32,6 +32,8 @@ pub struct SegmentDraft {
     hasher: Sha3_256,
     offsets: Vec<u64>,
     end: u64,
+    /// Room for one record.
+    record: Vec<u8>,
     /// `None`: marks for dropped payloads are not allowed. Otherwise whether there is one.
     marks: Option<bool>,
 }
@@ -56,6 +58,7 @@ impl SegmentDraft {
             hasher,
             offsets: Vec::with_capacity(events),
             end: FIRST_RECORD,
+            record: Vec::new(),
             marks: None,
         })
     }
@@ -71,10 +74,25 @@ impl SegmentDraft {
         let mark = check_event(&mut self.verifier, event, self.marks.is_some())
             .map_err(|detail| StorageError::Refused { operation: "seal segment", detail })?;
         self.marks = self.marks.map(|found| found || mark);
-        let record = encode_record(event)?;
-        self.hasher.update(&record);
+        self.push(event)
+    }
+
+    /// Adds the next event, whose hashes this process computed itself and which has not left its memory since.
+    /// Errors: `Refused` when the event has another index than the next.
+    pub fn add_own(&mut self, event: &SealedEvent) -> Result<(), StorageError> {
+        if event.index.0 != self.verifier.head().index.0.saturating_add(1) {
+            return self.add(event);
+        }
+        self.verifier = Verifier::after(ChainHead { index: event.index, hash: event.hash });
+        self.push(event)
+    }
+
+    fn push(&mut self, event: &SealedEvent) -> Result<(), StorageError> {
+        self.record.clear();
+        encode_record(event, &mut self.record)?;
+        self.hasher.update(&self.record);
         self.offsets.push(self.end);
-        self.end = self.end.saturating_add(len64(&record));
+        self.end = self.end.saturating_add(len64(&self.record));
         Ok(())
     }
 
@@ -132,6 +150,8 @@ pub struct SegmentWriter<'a> {
     plan: SegmentPlan,
     buffer: Vec<u8>,
     written: u64,
+    /// The length and checksum of each step.
+    steps: Vec<(usize, u32)>,
 }
 
 impl<'a> SegmentWriter<'a> {
@@ -139,28 +159,45 @@ impl<'a> SegmentWriter<'a> {
     pub fn begin(files: &'a dyn Segments, plan: SegmentPlan) -> Result<Self, StorageError> {
         files.remove(&plan.name.address, SegmentCopy::Part)?;
         let mut buffer = plan.header.encode();
+        buffer.reserve(2 * STEP_BYTES);
         buffer.extend_from_slice(&inner_head(plan.header.first, plan.header.events, plan.before));
-        Ok(Self { files, plan, buffer, written: 0 })
+        Ok(Self { files, plan, buffer, written: 0, steps: Vec::new() })
     }
 
     pub fn add(&mut self, event: &SealedEvent) -> Result<(), StorageError> {
-        self.buffer.extend_from_slice(&encode_record(event)?);
+        encode_record(event, &mut self.buffer)?;
         if self.buffer.len() >= STEP_BYTES { self.flush() } else { Ok(()) }
     }
 
     fn flush(&mut self) -> Result<(), StorageError> {
-        let bytes = std::mem::take(&mut self.buffer);
-        self.files.append(&self.plan.name.address, self.written, &bytes)?;
-        self.written = self.written.saturating_add(len64(&bytes));
+        self.files.append(&self.plan.name.address, self.written, &self.buffer)?;
+        self.written = self.written.saturating_add(len64(&self.buffer));
+        self.steps.push((self.buffer.len(), crc32fast::hash(&self.buffer)));
+        self.buffer.clear();
         Ok(())
     }
 
-    /// Makes the part a whole segment, durably. Check it with [`SegmentCheck`] before relying on it.
+    /// Makes the part a whole segment, durably, and reads it back. That shows that the file holds what was added; whether
+    /// that is what the first pass saw, [`SegmentCheck`] shows. INVARIANT: P6
+    /// Errors: `Corrupt` if the file holds anything else. It is removed then.
     pub fn finish(mut self) -> Result<SegmentName, StorageError> {
+        let address = self.plan.name.address;
         self.buffer.extend_from_slice(&encode_table(&self.plan.offsets));
         self.flush()?;
-        self.files.finish(&self.plan.name.address)?;
-        Ok(self.plan.name)
+        self.files.finish(&address)?;
+        let read_back = self.steps.iter().try_fold(0, |at: u64, (length, crc)| {
+            let read = self.files.read(&address, SegmentCopy::Whole, at, *length)?;
+            let same = (read.len(), crc32fast::hash(&read)) == (*length, *crc);
+            if same {
+                Ok(at.saturating_add(len64(&read)))
+            } else {
+                Err(corrupt(&address, "it is not what was written"))
+            }
+        });
+        if read_back.is_err() {
+            self.files.remove(&address, SegmentCopy::Whole)?;
+        }
+        read_back.map(|_| self.plan.name)
     }
 }
 
@@ -213,14 +250,14 @@ impl Records {
         if at >= self.end {
             return Ok(None);
         }
-        let damaged = || corrupt(&self.address, format!("the record at {at} does not match its checksum"));
-        let error = damaged();
+        let address = self.address;
+        let damaged = || corrupt(&address, format!("the record at {at} does not match its checksum"));
         self.fill(files, RECORD_HEAD_BYTES)?;
-        let Some(body) = body_bytes(self.peek(RECORD_HEAD_BYTES)) else { return Err(error) };
+        let Some(body) = body_bytes(self.peek(RECORD_HEAD_BYTES)) else { return Err(damaged()) };
         let length = RECORD_HEAD_BYTES.saturating_add(body);
         self.fill(files, length)?;
         let record = self.peek(length).to_vec();
-        let Some(event) = decode_record(&record) else { return Err(error) };
+        let Some(event) = decode_record(&record) else { return Err(damaged()) };
         self.taken = self.taken.saturating_add(length);
         Ok(Some((event, record)))
     }

@@ -165,25 +165,26 @@ pub(crate) fn parse_inner_head(bytes: &[u8]) -> Option<(u64, u32, Digest)> {
     Some((u64::from_be_bytes(front.take()?), u32::from_be_bytes(front.take()?), Digest(front.take()?)))
 }
 
-/// Encodes an event as a record.
+/// Appends an event to `out` as a record.
 /// Errors: `TooLarge`.
-pub(crate) fn encode_record(event: &SealedEvent) -> Result<Vec<u8>, StorageError> {
+pub(crate) fn encode_record(event: &SealedEvent, out: &mut Vec<u8>) -> Result<(), StorageError> {
     let too_large = StorageError::TooLarge { what: "segment record", max: ROW_BYTES_MAX };
     if event.bytes.len() > ROW_BYTES_MAX {
         return Err(too_large);
     }
     let body_bytes = BODY_HEAD_BYTES.saturating_add(event.bytes.len());
     let Ok(length) = u32::try_from(body_bytes) else { return Err(too_large) };
-    let mut body = Vec::with_capacity(body_bytes);
-    body.extend_from_slice(&event.index.0.to_be_bytes());
-    body.extend_from_slice(&event.digest.0);
-    body.extend_from_slice(&event.hash.0);
-    body.extend_from_slice(&event.bytes);
-    let mut out = Vec::with_capacity(RECORD_HEAD_BYTES.saturating_add(body.len()));
     out.extend_from_slice(&length.to_be_bytes());
-    out.extend_from_slice(&crc32fast::hash(&body).to_be_bytes());
-    out.extend_from_slice(&body);
-    Ok(out)
+    let crc_at = out.len();
+    out.extend_from_slice(&[0; 4]);
+    out.extend_from_slice(&event.index.0.to_be_bytes());
+    out.extend_from_slice(&event.digest.0);
+    out.extend_from_slice(&event.hash.0);
+    out.extend_from_slice(&event.bytes);
+    if let Some((crc, body)) = out.get_mut(crc_at..).and_then(<[u8]>::split_first_chunk_mut) {
+        *crc = crc32fast::hash(body).to_be_bytes();
+    }
+    Ok(())
 }
 
 /// Returns the length of the body that follows a record's head; `None` if it is invalid.

@@ -96,7 +96,7 @@ impl SledEngine {
     }
 
     fn store(&self) -> Result<Arc<Store>, StorageError> {
-        if self.closed.load(Ordering::Acquire) != OPEN {
+        if self.is_closed() {
             return Err(StorageError::Closed);
         }
         self.store.read().map(|s| Arc::clone(&s)).map_err(|_| StorageError::Closed)
@@ -248,6 +248,10 @@ impl Engine for SledEngine {
 
     fn is_complete(&self) -> Result<bool, StorageError> {
         Ok(lock(&self.writer)?.current.complete)
+    }
+
+    fn is_closed(&self) -> bool {
+        self.closed.load(Ordering::Acquire) != OPEN
     }
 
     fn size_bytes(&self) -> u64 {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::{
     DataFolder, Engine, FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, RaftLog,
     RaftLogOptions, RowGuard, SealedEngine, SealedJournal, SealedLog, SealedSegments, Sealer, Segments,
-    SledEngine, StorageError, WriteBehind,
+    SledEngine, StorageError,
 };
 
 /// The folder's keys; `None` if nothing is encrypted.
@@ -39,7 +39,7 @@ fn guard(keys: Keys<'_>) -> RowGuard {
     keys.map_or_else(RowGuard::plain, |sealer| RowGuard::keyed(sealer.clone()))
 }
 
-/// Opens the rows for a command, without writing in the background.
+/// Opens the rows as they are.
 pub fn rows(folder: impl AsRef<Path>, keys: Keys<'_>) -> Result<Box<dyn Engine>, StorageError> {
     let rows = SledEngine::open_guarded(folder, guard(keys))?;
     Ok(match keys {
@@ -48,23 +48,15 @@ pub fn rows(folder: impl AsRef<Path>, keys: Keys<'_>) -> Result<Box<dyn Engine>,
     })
 }
 
-/// Opens the rows with writing in the background.
-fn write_behind(folder: &DataFolder, keys: Keys<'_>) -> Result<Arc<dyn Engine>, StorageError> {
-    let rows = SledEngine::open_guarded(folder.state(), guard(keys))?;
-    Ok(match keys {
-        Some(sealer) => Arc::new(WriteBehind::new(SealedEngine::new(rows, sealer.clone()))?),
-        None => Arc::new(WriteBehind::new(rows)?),
-    })
-}
-
 /// Opens the rows for a running node. Damaged rows are discarded, and made again from the log or another member's
 /// snapshot. INVARIANT: P6
 pub fn engine(folder: &DataFolder, keys: Keys<'_>) -> Result<Arc<dyn Engine>, StorageError> {
-    match write_behind(folder, keys) {
+    let open = || rows(folder.state(), keys).map(Arc::from);
+    match open() {
         Err(StorageError::Corrupt { what, detail }) => {
             tracing::error!(%what, %detail, "the rows are damaged: they are discarded and made again");
             SledEngine::discard(folder.state())?;
-            write_behind(folder, keys)
+            open()
         }
         opened => opened,
     }

@@ -10,7 +10,7 @@ use only1mcp_domain::model::{SessionMode, Upstream};
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
-use crate::call::{Call, Method, Target, run};
+use crate::call::{Call, Method, Running, Target, run};
 use crate::config::ms;
 use crate::inner::Inner;
 use crate::json::{CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, response, string_of};
@@ -31,16 +31,16 @@ pub(crate) enum Reply {
     /// There is no answer.
     Accepted,
     Now(Bytes),
-    /// The answer of a running task, which writes it to this stream. If the reader is dropped early, the task may stop
+    /// The answer of a running call, which writes it to this stream. If the reader is dropped early, the call may stop
     /// waiting for admission.
-    Later(Reader),
+    Later(Reader, Running),
     /// The message was refused. A message without an id is refused with an HTTP status.
     Refused(StatusCode, RpcError),
 }
 
 /// The caller of a message and its session.
 pub(crate) struct Sender {
-    pub(crate) caller: CallerInfo,
+    pub(crate) caller: Arc<CallerInfo>,
     pub(crate) id: McpSessionId,
     /// Present if this node is the session's home and holds the session.
     pub(crate) session: Option<Arc<Session>>,
@@ -78,9 +78,13 @@ impl Inner {
     }
 
     pub(crate) async fn dispatch(self: &Arc<Self>, sender: &Sender, message: Message) -> Reply {
-        match message.kind.clone() {
-            Kind::Request { id, method } => self.handle_request(sender, id, &method, message).await,
-            Kind::Notification { method } => self.handle_notification(sender, &method, message).await,
+        let params = message.params();
+        // What is no call is boxed, because each call would carry its size.
+        match message.kind {
+            Kind::Request { id, method } => self.handle_request(sender, id, &method, params).await,
+            Kind::Notification { ref method } => {
+                Box::pin(self.handle_notification(sender, &method.clone(), message)).await
+            }
             Kind::Response { id } => {
                 if let (Some(session), Some(id)) = (&sender.session, id) {
                     self.forward_client_answer(session, &id, message.object);
@@ -95,10 +99,10 @@ impl Inner {
         sender: &Sender,
         id: RequestId,
         method: &str,
-        message: Message,
+        params: Option<RawObject>,
     ) -> Reply {
         let fail = |error: RpcError| Reply::Now(error.to_response(Some(&id.raw)));
-        let Some(params) = message.params() else {
+        let Some(params) = params else {
             return fail(RpcError::new(code::INVALID_PARAMS, "params has a duplicate member"));
         };
         let done = |result: Result<Box<RawValue>, RpcError>| match result {
@@ -106,11 +110,11 @@ impl Inner {
             Err(error) => Reply::Now(error.to_response(Some(&id.raw))),
         };
         if let Some(kind) = ListKind::of_method(method) {
-            return done(self.list(&sender.caller, sender.session.as_ref(), kind, &params).await);
+            return done(Box::pin(self.list(&sender.caller, sender.session.as_ref(), kind, &params)).await);
         }
         match method {
             "ping" => done(Ok(RawObject::default().to_raw())),
-            "logging/setLevel" => done(self.set_level(sender, &params).await),
+            "logging/setLevel" => done(Box::pin(self.set_level(sender, &params)).await),
             "initialize" => fail(RpcError::new(code::INVALID_REQUEST, "the session is initialized already")),
             _ => match Method::of(method) {
                 None => fail(RpcError::no_such_method(method)),
@@ -141,8 +145,7 @@ impl Inner {
         let reader = sink.reader(None);
         let (caller, session) = (sender.caller.clone(), sender.session.clone());
         let call = Call { caller, session, id, target, sink, flight };
-        self.calls.spawn(run(self.clone(), call));
-        Reply::Later(reader)
+        Reply::Later(reader, Running::new(Box::pin(self.calls.track_future(run(self.clone(), call)))))
     }
 
     async fn handle_notification(self: &Arc<Self>, sender: &Sender, method: &str, message: Message) -> Reply {

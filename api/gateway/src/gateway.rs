@@ -1,13 +1,17 @@
 //! The gateway's public type, which the node creates and runs.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 
+use axum::extract::Request;
+use axum::response::Response;
+use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use tokio::time::{Instant, timeout_at};
 
 use crate::config::Config;
-use crate::http::{handle_forwarded, router};
+use crate::http::{answer, handle_forwarded, router, tenant_in};
 use crate::inner::Inner;
 use crate::metrics::MetricsSnapshot;
 use crate::ports::{Enforcement, Forwarded, ForwardedAnswer, HomeNodes};
@@ -38,6 +42,16 @@ impl Gateway {
     /// for reading headers.
     pub fn router(&self) -> axum::Router {
         router(self.inner.clone())
+    }
+
+    /// Whether [`Gateway::answer`] takes requests for `path`.
+    pub fn answers(path: &str) -> bool {
+        tenant_in(path).is_some()
+    }
+
+    /// Answers an MCP request from `source` as the router would, without its layers.
+    pub fn answer(&self, request: Request, source: IpAddr) -> BoxFuture<'static, Response> {
+        answer(self.inner.clone(), request, source)
     }
 
     /// Answers a request that another node forwarded because this one is its session's home.

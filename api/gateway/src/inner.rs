@@ -124,10 +124,16 @@ impl Inner {
                 Some(session.slot(upstream_key(upstream), fits, make))
             }
             SessionMode::SharedStateless => {
+                let known = |all: &Upstreams| {
+                    all.shared.get(&upstream_key(upstream)).filter(|slot| fits(slot)).cloned()
+                };
+                if let Some(slot) = known(&self.lock()) {
+                    return Some(slot);
+                }
                 let state = self.upstream_state(upstream);
                 let mut upstreams = self.lock();
-                if let Some(slot) = upstreams.shared.get(&upstream_key(upstream)).filter(|slot| fits(slot)) {
-                    return Some(slot.clone());
+                if let Some(slot) = known(&upstreams) {
+                    return Some(slot);
                 }
                 let slot = Slot::new(state);
                 if let Some(old) = upstreams.shared.insert(upstream_key(upstream), slot.clone()) {
@@ -147,6 +153,9 @@ impl Inner {
         slot: &Arc<Slot>,
         session: Option<&Arc<Session>>,
     ) -> Result<Arc<Connection>, UpstreamError> {
+        if let Some(connection) = slot.open_connection().filter(|open| open.is_usable()) {
+            return Ok(connection);
+        }
         let own = session.filter(|_| slot.state.upstream.session_mode == SessionMode::PerSession);
         let initialize = match own {
             Some(session) => InitializeParams {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{Request, Response};
-use http_body_util::Full;
+use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use rustls::pki_types::CertificateDer;
 
@@ -33,7 +33,12 @@ impl Outbound {
         if !self.1.may_try(request.uri()) {
             return Err("it is no public address".to_owned());
         }
-        self.0.send(request).await.map_err(|error| error.to_string())
+        let (head, body) = request.into_parts();
+        let Ok(body) = body.collect().await;
+        self.0
+            .send(Request::from_parts(head, body.to_bytes().into()))
+            .await
+            .map_err(|error| error.to_string())
     }
 }
 

@@ -1,5 +1,6 @@
 //! Traits and types through which the gateway uses the rest of the node. Implemented by `node/`.
 
+use std::any::Any;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -45,9 +46,18 @@ pub struct CallerInfo {
     pub request_id: String,
 }
 
+/// What enforcement has compiled for one caller's calls to one item.
+pub struct Route {
+    pub upstream: Arc<Upstream>,
+    /// The rest, which only enforcement reads.
+    pub compiled: Arc<dyn Any + Send + Sync>,
+}
+
 #[derive(Clone, Debug)]
 pub struct CallRequest {
-    pub caller: CallerInfo,
+    pub caller: Arc<CallerInfo>,
+    /// That of the call's [`Route`].
+    pub compiled: Arc<dyn Any + Send + Sync>,
     pub kind: ItemKind,
     /// Exposed name, `upstream__name`.
     pub item: String,
@@ -160,6 +170,9 @@ pub trait Enforcement: Send + Sync + 'static {
     /// Decides for lists whether the caller may see an item, with the evaluator that guards the calls. It neither waits
     /// nor records anything.
     fn may_view(&self, caller: &CallerInfo, upstream: &UpstreamId, own_name: &str, item: &str) -> Decision;
+
+    /// Looks up all that a call of `item` needs. `None` where [`Enforcement::upstream`] finds none.
+    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route>;
 
     /// Returns the one of [`Enforcement::upstreams`] with this id.
     fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>>;

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::ids::UpstreamId;
 use serde_json::value::RawValue;
 
 use crate::call::{Method, Target};
 use crate::inner::Inner;
-use crate::json::{CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, string};
+use crate::json::{CANCELLED, Kind, Line, Message, RawObject, RequestId, RpcError, code, string};
 use crate::protocol::links::{expose_content, expose_each, expose_member, expose_messages, expose_meta};
 use crate::protocol::{ListKind, expose_uri};
 use crate::session::{SERVER_REQUESTS_MAX, ServerRequest, Session};
@@ -20,7 +19,7 @@ const SAMPLING: &str = "sampling/createMessage";
 
 /// A message that is ready for the client. If it is a request, `server_request` is its number.
 pub(crate) struct Outgoing {
-    pub(crate) message: Bytes,
+    pub(crate) message: Line,
     pub(crate) server_request: Option<u64>,
 }
 
@@ -43,7 +42,7 @@ pub(crate) fn notification_out(
     connection: &Arc<Connection>,
     mut message: Message,
     progress: Option<&RawValue>,
-) -> Option<Bytes> {
+) -> Option<Line> {
     let Kind::Notification { method } = &message.kind else { return None };
     for kind in ListKind::changed_by(method) {
         connection.drop_cached_list(*kind);

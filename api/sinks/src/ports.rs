@@ -22,7 +22,8 @@ pub trait DutyPort: Send + Sync + 'static {
     /// Returns the state that this node last applied.
     fn state(&self) -> Arc<State>;
 
-    /// Watches the index last applied here. Once it shows an index, the state is at least as new.
+    /// Watches the index of applied entries, at least of those that change duties or webhooks. Once it shows an index, the
+    /// state is at least as new.
     fn applied(&self) -> watch::Receiver<u64>;
 
     /// Whether a quorum confirmed this node's state within the staleness bound (P4).

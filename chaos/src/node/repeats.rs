@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use only1mcp_cluster::{AppliedNote, ProposeError};
 use only1mcp_domain::State;
@@ -10,6 +11,7 @@ use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_enforcer::ClusterPort;
+use only1mcp_proto::codec::decode_records;
 use tokio::sync::{broadcast, watch};
 use tokio::time::{Duration, Instant, sleep};
 
@@ -26,8 +28,7 @@ pub struct RepeatingPort {
 }
 
 impl RepeatingPort {
-    fn maybe_repeat(&self, entry: &Entry) {
-        let Command::Activity(_) = &entry.command else { return };
+    fn maybe_repeat(&self, entry: &Entry, records: &Bytes) {
         let (repeated, delay) = {
             let mut rng = locked(&self.host.repeats);
             let delay = if rng.percent(50) { rng.ms(0, 40) } else { rng.ms(40, 2_000) };
@@ -37,20 +38,20 @@ impl RepeatingPort {
             return;
         }
         locked(&self.host.shared.oracle).count_fault("batch repeated");
-        let (inner, entry) = (self.inner.clone(), entry.clone());
+        let (inner, entry, records) = (self.inner.clone(), entry.clone(), records.clone());
         tokio::spawn(async move {
             sleep(delay).await;
             // The result does not matter, because the batch's sender waits for the first proposal.
-            let _ = inner.propose(entry, Instant::now() + REPEAT_WITHIN).await;
+            let _ = inner.propose_batch(entry, records, Instant::now() + REPEAT_WITHIN).await;
         });
     }
 }
 
 /// Logs a batch's ledger records and the waiting calls, for `RUST_LOG=only1mcp_chaos=debug`.
-fn log_batch(port: &RepeatingPort, entry: &Entry) {
+fn log_batch(port: &RepeatingPort, entry: &Entry, records: &Bytes) {
     let Command::Activity(batch) = &entry.command else { return };
     let state = port.inner.state();
-    let records: Vec<String> = batch.records.iter().filter_map(describe).collect();
+    let records: Vec<String> = decode_records(records).iter().flatten().filter_map(describe).collect();
     let waiters = state.ledger.waiters.iter().map(|(place, waiter)| {
         format!("{place:?} call {} of node {} until {}", waiter.call, waiter.node, waiter.until.0)
     });
@@ -110,11 +111,28 @@ impl ClusterPort for RepeatingPort {
         entry: Entry,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
-        if tracing::enabled!(tracing::Level::DEBUG) {
-            log_batch(self, &entry);
-        }
-        self.maybe_repeat(&entry);
         self.inner.propose(entry, deadline)
+    }
+
+    fn propose_batch(
+        &self,
+        entry: Entry,
+        records: Bytes,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
+        if tracing::enabled!(tracing::Level::DEBUG) {
+            log_batch(self, &entry, &records);
+        }
+        self.maybe_repeat(&entry, &records);
+        self.inner.propose_batch(entry, records, deadline)
+    }
+
+    fn is_alone(&self) -> bool {
+        self.inner.is_alone()
+    }
+
+    fn log_was_cut(&self) -> bool {
+        self.inner.log_was_cut()
     }
 
     fn read_index(&self, deadline: Instant) -> BoxFuture<'_, Option<u64>> {

@@ -1,5 +1,6 @@
 //! The scenarios: a storm of random faults, and one scenario for each danger that a particular piece of code prevents.
 
+mod alone;
 mod lease_clocks;
 mod leases;
 mod regions;
@@ -26,10 +27,11 @@ pub enum Scenario {
     Regions,
     Staleness,
     Rot,
+    Alone,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 7] = [
+    const ALL: [(Self, &'static str); 8] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -37,6 +39,7 @@ impl Scenario {
         (Self::Regions, "regions"),
         (Self::Staleness, "staleness"),
         (Self::Rot, "rot"),
+        (Self::Alone, "alone"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -89,6 +92,7 @@ impl Scenario {
             Self::Regions => regions::play(world),
             Self::Staleness => staleness::play(world),
             Self::Rot => rot::play(world),
+            Self::Alone => alone::play(world),
         }
     }
 }

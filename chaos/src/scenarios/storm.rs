@@ -10,7 +10,7 @@ use crate::node::RunningNode;
 use crate::shared::locked;
 use crate::world::{World, judge};
 
-const CALLERS: u64 = 4;
+pub const CALLERS: u64 = 4;
 const FAULTS_MS: u64 = 8_000;
 /// The time to recover after all faults have ended. A node whose log was cut at its end waits up to ten seconds for a
 /// leader before it votes again, and this may affect all three.
@@ -68,7 +68,7 @@ pub fn play(world: &mut World) {
 }
 
 /// Waits until the learner has joined, and was removed if that was planned.
-fn wait_for_learner(world: &mut World) -> bool {
+pub fn wait_for_learner(world: &mut World) -> bool {
     if !world.until(CHANGED_MS, |world| locked(&world.shared.oracle).changed) {
         if !world.shared.is_violated() {
             world.shared.violated("liveness", "a member could not be added, promoted or removed");

@@ -52,10 +52,10 @@ impl World {
         let lead_ms = HOUR_MS.saturating_sub(hour_ends_ms);
         let latency_max = rng.ms(2, 12);
         let near = options.scenario.latencies(latency_max);
-        let shape = if options.scenario == Scenario::Storm {
-            Shape::draw(options.seed, near, hour_ends_ms, &mut draws)
-        } else {
-            Shape::plain(near)
+        let shape = match options.scenario {
+            Scenario::Storm => Shape::draw(options.seed, near, hour_ends_ms, &mut draws),
+            Scenario::Alone => Shape { founders: 1, ..Shape::plain(near) },
+            _ => Shape::plain(near),
         };
         let shared = Arc::new(Shared::new(shape, budgets));
         let mut sim = turmoil::Builder::new()

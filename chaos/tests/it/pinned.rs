@@ -66,3 +66,9 @@ fn leases_break_with_full_length_or_uncounted_sleep() {
         assert!(crate::text(&output).contains("VIOLATED lease reads"), "{}", crate::text(&output));
     }
 }
+
+/// The only member's log stands for its journal, until a second node comes and after it has gone.
+#[test]
+fn a_node_alone_records_and_charges_every_call_once() {
+    crate::must_hold("--seeds 3 --jobs 1 --scenario alone");
+}

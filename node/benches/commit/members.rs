@@ -2,10 +2,11 @@
 //! between the members.
 
 use std::net::SocketAddr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use only1mcp_cluster::Background;
 use only1mcp_consensus::{Consensus, Handle, Handlers, Options, ProposeError, Seed, Stores};
 use only1mcp_domain::command::{Command, RecordCommand, Via};
 use only1mcp_domain::ids::NodeId;
@@ -13,10 +14,8 @@ use only1mcp_domain::model::NodeRole;
 use only1mcp_enforcer::{Enforcer, Parts, Service, SystemZones};
 use only1mcp_node::host::{HostClock, HostEntropy};
 use only1mcp_node::serve::ports::wall_clock::WallClock;
-use only1mcp_ports::{ConsensusPort, JournalFile};
-use only1mcp_storage::{
-    FileJournal, FileRaftLog, FileSegments, JournalOptions, RaftLogOptions, SledEngine, WriteBehind,
-};
+use only1mcp_ports::{ConsensusPort, JournalFile, Threads, run_on};
+use only1mcp_storage::{FileJournal, FileRaftLog, FileSegments, JournalOptions, RaftLogOptions, SledEngine};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 
@@ -54,9 +53,19 @@ impl Members {
                 members.register(number, address).await;
             }
             let dir = folder.join(name(number));
-            let handle = start_member(number, listener, &seeds, &dir).await;
+            // Each member has the threads of a node, until the process ends.
+            let (threads, runtimes) = Threads::start().unwrap();
+            std::mem::forget(runtimes);
+            let member = start_member(
+                number,
+                listener,
+                seeds.clone(),
+                dir.clone(),
+                Background::on(threads.background),
+            );
+            let handle = run_on(threads.consensus.clone(), member).await;
             let journal = FileJournal::open(dir.join("journal"), JournalOptions::default()).unwrap();
-            journals.push((handle.clone(), journal));
+            journals.push((handle.clone(), journal, threads.consensus));
             members.handles.push(handle.clone());
             if number == 1 {
                 let command = Command::FormCluster(form(address));
@@ -72,7 +81,7 @@ impl Members {
         let record =
             Command::Record(RecordCommand::PutUpstream { upstream: Box::new(upstream()), if_revision: None });
         members.propose(record, Via::ApiKey).await;
-        for (handle, journal) in journals {
+        for (handle, journal, consensus) in journals {
             let parts = Parts {
                 cluster: ConsensusPort::new(handle),
                 journal: Arc::new(JournalFile(Arc::new(journal))),
@@ -81,7 +90,7 @@ impl Members {
                 zones: Arc::new(SystemZones),
                 personal: Arc::new(only1mcp_cluster::NoSealing),
             };
-            members.services.push(Service::start(parts).await.unwrap());
+            members.services.push(run_on(consensus, Service::start(parts)).await.unwrap());
         }
         members
     }
@@ -119,14 +128,21 @@ impl Members {
     }
 }
 
-async fn start_member(number: u8, listener: TcpListener, seeds: &[Seed], dir: &Path) -> Handle {
+async fn start_member(
+    number: u8,
+    listener: TcpListener,
+    seeds: Vec<Seed>,
+    dir: PathBuf,
+    background: Background,
+) -> Handle {
     let address = listener.local_addr().unwrap().to_string();
     let mut options = Options::new(NodeId(u64::from(number)), name(number), address, Arc::new(WallClock));
+    options.background = background;
     // A joining member gets the addresses of the members before it.
     options.seeds = seeds.iter().take(usize::from(number) - 1).cloned().collect();
     let stores = Stores {
         log: Arc::new(FileRaftLog::open(dir.join("log"), RaftLogOptions::default()).unwrap()),
-        engine: Arc::new(WriteBehind::new(SledEngine::open(dir.join("state")).unwrap()).unwrap()),
+        engine: Arc::new(SledEngine::open(dir.join("state")).unwrap()),
         segments: Arc::new(FileSegments::open(dir.join("segments")).unwrap()),
     };
     let consensus = Consensus::start(options, stores, Arc::new(PlainTcp(number))).await.unwrap();

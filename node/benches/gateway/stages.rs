@@ -27,7 +27,7 @@ const SIGNS: [(&str, &[&str]); 9] = [
     ("answer", &["call::conclude"]),
     ("decide", &["only1mcp_enforcer", "only1mcp_ports::gateway"]),
     ("upstream", &["gateway::upstream", "call::run::exchange", "call::run::dispatch", "::client::"]),
-    ("answer", &["poll_flush", "poll_write", "write_head"]),
+    ("answer", &["poll_flush", "write_head"]),
     ("HTTP in", &["only1mcp_gateway", "hyper", "axum"]),
 ];
 /// `perf` needs a moment until it samples.

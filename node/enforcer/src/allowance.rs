@@ -109,7 +109,7 @@ impl Enforcer {
             let now = self.purse.enter(call, view.now());
             let entered = EntryGuard { purse: Some(self.purse.clone()), call };
             let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
-            let (needs, plan) = needs(&Terms { state: &state, prices: &view.prices, personal, zones, now })?;
+            let (needs, plan) = needs(&Terms { state: &state, view: &view, personal, zones, now })?;
             (now, entered, needs, plan)
         };
         if needs.is_empty() {

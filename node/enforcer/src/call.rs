@@ -13,6 +13,7 @@ use only1mcp_domain::price::{CostError, QuoteFault};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::purse::Shortage;
+use crate::routes::{Route, RouteKey};
 
 /// What the gateway knows about one request.
 #[derive(Clone, Debug)]
@@ -35,6 +36,19 @@ pub struct CallFacts {
 }
 
 impl CallFacts {
+    pub fn route_key<'a>(&'a self, upstream: &'a UpstreamId, item: &'a str) -> RouteKey<'a> {
+        let Self { key, caller_tenant, principal, project, tenant, .. } = self;
+        RouteKey {
+            key: key.as_ref(),
+            caller_tenant,
+            principal,
+            project: project.as_ref(),
+            tenant,
+            upstream,
+            item,
+        }
+    }
+
     pub(crate) fn caller(&self) -> Caller {
         Caller {
             tenant: self.caller_tenant.clone(),
@@ -58,6 +72,7 @@ pub(crate) struct Call<'a> {
     pub(crate) kind: ItemKind,
     pub(crate) item: &'a str,
     pub(crate) upstream: &'a UpstreamId,
+    pub(crate) route: &'a Route,
     pub(crate) argument_digest: Digest,
 }
 

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use only1mcp_cluster::ProposeError;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::outcome::Rejection;
@@ -39,7 +40,7 @@ pub(crate) enum Delivery {
 /// That ends the node.
 pub(crate) async fn deliver(
     parts: Parts,
-    entry: Entry,
+    (entry, records): (Entry, Bytes),
     delivery: watch::Sender<Delivery>,
     mut before: Option<watch::Receiver<Delivery>>,
 ) -> Result<(), String> {
@@ -51,7 +52,11 @@ pub(crate) async fn deliver(
                 followed = wait_for_previous(before, followed).await;
             }
             update(&delivery, Delivery::Sent(attempt, Instant::now()));
-            match parts.cluster.propose(entry.clone(), Instant::now() + PROPOSE_DEADLINE).await {
+            match parts
+                .cluster
+                .propose_batch(entry.clone(), records.clone(), Instant::now() + PROPOSE_DEADLINE)
+                .await
+            {
                 // Committed, so this node applies it in a moment. The batch is proposed again only if that takes
                 // unusually long.
                 Ok(Ok(_)) => {

@@ -27,6 +27,7 @@ use crate::pace::Paces;
 use crate::ports::Parts;
 use crate::purse::Purse;
 use crate::refusals::Fold;
+use crate::routes::Route;
 use crate::truncate::ITEM_BYTES_MAX;
 use crate::view::{View, ViewCell};
 
@@ -138,7 +139,7 @@ impl Enforcer {
 
     /// Decides on the current view. Records nothing.
     pub fn decide(&self, facts: &CallFacts, action: Action<'_>) -> Decision {
-        self.judge(&self.view(), facts).decide(action)
+        self.judge(&self.view(), facts).decide(action, None)
     }
 
     fn judge<'a>(&'a self, view: &'a View, facts: &'a CallFacts) -> Judge<'a> {
@@ -168,13 +169,31 @@ impl Enforcer {
         argument_digest: Digest,
         deadline: Instant,
     ) -> Result<Admitted, Refused> {
-        let call = Call { id: CallId(self.random()), facts, kind, item, upstream, argument_digest };
+        let route = self.view().route(facts.route_key(upstream, item));
+        self.admit_on(&route, facts, kind, argument_digest, deadline).await
+    }
+
+    /// Admits as [`Enforcer::admit`] does, on a route that the caller has looked up. It may be outdated by now.
+    pub async fn admit_on(
+        self: &Arc<Self>,
+        route: &Route,
+        facts: &CallFacts,
+        kind: ItemKind,
+        argument_digest: Digest,
+        deadline: Instant,
+    ) -> Result<Admitted, Refused> {
+        let (item, upstream) = (route.key().item, route.key().upstream);
+        // INVARIANT: P5, P7
+        if route.key() != facts.route_key(upstream, item) {
+            return Err(self.refuse(facts, kind, item, Reason::BrokenRule, None));
+        }
+        let call = Call { id: CallId(self.random()), facts, kind, item, upstream, route, argument_digest };
         let (held, evidence) = match self.allow(&call, deadline).await {
             Ok(allowed) => allowed,
-            Err(why) => return Err(self.refuse_admission(facts, kind, item, why).await),
+            Err(why) => return Err(Box::pin(self.refuse_admission(facts, kind, item, why)).await),
         };
         let admission = self.admission(&call, &held, &evidence);
-        let record = Record::Admission(Box::new(admission.clone()));
+        let (admission, record) = (admission.for_ending(), Record::Admission(Box::new(admission)));
         let Ok(mut progress) = self.intake.submit_and_follow(record, true) else {
             return Err(self.refuse(facts, kind, item, Reason::Overloaded, None));
         };
@@ -199,7 +218,7 @@ impl Enforcer {
         })?;
         let view = self.view();
         let judge = self.judge(&view, call.facts);
-        let evidence = judge.may_execute(call.item)?;
+        let evidence = judge.may_execute(call.item, &call.route.found)?;
         self.hold_by_any_path(&judge, call, evidence, deadline).await
     }
 

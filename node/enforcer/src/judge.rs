@@ -2,7 +2,7 @@
 //! nothing. INVARIANT: P4
 
 use only1mcp_cluster::PersonalPort;
-use only1mcp_domain::decide::{Action, Context, Decision, Denial, Evidence, Reason, Request};
+use only1mcp_domain::decide::{Action, Context, Decision, Denial, Evidence, Found, Reason, Request};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Quota;
 use only1mcp_domain::time::Zones;
@@ -19,12 +19,13 @@ pub(crate) struct Judge<'a> {
 
 impl<'a> Judge<'a> {
     /// Decides by policy, after checking that this node may serve the tenant.
-    pub(crate) fn decide(&self, action: Action<'a>) -> Decision {
+    pub(crate) fn decide(&self, action: Action<'a>, found: Option<&Found>) -> Decision {
         if let Err(reason) = self.personal.serves(&self.view.state, &self.facts.tenant) {
             let revision = self.view.policy.revision();
             return Decision::Deny(Denial { reason, revision, rule: None, path: None });
         }
-        self.view.policy.decide(&self.request(action))
+        let (policy, request) = (&self.view.policy, self.request(action));
+        found.map_or_else(|| policy.decide(&request), |found| policy.decide_with(found, &request))
     }
 
     /// Returns the other role paths that allow what `decided` allows.
@@ -33,8 +34,8 @@ impl<'a> Judge<'a> {
     }
 
     /// Returns the role path by which the caller may execute `item` with input of this size.
-    pub(crate) fn may_execute(&self, item: &'a str) -> Result<Evidence, NotAdmitted> {
-        let evidence = match self.decide(Action::Execute(item)) {
+    pub(crate) fn may_execute(&self, item: &'a str, found: &Found) -> Result<Evidence, NotAdmitted> {
+        let evidence = match self.decide(Action::Execute(item), Some(found)) {
             Decision::Allow(evidence) => evidence,
             Decision::Deny(denial) => return Err(denial.into()),
         };

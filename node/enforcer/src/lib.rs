@@ -32,6 +32,7 @@ mod recall;
 mod recover;
 mod refusals;
 mod refuse;
+mod routes;
 #[cfg(test)]
 mod samples;
 mod service;
@@ -48,6 +49,7 @@ pub use freshness::Freshness;
 pub use metrics::{Buckets, BucketsSnapshot, Metrics, MetricsSnapshot};
 pub use ports::{Clock, ClusterPort, Entropy, Flushed, JournalPort, JournalRecordAt, Parts};
 pub use recall::RecallUnknown;
+pub use routes::{Route, RouteKey};
 pub use service::Service;
 pub use session_permit::SessionPermit;
 pub use view::View;

@@ -1,6 +1,8 @@
 //! Determines what a call needs before it is sent: the limits it touches, their periods, and the most it may take of
 //! each. It waits for nothing and changes nothing. INVARIANT: P1, P5
 
+use std::sync::Arc;
+
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Hold;
@@ -11,17 +13,18 @@ use only1mcp_domain::ledger::{
 };
 use only1mcp_domain::limits;
 use only1mcp_domain::model::PeriodKind;
-use only1mcp_domain::price::PriceBook;
 use only1mcp_domain::time::{TimestampMs, Zones};
 
 use crate::call::{Call, NotAdmitted};
 use crate::priced::{Priced, PricedCall, TagSources, Touched, UTC};
 use crate::purse::Need;
+use crate::routes::Accounts;
+use crate::view::View;
 
 /// What the needs of calls and sessions depend on.
 pub(crate) struct Terms<'a> {
     pub(crate) state: &'a State,
-    pub(crate) prices: &'a PriceBook,
+    pub(crate) view: &'a View,
     pub(crate) personal: &'a dyn PersonalPort,
     pub(crate) zones: &'a dyn Zones,
     pub(crate) now: TimestampMs,
@@ -38,21 +41,13 @@ impl Terms<'_> {
     pub(crate) fn plan(&self, call: &Call<'_>, evidence: &Evidence) -> Result<Plan, NotAdmitted> {
         let (state, facts) = (self.state, call.facts);
         let cost_center = state.tenants.get(&facts.tenant).map_or("", |tenant| &tenant.value.cost_center);
-        let metering = self.prices.metering(&facts.tenant, call.item).cloned();
-        let found = uses(
-            state,
-            &CallUse {
-                tenant: &facts.tenant,
-                caller_tenant: &facts.caller_tenant,
-                principal: &facts.principal,
-                project: facts.project.as_ref(),
-                item: call.item,
-                upstream: call.upstream,
-                model: metering.as_ref().map_or("", |metering| &metering.model),
-                cost_center,
-                path: &evidence.path,
-            },
-        );
+        let find = || self.accounts(call, evidence, cost_center);
+        let is_current = self.view.routes.have(call.route) && self.view.routes.fit(state);
+        let Accounts { metering, limits: found, .. } =
+            match is_current.then(|| call.route.accounts.get_or_init(find)) {
+                Some(compiled) if Arc::ptr_eq(&compiled.path, &evidence.path) => compiled,
+                _ => &find(),
+            };
         let month = self.zones.period(UTC, PeriodKind::Month, self.now).ok_or(Reason::BrokenRule)?;
         // Attributes that another tenant gives its people must not appear in this tenant's records.
         let own =
@@ -68,7 +63,7 @@ impl Terms<'_> {
         let priced = Priced::of(
             PricedCall {
                 state,
-                book: self.prices,
+                book: &self.view.prices,
                 tenant: &facts.tenant,
                 item: call.item,
                 cost_center,
@@ -76,13 +71,13 @@ impl Terms<'_> {
                 month: month.start,
                 at: self.now,
             },
-            metering,
-            &found,
+            metering.clone(),
+            found,
         )?;
         let mut touched = Vec::new();
         for TouchedLimit { account, limit } in found {
             let Some(amount) = priced.most(limit.measure)? else { continue };
-            let (account, end) = self.account_now(account, &limit)?;
+            let (account, end) = self.account_now(account, limit)?;
             let hold = Hold { account, end, amount };
             touched.push(Touched { hold, measure: limit.measure, hard: limit.hard });
         }
@@ -92,22 +87,42 @@ impl Terms<'_> {
         Ok(Plan { priced, touched })
     }
 
+    fn accounts(&self, call: &Call<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
+        let (state, facts) = (self.state, call.facts);
+        let metering = self.view.prices.metering(&facts.tenant, call.item).cloned();
+        let limits = uses(
+            state,
+            &CallUse {
+                tenant: &facts.tenant,
+                caller_tenant: &facts.caller_tenant,
+                principal: &facts.principal,
+                project: facts.project.as_ref(),
+                item: call.item,
+                upstream: call.upstream,
+                model: metering.as_ref().map_or("", |metering| &metering.model),
+                cost_center,
+                path: &evidence.path,
+            },
+        );
+        Accounts { path: evidence.path.clone(), metering, limits }
+    }
+
     /// Returns the permit that one more MCP session of the tenant needs; nothing if sessions are not limited.
     pub(crate) fn session_permit(&self, tenant: &TenantId) -> Result<Vec<Need>, NotAdmitted> {
         let Some(TouchedLimit { account, limit }) = session_limit(self.state, tenant) else {
             return Ok(Vec::new());
         };
-        let (account, end) = self.account_now(account, &limit)?;
+        let (account, end) = self.account_now(&account, &limit)?;
         Ok(vec![Need { account, end, amount: 1 }])
     }
 
     /// Returns the account of the period that contains `now`: an open one, or that of the calendar.
-    fn account_now(&self, account: AccountKey, limit: &Limit) -> Result<(AccountKey, TimestampMs), Reason> {
-        if let Some((open, found)) = self.state.ledger.account_at(&account, self.now) {
+    fn account_now(&self, account: &AccountKey, limit: &Limit) -> Result<(AccountKey, TimestampMs), Reason> {
+        if let Some((open, found)) = self.state.ledger.account_at(account, self.now) {
             return Ok((open.clone(), found.end));
         }
         let period = self.zones.period(&limit.zone, limit.period, self.now).ok_or(Reason::BrokenRule)?;
-        Ok((AccountKey { start: period.start, ..account }, period.end))
+        Ok((AccountKey { start: period.start, ..account.clone() }, period.end))
     }
 }
 

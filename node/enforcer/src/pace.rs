@@ -30,8 +30,12 @@ impl Paces {
     /// not. If the future is dropped before, the bytes do not count.
     pub(crate) async fn pace(self: &Arc<Self>, state: &State, tenant: &TenantId, bytes: u64) {
         let Some(took) = time_for(state, tenant, bytes) else { return };
-        let turn = self.enter(tenant, took, Instant::now());
-        sleep_until(turn.at).await;
+        let now = Instant::now();
+        let turn = self.enter(tenant, took, now);
+        // Even a timer that is due waits for the next millisecond.
+        if turn.at > now {
+            sleep_until(turn.at).await;
+        }
         turn.complete();
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{AppliedNote, PersonalPort, ProposeError};
+use only1mcp_cluster::{AppliedNote, Background, PersonalPort, ProposeError};
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::outcome::{Outcome, Rejection};
@@ -43,6 +43,21 @@ pub trait ClusterPort: Send + Sync + 'static {
         entry: Entry,
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>>;
+    /// Proposes an entry of activity. Its records are `records`, which are encoded already.
+    fn propose_batch(
+        &self,
+        entry: Entry,
+        records: Bytes,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>>;
+    /// Whether this node leads and has no other to replicate to, so that a commit is one write to its own disk.
+    fn is_alone(&self) -> bool;
+    /// Whether the end of this node's log was cut when it started.
+    fn log_was_cut(&self) -> bool;
+    /// Where slow work runs. Enforcement shares its thread with consensus.
+    fn background(&self) -> Background {
+        Background::default()
+    }
     /// Returns a read index that a quorum confirmed after the call began, never one from a lease.
     fn read_index(&self, deadline: Instant) -> BoxFuture<'_, Option<u64>>;
 }

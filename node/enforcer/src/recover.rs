@@ -1,6 +1,6 @@
 //! Recovers the journal when the node starts. Batches that earlier incarnations did not get applied are numbered again
-//! under a new incarnation, and journaled in one record before anything is sent. Calls found open are closed as
-//! `Unknown`.
+//! under a new incarnation, and journaled in one record before anything is sent. Calls found open, in the journal or
+//! in the state, are closed as `Unknown`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use only1mcp_cluster::ProposeError;
-use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Hold, NoticeKind, Record};
+use only1mcp_domain::activity::{
+    Admission, CallOutcome, Completion, Hold, NoticeKind, Record, keeps_open_calls,
+};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::cost::{Cost, CostSource};
 use only1mcp_domain::ids::{CallId, CommandId, Digest, Incarnation};
@@ -22,7 +24,7 @@ use only1mcp_proto::codec::{decode_records, encode_records};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use crate::batcher::{approximate_bytes, node_entry};
+use crate::batcher::{approximate_bytes, is_only_member, node_entry};
 use crate::journal_record::{JournalRecord, NumberedBatch};
 use crate::ports::Parts;
 use crate::priced::UTC;
@@ -43,7 +45,8 @@ pub(crate) struct Recovered {
 /// necessary.
 /// Errors: the journal is unreadable or unwritable, or the cluster refuses the node; each ends the node.
 pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
-    let contents = JournalContents::read(&parts.journal.read_all()?)?;
+    let (journal, background) = (parts.journal.clone(), parts.cluster.background());
+    let contents = background.run(move || JournalContents::read(&journal.read_all()?)).await?;
     let incarnation = open_incarnation(parts).await?;
     // The rows on this node's disk may be as old as its journal. Only from here on does the state certainly show
     // everything that was posted.
@@ -51,8 +54,8 @@ pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
     let complete = contents.is_complete(&state, parts);
     #[cfg(feature = "mutants")]
     let complete = complete || crate::mutants::refunds();
-    let mut batches = contents.unposted(&state, parts)?;
-    let mut last = contents.notices(&state, parts);
+    let (mut last, own) = (contents.notices(&state, parts), parts.clone());
+    let mut batches = background.run(move || contents.unposted(&state, &own)).await?;
     // Last, after all records of spending. INVARIANT: P1
     last.push(Record::Restarted { complete });
     batches.push((encode_records(&last).into(), last));
@@ -192,18 +195,20 @@ impl JournalContents {
 
     /// Returns the batches that are not applied yet, and completions for calls left open. They still need new numbers.
     fn unposted(&self, state: &State, parts: &Parts) -> Result<Vec<(Bytes, Vec<Record>)>, String> {
-        if self.is_superseded(state, parts) {
-            return Ok(Vec::new());
-        }
+        let is_superseded = self.is_superseded(state, parts);
         let posted = self.posted(state, parts);
-        let mut open: BTreeMap<CallId, Box<Admission>> = BTreeMap::new();
+        let kept = state.open_calls_of(parts.cluster.node());
+        let mut open: BTreeMap<CallId, Box<Admission>> =
+            kept.map(|a| (a.call, Box::new(a.clone()))).collect();
         let mut closed = BTreeSet::new();
         let mut unposted = Vec::new();
-        for (sequence, bytes) in &self.batches {
+        for (sequence, bytes) in self.batches.iter().filter(|_| !is_superseded) {
             let records = decode_records(bytes).map_err(|e| format!("journal batch {sequence}: {e}"))?;
+            // The journal may lack the ends of such calls. The state has those that are open.
+            let is_in_state = *sequence <= posted && keeps_open_calls(&records);
             for record in &records {
                 match record {
-                    Record::Admission(a) => drop(open.insert(a.call, a.clone())),
+                    Record::Admission(a) if !is_in_state => drop(open.insert(a.call, a.clone())),
                     Record::Completion(c) => drop(closed.insert(c.call)),
                     _ => {}
                 }
@@ -253,10 +258,16 @@ impl JournalContents {
             (Some(incarnation), Some((posted_in, sequence))) => {
                 let highest = self.batches.keys().next_back().copied().unwrap_or(0);
                 // Nothing is sent between a start and its recovery record, so no newer incarnation has posted.
-                incarnation > posted_in || (incarnation == posted_in && highest >= sequence)
+                incarnation > posted_in
+                    || (incarnation == posted_in && highest >= sequence.saturating_sub(activity.unjournaled))
             }
         };
-        covers_posted && parts.journal.is_whole()
+        // A log that stood for the journal is trusted as little once it was cut.
+        let log_is_whole = !(parts.cluster.log_was_cut() && is_only_member(state, node));
+        // A batch that neither has may have been in a log that was replaced by an older one.
+        let next = self.posted(state, parts).saturating_add(1);
+        let is_gapless = self.batches.range(next..).zip(next..).all(|((sequence, _), due)| *sequence == due);
+        covers_posted && is_gapless && parts.journal.is_whole() && log_is_whole
     }
 
     /// Whether a later incarnation than the journal's has posted. Then the journal is an old copy that was put back.

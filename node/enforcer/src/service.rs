@@ -35,7 +35,11 @@ impl Service {
         let metrics = Arc::new(Metrics::default());
         let purse = Arc::new(Purse::new(parts.cluster.node(), metrics.clone()));
         let (intake, submitted) = Intake::new(parts.personal.clone());
-        let enforcer = Arc::new(Enforcer::new(parts.clone(), intake, purse.clone(), metrics.clone()));
+        let compile = {
+            let (parts, purse, metrics) = (parts.clone(), purse.clone(), metrics.clone());
+            move || Arc::new(Enforcer::new(parts, intake, purse, metrics))
+        };
+        let enforcer = parts.cluster.background().run(compile).await;
         let stop = watch::Sender::new(false);
         let mut tasks = JoinSet::new();
         tasks.spawn({

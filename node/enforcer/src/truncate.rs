@@ -29,7 +29,11 @@ pub(crate) fn truncate_texts(record: &mut Record) {
         }
         Record::NodeNotice { detail, .. } => truncate(detail, text),
         // Their names are checked or are digests within the bound.
-        Record::Ask(_) | Record::Return(_) | Record::Restarted { .. } | Record::SettledThrough(_) => {}
+        Record::Alone { .. }
+        | Record::Ask(_)
+        | Record::Return(_)
+        | Record::Restarted { .. }
+        | Record::SettledThrough(_) => {}
         Record::AuditRead(read) => {
             truncate_caller(&mut read.caller);
             truncate(&mut read.asked, text);
@@ -46,6 +50,7 @@ pub(crate) fn caller_of(record: &mut Record) -> Option<&mut Caller> {
         Record::SessionOpened(event) | Record::SessionClosed(event) => Some(&mut event.caller),
         Record::AuditRead(read) => Some(&mut read.caller),
         Record::NodeNotice { .. }
+        | Record::Alone { .. }
         | Record::Ask(_)
         | Record::Return(_)
         | Record::Restarted { .. }

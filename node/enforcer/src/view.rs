@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::ports::ClusterPort;
+use crate::routes::Routes;
 
 /// A state, and the policy and prices compiled from it.
 #[derive(Debug)]
@@ -20,6 +21,7 @@ pub struct View {
     pub state: Arc<State>,
     pub policy: Arc<CompiledPolicy>,
     pub prices: Arc<PriceBook>,
+    pub(crate) routes: Arc<Routes>,
     /// The log index up to which all of it is current.
     pub applied: u64,
     clock: LogClock,
@@ -77,6 +79,7 @@ impl ViewCell {
         let view = View {
             policy: Arc::new(CompiledPolicy::build(&state)),
             prices: Arc::new(PriceBook::of(&state)),
+            routes: Routes::of(state.clone()),
             applied,
             clock: LogClock::new(state.log_time),
             state,
@@ -101,32 +104,44 @@ impl ViewCell {
             // The index is read first, so the state is at least as new. Raft's own entries change the index but not the
             // state.
             let index = *applied.borrow_and_update();
-            self.advance(index, cluster.state());
+            self.advance(index, cluster).await;
             if applied.changed().await.is_err() {
                 return;
             }
         }
     }
 
-    fn advance(&self, applied: u64, state: Arc<State>) {
+    async fn advance(&self, applied: u64, cluster: &dyn ClusterPort) {
         let old = self.current.load_full();
         if applied == old.applied {
             return;
         }
-        let policy = if state.policy_revision == old.policy.revision() {
-            old.policy.clone()
+        let state = cluster.state();
+        let (policy, prices, routes) = if old.routes.fit(&state) {
+            (old.policy.clone(), old.prices.clone(), old.routes.clone())
         } else {
-            Arc::new(old.policy.rebuild(&state, changed_tenants(&old.state, &state).as_deref()))
-        };
-        let prices = if PriceBook::is_current(&old.state, &state) {
-            old.prices.clone()
-        } else {
-            Arc::new(PriceBook::of(&state))
+            let (old, state) = (old.clone(), state.clone());
+            cluster.background().run(move || compile(&old, state)).await
         };
         let clock = old.clock.updated(state.log_time);
-        self.current.store(Arc::new(View { state, policy, prices, applied, clock }));
+        self.current.store(Arc::new(View { state, policy, prices, routes, applied, clock }));
         self.moved.send_replace(applied);
     }
+}
+
+/// Compiles what has changed since `old`.
+fn compile(old: &View, state: Arc<State>) -> (Arc<CompiledPolicy>, Arc<PriceBook>, Arc<Routes>) {
+    let policy = if state.policy_revision == old.policy.revision() {
+        old.policy.clone()
+    } else {
+        Arc::new(old.policy.rebuild(&state, changed_tenants(&old.state, &state).as_deref()))
+    };
+    let prices = if PriceBook::is_current(&old.state, &state) {
+        old.prices.clone()
+    } else {
+        Arc::new(PriceBook::of(&state))
+    };
+    (policy, prices, Routes::of(state))
 }
 
 /// Returns the tenants whose policy changed; `None` if all may have (the operators' own tenant affects every other).

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
+use only1mcp_cluster::Background;
 use only1mcp_consensus::{AppliedNote, Handle, ProposeError};
 use only1mcp_domain::State;
 use only1mcp_domain::command::Entry;
@@ -48,6 +50,29 @@ impl ClusterPort for ConsensusPort {
         deadline: Instant,
     ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
         Box::pin(async move { self.0.propose(entry, deadline).await.map(|committed| committed.outcome) })
+    }
+
+    fn propose_batch(
+        &self,
+        entry: Entry,
+        records: Bytes,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
+        Box::pin(async move {
+            self.0.propose_batch(entry, records, deadline).await.map(|committed| committed.outcome)
+        })
+    }
+
+    fn is_alone(&self) -> bool {
+        self.0.is_alone()
+    }
+
+    fn log_was_cut(&self) -> bool {
+        self.0.log_was_cut()
+    }
+
+    fn background(&self) -> Background {
+        self.0.background().clone()
     }
 
     fn read_index(&self, deadline: Instant) -> BoxFuture<'_, Option<u64>> {

@@ -1,44 +1,86 @@
-//! The way of a request from the HTTP port to its handler. Health is served from the start, and everything else once the
-//! node is a member.
+//! The way of a request from a port to its handler, and on which threads that runs.
 
 use std::sync::{Arc, OnceLock};
 
 use axum::Router;
-use axum::body::Body;
+use axum::body::{Body, HttpBody as _};
 use axum::extract::{ConnectInfo, Request};
 use axum::http::StatusCode;
-use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse as _, Response};
-use only1mcp_tls::tls::ConnectionInfo;
+use http_body_util::{BodyExt as _, StreamBody};
+use only1mcp_gateway::Gateway;
+use only1mcp_tls::tls::Handler;
+use tokio::sync::mpsc;
+use tokio_util::task::AbortOnDropHandle;
 use tower::ServiceExt as _;
 
-/// The routes that are served once the node is a member.
-pub type Later = Arc<OnceLock<Router>>;
+use crate::threads::{Threads, run_on};
 
-/// Adds `later` to the routes that are served at once. Until it is there, `why_not` says what the node waits for.
-pub fn router(
+/// What is served once the node is a member: MCP, and all routes.
+pub type Later = Arc<OnceLock<(Gateway, Router)>>;
+
+/// The HTTP port. Health is served from the start, and until `later` is there, `why_not` says what the node waits for. MCP
+/// is answered in place, the rest in the background.
+pub fn http_port(
     health: Router,
     why_not: impl Fn() -> String + Clone + Send + Sync + 'static,
     later: Later,
-) -> Router {
+    threads: Threads,
+) -> Handler {
+    let mcp = later.clone();
     let member = move |request: Request<Body>| {
         let (later, why_not) = (later.clone(), why_not.clone());
         async move {
             match later.get() {
                 // The router's service cannot fail.
-                Some(router) => router.clone().oneshot(request).await.into_response(),
+                Some((_, router)) => router.clone().oneshot(request).await.into_response(),
                 None => (StatusCode::SERVICE_UNAVAILABLE, why_not()).into_response(),
             }
         }
     };
-    health.fallback(member).layer(from_fn(source_address))
+    let routes = Handler::from(health.fallback(member));
+    Handler::new(move |mut request, from| match mcp.get() {
+        Some((gateway, _)) if Gateway::answers(request.uri().path()) => {
+            gateway.answer(request, from.remote.ip())
+        }
+        _ => {
+            request.extensions_mut().insert(ConnectInfo(from.remote));
+            Box::pin(run_on(threads.background.clone(), routes.answer(request, from)))
+        }
+    })
 }
 
-/// Passes on the connection's address in the type that axum's handlers expect.
-async fn source_address(mut request: Request<Body>, next: Next) -> Response {
-    if let Some(info) = request.extensions().get::<ConnectionInfo>() {
-        let remote = info.remote;
-        request.extensions_mut().insert(ConnectInfo(remote));
+/// The peer port, which is served on the thread of consensus. Only Raft's short messages are answered there.
+pub fn peer_port(routes: Router, threads: Threads) -> Handler {
+    let routes = Handler::from(routes);
+    Handler::new(move |request, from| {
+        let runtime = match request.uri().path().rsplit('/').next().unwrap_or_default() {
+            "AppendEntries" | "Vote" | "PreVote" | "TransferLeader" | "Propose" | "ReadIndex" => {
+                return routes.answer(request, from);
+            }
+            "ForwardMcp" => &threads.calls,
+            _ => &threads.background,
+        };
+        let answer = routes.answer(request, from);
+        Box::pin(run_on(runtime.clone(), async { with_body_made_here(answer.await) }))
+    })
+}
+
+/// Makes the body on the current runtime, whichever thread sends it: gRPC encodes, and reads streams, only then.
+fn with_body_made_here(answer: Response) -> Response {
+    if answer.is_end_stream() {
+        return answer;
     }
-    next.run(request).await
+    answer.map(|mut body| {
+        let (sender, frames) = mpsc::channel(2);
+        let making = AbortOnDropHandle::new(tokio::spawn(async move {
+            while let Some(frame) = body.frame().await
+                && sender.send(frame).await.is_ok()
+            {}
+        }));
+        let frames = futures_util::stream::unfold((frames, making), |(mut frames, making)| async move {
+            Some((frames.recv().await?, (frames, making)))
+        });
+        Body::new(StreamBody::new(futures_util::StreamExt::fuse(frames)))
+    })
 }

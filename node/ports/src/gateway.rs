@@ -17,10 +17,10 @@ use only1mcp_domain::price::Metering;
 use only1mcp_domain::standing::{CallerId, check_tenant};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_enforcer::{Admitted, CallFacts, ClusterPort, Enforcer};
+use only1mcp_enforcer::{Admitted, CallFacts, ClusterPort, Enforcer, RouteKey};
 use only1mcp_gateway::ports::{
     AdmittedCall, CallRequest, CallerInfo, Confinement, Ending, Enforcement, Identity, Login, Receipt,
-    Refused, SessionPermit, TokenRefused,
+    Refused, Route, SessionPermit, TokenRefused,
 };
 use only1mcp_identity::{OwnTokens, Token, TokenError, Tokens};
 use only1mcp_login::Logins;
@@ -264,16 +264,18 @@ impl Enforcement for GatewayPort {
         Box::pin(async move {
             let facts =
                 CallFacts { tags: request.tags, input_bytes: request.input_bytes, ..facts(&request.caller) };
-            let admitted = self
-                .enforcer
-                .admit(
+            let Some(route) = request.compiled.downcast_ref() else {
+                return Err(self.enforcer.refuse(
                     &facts,
                     request.kind,
                     &request.item,
-                    &request.upstream,
-                    request.argument_digest,
-                    request.deadline,
-                )
+                    Reason::BrokenRule,
+                    None,
+                ));
+            };
+            let admitted = self
+                .enforcer
+                .admit_on(route, &facts, request.kind, request.argument_digest, request.deadline)
                 .await?;
             let call: Arc<dyn AdmittedCall> = Arc::new(Call(admitted));
             Ok(call)
@@ -325,6 +327,24 @@ impl Enforcement for GatewayPort {
 
     fn may_view(&self, caller: &CallerInfo, _upstream: &UpstreamId, _own_name: &str, item: &str) -> Decision {
         self.enforcer.decide(&facts(caller), Action::View(item))
+    }
+
+    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route> {
+        let Identity { tenant: caller_tenant, principal, key } = &caller.identity;
+        let (key, project, tenant) = (Some(key), caller.project.as_ref(), &caller.tenant);
+        let route = self.enforcer.view().route(RouteKey {
+            key,
+            caller_tenant,
+            principal,
+            project,
+            tenant,
+            upstream,
+            item,
+        });
+        if route.upstream.get().is_none() {
+            let _ = route.upstream.set(self.upstream(tenant, upstream)?);
+        }
+        Some(Route { upstream: route.upstream.get()?.clone(), compiled: route })
     }
 
     fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {

@@ -7,13 +7,15 @@ mod gateway;
 mod home;
 mod journal;
 mod login;
+mod threads;
 
 pub use cluster::ConsensusPort;
-pub use front::{Later, router};
+pub use front::{Later, http_port, peer_port};
 pub use gateway::GatewayPort;
 pub use home::{ForwardService, PeerHomes};
 pub use journal::JournalFile;
 pub use login::LoginCluster;
+pub use threads::{Runtimes, Threads, run_on};
 
 /// The allocator of every program with a node in it. The system's took a fifth of a node's time.
 #[global_allocator]

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use anyhow::Context as _;
 use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{ClientIdentity, Ports, SourceAddress};
+use only1mcp_cluster::Background;
 use only1mcp_consensus::{
     Connector, Consensus, Handle, Handlers, Options, PeerIdentity, PeerIo, PeerTarget, StartError, Stores,
     Vitals, VitalsSource,
@@ -18,7 +19,7 @@ use only1mcp_gateway::Gateway;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_keys::TenantKeys;
 use only1mcp_ports::{
-    ConsensusPort, ForwardService, GatewayPort, JournalFile, Later, LoginCluster, PeerHomes,
+    ConsensusPort, ForwardService, GatewayPort, JournalFile, Later, LoginCluster, PeerHomes, Threads, run_on,
 };
 use only1mcp_proofs::SigningKey;
 use only1mcp_storage::{DataFolder, Engine, FileSegments, Journal, Key32, RaftLog, Segments, free_bytes};
@@ -170,6 +171,7 @@ pub struct Joined {
     log: Arc<dyn RaftLog>,
     journal: Arc<dyn Journal>,
     forwarded: ForwardService,
+    threads: Threads,
     checkpoints: Arc<Checkpoints>,
     vitals: Arc<OnceLock<Arc<Enforcer>>>,
     tasks: JoinSet<()>,
@@ -185,7 +187,7 @@ impl Joined {
         (store, generations): (GenerationStore, BTreeMap<u32, Key32>),
         identity: &mut Identity,
         (peer_keeper, certificates): (&Arc<Keeper>, &Certificates),
-        stop: &CancellationToken,
+        (threads, stop): (&Threads, &CancellationToken),
     ) -> anyhow::Result<Self> {
         let engine = stores::engine(folder, keys)?;
         let log = stores::log(folder.log(), keys)?;
@@ -201,7 +203,8 @@ impl Joined {
         let key = proofs::signing_key(folder, keys)?;
         let record = proofs::Record::open(folder.clone())?;
         let signer = key.clone();
-        let consensus = start_consensus(config, folder, identity, stores, (connector, signer)).await?;
+        let consensus =
+            start_consensus(config, folder, identity, stores, (connector, signer), threads).await?;
         let handle = consensus.handle();
         let checkpoints = Arc::new(Checkpoints::open(handle.clone(), key, record));
         let tenants = (TenantKeys::of(&config.keys).await?, config.region.clone());
@@ -228,7 +231,7 @@ impl Joined {
             // INVARIANT: P6
             leadership::transfer_leadership(&handle).await;
         }
-        serve_peers(config, &consensus, handlers, peer_keeper, &ports_stop, &mut tasks).await?;
+        serve_peers(config, &consensus, handlers, peer_keeper, threads, &ports_stop, &mut tasks).await?;
         Ok(Self {
             handle,
             personal,
@@ -237,6 +240,7 @@ impl Joined {
             log,
             journal,
             forwarded,
+            threads: threads.clone(),
             checkpoints,
             vitals,
             tasks,
@@ -262,7 +266,9 @@ impl Joined {
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
         };
-        let service = Service::start(parts).await.map_err(|why| anyhow::anyhow!(why))?;
+        let service = run_on(self.threads.consensus.clone(), Service::start(parts))
+            .await
+            .map_err(|why| anyhow::anyhow!(why))?;
         let enforcer = service.enforcer();
         let _ = self.vitals.set(enforcer.clone());
         if let Some(rotation) = self.personal.rotation() {
@@ -308,7 +314,7 @@ impl Joined {
         let witnesses = proofs::Witnesses::new(outside.clone(), &config.witnesses, alarm)?;
         self.tasks.spawn(proofs::run(self.checkpoints.clone(), witnesses));
         self.tasks.spawn(proofs::publish_key(self.handle.clone(), self.checkpoints.key.clone()));
-        let runner = duties::start(&self.handle, &enforcer, outside, &mut self.tasks);
+        let runner = duties::start(&self.handle, &enforcer, outside, &self.threads, &mut self.tasks);
         let followed = Arc::new(FolderStatus::default());
         let sources = metrics::Sources {
             enforcer: enforcer.clone(),
@@ -321,7 +327,7 @@ impl Joined {
             folder: config.data_dir.clone(),
             followed: followed.clone(),
         };
-        let _ = later.set(gateway.router().merge(login).merge(metrics::router(sources)));
+        let _ = later.set((gateway.clone(), gateway.router().merge(login).merge(metrics::router(sources))));
         let ports = Ports {
             cluster: Arc::new(AdminCluster {
                 handle: self.handle.clone(),
@@ -440,6 +446,7 @@ async fn start_consensus(
     identity: &mut Identity,
     stores: Stores,
     (connector, signer): (Arc<dyn Connector>, Arc<SigningKey>),
+    threads: &Threads,
 ) -> anyhow::Result<Consensus> {
     let mut options =
         Options::new(NodeId(identity.node), config.name.clone(), config.peer_address(), Arc::new(WallClock));
@@ -450,6 +457,7 @@ async fn start_consensus(
     }
     options.timing = timing_change::configured(config).unwrap_or(identity.timing());
     identity.runs_with(options.timing, folder)?;
+    options.background = Background::on(threads.background.clone());
     options.seeds = identity.seeds();
     options.signer = Some(signer);
     options.scrub_bytes_per_second = config.scrub_bytes_per_second;
@@ -461,14 +469,17 @@ async fn start_consensus(
     if let Some(entries) = test_setting("ONLY1MCP_TEST_SNAPSHOT_ENTRIES") {
         (options.snapshot_every_entries, options.keep_entries) = (entries, entries);
     }
-    match Consensus::start(options.clone(), stores.clone(), connector.clone()).await {
+    let start = |options| {
+        run_on(threads.consensus.clone(), Consensus::start(options, stores.clone(), connector.clone()))
+    };
+    match start(options.clone()).await {
         Err(StartError::Timing { replicated, .. }) => {
             timing_change::refuse_different_timing(config, replicated)?;
             tracing::info!(?replicated, "taking over the cluster's times");
             identity.runs_with(replicated, folder)?;
             options.promised_ms_max = identity.promised_ms_max;
             options.timing = replicated;
-            Ok(Consensus::start(options, stores, connector).await?)
+            Ok(start(options).await?)
         }
         started => Ok(started?),
     }
@@ -495,6 +506,7 @@ async fn serve_peers(
     consensus: &Consensus,
     handlers: Handlers,
     keeper: &Arc<Keeper>,
+    threads: &Threads,
     stop: &CancellationToken,
     tasks: &mut JoinSet<()>,
 ) -> anyhow::Result<()> {
@@ -502,6 +514,7 @@ async fn serve_peers(
     let server_tls = ServerTls::new(keeper.clone(), ClientCertificate::Required, &["h2"])?;
     let admit =
         Arc::new(|identity: Option<&CertIdentity>| matches!(identity, Some(CertIdentity::Node { .. })));
+    let _with_consensus = threads.consensus.enter();
     let incoming = tls::accept(listener, Some(server_tls), admit, AcceptLimits::default(), stop.clone());
     let service = tonic::service::interceptor::InterceptedService::new(
         consensus.peer_service(handlers),
@@ -514,7 +527,7 @@ async fn serve_peers(
             _ => Err(Status::unauthenticated("a node's certificate is needed")),
         },
     );
-    let routes = Routes::new(service).into_axum_router();
+    let routes = only1mcp_ports::peer_port(Routes::new(service).into_axum_router(), threads.clone());
     let limits = tls::HttpLimits { streams_max: STREAMS_MAX, ..tls::HttpLimits::default() };
     tasks.spawn(tls::serve_http(incoming, routes, limits, stop.clone()));
     Ok(())
@@ -536,7 +549,7 @@ async fn serve_admin(
     let routes = routes.into_axum_router();
     let second_factor = config.admin.certificates_are_second_factor;
     let routes = routes.layer(axum::middleware::from_fn_with_state(second_factor, identify));
-    tasks.spawn(tls::serve_http(incoming, routes, tls::HttpLimits::default(), stop.clone()));
+    tasks.spawn(tls::serve_http(incoming, routes.into(), tls::HttpLimits::default(), stop.clone()));
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-use only1mcp_ports::Later;
+use only1mcp_ports::{Later, Threads};
 use only1mcp_storage::{DataFolder, StorageError};
 
 use crate::config::NodeConfig;
@@ -50,7 +50,10 @@ pub enum Next {
 pub async fn run(config: NodeConfig, until_stdin_closes: bool) -> anyhow::Result<Next> {
     telemetry::start(&config.log)?;
     let folder = config.data_dir.clone();
-    Box::pin(run_node(config, until_stdin_closes)).await.map_err(|error| add_doctor_hint(error, &folder))
+    let (threads, runtimes) = Threads::start()?;
+    let ended = Box::pin(run_node(config, threads, until_stdin_closes)).await;
+    runtimes.end().await;
+    ended.map_err(|error| add_doctor_hint(error, &folder))
 }
 
 /// Adds to an error about damaged files that `only1mcp doctor` explains what the damage means.
@@ -70,7 +73,7 @@ fn add_doctor_hint(error: anyhow::Error, folder: &Path) -> anyhow::Error {
     ))
 }
 
-async fn run_node(config: NodeConfig, until_stdin_closes: bool) -> anyhow::Result<Next> {
+async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool) -> anyhow::Result<Next> {
     let folder = DataFolder::open(&config.data_dir)?;
     offline::refuse_unfinished(&folder)?;
     first_entry::check_certificate(&config)?;
@@ -83,7 +86,7 @@ async fn run_node(config: NodeConfig, until_stdin_closes: bool) -> anyhow::Resul
         if until_stdin_closes { signals::ended_or_stdin_closed().await } else { signals::ended().await }
     };
     let mut ended = Box::pin(ended);
-    let mut node = Node::open(config, folder, stop.clone()).await?;
+    let mut node = Node::open(config, folder, threads, stop.clone()).await?;
     let joined_member = tokio::select! {
         joined = node.become_member() => Some(joined?),
         () = &mut ended => None,
@@ -110,6 +113,7 @@ struct Node {
     stop: CancellationToken,
     readiness: Readiness,
     later: Later,
+    threads: Threads,
     peer_keeper: Arc<Keeper>,
     admin_keeper: Arc<Keeper>,
     authorities: Authorities,
@@ -118,7 +122,12 @@ struct Node {
 }
 
 impl Node {
-    async fn open(config: NodeConfig, folder: DataFolder, stop: CancellationToken) -> anyhow::Result<Self> {
+    async fn open(
+        config: NodeConfig,
+        folder: DataFolder,
+        threads: Threads,
+        stop: CancellationToken,
+    ) -> anyhow::Result<Self> {
         let authorities = Authorities::read(&config)?;
         let certificates = Certificates::default();
         let peer_keeper = keeper("peer", &config.peer.tls, &certificates, &stop).await?;
@@ -127,7 +136,7 @@ impl Node {
         let socket = ControlSocket::open(&config.control_socket(), sender)?;
         let readiness = Readiness::new(Phase::Starting, certificates.clone());
         let later = Later::default();
-        serve_front(&config, &readiness, &later, &stop).await?;
+        serve_front(&config, &readiness, &later, &threads, &stop).await?;
         tokio::spawn(certificates.watch());
         Ok(Self {
             config,
@@ -136,6 +145,7 @@ impl Node {
             stop,
             readiness,
             later,
+            threads,
             peer_keeper,
             admin_keeper,
             authorities,
@@ -178,7 +188,7 @@ impl Node {
             (store, generations),
             &mut identity,
             (&self.peer_keeper, self.readiness.certificates()),
-            &self.stop,
+            (&self.threads, &self.stop),
         )
         .await?;
         if identity.is_founder() && self.config.join.is_none() {
@@ -398,6 +408,7 @@ async fn serve_front(
     config: &NodeConfig,
     readiness: &Readiness,
     later: &Later,
+    threads: &Threads,
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
     let listener = listen(config.http.listen, "http").await?;
@@ -408,12 +419,14 @@ async fn serve_front(
         }
         None => None,
     };
+    let _with_calls = threads.calls.enter();
     let incoming =
         tls::accept(listener, server_tls, Arc::new(|_| true), AcceptLimits::default(), stop.clone());
     let waits = readiness.clone();
     let why_not =
         move || format!("not ready: the node {}\n", waits.why_not().unwrap_or_else(|| "starts".to_owned()));
-    let router = only1mcp_ports::router(health::router(readiness.clone()), why_not, later.clone());
-    tokio::spawn(tls::serve_http(incoming, router, tls::HttpLimits::default(), stop.clone()));
+    let handler =
+        only1mcp_ports::http_port(health::router(readiness.clone()), why_not, later.clone(), threads.clone());
+    tokio::spawn(tls::serve_http(incoming, handler, tls::HttpLimits::default(), stop.clone()));
     Ok(())
 }

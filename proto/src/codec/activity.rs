@@ -2,6 +2,7 @@
 //! bytes.
 
 use bytes::Buf;
+use bytes::Bytes;
 use only1mcp_domain::activity::{
     Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal, SessionEvent,
     Unauthenticated,
@@ -15,8 +16,8 @@ use prost::encoding::{DecodeContext, WireType, decode_key, skip_field};
 
 use super::error::{DecodeError, Problem};
 use super::parts::{
-    Decoded, Raw as _, Text as _, enumeration, message, optional_raw, optional_text, parsed, raw, record,
-    required, text, text_list, wire_enum, write_list, write_text,
+    Decoded, Raw as _, Text as _, enumeration, optional_raw, optional_text, parsed, raw, record, required,
+    text, text_list, wire_enum, write_list, write_text,
 };
 use crate::log::record::Kind;
 use crate::{log, model};
@@ -32,18 +33,40 @@ wire_enum!(
 
 /// Encodes the records of a batch. These bytes are journaled, and their SHA3-256 hash is the batch's digest.
 pub fn encode_records(records: &[Record]) -> Vec<u8> {
-    log::Records { records: records.iter().map(Into::into).collect() }.encode_to_vec()
+    // As `log::Records`, one at a time: each is converted in memory that the one before has just left.
+    let mut bytes = Vec::with_capacity(records.len() * 384);
+    for record in records {
+        prost::encoding::message::encode(1, &log::Record::from(record), &mut bytes);
+    }
+    bytes
 }
 
 /// Reads what [`encode_records`] wrote.
 pub fn decode_records(bytes: &[u8]) -> Result<Vec<Record>, DecodeError> {
-    let found = count_records(bytes)?;
-    if found > limits::BATCH_RECORDS_MAX {
-        let (found, max) = (found as u64, limits::BATCH_RECORDS_MAX as u64);
-        return Err(DecodeError::new("Batch.records", Problem::TooLarge { found, max }));
+    read_records(Bytes::copy_from_slice(bytes))
+}
+
+/// Reads `log::Records` one at a time. Their ids and digests are not copied on the way.
+fn read_records(mut bytes: Bytes) -> Result<Vec<Record>, DecodeError> {
+    let found = count_records(&bytes)?;
+    for (found, max) in [(found, limits::BATCH_RECORDS_MAX), (bytes.len(), limits::BATCH_BYTES_MAX)] {
+        if found > max {
+            return Err(DecodeError::new(
+                "Batch.records",
+                Problem::TooLarge { found: found as u64, max: max as u64 },
+            ));
+        }
     }
-    let wire: log::Records = message("Batch.records", bytes, limits::BATCH_BYTES_MAX)?;
-    wire.records.into_iter().map(TryInto::try_into).collect()
+    let malformed = |error| DecodeError::invalid("Batch.records", error);
+    let (mut records, mut wire) = (Vec::with_capacity(found), log::Records::default());
+    while bytes.has_remaining() {
+        let (tag, wire_type) = decode_key(&mut bytes).map_err(malformed)?;
+        wire.merge_field(tag, wire_type, &mut bytes, DecodeContext::default()).map_err(malformed)?;
+        if let Some(record) = wire.records.pop() {
+            records.push(record.try_into()?);
+        }
+    }
+    Ok(records)
 }
 
 /// Counts records without decoding them, because an empty record has two bytes here and hundreds in memory.
@@ -79,7 +102,7 @@ impl TryFrom<log::Batch> for Batch {
             incarnation: Incarnation(wire.incarnation),
             sequence: wire.sequence,
             digest: raw("Batch.digest", &wire.digest)?,
-            records: decode_records(&wire.records)?,
+            records: read_records(wire.records)?,
         })
     }
 }
@@ -97,6 +120,7 @@ impl From<&Record> for log::Record {
             Record::Ask(ask) => Kind::Ask((&**ask).into()),
             Record::Return(parts) => Kind::Returned(super::ledger::write_returned(parts)),
             Record::Restarted { complete } => Kind::Restarted(*complete),
+            Record::Alone { journaled } => Kind::Alone(*journaled),
             Record::SettledThrough(at) => Kind::SettledThroughMs(at.0),
             Record::NodeNotice { kind, detail } => Kind::NodeNotice(log::NodeNotice {
                 kind: log::NoticeKind::from(*kind).into(),
@@ -125,6 +149,7 @@ impl TryFrom<log::Record> for Record {
             Kind::Ask(ask) => Self::Ask(Box::new(ask.try_into()?)),
             Kind::Returned(returned) => Self::Return(super::ledger::read_returned(returned)?),
             Kind::Restarted(complete) => Self::Restarted { complete },
+            Kind::Alone(journaled) => Self::Alone { journaled },
             Kind::SettledThroughMs(at) => Self::SettledThrough(TimestampMs(at)),
             Kind::NodeNotice(notice) => Self::NodeNotice {
                 kind: enumeration::<log::NoticeKind, _>("NodeNotice.kind", notice.kind)?,

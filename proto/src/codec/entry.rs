@@ -19,6 +19,18 @@ pub fn encode_entry(entry: &Entry) -> Vec<u8> {
     log::Entry::from(entry).encode_to_vec()
 }
 
+/// Encodes an entry of activity, whose records are `records` as `encode_records` wrote them.
+pub fn encode_batch_entry(entry: &Entry, records: Bytes) -> Vec<u8> {
+    let mut wire = log::Entry::from(entry);
+    if let Some(log::Command { kind: Some(log::command::Kind::Activity(batch)) }) = &mut wire.command {
+        batch.records = records;
+    }
+    // With room for the origin.
+    let mut bytes = Vec::with_capacity(wire.encoded_len() + 128);
+    wire.encode_raw(&mut bytes);
+    bytes
+}
+
 /// Reads what [`encode_entry`] wrote. A proposer first decodes its own bytes with it, because an entry that cannot be
 /// decoded would stop every node that has to apply it.
 pub fn decode_entry(bytes: &[u8]) -> Result<Entry, DecodeError> {

@@ -28,7 +28,7 @@ mod row;
 mod subject;
 
 pub use activity::{decode_records, encode_records};
-pub use entry::{append_origin, decode_entry, encode_command, encode_entry};
+pub use entry::{append_origin, decode_entry, encode_batch_entry, encode_command, encode_entry};
 pub use error::{DecodeError, Problem};
 pub use outcome::{decode_outcome, encode_outcome};
 pub use plain::HIDDEN_SECRET;

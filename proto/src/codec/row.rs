@@ -67,6 +67,7 @@ fn write(row: &RowValue) -> Option<Kind> {
             incarnation: activity.incarnation,
             last_sequence: activity.last_sequence,
             journal_sealed: activity.journal_sealed,
+            unjournaled: activity.unjournaled,
         }),
         RowValue::Batch { node, seen } => Kind::Batch(log::BatchRow {
             node: node.0,
@@ -86,6 +87,9 @@ fn write(row: &RowValue) -> Option<Kind> {
             Kind::ClosedSession(log::ClosedSessionRow { id: id.to_wire(), expires_at_ms: expires_at.0 })
         }
         RowValue::Clock { node, at } => Kind::Clock(log::ClockRow { node: node.0, at_ms: at.0 }),
+        RowValue::OpenCall { node, admission } => {
+            Kind::OpenCall(log::OpenCallRow { node: node.0, admission: Some((&**admission).into()) })
+        }
         RowValue::Audit(event) => Kind::Audit(event.into()),
         RowValue::Account { key, account } => Kind::Account(ledger::write_account(key, account)),
         RowValue::Waiter { place, waiter } => Kind::Waiter(ledger::write_waiter(*place, waiter)),
@@ -138,6 +142,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
             incarnation: r.incarnation,
             last_sequence: r.last_sequence,
             journal_sealed: r.journal_sealed,
+            unjournaled: r.unjournaled,
         }),
         Kind::Batch(r) => RowValue::Batch {
             node: NodeId(r.node),
@@ -162,6 +167,10 @@ fn read(kind: Kind) -> Decoded<RowValue> {
             expires_at: TimestampMs(r.expires_at_ms),
         },
         Kind::Clock(r) => RowValue::Clock { node: NodeId(r.node), at: TimestampMs(r.at_ms) },
+        Kind::OpenCall(r) => RowValue::OpenCall {
+            node: NodeId(r.node),
+            admission: std::sync::Arc::new(required("OpenCallRow.admission", r.admission)?.try_into()?),
+        },
         Kind::Audit(r) => RowValue::Audit(r.try_into()?),
         Kind::Account(r) => ledger::read_account(r)?,
         Kind::Waiter(r) => ledger::read_waiter(r)?,

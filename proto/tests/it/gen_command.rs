@@ -89,6 +89,7 @@ impl Gen {
         entries.extend(self.change_entries());
         entries.extend(self.token_entries());
         entries.extend(self.people_entries());
+        entries.push(self.alone_entry());
         entries
     }
 

@@ -34,6 +34,7 @@ impl Gen {
         all.extend(self.change_rows());
         all.extend(self.token_rows());
         all.extend(self.people_rows());
+        all.extend(self.alone_rows());
         all
     }
 
@@ -69,6 +70,7 @@ impl Gen {
                 incarnation: self.number(),
                 last_sequence: self.number(),
                 journal_sealed: self.flag(),
+                unjournaled: 0,
             }),
             RowValue::Batch {
                 node: self.node_id(),

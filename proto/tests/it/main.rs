@@ -11,6 +11,7 @@
 
 mod descriptors;
 mod gen_activity;
+mod gen_alone;
 mod gen_command;
 mod gen_cost;
 mod gen_epoch;

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use only1mcp_domain::audit::AuditEvent;
-use only1mcp_domain::command::Entry;
+use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::Upstream;
 use only1mcp_proto::codec::{
-    append_origin, decode_entry, decode_outcome, decode_records, decode_row, encode_entry, encode_outcome,
-    encode_records, encode_row,
+    append_origin, decode_entry, decode_outcome, decode_records, decode_row, encode_batch_entry,
+    encode_entry, encode_outcome, encode_records, encode_row,
 };
 use only1mcp_proto::{log, model};
 
@@ -27,6 +27,11 @@ fn entries_survive_a_round_trip() {
             let bytes = encode_entry(&entry);
             assert_eq!(decode_entry(&bytes).unwrap(), entry);
             assert_eq!(encode_entry(&entry.clone()), bytes, "equal values, equal bytes");
+            let mut emptied = entry.clone();
+            if let Command::Activity(batch) = &mut emptied.command {
+                let journaled = encode_records(&std::mem::take(&mut batch.records));
+                assert_eq!(encode_batch_entry(&emptied, journaled.into()), bytes);
+            }
             let Some(origin) = &entry.origin else { continue };
             let mut proposed = encode_entry(&Entry { origin: None, ..entry.clone() });
             append_origin(&mut proposed, origin);
@@ -96,7 +101,8 @@ fn every_kind_is_generated() {
     let rows = g.rows().iter().map(|row| first(encode_row(row))).collect();
     assert_eq!(declared("Row"), rows);
     let record = |record: &_| first(prost::Message::encode_to_vec(&log::Record::from(record)));
-    assert_eq!(declared("Record"), g.records().iter().map(record).collect());
+    let alone = [only1mcp_domain::activity::Record::Alone { journaled: true }];
+    assert_eq!(declared("Record"), g.records().iter().chain(&alone).map(record).collect());
     let rejection = |rejection: &_| first(prost::Message::encode_to_vec(&log::Rejection::from(rejection)));
     assert_eq!(declared("Rejection"), g.rejections().iter().map(rejection).collect());
     let mut outcomes = g.outcomes();

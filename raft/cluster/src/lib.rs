@@ -1,15 +1,17 @@
 //! The interface between the cluster and the packages above it: what proposals, reads and changes of the membership give
 //! or why they give nothing, what an applied entry changed, and what a call gets from enforcement.
 //!
-//! Data, and the one port to personal data. Consensus, enforcement and the gateway fill it in, and none of them is known
-//! here.
+//! Data, the one port to personal data, and where slow work runs. Consensus, enforcement and the gateway fill it in, and
+//! none of them is known here.
 
+mod background;
 mod calls;
 mod notes;
 mod personal;
 mod proposals;
 mod reads;
 
+pub use background::Background;
 pub use calls::{Recalled, Receipt, Refused, Used};
 pub use notes::{AppliedNote, BatchNote};
 pub use personal::{NoSealing, NotSealed, Opened, PersonalPort, Sealing, WrappedGenerationKey};

@@ -87,7 +87,7 @@ impl Consensus {
         // The promises this node made before its restart were made with the times it ran with then.
         let promised_ms = options.timing.election_ms_max.max(options.promised_ms_max);
         let mut opened = store::open(&stores, promised_ms, Instant::now())?;
-        let links = Arc::new(Links::new(connector, options.timing));
+        let links = Arc::new(Links::new(connector, options.timing, &options.background));
         if let Some(purged) = opened.needs_snapshot {
             restore_rows(&options, &stores, &links, purged).await?;
             opened = store::open(&stores, promised_ms, Instant::now())?;
@@ -105,13 +105,15 @@ impl Consensus {
         ));
         let tree = Arc::new(Tree::load(Arc::clone(&trail)).map_err(OpenError::from)?);
         let guard = PurgeGuard { trail: Arc::clone(&trail) };
-        let log = LogStore::new(Arc::clone(&stores.log), opened.durable.clone(), Some(guard));
+        let log = LogStore::new(Arc::clone(&stores.log), opened.durable.clone(), Some(guard))
+            .with_background(options.background.clone());
         let machine = StateMachine::new(
             Arc::clone(&trail),
             opened.loaded,
             Arc::clone(&published),
             Some(opened.durable),
         )
+        .with_background(options.background.clone())
         .with_digests_every(options.digest_every_entries)
         .with_feature_level_max(options.feature_level_max);
         let promises = Arc::new(Promises::default());
@@ -149,6 +151,7 @@ impl Consensus {
             directory,
             links,
             gate,
+            log_was_cut: stores.log.cut_at_open().is_some(),
             suspend_detector,
             promises,
             stability: MemberStability::default(),
@@ -160,6 +163,8 @@ impl Consensus {
         };
         let handle = Handle::new(shared);
         let mut tasks = JoinSet::new();
+        let background = handle.background().runtime();
+        let _in_background = background.enter();
         tasks.spawn(finish_removals::run(handle.downgrade()));
         tasks.spawn(compare_states::run(handle.downgrade()));
         tasks.spawn(leader_preference::run(handle.downgrade()));

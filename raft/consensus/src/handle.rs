@@ -3,7 +3,7 @@
 use std::mem;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use only1mcp_cluster::{AppliedNote, Scrub};
+use only1mcp_cluster::{AppliedNote, Background, Scrub};
 use only1mcp_domain::State;
 use only1mcp_domain::audit::SealedEvent;
 use only1mcp_domain::cost::CostRecord;
@@ -42,6 +42,7 @@ pub(crate) struct Shared {
     pub directory: Arc<Directory>,
     pub links: Arc<Links>,
     pub gate: Arc<VoteGate>,
+    pub log_was_cut: bool,
     pub suspend_detector: SuspendDetector,
     pub promises: Arc<Promises>,
     pub stability: MemberStability,
@@ -143,6 +144,27 @@ impl Handle {
         self.shared.published.applied()
     }
 
+    /// Watches as [`Handle::applied`] does, but is not woken by activity and ticks.
+    pub fn administered(&self) -> watch::Receiver<u64> {
+        self.shared.published.administered()
+    }
+
+    pub fn background(&self) -> &Background {
+        &self.shared.options.background
+    }
+
+    /// Whether this node leads, and Raft knows no other member.
+    pub fn is_alone(&self) -> bool {
+        let (metrics, node) = (self.raft().server_metrics(), self.node().0);
+        let metrics = metrics.borrow_watched();
+        metrics.current_leader == Some(node) && metrics.membership_config.nodes().all(|(id, _)| *id == node)
+    }
+
+    /// Whether the end of this node's log was cut when it started.
+    pub fn log_was_cut(&self) -> bool {
+        self.shared.log_was_cut
+    }
+
     /// Subscribes to one note per applied entry, in order. A receiver that falls more than `limits::APPLIED_NOTES_MAX`
     /// behind gets a `Lagged` error, and a note may ask for a resync. In both cases it must read the state instead.
     pub fn notes(&self) -> broadcast::Receiver<Arc<AppliedNote>> {
@@ -217,7 +239,7 @@ impl Handle {
         to: &RowKey,
         limit: usize,
     ) -> Result<Vec<CostRecord>, crate::store::rows::LoadError> {
-        crate::store::rows::cost_records(self.shared.trail.engine(), from, to, limit)
+        crate::store::rows::cost_records(&self.shared.trail, from, to, limit)
     }
 
     /// Returns the leader, as far as this node knows.
@@ -263,12 +285,18 @@ impl Handle {
     /// Waits until this node has stopped for good, and returns the reason: an I/O error, an entry that cannot be
     /// applied, or [`Handle::shutdown`].
     pub async fn stopped(&self) -> String {
-        let mut metrics = self.raft().metrics();
+        // These metrics end with Raft, and unlike the others do not change with each entry.
+        let mut metrics = self.raft().server_metrics();
         loop {
             if let Some(why) = self.stopped_because() {
                 return why;
             }
-            if metrics.changed().await.is_err() {
+            let has_ended = tokio::select! {
+                biased;
+                () = self.shared.published.failed() => true,
+                changed = metrics.changed() => changed.is_err(),
+            };
+            if has_ended {
                 return self.stopped_because().unwrap_or_else(|| "raft has ended".into());
             }
         }
@@ -287,12 +315,14 @@ impl Handle {
         }
         let mut tasks = mem::take(&mut *self.shared.tasks.lock().unwrap_or_else(PoisonError::into_inner));
         tasks.shutdown().await;
-        self.shared.trail.engine().sync()
+        self.shared.trail.store()
     }
 
     /// Takes a snapshot point now. The log entries before it are purged, except the newest ones
     /// (`Options::keep_entries`).
     pub async fn snapshot_now(&self) -> Result<(), String> {
+        let trail = self.trail();
+        self.background().run(move || trail.store()).await.map_err(|error| error.to_string())?;
         self.raft().trigger().snapshot().await.map_err(|fatal| fatal.to_string())
     }
 }

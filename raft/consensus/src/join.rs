@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_cluster::Background;
 use only1mcp_proto::peer;
 use tokio::time::{Instant, timeout_at};
 use tonic::Status;
@@ -18,7 +19,7 @@ pub async fn ask_to_join(
     request: peer::JoinRequest,
     deadline: Instant,
 ) -> Result<peer::JoinResponse, Status> {
-    let links = Links::new(connector, Timing::default());
+    let links = Links::new(connector, Timing::default(), &Background::default());
     let target = PeerTarget { node: None, name: String::new(), address };
     let mut client = links.client(&target, Lane::Calls);
     match timeout_at(deadline, client.join(request)).await {

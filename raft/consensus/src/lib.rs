@@ -9,7 +9,7 @@
 //! explains why a restarted voter does not vote at once.
 //!
 //! All timing goes through tokio, and no thread is started here, so that a simulator can run many nodes in one thread.
-//! Calls into the stores are made directly and may block for as long as the disk takes.
+//! What may wait for a disk runs in [`Options::background`], which in a simulation is the caller's thread.
 
 mod backup;
 mod compare_states;

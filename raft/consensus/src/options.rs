@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use only1mcp_cluster::Background;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ClusterSettings;
@@ -86,6 +87,8 @@ pub struct Options {
     pub signer: Option<Arc<SigningKey>>,
     /// How fast the scrubber reads this node's disk to find damage; 0 turns it off. Units: bytes per second.
     pub scrub_bytes_per_second: u64,
+    /// Where slow work runs. Raft itself runs where it is started.
+    pub background: Background,
 }
 
 impl Options {
@@ -111,6 +114,7 @@ impl Options {
             digest_every_entries: 10_000,
             signer: None,
             scrub_bytes_per_second: 0,
+            background: Background::default(),
         }
     }
 }

@@ -54,7 +54,21 @@ impl Handle {
     /// Errors: `ProposeError`, which says whether the entry may be committed nevertheless.
     // INVARIANT: P8
     pub async fn propose(&self, entry: Entry, deadline: Instant) -> Result<Committed, ProposeError> {
-        let bytes = Bytes::from(self.signed(entry));
+        self.propose_bytes(self.signed(entry, codec::encode_entry).into(), deadline).await
+    }
+
+    /// Proposes an entry of activity. Its records are `records`, which are encoded already.
+    pub async fn propose_batch(
+        &self,
+        entry: Entry,
+        records: Bytes,
+        deadline: Instant,
+    ) -> Result<Committed, ProposeError> {
+        let bytes = self.signed(entry, |entry| codec::encode_batch_entry(entry, records));
+        self.propose_bytes(bytes.into(), deadline).await
+    }
+
+    async fn propose_bytes(&self, bytes: Bytes, deadline: Instant) -> Result<Committed, ProposeError> {
         if bytes.len() > limits::ENTRY_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes: bytes.len(), max: limits::ENTRY_BYTES_MAX });
         }
@@ -78,7 +92,7 @@ impl Handle {
     }
 
     /// Encodes the entry, and signs it once the cluster has this node's key. INVARIANT: P3
-    fn signed(&self, mut entry: Entry) -> Vec<u8> {
+    fn signed(&self, mut entry: Entry, encode: impl FnOnce(&Entry) -> Vec<u8>) -> Vec<u8> {
         let (state, node) = (self.state(), self.node());
         let registered = state.nodes.get(&node).and_then(|record| record.value.signing_key);
         // An entry that sets this node's key is signed with that key: a reader of its event knows the key from there
@@ -88,7 +102,7 @@ impl Handle {
             _ => None,
         };
         let own = |key: &Arc<SigningKey>| [registered, announced].contains(&Some(key.public()));
-        let Some(key) = self.signer().filter(own) else { return codec::encode_entry(&entry) };
+        let Some(key) = self.signer().filter(own) else { return encode(&entry) };
         let content = || Digest(Sha256::digest(codec::encode_command(&entry.command)).into());
         let statement = statement(&state, &entry, node, content);
         entry.signature = entry.signature.take().or_else(|| {
@@ -96,7 +110,7 @@ impl Handle {
             Some(Signed { node, content, signature: key.sign(&statement) })
         });
         sign_changes(&mut entry, node, &key);
-        let mut bytes = codec::encode_entry(&entry);
+        let mut bytes = encode(&entry);
         if state.feature_level() >= limits::FEATURE_LEVEL_SIGNED_CRITICAL {
             let entry = Digest(Sha256::digest(&bytes).into());
             let signature = key.sign(&OriginStatement { node, entry }.bytes());

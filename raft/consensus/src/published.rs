@@ -1,11 +1,11 @@
 //! What the state machine publishes to the rest of the node: the state last applied, its index, and a note per entry.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use only1mcp_domain::State;
 use only1mcp_domain::limits;
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{SetOnce, broadcast, watch};
 
 use crate::AppliedNote;
 use crate::compare_states::DigestPoint;
@@ -14,6 +14,8 @@ use crate::compare_states::DigestPoint;
 pub struct Published {
     state: ArcSwap<State>,
     applied: watch::Sender<u64>,
+    /// The same, but it moves only with entries that are more than activity or a tick.
+    administered: watch::Sender<u64>,
     notes: broadcast::Sender<Arc<AppliedNote>>,
     /// The same notes, but only those of entries that changed more than activity. Most of a busy node's entries did not,
     /// and would wake their readers for nothing.
@@ -21,7 +23,7 @@ pub struct Published {
     /// The latest state to compare with those of other nodes.
     digest_points: watch::Sender<Option<DigestPoint>>,
     /// Why this node stopped applying entries for good.
-    fault: OnceLock<String>,
+    fault: SetOnce<String>,
 }
 
 impl Published {
@@ -29,10 +31,11 @@ impl Published {
         Self {
             state: ArcSwap::from_pointee(State::default()),
             applied: watch::Sender::new(0),
+            administered: watch::Sender::new(0),
             notes: broadcast::Sender::new(limits::APPLIED_NOTES_MAX),
             changes: broadcast::Sender::new(limits::APPLIED_NOTES_MAX),
             digest_points: watch::Sender::new(None),
-            fault: OnceLock::new(),
+            fault: SetOnce::new(),
         }
     }
 
@@ -42,6 +45,14 @@ impl Published {
 
     pub fn applied(&self) -> watch::Receiver<u64> {
         self.applied.subscribe()
+    }
+
+    pub fn administered(&self) -> watch::Receiver<u64> {
+        self.administered.subscribe()
+    }
+
+    pub fn publish_administered(&self, index: u64) {
+        self.administered.send_replace(index);
     }
 
     pub fn notes(&self) -> broadcast::Receiver<Arc<AppliedNote>> {
@@ -78,6 +89,10 @@ impl Published {
     pub fn fail(&self, why: String) {
         tracing::error!(why, "applying stopped");
         let _ = self.fault.set(why);
+    }
+
+    pub async fn failed(&self) {
+        self.fault.wait().await;
     }
 
     pub fn fault(&self) -> Option<&str> {

@@ -59,6 +59,12 @@ pub enum Record {
     },
     /// Somebody read the audit trail or costs.
     AuditRead(Box<AuditRead>),
+    /// Begins a batch of the cluster's only member, whose log stands for its journal: the state keeps the calls that the
+    /// batch admits until they end. Feature level 12.
+    Alone {
+        /// Whether the journal holds this batch all the same.
+        journaled: bool,
+    },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -125,6 +131,42 @@ pub struct Admission {
     pub counts: Vec<Hold>,
     /// The tags of the call's cost record. Empty if it has no price.
     pub tags: Tags,
+}
+
+impl Admission {
+    /// Returns what is needed to end the call. It holds no personal data.
+    pub fn for_ending(&self) -> Self {
+        let Caller { tenant, principal, project, .. } = &self.caller;
+        let caller = Caller {
+            tenant: tenant.clone(),
+            principal: principal.clone(),
+            project: project.clone(),
+            key: None,
+            session: None,
+            ip: None,
+            user_agent: String::new(),
+            personal: None,
+            request_id: String::new(),
+        };
+        Self {
+            caller,
+            tenant: self.tenant.clone(),
+            item: self.item.clone(),
+            upstream: self.upstream.clone(),
+            grant: self.grant.clone(),
+            role_path: Vec::new(),
+            holds: self.holds.clone(),
+            quote: self.quote.clone(),
+            counts: self.counts.clone(),
+            tags: self.tags.clone(),
+            ..*self
+        }
+    }
+}
+
+/// Whether the state keeps the calls that these records of one batch admit.
+pub fn keeps_open_calls(records: &[Record]) -> bool {
+    matches!(records.first(), Some(Record::Alone { .. }))
 }
 
 /// The most that a call may cost one of its accounts. INVARIANT: P1

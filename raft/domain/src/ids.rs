@@ -165,7 +165,9 @@ pub const SYSTEM_TENANT: &str = "system";
 
 impl TenantId {
     pub fn system() -> Self {
-        Self(SYSTEM_TENANT.into())
+        static SYSTEM: std::sync::LazyLock<TenantId> =
+            std::sync::LazyLock::new(|| TenantId(SYSTEM_TENANT.into()));
+        SYSTEM.clone()
     }
 
     pub fn is_system(&self) -> bool {
@@ -222,7 +224,9 @@ macro_rules! bytes_id {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.iter().try_for_each(|b| write!(f, "{b:02x}"))
+                let digit = |half: u8| if half < 10 { b'0' + half } else { b'a' + half - 10 };
+                let digits = self.0.map(|byte| [digit(byte >> 4), digit(byte & 15)]);
+                f.write_str(str::from_utf8(digits.as_flattened()).map_err(|_| fmt::Error)?)
             }
         }
 

@@ -203,8 +203,13 @@ pub const JOURNAL_QUEUE_RECORDS_MAX: usize = 65_536;
 pub const JOURNAL_SEGMENT_BYTES: u64 = 16 << 20;
 /// A file of the Raft log, in bytes; the newest one is also held in memory.
 pub const LOG_CHUNK_BYTES: usize = 32 << 20;
-/// Raft log payloads cached in memory besides the newest file's, in bytes.
-pub const LOG_CACHE_BYTES_MAX: usize = 64 << 20;
+/// The newest payloads of the Raft log that are kept in memory, in bytes.
+pub const LOG_CACHE_BYTES_MAX: usize = 8 << 20;
+/// Applied rows and events that only memory and the log hold, in bytes. Half of it is stored without waiting for a full
+/// segment; beyond all of it `apply` waits for the disk.
+pub const UNSTORED_BYTES_MAX: usize = 128 << 20;
+/// The compiled routes of calls that a node keeps.
+pub const ROUTES_MAX: usize = 16_384;
 /// sled's page cache, in bytes.
 pub const ENGINE_CACHE_BYTES_MAX: u64 = 64 << 20;
 /// Role paths listed in one explanation.
@@ -231,7 +236,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this program supports.
-pub const FEATURE_LEVEL_MAX: u32 = 11;
+pub const FEATURE_LEVEL_MAX: u32 = 12;
 /// The feature level from which on nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which on the number of persons is limited, and members report when a destroyed generation key
@@ -276,6 +281,8 @@ pub const FEATURE_LEVEL_RECORDS: u32 = 9;
 pub const FEATURE_LEVEL_TOKENS: u32 = 10;
 /// The level from which on there are providers of all types, credentials, SCIM and run-as, and idle logins are ended.
 pub const FEATURE_LEVEL_PEOPLE: u32 = 11;
+/// The level from which on the log of a cluster's only member stands for its journal.
+pub const FEATURE_LEVEL_ALONE: u32 = 12;
 /// The feature level from which an adopted key table never returns the key of an erased person.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

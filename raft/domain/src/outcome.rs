@@ -13,6 +13,7 @@ pub struct Applied {
     pub outcome: Result<Outcome, Rejection>,
     pub effects: Vec<Effect>,
     pub rows: Vec<RowChange>,
+    /// The new events. They are not among the rows.
     pub audit: Vec<SealedEvent>,
 }
 

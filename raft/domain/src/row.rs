@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use crate::activity::Admission;
 use crate::apply::{AnyRecord, RecordName};
 use crate::audit::SealedEvent;
 use crate::command::Secret32;
 use crate::cost::CostRecord;
 use crate::ids::{
-    ApiKeyId, AuditIndex, CommandId, Digest, Incarnation, McpSessionId, MeteringId, NodeId, PrincipalId,
-    SourceId, TenantId,
+    ApiKeyId, AuditIndex, CallId, CommandId, Digest, Incarnation, McpSessionId, MeteringId, NodeId,
+    PrincipalId, SourceId, TenantId,
 };
 use crate::ledger::{Account, AccountKey, Waiter};
 use crate::model::{
@@ -63,10 +64,11 @@ pub enum Table {
     PlainRecords = 112,
     /// Which source made a record.
     Sources = 113,
+    OpenCalls = 114,
 }
 
 impl Table {
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 38] = [
         Self::Meta,
         Self::Tenants,
         Self::Principals,
@@ -104,6 +106,7 @@ impl Table {
         Self::Dropped,
         Self::PlainRecords,
         Self::Sources,
+        Self::OpenCalls,
     ];
 
     /// The tables that are not part of the state and exist only in the row store, ascending. `apply` only ever adds to
@@ -112,6 +115,11 @@ impl Table {
 
     pub fn is_outside_state(self) -> bool {
         Self::BESIDE.contains(&self)
+    }
+
+    /// Whether a row of the table is written only where there is none.
+    pub fn is_written_once(self) -> bool {
+        matches!(self, Self::Batches | Self::OpenCalls)
     }
 
     /// The first byte of the table's keys.
@@ -176,6 +184,10 @@ impl RowKey {
 
     pub fn batch(node: NodeId, incarnation: Incarnation, sequence: u64) -> Self {
         Self::of(Table::Batches).number(node.0).number(incarnation.0).number(sequence)
+    }
+
+    pub fn open_call(node: NodeId, call: CallId) -> Self {
+        Self::of(Table::OpenCalls).number(node.0).bytes(&call.0)
     }
 
     pub fn command(id: CommandId) -> Self {
@@ -260,7 +272,8 @@ impl RowKey {
     }
 
     pub(crate) fn of(table: Table) -> Self {
-        Self(vec![table.number()])
+        // Room for most keys.
+        Self(Vec::with_capacity(32)).bytes(&[table.number()])
     }
 
     fn bytes(mut self, bytes: &[u8]) -> Self {
@@ -305,6 +318,7 @@ pub struct ActivityRow {
     pub incarnation: u64,
     pub last_sequence: u64,
     pub journal_sealed: bool,
+    pub unjournaled: u64,
 }
 
 #[expect(
@@ -381,6 +395,10 @@ pub enum RowValue {
     Erasure(Erasure),
     Retention(Retention),
     Dropped(Arc<Dropped>),
+    OpenCall {
+        node: NodeId,
+        admission: Arc<Admission>,
+    },
 }
 
 impl RowValue {
@@ -395,6 +413,7 @@ impl RowValue {
             Self::JoinToken(row) => RowKey::join_token(&row.id),
             Self::Activity(row) => RowKey::activity(row.node),
             Self::Batch { node, seen } => RowKey::batch(*node, seen.incarnation, seen.sequence),
+            Self::OpenCall { node, admission } => RowKey::open_call(*node, admission.call),
             Self::Command { id, .. } => RowKey::command(*id),
             Self::ClosedSession { id, .. } => RowKey::closed_session(*id),
             Self::Clock { node, .. } => RowKey::clock(*node),

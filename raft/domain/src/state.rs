@@ -4,14 +4,15 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet, Vector};
 
+use crate::activity::Admission;
 use crate::apply::{PlainRecords, RecordName};
 use crate::audit::ChainHead;
 use crate::command::Secret32;
 use crate::cost::MonthUsage;
 use crate::ids::{
-    ApiKeyId, AuditIndex, BudgetId, CommandId, Digest, DiscountId, GrantId, Incarnation, McpSessionId,
-    MeteringId, NodeId, PriceId, PrincipalId, Revision, RoleId, RuleId, SourceId, TenantId, UpstreamId,
-    WebhookId,
+    ApiKeyId, AuditIndex, BudgetId, CallId, CommandId, Digest, DiscountId, GrantId, Incarnation,
+    McpSessionId, MeteringId, NodeId, PriceId, PrincipalId, Revision, RoleId, RuleId, SourceId, TenantId,
+    UpstreamId, WebhookId,
 };
 use crate::ledger::Ledger;
 use crate::lookup::Lookup;
@@ -40,6 +41,8 @@ pub struct NodeActivity {
     pub journal_sealed: bool,
     /// The latest applied batches, oldest first, at most `limits::BATCH_WINDOW_MAX`.
     pub window: Vector<BatchSeen>,
+    /// How many of the latest batches, in a row, were never in the node's journal.
+    pub unjournaled: u64,
 }
 
 /// What is kept of an applied batch, so that a duplicate of it can be answered.
@@ -76,6 +79,8 @@ pub struct State {
     pub nodes: OrdMap<NodeId, Versioned<NodeRecord>>,
     pub join_tokens: OrdMap<ApiKeyId, JoinToken>,
     pub activity: OrdMap<NodeId, NodeActivity>,
+    /// The running calls of which no journal knows.
+    pub open_calls: OrdMap<(NodeId, CallId), Arc<Admission>>,
     pub budgets: OrdMap<(TenantId, BudgetId), Versioned<Budget>>,
     pub ledger: Ledger,
     /// Prices. The price book shares these records.

@@ -18,14 +18,14 @@ pub struct SealedJournal<J> {
     inner: J,
     sealer: Arc<Sealer>,
     /// Held from reading the next position until the record is appended there, so that no other append comes in
-    /// between.
-    appending: Mutex<()>,
+    /// between. It holds the data key of the last record.
+    appending: Mutex<Option<u32>>,
     closed: AtomicBool,
 }
 
 impl<J: Journal> SealedJournal<J> {
     pub fn new(inner: J, sealer: Arc<Sealer>) -> Self {
-        Self { inner, sealer, appending: Mutex::new(()), closed: AtomicBool::new(false) }
+        Self { inner, sealer, appending: Mutex::default(), closed: AtomicBool::new(false) }
     }
 
     fn check(&self) -> Result<(), StorageError> {
@@ -44,10 +44,15 @@ impl<J: Journal> Journal for SealedJournal<J> {
         if record.len() > JOURNAL_RECORD_BYTES_MAX {
             return Err(StorageError::TooLarge { what: "journal record", max: JOURNAL_RECORD_BYTES_MAX });
         }
-        let _alone = lock(&self.appending)?;
+        let mut last_key = lock(&self.appending)?;
         let next = self.inner.next()?;
         let hold = self.sealer.hold();
         let sealed = self.sealer.seal(Kind::Journal, &next.0.to_be_bytes(), &record)?;
+        // An old data key is dropped only when no file needs it, and a journal may take years to fill one.
+        let key = data_key_of(&sealed, "journal record")?;
+        if last_key.replace(key).is_some_and(|last| last != key) {
+            self.inner.begin_file();
+        }
         let on_disk: Flushed = Box::new(move |result| {
             drop(hold);
             flushed(result);
@@ -70,8 +75,12 @@ impl<J: Journal> Journal for SealedJournal<J> {
             let plain = self.sealer.open(Kind::Journal, &position.0.to_be_bytes(), &record)?;
             Ok((position, plain.into()))
         };
-        let opened: Result<Vec<_>, StorageError> =
-            self.inner.read_after(after)?.into_iter().map(open).collect();
+        let records = self.inner.read_after(after)?;
+        let mut last_key = lock(&self.appending)?;
+        // The first record counts, because a file of an earlier version may mix keys.
+        *last_key = last_key.or_else(|| data_key_of(&records.first()?.1, "journal record").ok());
+        drop(last_key);
+        let opened: Result<Vec<_>, StorageError> = records.into_iter().map(open).collect();
         opened.map_err(|error| self.close(error))
     }
 

@@ -43,7 +43,6 @@ pub use journal::SealedJournal;
 pub use keys::{Key32, SealerKeys};
 pub use log::SealedLog;
 pub use rows::SealedEngine;
-pub(crate) use rows::check_plain_row;
 pub use sealer::{Draw, SEALED_BYTES, SealedHead, Sealer};
 pub use segments::SealedSegments;
 pub use tally::RowGuard;

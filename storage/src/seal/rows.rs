@@ -1,7 +1,7 @@
 //! [`SealedEngine`]: rows with encrypted values, and with hidden keys where those name persons.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 
 use only1mcp_domain::limits::{ROW_BYTES_MAX, ROW_KEY_BYTES_MAX};
 use only1mcp_domain::row::Table;
@@ -9,6 +9,7 @@ use only1mcp_domain::row::Table;
 use super::sealer::{Kind, SealedHead, Sealer, data_key_of};
 use crate::engine::{Engine, Resealed, Row, Rows, SealedUnder};
 use crate::error::StorageError;
+use crate::panic_safety::lock;
 
 /// Tables whose keys hold ids of principals, which may be mail addresses. Their rows are stored in no meaningful order:
 /// see [`SealedEngine::scan`].
@@ -22,6 +23,8 @@ const END_OF_ROWS: &[u8] = &[0xff];
 pub struct SealedEngine<E> {
     inner: E,
     sealer: Arc<Sealer>,
+    /// Held while rows are written, so that a row that is encrypted again does not replace a newer one.
+    writing: Mutex<()>,
     closed: AtomicBool,
 }
 
@@ -31,7 +34,7 @@ fn is_hidden(key: &[u8]) -> bool {
 
 /// Checks the size of a row before encryption.
 /// Errors: `TooLarge`.
-pub(crate) fn check_plain_row(key: &[u8], value: &[u8]) -> Result<(), StorageError> {
+fn check_plain_row(key: &[u8], value: &[u8]) -> Result<(), StorageError> {
     if key.len() > ROW_KEY_BYTES_MAX {
         return Err(StorageError::TooLarge { what: "row key", max: ROW_KEY_BYTES_MAX });
     }
@@ -43,7 +46,7 @@ pub(crate) fn check_plain_row(key: &[u8], value: &[u8]) -> Result<(), StorageErr
 
 impl<E: Engine> SealedEngine<E> {
     pub fn new(inner: E, sealer: Arc<Sealer>) -> Self {
-        Self { inner, sealer, closed: AtomicBool::new(false) }
+        Self { inner, sealer, writing: Mutex::default(), closed: AtomicBool::new(false) }
     }
 
     fn stored_key(&self, key: &[u8]) -> Vec<u8> {
@@ -125,6 +128,7 @@ impl<E: Engine> Engine for SealedEngine<E> {
                 Ok((self.stored_key(&key), None))
             }
         };
+        let _alone = lock(&self.writing)?;
         let _hold = self.sealer.hold();
         let sealed = rows.into_iter().map(seal).collect::<Result<Rows, StorageError>>()?;
         self.inner.write(sealed, durable)
@@ -157,6 +161,7 @@ impl<E: Engine> Engine for SealedEngine<E> {
         &self,
         rows: Box<dyn Iterator<Item = Result<Row, StorageError>> + Send + '_>,
     ) -> Result<(), StorageError> {
+        let _alone = lock(&self.writing)?;
         let _hold = self.sealer.hold();
         // This works on a closed engine too: rows that cannot be decrypted are replaced with all others.
         self.inner.replace_with(Box::new(rows.map(|row| {
@@ -171,8 +176,8 @@ impl<E: Engine> Engine for SealedEngine<E> {
         self.inner.is_complete()
     }
 
-    /// Must be called by the single writer, as all writes are: see [`crate::WriteBehind`].
     fn reseal(&self, after: &[u8], limit: usize) -> Result<Resealed, StorageError> {
+        let _alone = lock(&self.writing)?;
         self.check()?;
         let from = [after, &[0]].concat();
         let found = self.inner.scan(if after.is_empty() { &[] } else { &from }, END_OF_ROWS, limit)?;
@@ -212,6 +217,10 @@ impl<E: Engine> Engine for SealedEngine<E> {
             out.keys.insert(data_key_of(sealed, "row")?);
         }
         Ok(out)
+    }
+
+    fn is_closed(&self) -> bool {
+        self.closed.load(Ordering::Acquire) || self.inner.is_closed()
     }
 
     fn size_bytes(&self) -> u64 {

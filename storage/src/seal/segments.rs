@@ -176,7 +176,8 @@ impl<S: Segments> SealedSegments<S> {
             let detail = "it ends within a frame".to_owned();
             return Err(StorageError::Corrupt { what: format!("segment {address}"), detail });
         }
-        let mut out = Vec::new();
+        let left = usize::try_from(frames.inside.saturating_sub(offset)).unwrap_or(0);
+        let mut out = Vec::with_capacity(length.min(left));
         while out.len() < length {
             let at = offset.saturating_add(len64(out.len()));
             let Some((inside, file, bytes)) = frames.at(at) else { break };
@@ -209,7 +210,9 @@ impl<S: Segments> SealedSegments<S> {
             return Err(wrong_offset(address, part.frames.inside, offset));
         }
         let mut at = offset;
-        let mut file = Vec::with_capacity(bytes.len() + FRAME_HEAD_BYTES + SEALED_BYTES);
+        let mut file = Vec::with_capacity(
+            bytes.len() + bytes.len().div_ceil(FRAME_BYTES) * (FRAME_HEAD_BYTES + SEALED_BYTES),
+        );
         for piece in bytes.chunks(FRAME_BYTES) {
             let inside = u32::try_from(piece.len()).unwrap_or(u32::MAX);
             file.extend_from_slice(&frame_head(address, at, inside));

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use bytes::Bytes;
 use only1mcp_storage::{
     Engine, Fault, FileJournal, FileRaftLog, Journal, JournalOptions, JournalPosition, LogPosition,
-    LogRecord, MemDisk, MemOptions, RaftLog, RaftLogOptions, SavedVote, StorageError, WriteBehind,
+    LogRecord, MemDisk, MemOptions, RaftLog, RaftLogOptions, SavedVote, StorageError,
 };
 
 use crate::support::{durably, ignore, waiter};
@@ -29,32 +29,6 @@ fn failed_store_is_closed_until_reopened() {
     disk.heal();
     assert!(matches!(engine.get(&[1]), Err(StorageError::Closed)));
     assert_eq!(disk.engine().get(&[1]).unwrap(), Some(vec![1]));
-}
-
-/// Buffered rows that could not be written are lost, so nothing may be written after them.
-#[test]
-fn write_behind_reports_a_failure_to_later_callers() {
-    let disk = MemDisk::new(MemOptions::default());
-    let engine = WriteBehind::new(disk.engine()).unwrap();
-    engine.write(row(1), true).unwrap();
-    disk.fail_after(0, Fault::Io);
-    engine.write(row(2), false).unwrap();
-    assert!(engine.sync().is_err());
-    disk.heal();
-    assert!(engine.write(row(3), false).is_err() && engine.get(&[1]).is_err() && engine.sync().is_err());
-    drop(engine);
-    let found = disk.engine().scan(&[0], &[9], 9).unwrap();
-    assert_eq!(found, [(vec![1], vec![1])]);
-}
-
-#[test]
-fn write_behind_refuses_oversized_rows_at_once() {
-    let disk = MemDisk::new(MemOptions::default());
-    let engine = WriteBehind::new(disk.engine()).unwrap();
-    engine.write(row(1), false).unwrap();
-    let long = vec![(vec![2], Some(vec![0; only1mcp_storage::STORED_ROW_BYTES_MAX + 1]))];
-    assert!(matches!(engine.write(long, false), Err(StorageError::TooLarge { .. })));
-    assert_eq!(engine.scan(&[0], &[9], 9).unwrap(), [(vec![1], vec![1])]);
 }
 
 #[test]
@@ -160,7 +134,10 @@ fn failed_log_closes() {
         FileRaftLog::open(folder.path(), RaftLogOptions { chunk_bytes: 200, cache_bytes_max: 0 }).unwrap();
     durably(|flushed| log.append(entry(0), flushed));
     std::fs::remove_dir_all(folder.path()).unwrap();
-    let failed = (1..9).find_map(|index| log.append(entry(index), ignore()).err());
+    let failed = (1..9).find_map(|index| {
+        let (flushed, wait) = waiter();
+        log.append(entry(index), flushed).and_then(|()| wait.recv().unwrap()).err()
+    });
     // An earlier write may have reported the failure first.
     assert!(matches!(failed, Some(StorageError::Io { .. } | StorageError::Closed)), "{failed:?}");
     assert!(matches!(log.state(), Err(StorageError::Closed)));

@@ -7,7 +7,7 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::row::Table;
 use only1mcp_storage::{
     Engine, FileSegments, Key32, MemDisk, MemOptions, SealedEngine, SealedHead, SealedSegments, Sealer,
-    SegmentCopy, Segments, StorageError, WriteBehind,
+    SegmentCopy, Segments, StorageError,
 };
 
 use crate::support::{keys, sealer};
@@ -35,7 +35,7 @@ fn rows_under_an_older_key_are_resealed_in_steps() {
     let disk = MemDisk::new(MemOptions::default());
     let raw = disk.engine();
     let sealer = sealer(7);
-    let engine = WriteBehind::new(SealedEngine::new(disk.engine(), sealer.clone())).unwrap();
+    let engine = SealedEngine::new(disk.engine(), sealer.clone());
     engine.replace_all(Box::new(std::iter::empty())).unwrap();
     let row = |number: u16| (key(number), Some(number.to_be_bytes().to_vec()));
     engine.write((0..100).map(row).collect(), true).unwrap();
@@ -183,4 +183,20 @@ fn segment_removed_while_resealing_does_not_come_back() {
     goes.recv().unwrap();
     assert_eq!(segments.size(&address, SegmentCopy::Whole).unwrap(), None);
     assert!(segments.addresses().unwrap().is_empty() && segments.parts().unwrap().is_empty());
+}
+
+/// A journal that is seldom written would keep its first data key for years.
+#[test]
+fn a_new_data_key_begins_a_new_journal_file() {
+    let (folder, sealer) = (tempfile::tempdir().unwrap(), sealer(7));
+    let open = || only1mcp_storage::stores::journal(folder.path(), Some(&sealer)).unwrap();
+    let journal = open();
+    let append = || crate::support::durably(|flushed| journal.append("x".into(), flushed));
+    append();
+    rotate(&sealer);
+    append();
+    assert_eq!(journal.sealed_under().unwrap(), [2, 9].into());
+    journal.discard(only1mcp_storage::JournalPosition(1)).unwrap();
+    drop(journal);
+    assert_eq!(open().sealed_under().unwrap(), [9].into());
 }

@@ -7,7 +7,7 @@ use only1mcp_domain::row::Table;
 use only1mcp_storage::{
     Engine, FileJournal, FileRaftLog, FileSegments, Journal as _, JournalOptions, LogPosition, LogRecord,
     MemDisk, MemOptions, RaftLog as _, RaftLogOptions, RowGuard, SealedEngine, SealedJournal, SealedLog,
-    SealedSegments, SledEngine, StorageError, WriteBehind,
+    SealedSegments, SledEngine, StorageError,
 };
 use proptest::prelude::*;
 
@@ -44,8 +44,6 @@ proptest! {
         engine_suite::check(&ops, || Box::new(sled(folder.path())));
         let disk = MemDisk::new(MemOptions::default());
         engine_suite::check(&ops, || Box::new(SealedEngine::new(disk.engine(), sealer(7))));
-        let folder = tempfile::tempdir().unwrap();
-        engine_suite::check(&ops, || Box::new(WriteBehind::new(sled(folder.path())).unwrap()));
     }
 
     #[test]

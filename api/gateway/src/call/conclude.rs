@@ -1,9 +1,9 @@
 //! Turns the end of a call into its record and its answer.
 
+use std::collections::BTreeMap;
 use std::sync::PoisonError;
 use std::time::Duration;
 
-use bytes::Bytes;
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::Digest;
@@ -16,7 +16,7 @@ use crate::call::target::{Method, digest_of};
 use crate::call::usage;
 use crate::config::ms;
 use crate::inner::Inner;
-use crate::json::{CANCELLED, Message, RawObject, RpcError, code, notification, number, string};
+use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, raw, string};
 use crate::ports::{AdmittedCall, Ending, Receipt, Refused, Used};
 use crate::relay::{expose_error, expose_result};
 use crate::session::EndReason;
@@ -24,7 +24,7 @@ use crate::upstream::{Connection, UpstreamError};
 
 const RECEIPT: &str = "only1mcp/receipt";
 
-type Concluded = (Bytes, CallOutcome);
+type Concluded = (Line, CallOutcome);
 
 impl Call {
     pub(super) async fn conclude(
@@ -88,12 +88,13 @@ impl Call {
         &self,
         inner: &Inner,
         admitted: &dyn AdmittedCall,
-        message: Message,
+        mut message: Message,
         connection: &Connection,
         took: Duration,
     ) -> Concluded {
-        let result = message.object.get("result").map(|result| (result, RawObject::of(result)));
-        let (body, outcome) = match (&result, message.object.get("error")) {
+        let members = message.object.take_object("result");
+        let result = message.object.source("result").map(|result| (result, members));
+        let (body, outcome) = match (&result, message.object.source("error")) {
             (Some((body, Some(result))), None) => {
                 let is_error = self.target.method == Method::CallTool && result.is_true("isError");
                 (*body, if is_error { CallOutcome::ToolError } else { CallOutcome::Success })
@@ -108,8 +109,8 @@ impl Call {
                 return self.conclude_failure(inner, admitted, ending, &error).await;
             }
         };
-        let result_digest = digest_of(body.get().as_bytes());
-        let result_bytes = body.get().len() as u64;
+        let result_digest = digest_of(body.as_bytes());
+        let result_bytes = body.len() as u64;
         let read = result.as_ref().map(|(result, _)| *result);
         let used = usage::from_answer(admitted.metering(), read, took, result_bytes);
         let ending = Ending { outcome, result_digest, result_bytes, used };
@@ -122,15 +123,17 @@ impl Call {
         }
         let result = result.and_then(|(_, result)| result);
         let mut object = message.object.with("id", self.id.raw.clone());
-        if let Some(mut result) = result {
-            expose_result(&connection.upstream.id, &self.target, &mut result);
-            let meta = result.object("_meta").unwrap_or_default().with(RECEIPT, receipt_text(&receipt));
-            result.set("_meta", meta.to_raw());
-            object.set("result", result.to_raw());
-        } else {
+        let Some(mut result) = result else {
             expose_error(&connection.upstream.id, &self.target, &mut object);
-        }
-        (object.to_line(), outcome)
+            return (object.to_line(), outcome);
+        };
+        expose_result(&connection.upstream.id, &self.target, &mut result);
+        let receipt = ReceiptText::of(&receipt);
+        let meta = match result.object("_meta") {
+            Some(meta) => meta.with(RECEIPT, raw(&receipt)).to_raw(),
+            None => raw(&BTreeMap::from([(RECEIPT, &receipt)])),
+        };
+        (object.to_line_with("result", &result.with("_meta", meta)), outcome)
     }
 
     /// Answers with an error by the gateway. It leaves only when the admission is sealed, because the upstream caused
@@ -147,7 +150,7 @@ impl Call {
         }
         let outcome = ending.outcome;
         match self.complete(inner, admitted, ending).await {
-            Ok(()) => (error.to_response(Some(&self.id.raw)), outcome),
+            Ok(()) => (error.to_response(Some(&self.id.raw)).into(), outcome),
             Err(refused) => (self.refusal(inner, &refused), CallOutcome::Withheld),
         }
     }
@@ -187,7 +190,7 @@ impl Call {
         self.cancel_at_upstream(inner, sent, reason);
         let ending = Ending { outcome, result_digest: Digest::default(), result_bytes: 0, used };
         let _ = self.complete(inner, admitted, ending).await;
-        (error.to_response(Some(&self.id.raw)), outcome)
+        (error.to_response(Some(&self.id.raw)).into(), outcome)
     }
 
     /// Records the outcome, and waits until it is committed if the seal mode requires that.
@@ -203,9 +206,9 @@ impl Call {
         }
     }
 
-    fn refusal(&self, inner: &Inner, refused: &Refused) -> Bytes {
+    fn refusal(&self, inner: &Inner, refused: &Refused) -> Line {
         inner.metrics.refused();
-        RpcError::refused(refused).to_response(Some(&self.id.raw))
+        RpcError::refused(refused).to_response(Some(&self.id.raw)).into()
     }
 
     /// Notifies the upstream in the background that the request was cancelled.
@@ -223,25 +226,37 @@ impl Call {
     }
 }
 
-fn receipt_text(receipt: &Receipt) -> Box<RawValue> {
-    let mode = match receipt.mode {
-        SealMode::Journaled => "journaled",
-        SealMode::Sealed => "sealed",
-        SealMode::BeforeDispatch => "before_dispatch",
-        SealMode::Completion => "completion",
-    };
-    let text = RawObject::default()
-        .with("call", string(&receipt.call.to_string()))
-        .with("node", number(receipt.node.0))
-        .with("epoch", number(receipt.epoch))
-        .with("revision", number(receipt.revision.0))
-        .with("mode", string(mode));
-    match &receipt.audit {
-        Some((index, hash)) => text
-            .with("audit_index", number(index.0))
-            .with("event_hash", string(&hash.to_string()))
-            .with("state", string("sealed")),
-        None => text.with("state", string("pending")),
+#[derive(serde::Serialize)]
+struct ReceiptText {
+    call: String,
+    node: u64,
+    epoch: u64,
+    revision: u64,
+    mode: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    audit_index: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    event_hash: Option<String>,
+    state: &'static str,
+}
+
+impl ReceiptText {
+    fn of(receipt: &Receipt) -> Self {
+        let mode = match receipt.mode {
+            SealMode::Journaled => "journaled",
+            SealMode::Sealed => "sealed",
+            SealMode::BeforeDispatch => "before_dispatch",
+            SealMode::Completion => "completion",
+        };
+        Self {
+            call: receipt.call.to_string(),
+            node: receipt.node.0,
+            epoch: receipt.epoch,
+            revision: receipt.revision.0,
+            mode,
+            audit_index: receipt.audit.map(|(index, _)| index.0),
+            event_hash: receipt.audit.map(|(_, hash)| hash.to_string()),
+            state: if receipt.audit.is_some() { "sealed" } else { "pending" },
+        }
     }
-    .to_raw()
 }

@@ -2,8 +2,10 @@
 
 mod conclude;
 mod run;
+mod running;
 mod target;
 mod usage;
 
 pub(crate) use run::{Call, run};
+pub(crate) use running::Running;
 pub(crate) use target::{Method, Target};

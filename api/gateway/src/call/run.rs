@@ -1,27 +1,24 @@
 //! Runs one call: admission, dispatch, answer. Everything that the upstream sends is held back until the admission is
 //! sealed.
-//!
-//! Each call runs in its own task, because a client that disconnects has not cancelled.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bytes::Bytes;
 use only1mcp_domain::decide::Reason;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::call::target::{Method, Target};
 use crate::config::ms;
 use crate::inner::Inner;
-use crate::json::{Kind, Message, RequestId, RpcError, code, number, request};
-use crate::ports::{AdmittedCall, CallRequest, CallerInfo, Receipt, Refused};
+use crate::json::{Kind, Line, Message, RequestId, RpcError, code, request_line};
+use crate::ports::{AdmittedCall, CallRequest, CallerInfo, Receipt, Refused, Route};
 use crate::relay::{Outgoing, notification_out, reject_server_request, request_out};
 use crate::session::{EndReason, EventLog, Flight, Session};
 use crate::upstream::{ActiveCall, Connection, Inbound, Slot, UpstreamError};
 use only1mcp_domain::model::{SessionMode, Upstream};
 
 pub(crate) struct Call {
-    pub(crate) caller: CallerInfo,
+    pub(crate) caller: Arc<CallerInfo>,
     pub(crate) session: Option<Arc<Session>>,
     pub(crate) id: RequestId,
     pub(crate) target: Target,
@@ -60,8 +57,8 @@ pub(crate) async fn run(inner: Arc<Inner>, call: Call) {
         biased;
         () = inner.enforcement.pace(&call.caller.tenant, answer.len() as u64) => answer,
         ended = call.flight.ended() => match ended {
-            EndReason::AuthorityLost => RpcError::reason(Reason::RevokedInFlight).to_response(Some(&call.id.raw)),
-            EndReason::SessionClosed => RpcError::reason(Reason::SessionClosed).to_response(Some(&call.id.raw)),
+            EndReason::AuthorityLost => RpcError::reason(Reason::RevokedInFlight).to_response(Some(&call.id.raw)).into(),
+            EndReason::SessionClosed => RpcError::reason(Reason::SessionClosed).to_response(Some(&call.id.raw)).into(),
             // Neither a client that gave up nor a node that shuts down waits for bandwidth.
             EndReason::ByClient { .. } | EndReason::Shutdown => answer,
         },
@@ -72,16 +69,17 @@ pub(crate) async fn run(inner: Arc<Inner>, call: Call) {
     }
 }
 
-async fn answer(inner: &Arc<Inner>, call: &Call) -> Bytes {
+async fn answer(inner: &Arc<Inner>, call: &Call) -> Line {
     let started = Instant::now();
     let refuse = |refused: &Refused| {
         inner.metrics.refused();
-        RpcError::refused(refused).to_response(Some(&call.id.raw))
+        RpcError::refused(refused).to_response(Some(&call.id.raw)).into()
     };
     let target = &call.target;
-    let upstream = target.upstream.as_ref().and_then(|id| inner.upstream(&call.caller.tenant, id));
+    let route =
+        target.upstream.as_ref().and_then(|id| inner.enforcement.route(&call.caller, id, &target.item));
     let own_reason = if inner.is_draining() { Some(Reason::Draining) } else { None };
-    let (Some(upstream), None) = (upstream, own_reason) else {
+    let (Some(Route { upstream, compiled }), None) = (route, own_reason) else {
         let reason = own_reason.unwrap_or(Reason::UpstreamUnknown);
         return refuse(&inner.enforcement.refuse(&call.caller, target.kind, &target.item, reason).await);
     };
@@ -94,6 +92,7 @@ async fn answer(inner: &Arc<Inner>, call: &Call) -> Bytes {
         item: target.item.clone(),
         own_name: target.own_name.clone(),
         upstream: upstream.id.clone(),
+        compiled,
         argument_digest: target.argument_digest,
         tags: target.tags.clone(),
         input_bytes: target.argument_bytes,
@@ -133,7 +132,7 @@ async fn wait_until_abandoned(call: &Call) -> EndReason {
 }
 
 /// Records an abandoned call as a refusal, because it was requested and not admitted. INVARIANT: P3
-async fn refuse_abandoned(inner: &Inner, call: &Call, ended: &EndReason) -> Bytes {
+async fn refuse_abandoned(inner: &Inner, call: &Call, ended: &EndReason) -> Line {
     let reason = match ended {
         EndReason::ByClient { .. } => Reason::Withdrawn,
         EndReason::SessionClosed => Reason::SessionClosed,
@@ -149,7 +148,7 @@ async fn refuse_abandoned(inner: &Inner, call: &Call, ended: &EndReason) -> Byte
             RpcError::refused(&refused)
         }
     };
-    error.to_response(Some(&call.id.raw))
+    error.to_response(Some(&call.id.raw)).into()
 }
 
 async fn dispatch(
@@ -207,16 +206,16 @@ async fn exchange(
         request: id,
         progress: call.target.progress.clone(),
     });
-    let message = request(number(id), call.target.method.name(), call.target.params_for_upstream(id));
-    inner.enforcement.pace(&call.caller.tenant, message.size() as u64).await;
+    let message = request_line(id, call.target.method.name(), &call.target.params_for_upstream(id));
+    inner.enforcement.pace(&call.caller.tenant, message.len() as u64).await;
     *sent.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
     let sent_at = Instant::now();
-    let mut exchange = connection.exchange(id, &message).await;
+    let mut exchange = connection.exchange(id, message).await;
     loop {
         match exchange.next().await {
             Inbound::Interim(message) => {
                 if let Err(refused) =
-                    forward_interim(inner, call, session, &connection, admitted, message).await
+                    Box::pin(forward_interim(inner, call, session, &connection, admitted, message)).await
                 {
                     return End::Withheld(refused);
                 }
@@ -265,7 +264,7 @@ async fn forward_interim(
 
 /// Records a subscription or its end, so that subscriptions survive a broken connection.
 fn record_subscription(call: &Call, slot: &Slot, answer: &Message) {
-    let accepted = answer.object.get("result").is_some();
+    let accepted = answer.object.source("result").is_some();
     match call.target.method {
         Method::Subscribe if accepted => {
             slot.add_subscription(&call.target.own_name);

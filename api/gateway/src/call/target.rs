@@ -117,11 +117,11 @@ impl Target {
             .as_ref()
             .map_or_else(|| requested_name.clone(), |upstream| expose_name(upstream, &own_name));
         let arguments = match method {
-            Method::CallTool | Method::GetPrompt => params.get("arguments"),
-            Method::ReadResource | Method::Subscribe | Method::Unsubscribe => params.get("uri"),
-            Method::Complete => params.get("argument"),
+            Method::CallTool | Method::GetPrompt => params.source("arguments"),
+            Method::ReadResource | Method::Subscribe | Method::Unsubscribe => params.source("uri"),
+            Method::Complete => params.source("argument"),
         };
-        let arguments = arguments.map_or(&[][..], |arguments| arguments.get().as_bytes());
+        let arguments = arguments.unwrap_or_default().as_bytes();
         let (argument_digest, argument_bytes) = (digest_of(arguments), arguments.len() as u64);
         let meta = params.object("_meta");
         let progress = meta.as_ref().and_then(|meta| meta.get("progressToken").map(ToOwned::to_owned));
@@ -148,7 +148,7 @@ impl Target {
     }
 
     /// Returns the parameters for the upstream, with its own name for the item and the gateway's progress token.
-    pub(crate) fn params_for_upstream(&self, id: u64) -> Box<RawValue> {
+    pub(crate) fn params_for_upstream(&self, id: u64) -> RawObject {
         let mut params = self.params.clone();
         let member = if self.kind == ItemKind::Resource { "uri" } else { "name" };
         match self.params.object("ref").filter(|_| self.method == Method::Complete) {
@@ -158,7 +158,7 @@ impl Target {
         if let (Some(_), Some(meta)) = (&self.progress, params.object("_meta")) {
             params.set("_meta", meta.with("progressToken", number(id)).to_raw());
         }
-        params.to_raw()
+        params
     }
 }
 
@@ -182,7 +182,7 @@ mod tests {
         let target = target(Method::CallTool, params).unwrap();
         assert_eq!(target.argument_digest, digest_of(br#"{"n":1e3, "a":[ ]}"#));
         assert_eq!(
-            target.params_for_upstream(7).get(),
+            target.params_for_upstream(7).to_raw().get(),
             r#"{"x":1.0,"name":"echo","arguments":{"n":1e3, "a":[ ]},"_meta":{"k":0,"progressToken":7,"z":{}}}"#
         );
     }
@@ -212,7 +212,7 @@ mod tests {
         let of = |meta: &str| {
             let params = format!(r#"{{"name":"up__echo","_meta":{meta}}}"#);
             let target = target(Method::CallTool, &params).unwrap();
-            assert!(target.params_for_upstream(1).get().contains(meta), "{meta}");
+            assert!(target.params_for_upstream(1).to_raw().get().contains(meta), "{meta}");
             target.tags.into_iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>()
         };
         assert_eq!(of(r#"{"only1mcp/tags":{"b":"2","a":"1"}}"#), ["a=1", "b=2"]);

@@ -7,7 +7,6 @@ use std::time::Duration;
 use only1mcp_domain::limits::NAME_BYTES_MAX;
 use only1mcp_domain::price::{Amounts, Counted, Meter, Metering, UsageSource, read_usage};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
-use serde_json::value::RawValue;
 
 use crate::ports::Used;
 
@@ -23,7 +22,7 @@ pub(super) fn zero() -> Used {
 /// INVARIANT: P1
 pub(super) fn from_answer(
     metering: Option<&Metering>,
-    result: Option<&RawValue>,
+    result: Option<&str>,
     took: Duration,
     bytes: u64,
 ) -> Used {
@@ -110,9 +109,9 @@ impl PointerTree {
 
     /// Returns the values at all pointers. Returns none if the answer names a member on their path twice, because it is
     /// unclear which one counts.
-    fn find(&self, result: &RawValue) -> Values {
+    fn find(&self, result: &str) -> Values {
         let mut values = Values::new();
-        let mut text = serde_json::Deserializer::from_str(result.get());
+        let mut text = serde_json::Deserializer::from_str(result);
         match (Finder { wanted: self, values: &mut values }).deserialize(&mut text) {
             Ok(()) => values,
             Err(_) => Values::default(),
@@ -234,8 +233,7 @@ mod tests {
     }
 
     fn read(metering: &Metering, result: &str) -> Used {
-        let result: Box<RawValue> = serde_json::from_str(result).unwrap();
-        from_answer(Some(metering), Some(&result), TOOK, 100)
+        from_answer(Some(metering), Some(result), TOOK, 100)
     }
 
     #[test]

@@ -1,12 +1,11 @@
 //! Builds HTTP responses.
 
 use axum::body::Body;
-use bytes::Bytes;
 use http::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{Response, StatusCode};
 use serde_json::value::RawValue;
 
-use crate::json::RpcError;
+use crate::json::{Line, RpcError};
 
 pub(crate) type Answer = Response<Body>;
 
@@ -16,8 +15,8 @@ pub(crate) fn empty(status: StatusCode) -> Answer {
     answer
 }
 
-pub(crate) fn json(status: StatusCode, body: Bytes) -> Answer {
-    let mut answer = Response::new(Body::from(body));
+pub(crate) fn json(status: StatusCode, body: impl Into<Line>) -> Answer {
+    let mut answer = Response::new(Body::new(body.into()));
     *answer.status_mut() = status;
     answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     answer

@@ -60,7 +60,7 @@ impl Inner {
         incoming: &Incoming,
         cancellation: &Message,
     ) -> impl Future<Output = ()> + Send + use<'a> {
-        let body = cancellation.object.to_line();
+        let body = cancellation.object.to_line().into_bytes();
         let others = self.homes.others().into_iter();
         let mut answers: FuturesUnordered<_> = others
             .map(|node| self.homes.forward(node, self.to_forwarded(incoming, body.clone(), true)))

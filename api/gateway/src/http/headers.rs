@@ -46,18 +46,14 @@ pub(crate) fn is_json(headers: &HeaderMap) -> bool {
 
 /// Whether the client accepts all media types in `kinds`. A client without an `Accept` header accepts any.
 pub(crate) fn accepts(headers: &HeaderMap, kinds: &[&str]) -> bool {
-    let values: Vec<&str> = headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok()).collect();
-    if values.is_empty() {
+    let values = || headers.get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
+    if values().next().is_none() {
         return true;
     }
-    let ranges: Vec<&str> = values
-        .iter()
-        .flat_map(|value| value.split(','))
-        .filter_map(|range| range.split(';').next())
-        .collect();
+    let ranges = || values().flat_map(|value| value.split(',')).filter_map(|range| range.split(';').next());
     kinds.iter().all(|kind| {
         let main = kind.split('/').next().unwrap_or(kind);
-        ranges.iter().map(|range| range.trim()).any(|range| {
+        ranges().map(str::trim).any(|range| {
             let wide = range.strip_suffix("/*").is_some_and(|m| m == "*" || m.eq_ignore_ascii_case(main));
             wide || range.eq_ignore_ascii_case(kind)
         })

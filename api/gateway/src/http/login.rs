@@ -40,11 +40,9 @@ pub(crate) async fn metadata(
                 "authorization_servers": issuers,
                 "bearer_methods_supported": ["header"],
             });
-            json(StatusCode::OK, told.to_string().into())
+            json(StatusCode::OK, told.to_string())
         }
-        None => {
-            json(StatusCode::NOT_FOUND, r#"{"error":"people do not log in here: use an API key"}"#.into())
-        }
+        None => json(StatusCode::NOT_FOUND, r#"{"error":"people do not log in here: use an API key"}"#),
     };
     // Clients that run in a browser read it, too. It holds nothing that not everybody may know.
     answer.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));

@@ -13,4 +13,4 @@ mod routes;
 mod stream;
 
 pub(crate) use forward::handle_forwarded;
-pub(crate) use routes::router;
+pub(crate) use routes::{answer, router, tenant_in};

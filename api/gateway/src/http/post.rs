@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use bytestring::ByteString;
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
@@ -12,6 +13,7 @@ use only1mcp_domain::decide::Reason;
 use serde_json::value::RawValue;
 use tokio::time::{Duration, timeout};
 
+use crate::call::Running;
 use crate::config::ms;
 use crate::dispatch::{Reply, Sender};
 use crate::http::access::{check_version, random_id, session_not_found, session_refused};
@@ -73,7 +75,7 @@ impl Inner {
             && let Kind::Request { id, method } = &message.kind
             && method == "initialize"
         {
-            return self.initialize(caller, id, message).await;
+            return Box::pin(self.initialize(caller, id, message)).await;
         }
         let token = self.verify_session(&incoming, &mut caller)?;
         let (messages, batch) = match posted {
@@ -90,7 +92,7 @@ impl Inner {
             return if here {
                 Err(session_not_found())
             } else {
-                self.forward(token.home, incoming, body).await
+                Box::pin(self.forward(token.home, incoming, body)).await
             };
         }
         if let Some(session) = &session {
@@ -107,7 +109,7 @@ impl Inner {
         let broadcasts: Vec<_> =
             elsewhere.into_iter().map(|message| self.broadcast_cancellation(&incoming, message)).collect();
         join_all(broadcasts).await;
-        let sender = Sender { caller, id: token.session, session };
+        let sender = Sender { caller: Arc::new(caller), id: token.session, session };
         self.reply(&sender, &token, messages, batch).await
     }
 
@@ -124,7 +126,7 @@ impl Inner {
             return match self.dispatch(sender, message).await {
                 Reply::Accepted => Ok(empty(StatusCode::ACCEPTED)),
                 Reply::Now(answer) => Ok(json(StatusCode::OK, answer)),
-                Reply::Later(reader) => self.answer_of(sender, reader, &options).await,
+                Reply::Later(reader, call) => self.answer_of(sender, (reader, call), &options).await,
                 Reply::Refused(status, problem) => Err(error(status, &problem, None)),
             };
         }
@@ -133,7 +135,7 @@ impl Inner {
             match self.dispatch(sender, message).await {
                 Reply::Accepted => {}
                 Reply::Now(answer) => now.push(answer),
-                Reply::Later(reader) => later.push(reader),
+                Reply::Later(reader, _in_its_own_task) => later.push(reader),
                 Reply::Refused(_, problem) => now.push(problem.to_response(None)),
             }
         }
@@ -157,10 +159,10 @@ impl Inner {
     async fn answer_of(
         self: &Arc<Self>,
         sender: &Sender,
-        mut reader: Reader,
+        (mut reader, call): (Reader, Running),
         options: &StreamOptions,
     ) -> Result<Answer, Answer> {
-        let first = match timeout(ms(self.config.stream_after_ms), reader.next()).await {
+        let first = match call.until(timeout(ms(self.config.stream_after_ms), reader.next())).await {
             Ok(None) => {
                 // The session ended during the call. If its authority was withdrawn, the answer says so.
                 let lost = self.enforcement.check_session(&sender.caller).err();
@@ -261,13 +263,14 @@ impl Inner {
 
     fn parse(&self, body: &Bytes) -> Result<Posted, Answer> {
         let broken = || bad(StatusCode::BAD_REQUEST, code::PARSE, "the body is not JSON");
-        let text = std::str::from_utf8(body).map_err(|_| broken())?;
+        let whole = ByteString::try_from(body.clone()).map_err(|_| broken())?;
+        let text = &*whole;
         if too_deep(text, self.config.json_depth_max) {
             let why = format!("JSON is nested at most {} deep", self.config.json_depth_max);
             return Err(bad(StatusCode::BAD_REQUEST, code::INVALID_REQUEST, &why));
         }
         let message = |text: &str| {
-            Message::parse(text).map_err(|problem| match problem {
+            Message::parse(whole.slice_ref(text)).map_err(|problem| match problem {
                 BadMessage::Syntax => broken(),
                 BadMessage::Invalid { id, why } => {
                     let problem = RpcError::new(code::INVALID_REQUEST, why);

@@ -1,11 +1,12 @@
 //! The axum routes, and the conversion of axum's requests.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{ConnectInfo, Path, Request, State};
 use axum::routing::any;
+use futures_util::future::BoxFuture;
 use http::Method;
 
 use crate::http::answer::{Answer, no_such_method};
@@ -23,6 +24,20 @@ pub(crate) fn router(inner: Arc<Inner>) -> Router {
         .route("/t/{tenant}/mcp/", any(for_tenant))
         .route(&format!("{METADATA}/{{*path}}"), any(metadata))
         .with_state(inner)
+}
+
+/// Returns the tenant in the path of an MCP request, which is `None` for `/mcp`; nothing for a path that needs the router.
+pub(crate) fn tenant_in(path: &str) -> Option<Option<&str>> {
+    let before = path.strip_suffix('/').unwrap_or(path).strip_suffix("/mcp")?;
+    if before.is_empty() {
+        return Some(None);
+    }
+    before.strip_prefix("/t/").filter(|tenant| !tenant.is_empty() && !tenant.contains(['/', '%'])).map(Some)
+}
+
+pub(crate) fn answer(inner: Arc<Inner>, request: Request, source: IpAddr) -> BoxFuture<'static, Answer> {
+    let tenant = tenant_in(request.uri().path()).flatten().map(str::to_owned);
+    Box::pin(handle(inner, Incoming { source: Some(source), ..read(request, tenant) }))
 }
 
 async fn plain(State(inner): State<Arc<Inner>>, request: Request) -> Answer {
@@ -51,8 +66,8 @@ fn read(request: Request, path_tenant: Option<String>) -> Incoming {
 pub(crate) async fn handle(inner: Arc<Inner>, incoming: Incoming) -> Answer {
     let answered = match incoming.method {
         Method::POST => inner.post(incoming).await,
-        Method::GET => inner.get(incoming).await,
-        Method::DELETE => inner.delete(incoming).await,
+        Method::GET => Box::pin(inner.get(incoming)).await,
+        Method::DELETE => Box::pin(inner.delete(incoming)).await,
         _ => Err(no_such_method()),
     };
     answered.unwrap_or_else(|refusal| refusal)

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt as _};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{Response, StatusCode};
@@ -69,10 +69,10 @@ pub(crate) fn events(
         keep_alive: ms(inner.config.keep_alive_ms),
         _guard: OpenStreamGuard(inner.clone()),
     };
-    stream::iter(first).chain(stream::unfold(state, next)).boxed()
+    stream::iter(first).chain(stream::unfold(state, next).flat_map(stream::iter).map(Ok)).boxed()
 }
 
-async fn next(mut state: State) -> Option<(Result<Bytes, std::io::Error>, State)> {
+async fn next(mut state: State) -> Option<(Vec<Bytes>, State)> {
     if state.over {
         return None;
     }
@@ -80,24 +80,20 @@ async fn next(mut state: State) -> Option<(Result<Bytes, std::io::Error>, State)
         Some(event) => event,
         None => match timeout(state.keep_alive, state.reader.next()).await {
             Ok(event) => event?,
-            Err(_) => return Some((Ok(KEEP_ALIVE), state)),
+            Err(_) => return Some((vec![KEEP_ALIVE], state)),
         },
     };
     state.over = event.last;
     let id = state.ids.then(|| state.reader.stream());
-    Some((Ok(encode(id, &event)), state))
+    Some((encode(id, event), state))
 }
 
-fn encode(stream: Option<u64>, event: &Event) -> Bytes {
-    let mut out = BytesMut::with_capacity(event.message.len() + 48);
-    if let Some(stream) = stream {
-        out.put_slice(format!("id: {stream}-{}\n", event.seq).as_bytes());
-    }
-    // Each message is a single line.
-    out.put_slice(b"data: ");
-    out.put_slice(&event.message);
-    out.put_slice(b"\n\n");
-    out.freeze()
+/// Each message is a single line. One of several pieces is large, and is not copied.
+fn encode(stream: Option<u64>, event: Event) -> Vec<Bytes> {
+    let id = stream.map(|stream| format!("id: {stream}-{}\n", event.seq)).unwrap_or_default();
+    let (before, after) = (Bytes::from(id + "data: "), Bytes::from_static(b"\n\n"));
+    let pieces: Vec<Bytes> = [before].into_iter().chain(event.message.pieces()).chain([after]).collect();
+    if let [_, _, _] = *pieces { vec![pieces.concat().into()] } else { pieces }
 }
 
 pub(crate) fn streamed(events: Events) -> Answer {

@@ -3,6 +3,9 @@
 /// Whether `text` is nested deeper than `depth_max`. Counts brackets outside strings, and leaves it to the parser
 /// whether the text is valid JSON.
 pub(crate) fn too_deep(text: &str, depth_max: usize) -> bool {
+    if memchr::memchr2_iter(b'{', b'[', text.as_bytes()).nth(depth_max).is_none() {
+        return false;
+    }
     let (mut depth, mut in_string, mut escaped) = (0usize, false, false);
     for byte in text.bytes() {
         if in_string {

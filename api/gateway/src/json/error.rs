@@ -96,6 +96,7 @@ impl RpcError {
             .with("id", id)
             .with("error", error.to_raw())
             .to_line()
+            .into_bytes()
     }
 
     /// Returns the error as an answer to an upstream's request.

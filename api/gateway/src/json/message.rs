@@ -1,8 +1,13 @@
 //! A JSON-RPC message: its kind and its raw members.
 
+use std::io::Write as _;
+
 use bytes::Bytes;
+use bytestring::ByteString;
 use serde_json::value::RawValue;
 
+use crate::json::line::{Line, LineWriter};
+use crate::json::members::BadObject;
 use crate::json::{RawObject, string, string_of};
 
 /// A request's id: its raw text, and a key that is equal for equal ids.
@@ -18,7 +23,7 @@ impl RequestId {
         let text = value.get();
         let key = match text.as_bytes().first()? {
             b'"' => format!("s{}", string_of(value)?),
-            b'-' | b'0'..=b'9' => format!("n{text}"),
+            b'-' | b'0'..=b'9' => ["n", text].concat(),
             _ => return None,
         };
         Some(Self { raw: value.to_owned(), key })
@@ -52,33 +57,32 @@ pub(crate) enum BadMessage {
 }
 
 impl Message {
-    pub(crate) fn parse(text: &str) -> Result<Self, BadMessage> {
-        let object = RawObject::parse(text).map_err(|error| {
-            if error.is_data() {
-                BadMessage::Invalid { id: None, why: "not an object with distinct members" }
-            } else {
-                BadMessage::Syntax
-            }
+    pub(crate) fn parse(text: impl Into<ByteString>) -> Result<Self, BadMessage> {
+        let object = RawObject::parse(text).map_err(|error| match error {
+            BadObject::Shape => BadMessage::Invalid { id: None, why: "not an object with distinct members" },
+            BadObject::Syntax => BadMessage::Syntax,
         })?;
         let id = object.get("id").and_then(RequestId::of);
         let invalid = |why| BadMessage::Invalid { id: id.clone(), why };
         if object.text("jsonrpc").as_deref() != Some("2.0") {
             return Err(invalid("jsonrpc must be \"2.0\""));
         }
-        let answered = object.get("result").is_some() || object.get("error").is_some();
-        let kind = match (object.get("method"), object.get("id")) {
-            (Some(method), present) => {
-                let method = string_of(method).ok_or_else(|| invalid("method must be a string"))?;
+        let answered = object.source("result").is_some() || object.source("error").is_some();
+        let kind = match (object.source("method"), object.source("id")) {
+            (Some(_), present) => {
+                let method = object.text("method").ok_or_else(|| invalid("method must be a string"))?;
                 if answered {
                     return Err(invalid("a request has no result"));
                 }
-                if object.get("params").is_some_and(|params| !params.get().starts_with('{')) {
+                if object.source("params").is_some_and(|params| !params.starts_with('{')) {
                     return Err(invalid("params must be an object"));
                 }
-                match (present, &id) {
+                match (present, id) {
                     (None, _) => Kind::Notification { method },
-                    (Some(_), Some(id)) => Kind::Request { id: id.clone(), method },
-                    (Some(_), None) => return Err(invalid("id must be a string or a number")),
+                    (Some(_), Some(id)) => Kind::Request { id, method },
+                    (Some(_), None) => {
+                        return Err(BadMessage::Invalid { id: None, why: "id must be a string or a number" });
+                    }
                 }
             }
             (None, Some(_)) if answered => Kind::Response { id },
@@ -100,9 +104,9 @@ impl Message {
     /// Returns the parameters, which are empty if the message has none. `None` if they are no object with distinct
     /// members.
     pub(crate) fn params(&self) -> Option<RawObject> {
-        match self.object.get("params") {
+        match self.object.source("params") {
             None => Some(RawObject::default()),
-            Some(params) => RawObject::of(params),
+            Some(_) => self.object.object("params"),
         }
     }
 }
@@ -113,6 +117,15 @@ pub(crate) fn request(id: Box<RawValue>, method: &str, params: Box<RawValue>) ->
         .with("id", id)
         .with("method", string(method))
         .with("params", params)
+}
+
+/// Returns the line of a call. `method` needs no escapes.
+pub(crate) fn request_line(id: u64, method: &'static str, params: &RawObject) -> Line {
+    let mut out = LineWriter::for_size(params.size() + 96);
+    let _ = write!(out.text, r#"{{"jsonrpc":"2.0","id":{id},"method":"{method}","params":"#);
+    params.write(&mut out, None);
+    out.text.push(b'}');
+    out.finish()
 }
 
 pub(crate) fn notification(method: &str, params: Option<Box<RawValue>>) -> RawObject {
@@ -129,6 +142,7 @@ pub(crate) fn response(id: &RawValue, result: Box<RawValue>) -> Bytes {
         .with("id", id.to_owned())
         .with("result", result)
         .to_line()
+        .into_bytes()
 }
 
 #[cfg(test)]

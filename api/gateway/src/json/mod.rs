@@ -2,10 +2,15 @@
 
 mod depth;
 mod error;
+mod line;
+mod members;
 mod message;
 mod object;
 
 pub(crate) use depth::too_deep;
 pub(crate) use error::{RpcError, code, is_temporary};
-pub(crate) use message::{BadMessage, CANCELLED, Kind, Message, RequestId, notification, request, response};
+pub(crate) use line::Line;
+pub(crate) use message::{
+    BadMessage, CANCELLED, Kind, Message, RequestId, notification, request, request_line, response,
+};
 pub(crate) use object::{RawObject, number, raw, string, string_of};

@@ -1,59 +1,85 @@
 //! A JSON object whose members are raw text. Members are changed by name, and all others keep their text and order.
 
-use std::fmt;
-
-use bytes::Bytes;
-use serde::de::{Deserialize, Deserializer, Error, MapAccess, Visitor};
+use bytestring::ByteString;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::{RawValue, to_raw_value};
 
+use crate::json::line::{Line, LineWriter};
+use crate::json::members::{BadObject, split};
+
 /// An object with unique member names. An object that names a member twice is refused, because the gateway and an
-/// upstream could read it differently.
+/// upstream could read it differently. Its members, and its clones, share the text that it was read from.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RawObject {
-    members: Vec<(String, Box<RawValue>)>,
+    pub(super) members: Vec<Member>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Member {
+    pub(super) name: ByteString,
+    /// Valid JSON.
+    pub(super) text: ByteString,
+    /// The members of `text`, if they were found on the way.
+    pub(super) object: Option<RawObject>,
 }
 
 impl RawObject {
-    pub(crate) fn parse(text: &str) -> Result<Self, serde_json::Error> {
-        serde_json::from_str(text)
+    pub(crate) fn parse(text: impl Into<ByteString>) -> Result<Self, BadObject> {
+        split(&text.into())
     }
 
     pub(crate) fn of(value: &RawValue) -> Option<Self> {
         Self::parse(value.get()).ok()
     }
 
+    fn member(&self, name: &str) -> Option<&Member> {
+        self.members.iter().find(|member| &*member.name == name)
+    }
+
+    /// The JSON text of a member. Unlike [`RawObject::get`] this does not go through it again.
+    pub(crate) fn source(&self, name: &str) -> Option<&str> {
+        self.member(name).map(|member| &*member.text)
+    }
+
     pub(crate) fn get(&self, name: &str) -> Option<&RawValue> {
-        self.members.iter().find(|(known, _)| known == name).map(|(_, value)| &**value)
+        serde_json::from_str(self.source(name)?).ok()
     }
 
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
-        self.members.iter().map(|(name, _)| name.as_str())
+        self.members.iter().map(|member| &*member.name)
     }
 
     /// The member `name` if it is a string.
     pub(crate) fn text(&self, name: &str) -> Option<String> {
-        self.get(name).and_then(string_of)
+        serde_json::from_str(self.source(name)?).ok()
     }
 
     pub(crate) fn object(&self, name: &str) -> Option<Self> {
-        self.get(name).and_then(Self::of)
+        let member = self.member(name)?;
+        member.object.clone().or_else(|| split(&member.text).ok())
+    }
+
+    /// Returns the same as [`RawObject::object`], for a caller that asks once.
+    pub(crate) fn take_object(&mut self, name: &str) -> Option<Self> {
+        let member = self.members.iter_mut().find(|member| &*member.name == name)?;
+        member.object.take().or_else(|| split(&member.text).ok())
     }
 
     /// The elements of the member `name` if it is an array.
     pub(crate) fn array(&self, name: &str) -> Option<Vec<Box<RawValue>>> {
-        serde_json::from_str(self.get(name)?.get()).ok()
+        serde_json::from_str(self.source(name)?).ok()
     }
 
     pub(crate) fn is_true(&self, name: &str) -> bool {
-        self.get(name).is_some_and(|value| value.get() == "true")
+        self.source(name) == Some("true")
     }
 
     /// Replaces the member in place, or appends it.
     pub(crate) fn set(&mut self, name: &str, value: Box<RawValue>) {
-        match self.members.iter_mut().find(|(known, _)| known == name) {
-            Some((_, slot)) => *slot = value,
-            None => self.members.push((name.to_owned(), value)),
+        let text = ByteString::from(Box::<str>::from(value));
+        match self.members.iter_mut().find(|member| &*member.name == name) {
+            Some(member) => (member.text, member.object) = (text, None),
+            None => self.members.push(Member { name: name.into(), text, object: None }),
         }
     }
 
@@ -65,26 +91,39 @@ impl RawObject {
     /// Returns the size of the object's text, where no name needs an escape. Units: bytes.
     pub(crate) fn size(&self) -> usize {
         // A name has quotes, a colon, and a comma or the last bracket beside it.
-        self.members.iter().map(|(name, value)| name.len() + 4 + value.get().len()).sum::<usize>().max(1) + 1
+        self.members.iter().map(|member| member.name.len() + 4 + member.text.len()).sum::<usize>().max(1) + 1
     }
 
     pub(crate) fn to_raw(&self) -> Box<RawValue> {
         raw(self)
     }
 
-    /// Returns the object on one line, as both stdio and SSE need it. Line breaks in JSON text are only white space.
-    pub(crate) fn to_line(&self) -> Bytes {
-        // Written once, because a result may have megabytes.
-        let mut text = Vec::with_capacity(self.size());
-        if serde_json::to_writer(&mut text, self).is_err() {
-            return Bytes::from_static(b"null");
-        }
-        for byte in &mut text {
-            if *byte == b'\n' || *byte == b'\r' {
-                *byte = b' ';
+    pub(crate) fn to_line(&self) -> Line {
+        let mut out = LineWriter::for_size(self.size());
+        self.write(&mut out, None);
+        out.finish()
+    }
+
+    /// Returns the line that has `inner` in place of the member `name`.
+    pub(crate) fn to_line_with(&self, name: &str, inner: &Self) -> Line {
+        let mut out = LineWriter::for_size(self.size() + inner.size());
+        self.write(&mut out, Some((name, inner)));
+        out.finish()
+    }
+
+    pub(super) fn write(&self, out: &mut LineWriter, replaced: Option<(&str, &Self)>) {
+        out.text.push(b'{');
+        for (at, member) in self.members.iter().enumerate() {
+            out.text.extend((at > 0).then_some(b','));
+            // A text can always be written to memory.
+            let _ = serde_json::to_writer(&mut out.text, &*member.name);
+            out.text.push(b':');
+            match replaced.filter(|(name, _)| *name == &*member.name) {
+                Some((_, inner)) => inner.write(out, None),
+                None => out.share(&member.text),
             }
         }
-        text.into()
+        out.text.push(b'}');
     }
 }
 
@@ -108,45 +147,18 @@ pub(crate) fn string_of(value: &RawValue) -> Option<String> {
 impl Serialize for RawObject {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.members.len()))?;
-        for (name, value) in &self.members {
-            map.serialize_entry(name, value)?;
+        for Member { name, text, .. } in &self.members {
+            let value: &RawValue = serde_json::from_str(text).map_err(serde::ser::Error::custom)?;
+            map.serialize_entry(&**name, value)?;
         }
         map.end()
-    }
-}
-
-impl<'de> Deserialize<'de> for RawObject {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Members)
-    }
-}
-
-struct Members;
-
-impl<'de> Visitor<'de> for Members {
-    type Value = RawObject;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<RawObject, A::Error> {
-        let mut members = Vec::new();
-        while let Some(entry) = map.next_entry::<String, Box<RawValue>>()? {
-            members.push(entry);
-        }
-        let mut names: Vec<&str> = members.iter().map(|(name, _)| name.as_str()).collect();
-        names.sort_unstable();
-        if names.windows(2).any(|pair| pair.first() == pair.last()) {
-            return Err(A::Error::custom("a member is named twice"));
-        }
-        Ok(RawObject { members })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::{RawObject, string};
+    use crate::json::line::SHARED_BYTES_MIN;
 
     #[test]
     fn edits_leave_other_members_unchanged() {
@@ -173,8 +185,21 @@ mod tests {
     }
 
     #[test]
+    fn large_values_pass_without_a_copy() {
+        for (bytes, is_shared) in [(SHARED_BYTES_MIN - 1, false), (SHARED_BYTES_MIN, true)] {
+            let text = format!(r#"{{"id":1,"result":{{"content":"{}"}}}}"#, "x".repeat(bytes - 2));
+            let (received, whole) = (text.as_bytes().as_ptr_range(), text.clone());
+            let mut object = RawObject::parse(text).unwrap();
+            let result = object.take_object("result").unwrap();
+            let line = object.to_line_with("result", &result);
+            assert_eq!(line.clone().pieces().any(|piece| received.contains(&piece.as_ptr())), is_shared);
+            assert_eq!((line.len(), line.into_bytes()), (whole.len(), whole.into()));
+        }
+    }
+
+    #[test]
     fn lines_have_no_line_breaks() {
         let object = RawObject::parse("{\"a\": [1,\r\n2], \"b\": \"x\\ny\"}").unwrap();
-        assert_eq!(&object.to_line()[..], br#"{"a":[1,  2],"b":"x\ny"}"#);
+        assert_eq!(&object.to_line().into_bytes()[..], br#"{"a":[1,  2],"b":"x\ny"}"#);
     }
 }

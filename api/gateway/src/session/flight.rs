@@ -25,7 +25,7 @@ pub(crate) enum EndReason {
 }
 
 struct Entry {
-    caller: CallerInfo,
+    caller: Arc<CallerInfo>,
     ended: OnceLock<EndReason>,
     token: CancellationToken,
 }
@@ -51,7 +51,7 @@ impl Flights {
         &self,
         session: McpSessionId,
         id: &RequestId,
-        caller: &CallerInfo,
+        caller: &Arc<CallerInfo>,
         max: usize,
     ) -> Result<Flight, InUse> {
         let key = (session, id.key.clone());

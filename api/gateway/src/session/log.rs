@@ -6,16 +6,16 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bytes::Bytes;
 use tokio::sync::watch;
 
 use crate::config::Config;
+use crate::json::Line;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Event {
     /// Sequence number within the stream, starting at 1.
     pub(crate) seq: u64,
-    pub(crate) message: Bytes,
+    pub(crate) message: Line,
     pub(crate) last: bool,
 }
 
@@ -88,16 +88,17 @@ impl EventLog {
     }
 
     /// Appends a message. Returns false if the stream has ended or is lost.
-    pub(crate) fn push(&self, message: Bytes) -> bool {
-        self.append(message, false)
+    pub(crate) fn push(&self, message: impl Into<Line>) -> bool {
+        // A piece would keep all of its buffer alive, which the bounds do not count.
+        self.append(message.into().into_bytes().into(), false)
     }
 
     /// Appends the last message and ends the stream.
-    pub(crate) fn push_last(&self, message: Bytes) -> bool {
-        self.append(message, true)
+    pub(crate) fn push_last(&self, message: impl Into<Line>) -> bool {
+        self.append(message.into(), true)
     }
 
-    fn append(&self, message: Bytes, last: bool) -> bool {
+    fn append(&self, message: Line, last: bool) -> bool {
         let taken = self.lock().append(message, last, self.bounds);
         self.changed.send_replace(());
         taken
@@ -148,7 +149,7 @@ impl EventLog {
 }
 
 impl State {
-    fn append(&mut self, message: Bytes, last: bool, bounds: Bounds) -> bool {
+    fn append(&mut self, message: Line, last: bool, bounds: Bounds) -> bool {
         if self.finished {
             return false;
         }
@@ -248,6 +249,8 @@ impl Reader {
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
+
     use std::time::Duration;
 
     use super::*;

@@ -3,9 +3,7 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use http::{Request, Response};
-use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
@@ -15,16 +13,18 @@ use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
 
+use crate::json::Line;
 use crate::reach::Reach;
 use crate::upstream::UpstreamError;
 
-const POOL_IDLE_PER_HOST_MAX: usize = 32;
+/// The calls of a batch are sent together and end together, and the next batch needs as many connections.
+const POOL_IDLE_PER_HOST_MAX: usize = 256;
 const POOL_IDLE: Duration = Duration::from_secs(60);
 
 #[derive(Clone)]
 pub(crate) struct HttpClient {
     /// `None` if no TLS configuration could be created.
-    client: Option<Client<HttpsConnector<HttpConnector<Reach>>, Full<Bytes>>>,
+    client: Option<Client<HttpsConnector<HttpConnector<Reach>>, Line>>,
 }
 
 impl HttpClient {
@@ -49,10 +49,7 @@ impl HttpClient {
         Self { client }
     }
 
-    pub(crate) async fn send(
-        &self,
-        request: Request<Full<Bytes>>,
-    ) -> Result<Response<Incoming>, UpstreamError> {
+    pub(crate) async fn send(&self, request: Request<Line>) -> Result<Response<Incoming>, UpstreamError> {
         let client = self.client.as_ref().ok_or(UpstreamError::Connect { why: "TLS is not available" })?;
         client.request(request).await.map_err(|error| {
             let broken = if error.is_connect() { "no connection" } else { "the connection broke" };

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::config::{Config, ms};
-use crate::json::{Message, RawObject, notification, number, request};
+use crate::json::{Line, Message, RawObject, notification, number, request};
 use crate::ports::Enforcement;
 use crate::protocol::{ListKind, Listed};
 use crate::upstream::handshake::{Offers, result_of};
@@ -118,8 +118,8 @@ impl Connection {
     }
 
     /// Sends a request whose id is `id`.
-    pub(crate) async fn exchange(&self, id: u64, object: &RawObject) -> Exchange {
-        self.link.exchange(id, object).await
+    pub(crate) async fn exchange(&self, id: u64, line: Line) -> Exchange {
+        self.link.exchange(id, line).await
     }
 
     /// Sends a notification or an answer.
@@ -130,7 +130,7 @@ impl Connection {
     /// Sends a request of the gateway itself and returns its result.
     pub(crate) async fn ask(&self, method: &str, params: Box<RawValue>) -> Result<RawObject, UpstreamError> {
         let id = self.next_id();
-        let answer = self.exchange(id, &request(number(id), method, params)).await.answer().await;
+        let answer = self.exchange(id, request(number(id), method, params).to_line()).await.answer().await;
         match &answer {
             Ok(_) => self.state.succeeded(),
             Err(error) => self.state.request_failed(error),
@@ -191,7 +191,7 @@ impl Drop for Connection {
 
 async fn handshake(link: &Link, initialize: &InitializeParams) -> Result<Offers, UpstreamError> {
     let first = request(number(1), "initialize", initialize.params());
-    let answer = link.exchange(1, &first).await.answer().await?;
+    let answer = link.exchange(1, first.to_line()).await.answer().await?;
     let offers = Offers::read(&answer)?;
     if let Link::Http(http) = link {
         http.set_version(&offers.version);
@@ -201,10 +201,10 @@ async fn handshake(link: &Link, initialize: &InitializeParams) -> Result<Offers,
 }
 
 impl Link {
-    async fn exchange(&self, id: u64, object: &RawObject) -> Exchange {
+    async fn exchange(&self, id: u64, line: Line) -> Exchange {
         match self {
-            Self::Http(http) => http.exchange(id, object),
-            Self::Stdio(stdio) => stdio.exchange(id, object).await,
+            Self::Http(http) => http.exchange(id, line),
+            Self::Stdio(stdio) => stdio.exchange(id, line).await,
         }
     }
 

@@ -1,16 +1,19 @@
 //! One request to an upstream and all messages that come back for it.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::{HashMap, VecDeque};
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
 
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, Fuse, FusedFuture as _};
 use tokio::sync::mpsc;
-use tokio_util::sync::DropGuard;
 
 use crate::json::Message;
 use crate::upstream::UpstreamError;
 
 /// The most messages of one exchange that wait to be read.
-pub(crate) const INBOUND_MAX: usize = 256;
+const INBOUND_MAX: usize = 256;
 
 pub(crate) enum Inbound {
     /// A notification or a request that belongs to the exchange.
@@ -21,24 +24,43 @@ pub(crate) enum Inbound {
 }
 
 /// A running exchange. Dropping it stops reading its messages.
-pub(crate) struct Exchange {
-    received: mpsc::Receiver<Inbound>,
-    _guard: ExchangeGuard,
+pub(crate) enum Exchange {
+    /// Over HTTP. The request runs only while its messages are awaited, so it needs no task.
+    Posted { post: Fuse<BoxFuture<'static, ()>>, inbox: Arc<Inbox> },
+    /// On a stream that all exchanges share.
+    Pending { received: mpsc::Receiver<Inbound>, _guard: PendingGuard },
 }
 
-/// The resources that are freed when an exchange is dropped.
-pub(crate) enum ExchangeGuard {
-    Task(#[expect(dead_code, reason = "ends the reading task when dropped")] DropGuard),
-    Pending(#[expect(dead_code, reason = "leaves the table when dropped")] PendingGuard),
+/// The messages of one HTTP body or event that are not read yet.
+#[derive(Default)]
+pub(crate) struct Inbox(Mutex<VecDeque<Inbound>>);
+
+impl Inbox {
+    fn messages(&self) -> MutexGuard<'_, VecDeque<Inbound>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn put(&self, inbound: Inbound) {
+        self.messages().push_back(inbound);
+    }
+
+    /// Resolves when all are read. Nothing has to wake it, because the reader itself goes on with the request then.
+    pub(crate) async fn emptied(&self) {
+        poll_fn(|_| if self.messages().is_empty() { Poll::Ready(()) } else { Poll::Pending }).await;
+    }
 }
 
 impl Exchange {
-    pub(crate) fn new(received: mpsc::Receiver<Inbound>, guard: ExchangeGuard) -> Self {
-        Self { received, _guard: guard }
-    }
-
     pub(crate) async fn next(&mut self) -> Inbound {
-        self.received.recv().await.unwrap_or(Inbound::Failed(UpstreamError::Closed))
+        let next = poll_fn(|context| match self {
+            Self::Pending { received, .. } => received.poll_recv(context),
+            Self::Posted { post, inbox } => {
+                let _ = post.poll_unpin(context);
+                let next = inbox.messages().pop_front();
+                if next.is_some() || post.is_terminated() { Poll::Ready(next) } else { Poll::Pending }
+            }
+        });
+        next.await.unwrap_or(Inbound::Failed(UpstreamError::Closed))
     }
 
     /// Waits for the answer and ignores the messages before it.
@@ -80,7 +102,7 @@ impl Pending {
                 table.waiting.insert(id, sender);
             }
         });
-        Exchange::new(receiver, ExchangeGuard::Pending(PendingGuard { pending: self.clone(), id }))
+        Exchange::Pending { received: receiver, _guard: PendingGuard { pending: self.clone(), id } }
     }
 
     /// Passes a message to its exchange. Never waits, so that one slow exchange does not delay the others on the

@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::json::{Message, RawObject};
-use crate::upstream::exchange::{ExchangeGuard, INBOUND_MAX};
+use crate::json::{Line, Message, RawObject};
+use crate::upstream::exchange::Inbox;
 use crate::upstream::listen::listen;
 use crate::upstream::post::post;
 use crate::upstream::wire::{Wire, status_error};
@@ -30,24 +31,27 @@ impl HttpLink {
         Self { wire: Arc::new(wire), tasks, closed }
     }
 
-    pub(crate) fn exchange(&self, id: u64, object: &RawObject) -> Exchange {
-        let (sender, receiver) = mpsc::channel(INBOUND_MAX);
-        let abort = self.closed.child_token();
-        let (wire, body) = (self.wire.clone(), object.to_line());
-        let stop = abort.clone();
-        self.tasks.spawn(async move {
+    pub(crate) fn exchange(&self, id: u64, body: Line) -> Exchange {
+        let inbox = Arc::<Inbox>::default();
+        let (wire, closed, to) = (self.wire.clone(), self.closed.clone(), inbox.clone());
+        let post = async move {
+            if closed.is_cancelled() {
+                return to.put(Inbound::Failed(UpstreamError::Closed));
+            }
             let end = tokio::select! {
-                end = post(&wire, id, body, &sender) => end,
-                () = stop.cancelled() => Err(UpstreamError::Closed),
+                // An answer that has arrived counts, even if the link was closed meanwhile.
+                biased;
+                end = post(&wire, id, body, &to) => end,
+                () = closed.cancelled() => Err(UpstreamError::Closed),
             };
             if let Err(error) = end {
                 if matches!(error, UpstreamError::SessionLost { .. }) {
                     wire.session_lost.cancel();
                 }
-                let _ = sender.try_send(Inbound::Failed(error));
+                to.put(Inbound::Failed(error));
             }
-        });
-        Exchange::new(receiver, ExchangeGuard::Task(abort.drop_guard()))
+        };
+        Exchange::Posted { post: post.boxed().fuse(), inbox }
     }
 
     /// Sends a notification or an answer, for which no message comes back.

@@ -43,7 +43,7 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>) {
                         last_event_id = Some(id).filter(|id| !id.is_empty());
                     }
                     let Some(data) = event.data.filter(|data| !data.trim().is_empty()) else { continue };
-                    for message in parse_messages(&data).unwrap_or_default() {
+                    for message in parse_messages(data).unwrap_or_default() {
                         if unsolicited.send(message).await.is_err() {
                             return;
                         }

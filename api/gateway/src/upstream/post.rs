@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use http::StatusCode;
 use hyper::Response;
 use hyper::body::Incoming;
-use tokio::sync::mpsc;
 
-use crate::json::{Kind, Message};
+use crate::json::{Kind, Line, Message};
+use crate::upstream::exchange::Inbox;
 use crate::upstream::ids::number_of;
 use crate::upstream::wire::{
     Events, SESSION, Wire, is_event_stream, is_json, media_type, parse_messages, status_error,
@@ -28,12 +27,7 @@ const KIND_CHARS_MAX: usize = 64;
 
 /// Sends the request and forwards all messages for it to `to`, the answer last.
 /// Errors: there is no answer. After `SessionLost` the request may be sent again, because the upstream has not read it.
-pub(super) async fn post(
-    wire: &Wire,
-    id: u64,
-    body: Bytes,
-    to: &mpsc::Sender<Inbound>,
-) -> Result<(), UpstreamError> {
+pub(super) async fn post(wire: &Wire, id: u64, body: Line, to: &Inbox) -> Result<(), UpstreamError> {
     let response = wire.post(body).await?;
     let status = response.status();
     if !status.is_success() {
@@ -47,7 +41,7 @@ pub(super) async fn post(
         let _ = wire.session.set(session.clone());
     }
     if is_event_stream(&response) {
-        return stream(wire, id, Events::new(response, wire.message_bytes_max), to).await;
+        return Box::pin(stream(wire, id, Events::new(response, wire.message_bytes_max), to)).await;
     }
     if !is_json(&response) {
         return Err(UpstreamError::NotMcp { kind: kind_of(&response) });
@@ -72,24 +66,24 @@ async fn settle(
     status: StatusCode,
     mut messages: Vec<Message>,
     error: UpstreamError,
-    to: &mpsc::Sender<Inbound>,
+    to: &Inbox,
 ) -> Result<(), UpstreamError> {
     if messages.iter().any(|message| is_answer(message, id)) {
-        if !status.is_success() && wire.has_lost_session(status, true).await {
+        if !status.is_success() && Box::pin(wire.has_lost_session(status, true)).await {
             wire.session_lost.cancel();
         }
-        deliver(id, messages, to).await;
+        deliver(id, messages, to);
         return Ok(());
     }
     // Servers that refuse a request before they read it do not know its id.
     let refusal = messages.iter().position(is_nameless_error).map(|at| messages.swap_remove(at));
     let is_refused = !status.is_success() || refusal.is_some();
-    if is_refused && wire.has_lost_session(status, false).await {
+    if is_refused && Box::pin(wire.has_lost_session(status, false)).await {
         return Err(UpstreamError::SessionLost { status: status.as_u16() });
     }
     match refusal.filter(|_| !error.is_outage()) {
         Some(refusal) => {
-            let _ = to.send(Inbound::Answer(refusal)).await;
+            to.put(Inbound::Answer(refusal));
             Ok(())
         }
         None => Err(error),
@@ -98,12 +92,7 @@ async fn settle(
 
 /// Reads events until the answer, and resumes a broken stream if the server sent event ids. Broken events are skipped,
 /// and so are errors without a request id. If the stream ends after such an error, that error is the answer.
-async fn stream(
-    wire: &Wire,
-    id: u64,
-    mut events: Events,
-    to: &mpsc::Sender<Inbound>,
-) -> Result<(), UpstreamError> {
+async fn stream(wire: &Wire, id: u64, mut events: Events, to: &Inbox) -> Result<(), UpstreamError> {
     let (mut last_event_id, mut retry, mut resumes) = (None, RESUME_AFTER, 0);
     loop {
         let (mut broken, mut refusal) = (None, None);
@@ -124,13 +113,15 @@ async fn stream(
                 resumes = 0;
             }
             let Some(data) = event.data.filter(|data| !data.trim().is_empty()) else { continue };
-            match parse_messages(&data) {
+            match parse_messages(data) {
                 Ok(messages) => {
                     broken = None;
                     refusal = messages.iter().find(|message| is_nameless_error(message)).cloned();
-                    if deliver(id, messages, to).await {
+                    if deliver(id, messages, to) {
+                        events.finish();
                         return Ok(());
                     }
+                    to.emptied().await;
                 }
                 Err(error) => broken = Some(error),
             }
@@ -169,8 +160,8 @@ fn is_nameless_error(message: &Message) -> bool {
     is_nameless && message.object.object("error").is_some()
 }
 
-/// Forwards messages. Returns true after the answer, or if the exchange was dropped.
-async fn deliver(id: u64, messages: Vec<Message>, to: &mpsc::Sender<Inbound>) -> bool {
+/// Forwards messages. Returns true after the answer.
+fn deliver(id: u64, messages: Vec<Message>, to: &Inbox) -> bool {
     let mut answered = false;
     for message in messages {
         let inbound = match &message.kind {
@@ -182,9 +173,7 @@ async fn deliver(id: u64, messages: Vec<Message>, to: &mpsc::Sender<Inbound>) ->
             Kind::Response { .. } => continue,
             Kind::Request { .. } | Kind::Notification { .. } => Inbound::Interim(message),
         };
-        if to.send(inbound).await.is_err() {
-            return true;
-        }
+        to.put(inbound);
     }
     answered
 }

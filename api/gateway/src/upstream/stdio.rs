@@ -5,7 +5,6 @@ use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use only1mcp_domain::model::Upstream;
 use tokio::io::{AsyncRead, AsyncWriteExt as _};
 use tokio::process::{Child, ChildStdin};
@@ -14,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::json::{Kind, Message, RawObject};
+use crate::json::{self, Kind, Message, RawObject};
 use crate::ports::Confinement;
 use crate::upstream::exchange::Pending;
 use crate::upstream::id_scanner::IdScanner;
@@ -28,7 +27,7 @@ use crate::upstream::{Exchange, Inbound, UpstreamError, program};
 const OUTBOUND_MAX: usize = 64;
 
 pub(crate) struct StdioLink {
-    outbound: mpsc::Sender<Bytes>,
+    outbound: mpsc::Sender<json::Line>,
     pending: Pending,
     stderr_log: Arc<StderrLog>,
     /// Cancelled once the process has ended and its standard error was read to the end.
@@ -94,10 +93,10 @@ impl StdioLink {
         Ok(link)
     }
 
-    pub(crate) async fn exchange(&self, id: u64, object: &RawObject) -> Exchange {
+    pub(crate) async fn exchange(&self, id: u64, line: json::Line) -> Exchange {
         let exchange = self.pending.enter(id);
         // If the process has ended, the exchange gets the error from the task that owns the process.
-        let _ = self.outbound.send(object.to_line()).await;
+        let _ = self.outbound.send(line).await;
         exchange
     }
 
@@ -138,10 +137,12 @@ async fn end(mut child: Child, exit: Duration) -> Option<ExitStatus> {
     ended
 }
 
-async fn write(mut stdin: ChildStdin, mut waiting: mpsc::Receiver<Bytes>) {
+async fn write(mut stdin: ChildStdin, mut waiting: mpsc::Receiver<json::Line>) {
     while let Some(line) = waiting.recv().await {
         let wrote = async {
-            stdin.write_all(&line).await?;
+            for piece in line.pieces() {
+                stdin.write_all(&piece).await?;
+            }
             stdin.write_all(b"\n").await?;
             stdin.flush().await
         };
@@ -158,13 +159,18 @@ async fn read(stdout: impl AsyncRead + Unpin, pending: &Pending, options: &Stdio
     while let Some(line) = lines.next().await {
         let (answered_id, error) = match line {
             Line::Text(line) if line.trim().is_empty() => continue,
-            Line::Text(line) => match parse_messages(&line) {
-                Ok(messages) => {
-                    messages.into_iter().for_each(|message| route(message, pending, &options.unsolicited));
-                    continue;
+            Line::Text(line) => {
+                let line = bytestring::ByteString::from(line);
+                match parse_messages(line.clone()) {
+                    Ok(messages) => {
+                        messages
+                            .into_iter()
+                            .for_each(|message| route(message, pending, &options.unsolicited));
+                        continue;
+                    }
+                    Err(error) => (IdScanner::scan(&line), error),
                 }
-                Err(error) => (IdScanner::scan(&line), error),
-            },
+            }
             Line::TooLong { answered_id } => (answered_id, UpstreamError::TooLarge { bytes_max }),
         };
         tracing::debug!(%error, "a line on an upstream's standard output is no message");

@@ -4,15 +4,16 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::header::{ACCEPT, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
+use bytestring::ByteString;
+use futures_util::FutureExt as _;
+use http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
 use http::{Method, Request, Response, Uri};
-use http_body_util::{BodyExt as _, Full, Limited};
+use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use only1mcp_domain::model::HeaderSecret;
 use tokio_util::sync::CancellationToken;
 
-use crate::json::{BadMessage, Message};
+use crate::json::{BadMessage, Line, Message};
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
 use crate::upstream::sse::{SseEvent, SseParser};
 use crate::upstream::{HttpClient, UpstreamError, UpstreamState};
@@ -21,12 +22,16 @@ pub(crate) const SESSION: HeaderName = HeaderName::from_static("mcp-session-id")
 pub(crate) const VERSION: HeaderName = HeaderName::from_static("mcp-protocol-version");
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 const BYTE_ORDER_MARK: char = '\u{feff}';
+/// How soon after its answer a stream has to end for its connection to be kept.
+const END_WITHIN: Duration = Duration::from_secs(1);
 
 /// The address of an upstream, and the headers that every request to it carries.
 pub(crate) struct Wire {
     client: HttpClient,
     uri: Uri,
     secrets: Vec<(HeaderName, HeaderValue)>,
+    /// Those of a POST before and after the upstream has named a session, once the version is agreed.
+    post_headers: [OnceLock<HeaderMap>; 2],
     pub(crate) state: Arc<UpstreamState>,
     pub(crate) session: OnceLock<HeaderValue>,
     pub(crate) version: OnceLock<HeaderValue>,
@@ -60,6 +65,7 @@ impl Wire {
             client,
             uri,
             secrets: headers,
+            post_headers: Default::default(),
             state,
             session: OnceLock::new(),
             version: OnceLock::new(),
@@ -69,34 +75,46 @@ impl Wire {
         })
     }
 
-    pub(crate) async fn post(&self, body: Bytes) -> Result<Response<Incoming>, UpstreamError> {
-        let accept = HeaderValue::from_static("application/json, text/event-stream");
-        let json = HeaderValue::from_static("application/json");
-        self.send(Method::POST, body, &[(ACCEPT, accept), (CONTENT_TYPE, json)]).await
+    pub(crate) async fn post(&self, body: Line) -> Result<Response<Incoming>, UpstreamError> {
+        let build = || {
+            let accept = HeaderValue::from_static("application/json, text/event-stream");
+            self.headers(&[(ACCEPT, accept), (CONTENT_TYPE, HeaderValue::from_static("application/json"))])
+        };
+        let kept = self.version.get().and(self.post_headers.get(usize::from(self.session.get().is_some())));
+        let headers = match kept {
+            Some(kept) => kept.get_or_init(build),
+            None => &build(),
+        };
+        self.send(Method::POST, body, headers).await
     }
 
     pub(crate) async fn get(&self, last_event_id: Option<&str>) -> Result<Response<Incoming>, UpstreamError> {
         let accept = (ACCEPT, HeaderValue::from_static("text/event-stream"));
         match last_event_id.and_then(|id| HeaderValue::from_str(id).ok()) {
-            Some(id) => self.send(Method::GET, Bytes::new(), &[accept, (LAST_EVENT_ID, id)]).await,
-            None => self.send(Method::GET, Bytes::new(), &[accept]).await,
+            Some(id) => {
+                self.send(Method::GET, Line::default(), &self.headers(&[accept, (LAST_EVENT_ID, id)])).await
+            }
+            None => self.send(Method::GET, Line::default(), &self.headers(&[accept])).await,
         }
     }
 
     pub(crate) async fn delete(&self) -> Result<Response<Incoming>, UpstreamError> {
-        self.send(Method::DELETE, Bytes::new(), &[]).await
+        self.send(Method::DELETE, Line::default(), &self.headers(&[])).await
     }
 
     /// Sends a request and follows redirects within the origin, with the same method and body.
     async fn send(
         &self,
         method: Method,
-        body: Bytes,
-        headers: &[(HeaderName, HeaderValue)],
+        body: Line,
+        headers: &HeaderMap,
     ) -> Result<Response<Incoming>, UpstreamError> {
         let mut uri = self.uri.clone();
         for _ in 0..=REDIRECTS_MAX {
-            let request = self.request(&method, uri.clone(), body.clone(), headers);
+            let mut request = Request::new(body.clone());
+            *request.method_mut() = method.clone();
+            *request.uri_mut() = uri.clone();
+            *request.headers_mut() = headers.clone();
             let response = self.client.send(request).await?;
             match redirect::next(&uri, response.status(), response.headers())? {
                 Some(next) => uri = next,
@@ -106,26 +124,18 @@ impl Wire {
         Err(UpstreamError::Redirected { why: "redirects without end" })
     }
 
-    fn request(
-        &self,
-        method: &Method,
-        uri: Uri,
-        body: Bytes,
-        headers: &[(HeaderName, HeaderValue)],
-    ) -> Request<Full<Bytes>> {
-        let mut request = Request::new(Full::new(body));
-        *request.method_mut() = method.clone();
-        *request.uri_mut() = uri;
-        let session_headers = [(SESSION, self.session.get()), (VERSION, self.version.get())];
-        let session_headers =
-            session_headers.into_iter().filter_map(|(name, value)| Some((name, value?.clone())));
-        let target = request.headers_mut();
-        for (name, value) in
-            headers.iter().cloned().chain(session_headers).chain(self.secrets.iter().cloned())
-        {
-            target.insert(name, value);
+    /// Returns `own` with the headers that every request carries.
+    fn headers(&self, own: &[(HeaderName, HeaderValue)]) -> HeaderMap {
+        let usual_port = if self.uri.scheme_str() == Some("https") { 443 } else { 80 };
+        let port = self.uri.port_u16().filter(|port| *port != usual_port).map(|port| format!(":{port}"));
+        let host = [self.uri.host().unwrap_or_default(), &port.unwrap_or_default()].concat().parse().ok();
+        let known = [(HOST, host.as_ref()), (SESSION, self.session.get()), (VERSION, self.version.get())];
+        let known = known.into_iter().filter_map(|(name, value)| Some((name, value?.clone())));
+        let mut headers = HeaderMap::new();
+        for (name, value) in own.iter().cloned().chain(known).chain(self.secrets.iter().cloned()) {
+            headers.insert(name, value);
         }
-        request
+        headers
     }
 
     /// Reads a bounded JSON body: one message, or a batch of an old server.
@@ -138,15 +148,18 @@ impl Wire {
                 UpstreamError::Closed
             }
         })?;
-        parse_messages(&String::from_utf8_lossy(&body.to_bytes()))
+        let body = body.to_bytes();
+        let mended = |_| String::from_utf8_lossy(&body).into_owned().into();
+        parse_messages(ByteString::try_from(body.clone()).unwrap_or_else(mended))
     }
 }
 
 /// Parses one message, or an array of them as version 2025-03-26 allows. Invalid elements of an array are skipped.
-pub(crate) fn parse_messages(text: &str) -> Result<Vec<Message>, UpstreamError> {
-    let text = text.trim_start_matches(BYTE_ORDER_MARK);
+pub(crate) fn parse_messages(text: impl Into<ByteString>) -> Result<Vec<Message>, UpstreamError> {
+    let whole = text.into();
+    let text = whole.trim_start_matches(BYTE_ORDER_MARK);
     let parse = |text: &str| {
-        Message::parse(text).map_err(|bad| match bad {
+        Message::parse(whole.slice_ref(text)).map_err(|bad| match bad {
             BadMessage::Syntax => UpstreamError::Protocol { why: "not JSON" },
             BadMessage::Invalid { why, .. } => UpstreamError::Protocol { why },
         })
@@ -189,6 +202,14 @@ impl Events {
         Self { body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
     }
 
+    /// Reads the end of the stream after its answer, because a connection is used again only then.
+    pub(crate) fn finish(mut self) {
+        let mut end = Box::pin(async move { drop(self.body.frame().await) });
+        if (&mut end).now_or_never().is_none() {
+            tokio::spawn(tokio::time::timeout(END_WITHIN, end));
+        }
+    }
+
     /// Returns the next event. `None` at the end of the stream, which can be resumed even if it broke.
     /// Errors: an event is too long. The events after it can be read.
     pub(crate) async fn next(&mut self) -> Result<Option<SseEvent>, UpstreamError> {
@@ -216,7 +237,7 @@ mod tests {
     #[test]
     fn invalid_messages_of_a_batch_are_skipped() {
         let ping = r#"{"jsonrpc":"2.0","id":1,"method":"ping"}"#;
-        assert_eq!(parse_messages(&format!("[{ping},7,{{}},{ping}]")).unwrap().len(), 2);
+        assert_eq!(parse_messages(format!("[{ping},7,{{}},{ping}]")).unwrap().len(), 2);
         assert!(parse_messages("{}").is_err());
     }
 

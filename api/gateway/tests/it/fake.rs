@@ -254,6 +254,10 @@ impl Enforcement for Fake {
         }
     }
 
+    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, _: &str) -> Option<Route> {
+        Some(Route { upstream: self.upstream(&caller.tenant, upstream)?, compiled: Arc::new(()) })
+    }
+
     fn admit(&self, request: CallRequest) -> BoxFuture<'_, Result<Arc<dyn AdmittedCall>, Refused>> {
         Box::pin(async move {
             if self.denied.lock().unwrap().contains(&request.item) {

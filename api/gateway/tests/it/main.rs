@@ -20,6 +20,7 @@ mod handshake;
 mod homes;
 mod ids;
 mod invalid_items;
+mod kept_connections;
 mod lifecycle;
 mod lost_sessions;
 mod notifications;

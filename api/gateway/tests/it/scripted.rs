@@ -22,6 +22,7 @@ pub struct Scripted {
     pub seen: Arc<Mutex<Vec<(Value, String)>>>,
     pub secrets: Arc<Mutex<Vec<String>>>,
     pub deleted: Arc<Mutex<u32>>,
+    pub connections: Arc<Mutex<u32>>,
     pub initialized: Arc<Mutex<u32>>,
     pub capabilities: Arc<Mutex<Value>>,
     /// The messages for the clients' listening streams.
@@ -53,6 +54,7 @@ impl Scripted {
             seen: Arc::default(),
             secrets: Arc::default(),
             deleted: Arc::default(),
+            connections: Arc::default(),
             initialized: Arc::default(),
             capabilities: Arc::new(Mutex::new(json!({"tools": {}, "resources": {}, "prompts": {}}))),
             said: broadcast::Sender::new(64),
@@ -62,6 +64,11 @@ impl Scripted {
         let app = axum::Router::new().fallback(move |request: Request| {
             let (this, script) = (this.clone(), script.clone());
             async move { this.answer(request, &*script).await }
+        });
+        let connections = scripted.connections.clone();
+        let listener = axum::serve::ListenerExt::tap_io(listener, move |stream| {
+            stream.set_nodelay(true).unwrap();
+            *connections.lock().unwrap() += 1;
         });
         tokio::spawn(async move { axum::serve(listener, app).await });
         scripted

@@ -2,20 +2,24 @@
 //!
 //! A batch is gathered, written to the journal, waits until it may be sent, and is in flight until this node's own state
 //! machine has applied it. The batches' only clock is the time they are given.
+//!
+//! A cluster's only member leaves the journal out: its log is as near as that, and the state keeps its open calls. Such a
+//! batch has none before it and none behind it while it is in flight, so a crash never loses one from the middle.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use only1mcp_domain::activity::{Record, RecordApplied};
+use only1mcp_domain::activity::{Record, RecordApplied, keeps_open_calls};
 use only1mcp_domain::ids::{CallId, Incarnation};
 use only1mcp_domain::limits;
 use only1mcp_proto::codec::encode_records;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::intake::{Item, Progress};
+use super::intake::{Item, Progress, WakeBy};
 use super::record_size::approximate_bytes;
 use crate::deliver::Delivery;
 use crate::journal_record::NumberedBatch;
@@ -52,6 +56,12 @@ const READY_MAX: usize = 256;
 pub(super) const QUEUE_MAX: usize = 16 * 1_024;
 /// How long a record that is not urgent waits for others to join it.
 const LINGER: Duration = Duration::from_millis(10);
+/// A batch costs as much as several calls. If so many urgent records came in the last round, the next batch waits for as
+/// many again, up to the end of this range and for at most [`COMPANY_WAIT`].
+const COMPANY: RangeInclusive<usize> = 4..=16;
+const COMPANY_WAIT: Duration = Duration::from_millis(2);
+/// How often a node that is alone journals a batch all the same. That frees the journal's old files and their data keys.
+const JOURNAL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Those who follow the records of a batch, in the records' order.
 #[derive(Clone, Default)]
@@ -80,33 +90,38 @@ impl Followers {
     }
 }
 
-/// Records that are to be journaled as one batch.
+/// Records that are to be one batch.
 pub(super) struct Formed {
     pub(super) batch: NumberedBatch,
     pub(super) records: Vec<Record>,
     pub(super) followers: Followers,
 }
 
+impl Formed {
+    pub(super) fn needs_journal(&self) -> bool {
+        !matches!(self.records.first(), Some(Record::Alone { journaled: false }))
+    }
+}
+
 /// A batch that is to be sent.
 pub(super) struct Sending {
     pub(super) batch: NumberedBatch,
-    pub(super) records: Vec<Record>,
     pub(super) delivery: watch::Sender<Delivery>,
     /// The delivery of the batch before it, if that one is not applied yet.
     pub(super) before: Option<watch::Receiver<Delivery>>,
 }
 
-/// A batch in the journal that is not sent yet.
-struct Journaled {
+/// A batch that is not sent yet.
+struct Unsent {
     batch: NumberedBatch,
-    records: Vec<Record>,
     rest: InFlight,
 }
 
 /// What is remembered of a batch until it is applied.
 struct InFlight {
-    /// Its place in the journal.
-    position: u64,
+    /// Its place in the journal, if it has one.
+    position: Option<u64>,
+    /// The calls of which only the journal will know.
     calls_opened: Vec<CallId>,
     calls_closed: Vec<CallId>,
     followers: Followers,
@@ -125,10 +140,16 @@ pub(super) struct Batches {
     /// Number of urgent records in `pending`.
     urgent: usize,
     pending_since: Option<Instant>,
+    urgent_since: Option<Instant>,
+    /// Number of urgent records in the latest batch, and of those that the next one waits for.
+    last_urgent: usize,
+    company: usize,
+    /// The place of the latest batch in the journal, and when it was made.
+    last_journaled: (u64, Instant),
     /// A batch on its way to the disk.
-    flushing: Option<Journaled>,
+    flushing: Option<Unsent>,
     /// Journaled batches waiting to be sent.
-    ready: VecDeque<Journaled>,
+    ready: VecDeque<Unsent>,
     in_flight: BTreeMap<u64, InFlight>,
     /// When the latest batch was sent.
     sent_at: Instant,
@@ -149,6 +170,10 @@ impl Batches {
             pending: VecDeque::new(),
             urgent: 0,
             pending_since: None,
+            urgent_since: None,
+            last_urgent: 0,
+            company: 1,
+            last_journaled: (recovered.position, now),
             flushing: None,
             ready: VecDeque::new(),
             in_flight: BTreeMap::new(),
@@ -159,8 +184,9 @@ impl Batches {
         for (bytes, records) in recovered.batches {
             let batch = batches.number(bytes);
             // Holds of earlier incarnations are not in this purse.
-            let rest = InFlight::new(&records, Followers::default(), Posting::default(), recovered.position);
-            batches.make_ready(Journaled { batch, records, rest });
+            let rest =
+                InFlight::new(&records, Followers::default(), Posting::default(), Some(recovered.position));
+            batches.make_ready(Unsent { batch, rest });
         }
         batches
     }
@@ -169,7 +195,7 @@ impl Batches {
         self.incarnation
     }
 
-    /// Whether more records may be taken that are not required.
+    /// Whether more records may be taken.
     pub(super) fn has_room(&self) -> bool {
         self.pending.len() < QUEUE_MAX
     }
@@ -183,6 +209,7 @@ impl Batches {
 
     pub(super) fn queue(&mut self, item: Item, now: Instant) {
         self.pending_since.get_or_insert(now);
+        self.urgent_since = self.urgent_since.or(item.urgent.then_some(now));
         self.urgent += usize::from(item.urgent);
         self.pending.push_back(item);
     }
@@ -193,33 +220,61 @@ impl Batches {
         NumberedBatch { incarnation: self.incarnation, sequence, records }
     }
 
-    /// Returns when the next batch is to be formed; `None` if that depends on another event.
-    pub(super) fn due_at(&self) -> Option<Instant> {
-        let since = self.pending_since?;
-        if self.flushing.is_some() || self.ready.len() >= READY_MAX {
-            return None;
-        }
-        let wanted = if self.urgent > 0 { since } else { since + LINGER };
-        let way_is_free = self.ready.is_empty() && self.in_flight.len() < in_flight_max(0);
-        if way_is_free {
-            return Some(wanted);
-        }
-        let behind = u32::try_from(self.ready.len()).map_or(LARGER_MAX, |ready| ready.min(LARGER_MAX));
-        Some(wanted.max(self.sent_at + GATHER_TIME).max(self.formed_at + GATHER_TIME * behind))
+    fn way_is_free(&self) -> bool {
+        self.ready.is_empty() && self.in_flight.len() < in_flight_max(0)
     }
 
-    /// Forms the next batch, if one is due and there is room for it. It is to be journaled, and then passed to
-    /// [`Batches::journaling`].
-    pub(super) fn form(&mut self, now: Instant) -> Option<Formed> {
+    /// Returns the earliest time for the next batch; `None` if that depends on another event.
+    fn not_before(&self) -> Option<Instant> {
+        let is_unjournaled = self.in_flight.values().any(|in_flight| in_flight.position.is_none());
+        if is_unjournaled || self.flushing.is_some() || self.ready.len() >= READY_MAX {
+            return None;
+        }
+        if self.way_is_free() {
+            return Some(self.formed_at);
+        }
+        let behind = u32::try_from(self.ready.len()).map_or(LARGER_MAX, |ready| ready.min(LARGER_MAX));
+        Some((self.sent_at + GATHER_TIME).max(self.formed_at + GATHER_TIME * behind))
+    }
+
+    /// Returns when the next batch is to be formed; `None` if that depends on another event.
+    fn due_at(&self) -> Option<Instant> {
+        let since = self.pending_since?;
+        let is_enough = self.urgent >= self.company || self.pending.len() >= limits::BATCH_RECORDS_MAX;
+        let wanted = match self.urgent_since {
+            _ if is_enough => since,
+            Some(urgent_since) => urgent_since + COMPANY_WAIT,
+            None => since + LINGER,
+        };
+        Some(wanted.max(self.not_before()?))
+    }
+
+    /// Returns which further records would change anything, and when to look again in any case.
+    pub(super) fn rest(&self, now: Instant) -> (WakeBy, Option<Instant>) {
+        let not_before = self.not_before();
+        if not_before.is_none_or(|at| at > now) {
+            return (WakeBy::Nothing, not_before);
+        }
+        let lacking = if self.urgent == 0 { 1 } else { self.company.saturating_sub(self.urgent) };
+        // The ends of calls follow soon after their admissions, and are not worth waking for.
+        let until = self.due_at().or(Some(self.formed_at + LINGER).filter(|until| *until > now));
+        (until.map_or(WakeBy::Any, |_| WakeBy::Urgent(lacking)), until)
+    }
+
+    /// Forms the next batch, if one is due and there is room for it. It is to be journaled if it needs that, and then
+    /// passed to [`Batches::keep`].
+    pub(super) fn form(&mut self, now: Instant, is_alone: impl FnOnce() -> bool) -> Option<Formed> {
         if self.due_at().is_none_or(|due| due > now) {
             return None;
         }
-        self.formed_at = now;
-        let (mut records, mut progress) = (Vec::new(), Vec::new());
-        let mut bytes = 0;
+        (self.formed_at, self.last_urgent) = (now, self.urgent);
+        let room = self.pending.len().min(limits::BATCH_RECORDS_MAX) + 1;
+        let (mut records, mut progress) = (Vec::with_capacity(room), Vec::with_capacity(room));
+        // Room is left for this record.
+        let mut bytes = approximate_bytes(&Record::Alone { journaled: false });
         while let Some(item) = self.pending.front() {
             bytes += approximate_bytes(&item.record);
-            let full = records.len() >= limits::BATCH_RECORDS_MAX || bytes > limits::BATCH_BYTES_MAX;
+            let full = records.len() + 1 >= limits::BATCH_RECORDS_MAX || bytes > limits::BATCH_BYTES_MAX;
             if full && !records.is_empty() {
                 break;
             }
@@ -232,15 +287,31 @@ impl Batches {
         if self.pending.is_empty() {
             self.pending_since = None;
         }
+        self.urgent_since = self.urgent_since.filter(|_| self.urgent > 0);
+        // An open call is a row of the state.
+        if is_alone() && records.iter().all(|record| approximate_bytes(record) <= limits::ROW_BYTES_MAX) {
+            records.insert(0, Record::Alone { journaled: self.must_journal(&records, now) });
+            progress.insert(0, None);
+        }
         let batch = self.number(encode_records(&records).into());
         Some(Formed { batch, records, followers: Followers(progress.into()) })
     }
 
-    /// Remembers a batch that is being written to the journal at `position`.
-    pub(super) fn journaling(&mut self, formed: Formed, position: u64) {
+    /// Whether a node that is alone has to journal these records. A restart would end a call again whose admission it
+    /// finds in the journal without its end. INVARIANT: P1, P3
+    fn must_journal(&self, records: &[Record], now: Instant) -> bool {
+        let ends_journaled_call = |record: &Record| matches!(record, Record::Completion(end) if self.open_calls.contains_key(&end.call));
+        !(self.ready.is_empty() && self.in_flight.is_empty())
+            || records.iter().any(ends_journaled_call)
+            || now >= self.last_journaled.1 + JOURNAL_INTERVAL
+    }
+
+    /// Remembers a batch that is being written to the journal at `position`. Without one it may be sent at once.
+    pub(super) fn keep(&mut self, formed: Formed, position: Option<u64>) {
         let Formed { batch, records, followers } = formed;
-        let rest = InFlight::new(&records, followers, Posting::of(&records), position);
-        self.flushing = Some(Journaled { batch, records, rest });
+        let unsent =
+            Unsent { batch, rest: InFlight::new(&records, followers, Posting::of(&records), position) };
+        if position.is_some() { self.flushing = Some(unsent) } else { self.make_ready(unsent) }
     }
 
     /// The batch is on this node's disk, so it may be sent.
@@ -250,11 +321,12 @@ impl Batches {
         }
     }
 
-    fn make_ready(&mut self, journaled: Journaled) {
-        for call in &journaled.rest.calls_opened {
-            self.open_calls.insert(*call, journaled.rest.position);
+    fn make_ready(&mut self, unsent: Unsent) {
+        if let Some(position) = unsent.rest.position {
+            self.last_journaled = (position, self.formed_at);
+            self.open_calls.extend(unsent.rest.calls_opened.iter().map(|call| (*call, position)));
         }
-        self.ready.push_back(journaled);
+        self.ready.push_back(unsent);
     }
 
     /// Returns the next batch that may be sent now.
@@ -262,17 +334,19 @@ impl Batches {
         if self.in_flight.len() >= in_flight_max(self.ready.len()) {
             return None;
         }
-        let Journaled { batch, records, rest } = self.ready.pop_front()?;
+        let Unsent { batch, rest } = self.ready.pop_front()?;
         self.sent_at = now;
         let before = self.in_flight.last_key_value().map(|(_, before)| before.delivery.subscribe());
         let delivery = rest.delivery.clone();
         self.in_flight.insert(batch.sequence, rest);
-        Some(Sending { batch, records, delivery, before })
+        Some(Sending { batch, delivery, before })
     }
 
     /// The batch is applied here, each record with this result. Returns what that changes in the purse.
     pub(super) fn applied(&mut self, sequence: u64, results: &[RecordApplied]) -> Option<Posting> {
         self.in_flight.get(&sequence)?.followers.applied(results);
+        let round = self.last_urgent + self.urgent;
+        self.company = if round < *COMPANY.start() { 1 } else { round.min(*COMPANY.end()) };
         Some(self.end(sequence))
     }
 
@@ -312,22 +386,23 @@ impl Batches {
         }
     }
 
-    /// Returns the oldest position in the journal that a restart would need; `None` if there is none.
-    pub(super) fn needed_from(&self) -> Option<u64> {
-        let unapplied = self.in_flight.values().map(|in_flight| in_flight.position).min();
-        let ready = self.ready.front().map(|journaled| journaled.rest.position);
-        let flushing = self.flushing.as_ref().map(|journaled| journaled.rest.position);
-        let open = self.open_calls.values().copied().min();
-        [unapplied, ready, flushing, open].into_iter().flatten().min()
+    /// Returns the oldest position in the journal that a restart would need. The latest batch there shows that the journal
+    /// is no older copy.
+    pub(super) fn needed_from(&self) -> u64 {
+        let unapplied = self.in_flight.values().chain(self.ready.front().map(|unsent| &unsent.rest));
+        let needed = unapplied.filter_map(|batch| batch.position).chain(self.open_calls.values().copied());
+        needed.fold(self.last_journaled.0, u64::min)
     }
 }
 
 impl InFlight {
-    fn new(records: &[Record], followers: Followers, posting: Posting, position: u64) -> Self {
+    fn new(records: &[Record], followers: Followers, posting: Posting, position: Option<u64>) -> Self {
         let (mut calls_opened, mut calls_closed) = (Vec::new(), Vec::new());
         for record in records {
             match record {
-                Record::Admission(admission) => calls_opened.push(admission.call),
+                Record::Admission(admission) if !keeps_open_calls(records) => {
+                    calls_opened.push(admission.call)
+                }
                 Record::Completion(completion) => calls_closed.push(completion.call),
                 _ => {}
             }
@@ -338,89 +413,5 @@ impl InFlight {
 }
 
 #[cfg(test)]
-mod tests {
-    use only1mcp_domain::activity::{CallOutcome, Completion, NoticeKind};
-    use only1mcp_domain::ids::{Digest, TenantId};
-    use only1mcp_domain::time::TimestampMs;
-
-    use super::*;
-
-    fn begun(now: Instant) -> Batches {
-        Batches::new(Recovered { incarnation: Incarnation(1), position: 0, batches: Vec::new() }, now)
-    }
-
-    fn notice(urgent: bool) -> Item {
-        let record = Record::NodeNotice { kind: NoticeKind::Alarm, detail: "x".to_owned() };
-        Item { record, urgent, progress: None }
-    }
-
-    /// Forms the batch that is due at `now`, writes it at `position` and returns its number.
-    fn journal(batches: &mut Batches, now: Instant, position: u64) -> u64 {
-        let formed = batches.form(now).unwrap();
-        let sequence = formed.batch.sequence;
-        batches.journaling(formed, position);
-        batches.journaled();
-        sequence
-    }
-
-    #[test]
-    fn urgent_records_go_at_once_and_others_linger() {
-        let start = Instant::now();
-        let mut batches = begun(start);
-        batches.queue(notice(false), start);
-        assert_eq!(batches.due_at(), Some(start + LINGER));
-        assert!(batches.form(start + LINGER - Duration::from_nanos(1)).is_none());
-        batches.queue(notice(true), start + Duration::from_millis(1));
-        assert_eq!(batches.due_at(), Some(start));
-        assert_eq!(batches.form(start + Duration::from_millis(1)).unwrap().records.len(), 2);
-        assert_eq!(batches.due_at(), None);
-    }
-
-    #[test]
-    fn one_batch_is_in_flight_until_several_wait() {
-        let start = Instant::now();
-        let mut batches = begun(start);
-        let mut now = start;
-        for position in 1..=2 {
-            batches.queue(notice(true), now);
-            now += Duration::from_millis(100);
-            journal(&mut batches, now, position);
-            assert_eq!(batches.next_to_send(now).is_some(), position == 1, "batch {position}");
-        }
-        batches.queue(notice(true), now);
-        now += Duration::from_millis(100);
-        journal(&mut batches, now, 3);
-        let sent = batches.next_to_send(now).unwrap();
-        assert_eq!(sent.batch.sequence, 2);
-        assert!(sent.before.is_some(), "it follows the first");
-        assert!(batches.next_to_send(now).is_none(), "one waits, and the way is near");
-    }
-
-    /// INVARIANT: P1, P3 (a restart closes the call only if it finds its admission)
-    #[test]
-    fn the_journal_keeps_what_a_restart_needs() {
-        let now = Instant::now();
-        let mut batches = begun(now);
-        assert_eq!(batches.needed_from(), None);
-        batches.open_calls.insert(CallId([1; 16]), 7);
-        let end = Completion {
-            call: CallId([1; 16]),
-            tenant: TenantId::system(),
-            outcome: CallOutcome::Success,
-            result_digest: Digest::default(),
-            result_bytes: 0,
-            duration_ms: 0,
-            observed_at: TimestampMs(1),
-            charges: Vec::new(),
-            cost: None,
-        };
-        batches.queue(Item { record: Record::Completion(end), urgent: true, progress: None }, now);
-        let sequence = journal(&mut batches, now, 9);
-        assert!(batches.next_to_send(now).is_some());
-        assert_eq!(batches.needed_from(), Some(7), "the end is not applied yet");
-        assert_eq!(batches.applied(sequence, &[]).unwrap().over, [CallId([1; 16])]);
-        assert_eq!(batches.needed_from(), Some(9));
-        batches.forget_applied();
-        assert!(batches.is_idle() && batches.needed_from().is_none());
-    }
-}
+#[path = "batches_tests.rs"]
+mod tests;

@@ -1,10 +1,12 @@
 //! Takes records from the rest of enforcement, and tells how far each one got.
+//!
+//! Calls run on other threads than the batcher. It says what it would act on, and is woken for nothing else.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::activity::{Record, RecordApplied};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, watch};
 
 use super::batches::QUEUE_MAX;
 use crate::truncate::{caller_of, truncate_texts};
@@ -45,47 +47,106 @@ impl Item {
     }
 }
 
-/// Accepts records for the next batches. Cheap to clone.
-#[derive(Clone)]
+/// What wakes the batcher.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum WakeBy {
+    /// It looks by itself.
+    #[default]
+    Nothing,
+    /// So many urgent records.
+    Urgent(usize),
+    Any,
+}
+
+#[derive(Default)]
+struct Queue {
+    items: Vec<Item>,
+    urgent: usize,
+    wake_by: WakeBy,
+    is_closed: bool,
+}
+
+#[derive(Default)]
+struct Shared {
+    queue: Mutex<Queue>,
+    wake: Notify,
+}
+
+impl Shared {
+    fn queue(&self) -> MutexGuard<'_, Queue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn wake_if_wanted(&self, mut queue: MutexGuard<'_, Queue>) {
+        let is_wanted = match queue.wake_by {
+            WakeBy::Nothing => false,
+            WakeBy::Urgent(count) => queue.urgent >= count,
+            WakeBy::Any => !queue.items.is_empty(),
+        };
+        if is_wanted {
+            queue.wake_by = WakeBy::Nothing;
+            drop(queue);
+            self.wake.notify_one();
+        }
+    }
+}
+
+/// Accepts records for the next batches, in the order in which they come.
 pub(crate) struct Intake {
-    items: mpsc::Sender<Item>,
-    /// For required records. The channel has no bound of its own: there are at most a few for each call that the
-    /// bounded channel admitted.
-    required: mpsc::UnboundedSender<Item>,
+    shared: Arc<Shared>,
     personal: Arc<dyn PersonalPort>,
 }
 
 /// Where the batcher takes the submitted records from.
-pub(crate) struct Submitted {
-    pub(super) items: mpsc::Receiver<Item>,
-    pub(super) required: mpsc::UnboundedReceiver<Item>,
+pub(crate) struct Submitted(Arc<Shared>);
+
+impl Submitted {
+    pub(super) fn take(&self) -> Vec<Item> {
+        let mut queue = self.0.queue();
+        (queue.urgent, queue.wake_by) = (0, WakeBy::Nothing);
+        std::mem::take(&mut queue.items)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.queue().items.is_empty()
+    }
+
+    pub(super) fn wait(&self, wake_by: WakeBy) -> impl Future<Output = ()> {
+        let mut queue = self.0.queue();
+        queue.wake_by = wake_by;
+        self.0.wake_if_wanted(queue);
+        self.0.wake.notified()
+    }
+}
+
+impl Drop for Submitted {
+    fn drop(&mut self) {
+        *self.0.queue() = Queue { is_closed: true, ..Queue::default() };
+    }
 }
 
 impl Intake {
     pub(crate) fn new(personal: Arc<dyn PersonalPort>) -> (Self, Submitted) {
-        let (items, items_taken) = mpsc::channel(QUEUE_MAX);
-        let (required, required_taken) = mpsc::unbounded_channel();
-        (Self { items, required, personal }, Submitted { items: items_taken, required: required_taken })
+        let shared = Arc::<Shared>::default();
+        (Self { shared: shared.clone(), personal }, Submitted(shared))
     }
 
     /// Submits a record whose progress is not followed.
     pub(crate) fn submit(&self, record: Record) -> Result<(), ActivityError> {
-        self.send(Item::unhurried(record))
+        self.send(Item::unhurried(record), QUEUE_MAX)
     }
 
     /// Submits a record that must not be lost while the node runs: the end of an admitted call, or what its accounts
-    /// need.
-    pub(crate) fn submit_required(&self, mut record: Record, urgent: bool) {
-        self.prepare(&mut record);
+    /// need. These have no bound of their own: there are at most a few for each admitted call.
+    pub(crate) fn submit_required(&self, record: Record, urgent: bool) {
         // Closed only when the node ends.
-        let _ = self.required.send(Item { record, urgent, progress: None });
+        let _ = self.send(Item { record, urgent, progress: None }, usize::MAX);
     }
 
     /// Submits a required record, and returns its progress. See [`Intake::submit_required`].
-    pub(crate) fn submit_required_and_follow(&self, mut record: Record) -> watch::Receiver<Progress> {
-        self.prepare(&mut record);
+    pub(crate) fn submit_required_and_follow(&self, record: Record) -> watch::Receiver<Progress> {
         let (sender, receiver) = watch::channel(Progress::Queued);
-        let _ = self.required.send(Item { record, urgent: true, progress: Some(sender) });
+        let _ = self.send(Item { record, urgent: true, progress: Some(sender) }, usize::MAX);
         receiver
     }
 
@@ -96,22 +157,25 @@ impl Intake {
         urgent: bool,
     ) -> Result<watch::Receiver<Progress>, ActivityError> {
         let (sender, receiver) = watch::channel(Progress::Queued);
-        self.send(Item { record, urgent, progress: Some(sender) })?;
+        self.send(Item { record, urgent, progress: Some(sender) }, QUEUE_MAX)?;
         Ok(receiver)
     }
 
-    fn prepare(&self, record: &mut Record) {
-        truncate_texts(record);
-        if let Some(caller) = caller_of(record) {
+    fn send(&self, mut item: Item, queued_max: usize) -> Result<(), ActivityError> {
+        truncate_texts(&mut item.record);
+        if let Some(caller) = caller_of(&mut item.record) {
             self.personal.seal(caller);
         }
-    }
-
-    fn send(&self, mut item: Item) -> Result<(), ActivityError> {
-        self.prepare(&mut item.record);
-        self.items.try_send(item).map_err(|error| match error {
-            mpsc::error::TrySendError::Full(_) => ActivityError::QueueFull,
-            mpsc::error::TrySendError::Closed(_) => ActivityError::Stopped,
-        })
+        let mut queue = self.shared.queue();
+        if queue.is_closed {
+            return Err(ActivityError::Stopped);
+        }
+        if queue.items.len() >= queued_max {
+            return Err(ActivityError::QueueFull);
+        }
+        queue.urgent += usize::from(item.urgent);
+        queue.items.push(item);
+        self.shared.wake_if_wanted(queue);
+        Ok(())
     }
 }

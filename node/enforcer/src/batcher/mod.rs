@@ -1,5 +1,5 @@
 //! Brings the node's activity into the chain. Records are gathered into batches. A batch is written to the journal with
-//! one fdatasync, then proposed until it is applied. Its bytes never change once journaled.
+//! one fdatasync, then proposed until it is applied. Its records are encoded once, for journal and log.
 //!
 //! Urgent records, such as admissions, are sent at once. Others wait a moment so that more can join them. One batch is
 //! sent at a time, more if the cluster is far. The log takes them in order: when one fails, it and all later ones are
@@ -12,6 +12,7 @@ mod batches;
 mod intake;
 mod record_size;
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,13 +20,13 @@ use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use only1mcp_cluster::{AppliedNote, BatchNote};
-use only1mcp_domain::State;
-use only1mcp_domain::activity::{Batch, Record};
+use only1mcp_domain::activity::{Batch, Record, keeps_open_calls};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
-use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
+use only1mcp_domain::ids::{Digest, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::ledger::Limit;
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits};
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::Instant;
 use tracing::warn;
@@ -96,18 +97,22 @@ impl Batcher {
         self.send();
         self.discard();
         let mut stopping = false;
+        let mut timer = pin!(tokio::time::sleep(Duration::ZERO));
         loop {
+            self.take_submitted();
             self.write_next()?;
-            if stopping && self.is_idle() {
+            if stopping && self.batches.is_idle() && self.submitted.is_empty() {
                 return Ok(());
             }
-            let wake = self.next_wake(stopping);
+            let (wake_by, due) = self.batches.rest(Instant::now());
+            let until = due.into_iter().fold(self.next_tick(stopping), Instant::min);
+            // Setting a timer earlier may cost a system call, so it is not put off to the next tick: ringing early does
+            // no harm.
+            if due.is_some() || timer.is_elapsed() || until < timer.deadline() {
+                timer.as_mut().reset(until);
+            }
             tokio::select! {
-                item = self.submitted.items.recv(), if self.batches.has_room() => match item {
-                    Some(item) => self.queue(item),
-                    None => stopping = true,
-                },
-                Some(item) = self.submitted.required.recv() => self.queue(item),
+                () = self.submitted.wait(wake_by) => {}
                 Some(done) = self.flushed.1.recv() => self.on_flushed(done)?,
                 note = notes.recv() => match note {
                     Ok(note) if note.resync => self.on_lagged(),
@@ -122,39 +127,41 @@ impl Batcher {
                     done?;
                     self.ticking = false;
                 }
-                () = tokio::time::sleep_until(wake) => {}
+                () = &mut timer => {}
                 changed = stop.changed(), if !stopping => stopping = changed.is_err() || *stop.borrow(),
             }
             self.tick(stopping);
         }
     }
 
-    fn is_idle(&self) -> bool {
-        self.batches.is_idle() && self.submitted.items.is_empty() && self.submitted.required.is_empty()
-    }
-
-    /// Queues a record and all others that are there by now.
-    fn queue(&mut self, item: Item) {
-        let now = Instant::now();
-        let mut next = Some(item);
-        while let Some(item) = next {
-            self.batches.queue(item, now);
-            let Submitted { items, required } = &mut self.submitted;
-            let room = self.batches.has_room();
-            next = required.try_recv().ok().or_else(|| if room { items.try_recv().ok() } else { None });
+    fn take_submitted(&mut self) {
+        if self.batches.has_room() {
+            let now = Instant::now();
+            self.submitted.take().into_iter().for_each(|item| self.batches.queue(item, now));
         }
     }
 
-    fn next_wake(&self, stopping: bool) -> Instant {
-        // No wake-up is needed while a tick is being sent, or when none will follow.
-        let tick = if self.ticking || stopping { Instant::now() + TICK } else { self.last_reported + TICK };
-        self.batches.due_at().map_or(tick, |due| tick.min(due))
+    fn queue(&mut self, item: Item) {
+        self.batches.queue(item, Instant::now());
     }
 
-    /// Starts writing the next batch to the journal, if one is due.
+    fn next_tick(&self, stopping: bool) -> Instant {
+        // No wake-up is needed while a tick is being sent, or when none will follow.
+        if self.ticking || stopping { Instant::now() + TICK } else { self.last_reported + TICK }
+    }
+
+    /// Starts writing the next batch to the journal or the log, if one is due.
     fn write_next(&mut self) -> Result<(), String> {
-        let Some(formed) = self.batches.form(Instant::now()) else { return Ok(()) };
-        self.metrics.batch(formed.records.len());
+        let cluster = &self.parts.cluster;
+        let is_alone = || is_only_member(&cluster.state(), cluster.node()) && cluster.is_alone();
+        let Some(formed) = self.batches.form(Instant::now(), is_alone) else { return Ok(()) };
+        self.metrics.batch(formed.records.len() - usize::from(keeps_open_calls(&formed.records)));
+        if !formed.needs_journal() {
+            // Its calls are sent when it is applied. INVARIANT: P2
+            self.batches.keep(formed, None);
+            self.send();
+            return Ok(());
+        }
         let (done, followers) = (self.flushed.0.clone(), formed.followers.clone());
         let flushed = Box::new(move |ok| {
             // The calls are told by the journal's thread itself, so that they need not wait for this task too.
@@ -166,7 +173,7 @@ impl Batcher {
         });
         let journaled = JournalRecord::Batch(formed.batch.clone()).encode();
         let position = self.parts.journal.append(journaled, flushed);
-        self.batches.journaling(formed, position.ok_or("the journal takes no more records")?);
+        self.batches.keep(formed, Some(position.ok_or("the journal takes no more records")?));
         Ok(())
     }
 
@@ -188,9 +195,10 @@ impl Batcher {
                 incarnation: sending.batch.incarnation,
                 sequence: sending.batch.sequence,
                 digest: sending.batch.digest(),
-                records: sending.records,
+                records: Vec::new(),
             }));
-            let delivery = deliver(self.parts.clone(), entry, sending.delivery, sending.before);
+            let delivery =
+                deliver(self.parts.clone(), (entry, sending.batch.records), sending.delivery, sending.before);
             self.deliveries.push(Box::pin(delivery));
         }
     }
@@ -217,6 +225,8 @@ impl Batcher {
             return;
         }
         let Ok(Outcome::BatchApplied { records }) = outcome else { return };
+        // Those that came meanwhile show how busy the node is.
+        self.take_submitted();
         let Some(posting) = self.batches.applied(*sequence, records) else { return };
         self.posted(*sequence, &posting);
         self.forget_applied();
@@ -251,9 +261,7 @@ impl Batcher {
     }
 
     fn discard(&self) {
-        if let Some(needed) = self.batches.needed_from() {
-            self.parts.journal.discard(needed.saturating_sub(1));
-        }
+        self.parts.journal.discard(self.batches.needed_from().saturating_sub(1));
     }
 
     /// Reports up to when all calls are settled, if there are limits that count them.
@@ -304,6 +312,12 @@ impl Batcher {
     fn entry(&self, command: Command) -> Entry {
         node_entry(&self.parts, command)
     }
+}
+
+/// Whether `node` may do without its journal. That ends when another node is registered, long before it votes.
+pub(crate) fn is_only_member(state: &State, node: NodeId) -> bool {
+    let is_other_member = |other: &NodeId| *other != node && state.is_member(*other);
+    state.feature_level() >= limits::FEATURE_LEVEL_ALONE && !state.nodes.keys().any(is_other_member)
 }
 
 /// Returns an entry that this node proposes for itself.

@@ -9,11 +9,13 @@
     reason = "tests may fail loudly"
 )]
 
+mod alone;
 mod fallback;
 mod keys;
 mod lifted_limits;
 mod limits;
 mod money;
 mod restarts;
+mod routes;
 mod session_permits;
 mod world;

@@ -11,7 +11,7 @@ use only1mcp_enforcer::ClusterPort as _;
 use crate::world::{World, grant};
 
 /// Returns how many admissions and how many completions of the call were sent to the cluster.
-fn count_records(world: &World, call: CallId) -> (usize, usize) {
+pub fn count_records(world: &World, call: CallId) -> (usize, usize) {
     let records = world.cluster.records.lock().unwrap();
     let admitted = records.iter().filter(|record| matches!(record, Record::Admission(a) if a.call == call));
     let ended = records.iter().filter(|record| matches!(record, Record::Completion(c) if c.call == call));
@@ -19,7 +19,7 @@ fn count_records(world: &World, call: CallId) -> (usize, usize) {
 }
 
 /// Returns for each restart that the cluster was notified of, in order, whether the journal was complete.
-async fn restarts(world: &World, count: usize) -> Vec<bool> {
+pub async fn restarts(world: &World, count: usize) -> Vec<bool> {
     let restarts = |world: &World| -> Vec<bool> {
         let records = world.cluster.records.lock().unwrap();
         let complete = |record: &Record| match record {

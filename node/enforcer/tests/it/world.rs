@@ -40,6 +40,9 @@ pub struct Cluster {
     notes: broadcast::Sender<Arc<AppliedNote>>,
     /// While this is set, no batch is applied.
     cut_off: AtomicBool,
+    /// Whether Raft knows no other member.
+    pub alone: AtomicBool,
+    pub log_was_cut: AtomicBool,
     /// How long a proposal takes. Units: milliseconds.
     round_ms: AtomicU64,
     /// How many of the next batches are lost.
@@ -131,6 +134,25 @@ impl ClusterPort for Cluster {
         })
     }
 
+    fn propose_batch(
+        &self,
+        mut entry: Entry,
+        records: Bytes,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, ProposeError>> {
+        let Command::Activity(batch) = &mut entry.command else { panic!("no batch") };
+        batch.records = only1mcp_proto::codec::decode_records(&records).unwrap();
+        self.propose(entry, deadline)
+    }
+
+    fn is_alone(&self) -> bool {
+        self.alone.load(Ordering::SeqCst)
+    }
+
+    fn log_was_cut(&self) -> bool {
+        self.log_was_cut.load(Ordering::SeqCst)
+    }
+
     fn read_index(&self, _: Instant) -> BoxFuture<'_, Option<u64>> {
         Box::pin(async { Some(*self.applied.borrow()) })
     }
@@ -204,6 +226,8 @@ impl World {
             applied: watch::Sender::new(0),
             notes: broadcast::Sender::new(1_024),
             cut_off: AtomicBool::new(false),
+            alone: AtomicBool::new(false),
+            log_was_cut: AtomicBool::new(false),
             round_ms: AtomicU64::new(0),
             lost: AtomicU64::new(0),
             records: Mutex::default(),

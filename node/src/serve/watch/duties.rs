@@ -51,7 +51,7 @@ impl DutyPort for Port {
     }
 
     fn applied(&self) -> watch::Receiver<u64> {
-        self.handle.applied()
+        self.handle.administered()
     }
 
     fn is_fresh(&self) -> bool {
@@ -100,12 +100,14 @@ pub fn start(
     handle: &Handle,
     enforcer: &Arc<Enforcer>,
     outside: Outbound,
+    threads: &only1mcp_ports::Threads,
     tasks: &mut JoinSet<()>,
 ) -> Runner {
     let notes = handle.notes();
     let port = Arc::new(Port { handle: handle.clone(), enforcer: enforcer.clone() });
     let runner = Runner::new(port, Arc::new(Outside(outside)));
-    tasks.spawn(forward_notes(notes, runner.clone()));
+    // It reads of every entry, so it runs where they are applied.
+    tasks.spawn_on(forward_notes(notes, runner.clone()), &threads.consensus);
     tasks.spawn(runner.clone().run());
     tasks.spawn(assign_duties(handle.clone()));
     tasks.spawn(retention::run(handle.clone(), enforcer.clone()));

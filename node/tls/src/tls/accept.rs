@@ -53,6 +53,11 @@ pub fn accept(
 ) -> Incoming {
     let (ready, incoming) = mpsc::channel(limits.handshakes_max.max(1));
     tokio::spawn(async move {
+        // The runtime that bound the port may be busy, so this one watches it from now on.
+        let listener = match listener.into_std().and_then(TcpListener::from_std) {
+            Ok(listener) => listener,
+            Err(error) => return tracing::error!(%error, "cannot accept connections"),
+        };
         let slots = Arc::new(Semaphore::new(limits.handshakes_max.max(1)));
         loop {
             let next = async {

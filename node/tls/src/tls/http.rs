@@ -1,19 +1,24 @@
-//! Serves an axum router over accepted connections, with HTTP/1.1 and HTTP/2, bounds on resources and a graceful
+//! Serves requests over accepted connections, with HTTP/1.1 and HTTP/2, bounds on resources and a graceful
 //! shutdown.
 
+use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
 
 use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::Response;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::server::graceful::GracefulShutdown;
-use hyper_util::service::TowerToHyperService;
 use tokio::sync::Semaphore;
 use tokio::time::{Duration, timeout};
 use tokio_stream::StreamExt as _;
 use tokio_util::sync::CancellationToken;
+use tower::ServiceExt as _;
 
+use super::ConnectionInfo;
 use super::accept::Incoming;
 
 /// Limits on the resources that clients of an HTTP port can use.
@@ -35,20 +40,62 @@ impl Default for HttpLimits {
     }
 }
 
-/// Serves `router` on every connection of `incoming`. Each request carries the connection's `ConnectionInfo` as an
-/// extension. After `incoming` ends or `stop` is cancelled, waits for the open requests, but no longer than the drain
-/// time.
+type Answering = Pin<Box<dyn Future<Output = Response> + Send>>;
+type Answer = dyn Fn(Request, &ConnectionInfo) -> Answering + Send + Sync;
+
+/// Answers the requests of a port.
+#[derive(Clone)]
+pub struct Handler(Arc<Answer>);
+
+impl Handler {
+    pub fn new(answer: impl Fn(Request, &ConnectionInfo) -> Answering + Send + Sync + 'static) -> Self {
+        Self(Arc::new(answer))
+    }
+
+    pub fn answer(&self, request: Request, from: &ConnectionInfo) -> Answering {
+        (self.0)(request, from)
+    }
+}
+
+/// Each request carries its `ConnectionInfo` as an extension.
+impl From<Router> for Handler {
+    fn from(router: Router) -> Self {
+        // Makes the routes' services once, and not for each request.
+        let router: Router = router.with_state(());
+        Self::new(move |mut request, from| {
+            request.extensions_mut().insert(from.clone());
+            let answer = router.clone().oneshot(request);
+            Box::pin(async move { answer.await.unwrap_or_else(|never| match never {}) })
+        })
+    }
+}
+
+struct Connected(Handler, ConnectionInfo);
+
+impl hyper::service::Service<Request<hyper::body::Incoming>> for Connected {
+    type Response = Response;
+    type Error = Infallible;
+    type Future = Pin<Box<dyn Future<Output = Result<Response, Infallible>> + Send>>;
+
+    fn call(&self, request: Request<hyper::body::Incoming>) -> Self::Future {
+        let answer = self.0.answer(request.map(Body::new), &self.1);
+        Box::pin(async move { Ok(answer.await) })
+    }
+}
+
+/// Serves every connection of `incoming`. After that ends or `stop` is cancelled, waits for the open requests, but no
+/// longer than the drain time.
 pub fn serve_http(
     incoming: Incoming,
-    router: Router,
+    handler: Handler,
     limits: HttpLimits,
     stop: CancellationToken,
 ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
     // Boxed here, the server of HTTP/1.1 and HTTP/2 is compiled once, and not again in each package that serves.
-    Box::pin(serve(incoming, router, limits, stop))
+    Box::pin(serve(incoming, handler, limits, stop))
 }
 
-async fn serve(mut incoming: Incoming, router: Router, limits: HttpLimits, stop: CancellationToken) {
+async fn serve(mut incoming: Incoming, handler: Handler, limits: HttpLimits, stop: CancellationToken) {
     let slots = Arc::new(Semaphore::new(limits.connections_max));
     let graceful = GracefulShutdown::new();
     let mut builder = auto::Builder::new(TokioExecutor::new());
@@ -83,7 +130,7 @@ async fn serve(mut incoming: Incoming, router: Router, limits: HttpLimits, stop:
         let info = io.info().clone();
         let remote = info.remote;
         let builder = if io.speaks_http2() { &http2 } else { &http1 };
-        let service = TowerToHyperService::new(router.clone().layer(axum::Extension(info)));
+        let service = Connected(handler.clone(), info);
         let serving = builder.serve_connection(TokioIo::new(io), service).into_owned();
         let serving = graceful.watch(serving);
         let cut = cut.clone();

@@ -20,7 +20,7 @@ pub use connection::{ConnectionInfo, Io};
 pub use error::TlsError;
 pub use expired::ExpiredPeers;
 pub use files::{Ends, TlsFiles, authorities, provider};
-pub use http::{HttpLimits, serve_http};
+pub use http::{Handler, HttpLimits, serve_http};
 pub use keeper::{Keeper, RELOAD_EVERY_MS};
 pub use server::{ClientCertificate, ServerTls};
 

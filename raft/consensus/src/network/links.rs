@@ -8,8 +8,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
+use only1mcp_cluster::Background;
 use only1mcp_domain::limits;
 use only1mcp_proto::peer::peer_client::PeerClient;
+use tokio::runtime::Handle;
 use tokio::time::Instant;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint, Uri};
@@ -59,14 +61,17 @@ struct Link {
 
 pub struct Links {
     connector: Arc<dyn Connector>,
+    /// The runtimes on which connections live, whoever uses them first: Raft's, and the one for snapshots and segments.
+    runtimes: (Handle, Handle),
     keep_alive: Duration,
     connect_ms_max: Duration,
     open: Mutex<HashMap<(PeerTarget, Lane), Link>>,
 }
 
 impl Links {
-    pub fn new(connector: Arc<dyn Connector>, timing: Timing) -> Self {
+    pub fn new(connector: Arc<dyn Connector>, timing: Timing, background: &Background) -> Self {
         Self {
+            runtimes: (Handle::current(), background.runtime()),
             connector,
             keep_alive: Duration::from_millis(timing.election_ms_max.max(100)),
             connect_ms_max: Duration::from_millis(timing.election_ms_max.max(100)),
@@ -80,7 +85,7 @@ impl Links {
         open.retain(|(held, held_lane), _| held == target || *held_lane != lane || held.node != target.node);
         let link = open
             .entry((target.clone(), lane))
-            .or_insert_with(|| Link { channel: self.channel(target.clone()), overdue: 0 });
+            .or_insert_with(|| Link { channel: self.channel(target.clone(), lane), overdue: 0 });
         PeerClient::new(link.channel.clone())
             .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
@@ -98,7 +103,12 @@ impl Links {
         }
     }
 
-    fn channel(&self, target: PeerTarget) -> Channel {
+    pub fn runtime(&self, lane: Lane) -> &Handle {
+        if lane == Lane::Snapshot { &self.runtimes.1 } else { &self.runtimes.0 }
+    }
+
+    fn channel(&self, target: PeerTarget, lane: Lane) -> Channel {
+        let _there = self.runtime(lane).enter();
         let connector = Arc::clone(&self.connector);
         let within = self.connect_ms_max;
         let backoff = Arc::new(Mutex::new(Backoff::default()));

@@ -300,7 +300,10 @@ impl RaftNetworkV2<TypeConfig> for RaftPeer {
         let last = snapshot.meta.last_log_id.as_ref().map(|id| id.index);
         // If a frame cannot be read, the stream ends early. The receiver then lacks the trailer and refuses the
         // snapshot.
-        let frames = snapshot.snapshot.into_frames();
+        let frames = {
+            let _in_background = self.links.runtime(Lane::Snapshot).enter();
+            snapshot.snapshot.into_frames()
+        };
         let messages = frames.enumerate().map(move |(number, frame)| match frame {
             Ok(frame) => Some(peer::InstallSnapshotRequest {
                 from,

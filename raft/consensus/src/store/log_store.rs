@@ -1,13 +1,13 @@
 //! openraft's `RaftLogStorage` over [`RaftLog`].
 //!
-//! Calls into the log are made directly from async code. Appends return at once and report later. Votes, truncations
-//! and reads are short and must stay in order, so a thread of their own would gain nothing.
+//! Appends, and reads of the newest entries, are made in place. Whatever may wait for a disk runs in the background.
 
 use std::io;
 use std::ops::{Bound, RangeBounds};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::{Stream, stream};
+use only1mcp_cluster::Background;
 use only1mcp_domain::limits;
 use only1mcp_storage::{LogState, RaftLog, StorageError};
 use openraft::entry::RaftEntry as _;
@@ -16,6 +16,7 @@ use openraft::{OptionalSend, storage};
 
 use super::durable::Durable;
 use super::rows;
+use super::tail::{Tail, size_bytes};
 use crate::convert;
 use crate::trail::Trail;
 use crate::types::{LogId, RaftEntry, RaftVote, TypeConfig};
@@ -30,57 +31,80 @@ pub struct PurgeGuard {
 }
 
 impl PurgeGuard {
-    /// Returns whether the log may be purged up to `upto` now. It may not while this node lacks a segment, unless a
-    /// snapshot from another member replaced the entries: then the log has to begin after that snapshot.
+    /// Returns how far the log may be purged now, `upto` at most: as far as the rows on disk reach. Not at all while this
+    /// node lacks a segment, unless a snapshot from another member replaced the entries: then the log has to begin after
+    /// that snapshot. Raft counts the rest as purged, and the next purge includes it.
     // INVARIANT: P6
-    fn may_purge(&self, upto: u64) -> Result<bool, io::Error> {
-        let engine = self.trail.engine();
+    fn purgeable(&self, upto: LogId) -> Result<Option<LogId>, io::Error> {
+        let (stored, engine) = (self.trail.stored(), self.trail.engine());
         engine.sync().map_err(io::Error::other)?;
-        let stored = rows::applied_index(engine).map_err(io::Error::other)?;
-        if stored < Some(upto) {
-            return Err(io::Error::other(format!(
-                "log entries up to {upto} may not be purged: the rows on disk only cover {stored:?}"
-            )));
-        }
         let installed = rows::installed(engine).map_err(io::Error::other)?;
-        Ok(self.trail.is_whole() || installed.is_some_and(|installed| upto <= installed.index))
+        if !self.trail.is_whole() && installed.is_none_or(|installed| upto.index > installed.index) {
+            tracing::info!(upto = upto.index, "the log is not purged until this node has every segment");
+            return Ok(None);
+        }
+        Ok(stored.min(Some(upto)))
     }
 }
 
 #[derive(Clone)]
 pub struct LogStore {
     log: Arc<dyn RaftLog>,
+    tail: Arc<Mutex<Tail>>,
     durable: Durable,
     guard: Option<PurgeGuard>,
+    background: Background,
 }
 
 impl LogStore {
     /// `guard` is `None` only where no rows belong to the log, as in openraft's test suite.
     pub fn new(log: Arc<dyn RaftLog>, durable: Durable, guard: Option<PurgeGuard>) -> Self {
-        Self { log, durable, guard }
+        Self { log, tail: Arc::default(), durable, guard, background: Background::default() }
     }
 
-    fn state(&self) -> Result<LogState, io::Error> {
-        self.log.state().map_err(io::Error::other)
+    pub fn with_background(self, background: Background) -> Self {
+        Self { background, ..self }
     }
 
-    /// Limits `from..to` to the entries that the log has.
-    fn clamp(&self, from: u64, to: u64) -> Result<(u64, u64), io::Error> {
-        let state = self.state()?;
-        let first = state.purged.map_or(0, |purged| purged.index.saturating_add(1));
-        let end = state.last.map_or(0, |last| last.index.saturating_add(1));
-        Ok((from.max(first), to.min(end)))
+    fn tail(&self) -> MutexGuard<'_, Tail> {
+        self.tail.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn read(&self, from: u64, to: u64) -> Result<Vec<RaftEntry>, io::Error> {
+    async fn on_disk<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&dyn RaftLog) -> Result<T, StorageError> + Send + 'static,
+    ) -> Result<T, io::Error> {
+        let log = Arc::clone(&self.log);
+        self.background.run(move || work(&*log)).await.map_err(io::Error::other)
+    }
+
+    async fn state(&self) -> Result<LogState, io::Error> {
+        self.on_disk(|log| log.state()).await
+    }
+
+    /// Returns the first `count` entries that the log has in `from..to`.
+    async fn read(&self, from: u64, to: u64, count: u64) -> Result<Vec<RaftEntry>, io::Error> {
         if from >= to {
             return Ok(Vec::new());
         }
-        let records = self.log.read(from, to).map_err(io::Error::other)?;
-        records
-            .into_iter()
-            .map(|record| convert::entry_from_record(record).map_err(io::Error::other))
-            .collect()
+        if let Some(entries) = self.tail().read(from, to, count) {
+            return Ok(entries);
+        }
+        let records = self.on_disk(move |log| {
+            let from = from.max(log.state()?.purged.map_or(0, |purged| purged.index.saturating_add(1)));
+            log.read(from, to.min(from.saturating_add(count)))
+        });
+        let entries = records.await?.into_iter().map(convert::entry_from_record);
+        entries.map(|entry| entry.map_err(io::Error::other)).collect()
+    }
+
+    fn purge_now(&self, upto: LogId) -> Result<(), io::Error> {
+        let Some(upto) = self.guard.as_ref().map_or(Ok(Some(upto)), |guard| guard.purgeable(upto))? else {
+            return Ok(());
+        };
+        self.log.purge(convert::position(&upto)).map_err(io::Error::other)?;
+        self.durable.covered(upto.index);
+        Ok(())
     }
 }
 
@@ -98,21 +122,13 @@ fn bounds(range: &impl RangeBounds<u64>) -> (u64, u64) {
     (from, to)
 }
 
-fn size_bytes(entry: &RaftEntry) -> usize {
-    match &entry.payload {
-        openraft::EntryPayload::Normal(bytes) => bytes.0.len(),
-        openraft::EntryPayload::Blank | openraft::EntryPayload::Membership(_) => 256,
-    }
-}
-
 impl RaftLogReader<TypeConfig> for LogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + std::fmt::Debug + OptionalSend>(
         &mut self,
         range: RB,
     ) -> Result<Vec<RaftEntry>, io::Error> {
         let (from, to) = bounds(&range);
-        let (from, to) = self.clamp(from, to)?;
-        self.read(from, to)
+        self.read(from, to, u64::MAX).await
     }
 
     /// Reads the entries in steps, so that catching up holds no more of them in memory than are being applied.
@@ -124,21 +140,13 @@ impl RaftLogReader<TypeConfig> for LogStore {
         RB: RangeBounds<u64> + Clone + std::fmt::Debug + OptionalSend,
     {
         let (from, to) = bounds(&range);
-        let reader = self.clone();
-        let start = reader.clamp(from, to);
-        let steps = stream::unfold(Some((reader, start)), |state| async move {
-            let (reader, range) = state?;
-            let (from, to) = match range {
-                Ok(range) => range,
-                Err(error) => return Some((vec![Err(error)], None)),
-            };
-            if from >= to {
-                return None;
-            }
-            let end = to.min(from.saturating_add(ENTRIES_PER_READ));
-            match reader.read(from, end) {
-                Ok(entries) => Some((entries.into_iter().map(Ok).collect(), Some((reader, Ok((end, to)))))),
-                Err(error) => Some((vec![Err(error)], None)),
+        let steps = stream::unfold((self.clone(), from), move |(reader, from)| async move {
+            match reader.read(from, to, ENTRIES_PER_READ).await {
+                Ok(entries) => {
+                    let next = entries.last()?.index().saturating_add(1);
+                    Some((entries.into_iter().map(Ok).collect(), (reader, next)))
+                }
+                Err(error) => Some((vec![Err(error)], (reader, to))),
             }
         });
         Box::pin(futures_util::StreamExt::flat_map(steps, |step: Vec<Result<RaftEntry, io::Error>>| {
@@ -148,12 +156,14 @@ impl RaftLogReader<TypeConfig> for LogStore {
 
     /// Returns fewer entries than requested when they are large, so that an append stays within what a peer accepts.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<RaftEntry>, io::Error> {
-        let (mut from, to) = self.clamp(start, end)?;
+        let mut from = start;
         let mut taken = Vec::new();
         let mut bytes: usize = 0;
-        while from < to {
-            let step_end = to.min(from.saturating_add(ENTRIES_PER_READ));
-            for entry in self.read(from, step_end)? {
+        loop {
+            let step = self.read(from, end, ENTRIES_PER_READ).await?;
+            let Some(last) = step.last() else { return Ok(taken) };
+            from = last.index().saturating_add(1);
+            for entry in step {
                 let size = size_bytes(&entry);
                 if !taken.is_empty() && bytes.saturating_add(size) > limits::APPEND_BYTES_MAX {
                     return Ok(taken);
@@ -161,13 +171,14 @@ impl RaftLogReader<TypeConfig> for LogStore {
                 bytes = bytes.saturating_add(size);
                 taken.push(entry);
             }
-            from = step_end;
         }
-        Ok(taken)
     }
 
     async fn read_vote(&mut self) -> Result<Option<RaftVote>, io::Error> {
-        Ok(self.state()?.vote.map(convert::vote))
+        if let Some(vote) = self.tail().vote {
+            return Ok(Some(vote));
+        }
+        Ok(self.state().await?.vote.map(convert::vote))
     }
 }
 
@@ -175,7 +186,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<storage::LogState<TypeConfig>, io::Error> {
-        let state = self.state()?;
+        let state = self.state().await?;
         Ok(storage::LogState {
             last_purged_log_id: state.purged.map(convert::log_id),
             last_log_id: state.last.max(state.purged).map(convert::log_id),
@@ -187,7 +198,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn save_vote(&mut self, vote: &RaftVote) -> Result<(), io::Error> {
-        self.log.save_vote(convert::saved_vote(vote)).map_err(io::Error::other)
+        let saved = convert::saved_vote(vote);
+        self.on_disk(move |log| log.save_vote(saved)).await?;
+        self.tail().vote = Some(*vote);
+        Ok(())
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
@@ -199,7 +213,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     /// Returns at most the last entry: the stored index may be past it if the end of the log was cut.
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
-        let state = self.state()?;
+        let state = self.state().await?;
         let last = state.last.max(state.purged);
         Ok(state
             .committed
@@ -213,14 +227,9 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         I: IntoIterator<Item = RaftEntry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let mut last = None;
-        let records: Vec<_> = entries
-            .into_iter()
-            .map(|entry| {
-                last = Some(entry.index());
-                convert::entry_to_record(&entry)
-            })
-            .collect();
+        let entries: Vec<RaftEntry> = entries.into_iter().collect();
+        let last = entries.last().map(RaftEntry::index);
+        let records = entries.iter().map(convert::entry_to_record).collect();
         let durable = self.durable.clone();
         let generation = durable.generation();
         let flushed = move |result: Result<(), StorageError>| {
@@ -231,6 +240,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
             }
             callback.io_completed(result.map_err(io::Error::other));
         };
+        // The tail comes first, because the entries may be durable, and read, before the log returns.
+        entries.into_iter().for_each(|entry| self.tail().push(entry));
         // A refused append never reports, and the state machine would wait for it for ever.
         self.log
             .append(records, Box::new(flushed))
@@ -240,19 +251,23 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
         self.durable.truncated(last.as_ref().map(|id| id.index));
-        self.log.truncate_after(last.as_ref().map(convert::position)).map_err(io::Error::other)
+        self.tail().keep(|index| last.is_some_and(|last| index <= last.index));
+        self.on_disk(move |log| log.truncate_after(last.as_ref().map(convert::position))).await
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), io::Error> {
-        if let Some(guard) = &self.guard
-            && !guard.may_purge(upto.index)?
-        {
-            // Raft counts these entries as purged, and the next purge includes them.
-            tracing::info!(upto = upto.index, "the log is not purged until this node has every segment");
-            return Ok(());
+        let store = self.clone();
+        self.tail().keep(|index| index > upto.index);
+        if self.tail().last().is_none() {
+            // The next entry may have to follow this purge.
+            return self.background.run(move || store.purge_now(upto)).await;
         }
-        self.log.purge(convert::position(&upto)).map_err(io::Error::other)?;
-        self.durable.covered(upto.index);
+        self.background.start(move || {
+            // A store that failed is closed, which stops the node.
+            if let Err(error) = store.purge_now(upto) {
+                tracing::error!(%error, "the log could not be purged");
+            }
+        });
         Ok(())
     }
 }

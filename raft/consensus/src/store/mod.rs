@@ -6,6 +6,7 @@ mod open;
 pub mod rows;
 mod side_tables;
 mod state_machine;
+mod tail;
 
 pub use log_store::{LogStore, PurgeGuard};
 pub use open::{OpenError, install_rows, open};

@@ -66,11 +66,6 @@ fn read_meta(engine: &dyn Engine) -> Result<SnapshotMeta, LoadError> {
     convert::meta_from_wire(meta).map_err(|error| bad_row(APPLIED_KEY, error))
 }
 
-/// Returns the log index up to which entries were applied to the rows.
-pub fn applied_index(engine: &dyn Engine) -> Result<Option<u64>, LoadError> {
-    Ok(read_meta(engine)?.last_log_id.map(|id| id.index))
-}
-
 /// Returns the position of the last snapshot installed from another node.
 pub fn installed(engine: &dyn Engine) -> Result<Option<LogId>, LoadError> {
     let found = engine.get(INSTALLED_KEY)?.map(|bytes| log::LogId::decode(Bytes::from(bytes)));
@@ -150,12 +145,12 @@ pub fn audit_events(
 
 /// Returns at most `limit` cost records with keys in `from..to`.
 pub fn cost_records(
-    engine: &dyn Engine,
+    trail: &crate::trail::Trail,
     from: &RowKey,
     to: &RowKey,
     limit: usize,
 ) -> Result<Vec<CostRecord>, LoadError> {
-    let page = engine.scan(&from.0, &to.0, limit)?;
+    let page = trail.added_rows(from, to, limit)?;
     page.into_iter()
         .map(|(key, value)| match codec::decode_row(Table::Costs, &value) {
             Ok(RowValue::Cost(record)) if key == cost_key(&record).0 => Ok(*record),

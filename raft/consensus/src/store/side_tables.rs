@@ -81,8 +81,8 @@ impl SideTableRows {
     }
 
     fn rows(&mut self, table: Table) -> Result<Vec<Row>, TrailError> {
-        let end = [table.number().saturating_add(1)];
-        let page = self.trail.engine().scan(&self.from, &end, ROWS_PER_READ)?;
+        let end = RowKey(vec![table.number().saturating_add(1)]);
+        let page = self.trail.added_rows(&RowKey(self.from.clone()), &end, ROWS_PER_READ)?;
         if let Some((last, _)) = page.last() {
             // The smallest key after the last one read.
             self.from = [last.as_slice(), &[0]].concat();

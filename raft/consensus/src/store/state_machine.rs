@@ -1,20 +1,19 @@
-//! openraft's `RaftStateMachine`: decodes entries, applies them to the domain's state and writes their rows.
+//! openraft's `RaftStateMachine`: decodes entries, applies them to the domain's state and hands their rows to the trail.
 //!
-//! The state in memory is authoritative. The rows are its durable copy, written in one batch together with their log
-//! position. A batch is not synced by itself: until the next sync the log is kept, and a restart applies its entries
-//! again. Writes to the row store are made directly from async code, because they are short and must stay in order.
+//! The state in memory is authoritative. The rows are its durable copy at an earlier index (`trail/unstored.rs`); the log is
+//! kept from there on, and a restart applies its entries again. Activity is applied in place. Any other entry may take
+//! long, and is applied in the background.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
 use futures_util::{Stream, TryStreamExt as _};
+use only1mcp_cluster::Background;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::limits;
-use only1mcp_domain::row::{RowKey, RowValue};
 use only1mcp_proto::codec;
-use only1mcp_storage::Rows;
+use only1mcp_storage::SegmentName;
 use openraft::storage::{ApplyResponder, EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 
@@ -23,12 +22,13 @@ use super::rows;
 use crate::compare_states::DigestPoint;
 use crate::published::Published;
 use crate::snapshot::{SnapshotData, SnapshotPoint};
-use crate::trail::Trail;
+use crate::trail::{Produced, Trail};
 use crate::types::{LogId, RaftEntry, RaftSnapshot, Reply, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::{AppliedNote, BatchNote};
 
-/// The approximate size of a batch: it ends once its rows are larger than this. Units: bytes.
-const BATCH_BYTES: usize = 4 << 20;
+/// The approximate size of a batch: it ends once its entries are larger than this, and other tasks run.
+/// Units: bytes.
+const BATCH_BYTES: usize = 128 << 10;
 
 pub struct StateMachine {
     /// The audit trail, which also gives access to the row store.
@@ -44,13 +44,16 @@ pub struct StateMachine {
     current: Option<Arc<SnapshotPoint>>,
     /// The states at multiples of this log index are published for comparison with other nodes.
     digest_every: u64,
+    background: Background,
 }
 
-/// Entries that are applied in memory but whose rows are not written yet.
+/// Entries that are applied in memory but not published yet.
 struct PendingBatch {
     state: State,
     meta: SnapshotMeta,
-    rows: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+    produced: Produced,
+    /// Whether one of them is more than activity or a tick.
+    is_administered: bool,
     bytes: usize,
     level_max: u32,
     notes: Vec<AppliedNote>,
@@ -67,12 +70,26 @@ impl StateMachine {
         durable: Option<Durable>,
     ) -> Self {
         let rows::Loaded { state, meta, .. } = loaded;
+        trail.begin_at(&meta, state.chain.index);
         let (level_max, digest_every) = (limits::FEATURE_LEVEL_MAX, u64::MAX);
-        let mut machine =
-            Self { trail, state, meta, published, durable, level_max, current: None, digest_every };
-        machine.take_snapshot_point();
+        let mut machine = Self {
+            trail,
+            state,
+            meta,
+            published,
+            durable,
+            level_max,
+            current: None,
+            digest_every,
+            background: Background::default(),
+        };
+        machine.take_snapshot_point(machine.trail.names(0, usize::MAX));
         machine.published.publish(&machine.state, machine.index(), Vec::new());
         machine
+    }
+
+    pub fn with_background(self, background: Background) -> Self {
+        Self { background, ..self }
     }
 
     pub fn with_digests_every(self, every: u64) -> Self {
@@ -89,14 +106,13 @@ impl StateMachine {
         self.meta.last_log_id.as_ref().map_or(0, |id| id.index)
     }
 
-    /// Takes a snapshot point now, which costs a clone of shared maps.
-    fn take_snapshot_point(&mut self) -> Arc<SnapshotPoint> {
+    /// Takes a snapshot point now, which costs a clone of shared maps. `names` are the trail's: they match this state,
+    /// because payloads that a later entry drops are dropped only once it is applied.
+    fn take_snapshot_point(&mut self, names: Vec<SegmentName>) -> Arc<SnapshotPoint> {
         let meta = self.meta.clone();
         #[cfg(feature = "mutants")]
         let meta = crate::mutants::snapshot_meta(meta);
         let (state, trail) = (self.state.clone(), Arc::clone(&self.trail));
-        // The names still match this state: payloads that a later entry drops are dropped only once it is applied.
-        let names = trail.names(0, usize::MAX);
         let point = Arc::new(SnapshotPoint { state, meta, trail, names });
         if point.meta.last_log_id.is_some() {
             self.current = Some(Arc::clone(&point));
@@ -105,7 +121,8 @@ impl StateMachine {
     }
 
     async fn write(&mut self, pending: PendingBatch) -> Result<(), io::Error> {
-        let PendingBatch { state, meta, mut rows, notes, replies, digest_point, .. } = pending;
+        let PendingBatch { state, meta, produced, is_administered, notes, replies, digest_point, .. } =
+            pending;
         let Some(last) = meta.last_log_id else {
             return Ok(());
         };
@@ -115,13 +132,13 @@ impl StateMachine {
         {
             return Err(io::Error::other("the log failed before the entry was on disk"));
         }
-        let (key, value) = rows::applied_row(&meta);
-        rows.insert(key, Some(value));
-        let rows: Rows = rows.into_iter().collect();
-        self.trail.engine().write(rows, false).map_err(io::Error::other)?;
+        let is_full = self.trail.push(produced, meta.clone(), state.chain.index).map_err(io::Error::other)?;
         self.state = state;
         self.meta = meta;
         self.published.publish(&self.state, last.index, notes);
+        if is_administered {
+            self.published.publish_administered(last.index);
+        }
         if let Some(digest_point) = digest_point {
             self.published.publish_digest_point(digest_point);
         }
@@ -129,6 +146,10 @@ impl StateMachine {
             if let Some(responder) = responder {
                 responder.send(reply);
             }
+        }
+        if is_full {
+            let trail = Arc::clone(&self.trail);
+            self.background.run(move || trail.store()).await.map_err(io::Error::other)?;
         }
         Ok(())
     }
@@ -142,11 +163,12 @@ impl StateMachine {
             pending.level_max = self.level_max;
             while !pending.is_full() {
                 match entries.try_next().await? {
-                    Some((entry, responder)) => pending.take(entry, responder)?,
+                    Some((entry, responder)) => pending.take(entry, responder, &self.background).await?,
                     None => return self.write_if_any(pending).await,
                 }
             }
             self.write(pending).await?;
+            tokio::task::yield_now().await;
         }
     }
 
@@ -160,16 +182,21 @@ impl StateMachine {
         if level > self.level_max {
             return Err(io::Error::other(unsupported_level(level, self.level_max)));
         }
-        self.trail.install(meta, &verified).map_err(io::Error::other)?;
-        self.state = verified.state;
+        let (trail, at) = (Arc::clone(&self.trail), meta.clone());
+        let install = move || {
+            trail.install(&at, &verified).map(|()| (verified.state.clone(), verified.segments.clone()))
+        };
+        let (state, names) = self.background.run(install).await.map_err(io::Error::other)?;
+        self.state = state;
         self.meta = meta.clone();
-        self.take_snapshot_point();
+        self.take_snapshot_point(names);
         let index = self.index();
         if let Some(durable) = &self.durable {
             durable.covered(index);
         }
         let note = AppliedNote { log_index: index, effects: Vec::new(), batch: None, resync: true };
         self.published.publish(&self.state, index, vec![note]);
+        self.published.publish_administered(index);
         Ok(())
     }
 
@@ -184,7 +211,8 @@ impl PendingBatch {
         Self {
             state: state.clone(),
             meta: meta.clone(),
-            rows: BTreeMap::new(),
+            produced: Produced::default(),
+            is_administered: false,
             bytes: 0,
             level_max: limits::FEATURE_LEVEL_MAX,
             notes: Vec::new(),
@@ -198,16 +226,11 @@ impl PendingBatch {
         self.replies.len() >= limits::APPLY_ENTRIES_MAX || self.bytes >= BATCH_BYTES
     }
 
-    fn put(&mut self, key: Vec<u8>, value: Option<&RowValue>) {
-        let value = value.map(codec::encode_row);
-        self.bytes = self.bytes.saturating_add(key.len()).saturating_add(value.as_ref().map_or(0, Vec::len));
-        self.rows.insert(key, value);
-    }
-
-    fn take(
+    async fn take(
         &mut self,
         entry: RaftEntry,
         responder: Option<ApplyResponder<TypeConfig>>,
+        background: &Background,
     ) -> Result<(), io::Error> {
         let id = entry.log_id;
         let outcome = match entry.payload {
@@ -228,7 +251,7 @@ impl PendingBatch {
                     let why = unsupported_level(settings.feature_level, self.level_max);
                     return Err(io::Error::other(format!("log entry {}: {why}", id.index)));
                 }
-                Some(self.apply(id.index, &entry))
+                Some(self.apply(id.index, entry, bytes.0.len(), background).await)
             }
         };
         self.meta.last_log_id = Some(id);
@@ -239,27 +262,37 @@ impl PendingBatch {
         Ok(())
     }
 
-    fn apply(
+    async fn apply(
         &mut self,
         index: u64,
-        entry: &Entry,
+        entry: Entry,
+        bytes: usize,
+        background: &Background,
     ) -> Result<only1mcp_domain::Outcome, only1mcp_domain::Rejection> {
-        let applied = self.state.apply(index, entry);
-        for change in &applied.rows {
-            self.put(change.key.0.clone(), change.value.as_ref());
-        }
-        for event in applied.audit {
-            self.put(RowKey::audit(event.index).0, Some(&RowValue::Audit(event)));
-        }
         let batch = match &entry.command {
-            Command::Activity(batch) => Some(BatchNote {
-                node: batch.node,
-                incarnation: batch.incarnation,
-                sequence: batch.sequence,
-                outcome: applied.outcome.clone(),
-            }),
+            Command::Activity(batch) => Some((batch.node, batch.incarnation, batch.sequence)),
             _ => None,
         };
+        let applied = if matches!(entry.command, Command::Activity(_) | Command::Tick { .. }) {
+            self.state.apply(index, &entry)
+        } else {
+            let mut state = self.state.clone();
+            let (applied, state) =
+                Box::pin(background.run(move || (state.apply(index, &entry), state))).await;
+            (self.state, self.is_administered) = (state, true);
+            self.produced.bytes += bytes;
+            applied
+        };
+        self.bytes += bytes;
+        self.produced.rows.extend(applied.rows);
+        self.produced.events.extend(applied.audit);
+        let note = |(node, incarnation, sequence)| BatchNote {
+            node,
+            incarnation,
+            sequence,
+            outcome: applied.outcome.clone(),
+        };
+        let batch = batch.map(note);
         self.notes.push(AppliedNote { log_index: index, effects: applied.effects, batch, resync: false });
         applied.outcome
     }
@@ -286,7 +319,10 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
-        Builder { point: self.take_snapshot_point() }
+        let before = self.current.as_ref().and_then(|point| point.meta.last_log_id);
+        let trail = Arc::clone(&self.trail);
+        let names = self.background.run(move || trail.names(0, usize::MAX)).await;
+        Builder { point: self.take_snapshot_point(names), before, background: self.background.clone() }
     }
 
     async fn install_snapshot(
@@ -315,6 +351,9 @@ fn snapshot_of(point: &Arc<SnapshotPoint>) -> RaftSnapshot {
 
 /// Returns the snapshot point that was taken when the builder was made.
 pub struct Builder {
+    /// The position of the snapshot point before.
+    before: Option<LogId>,
+    background: Background,
     point: Arc<SnapshotPoint>,
 }
 
@@ -322,6 +361,11 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
     type SnapshotData = SnapshotData;
 
     async fn build_snapshot(&mut self) -> Result<RaftSnapshot, io::Error> {
+        // The log is purged only as far as rows are stored. A quiet cluster fills no segment that would store them.
+        let trail = Arc::clone(&self.point.trail);
+        if trail.stored() <= self.before {
+            self.background.run(move || trail.store()).await.map_err(io::Error::other)?;
+        }
         Ok(snapshot_of(&self.point))
     }
 }

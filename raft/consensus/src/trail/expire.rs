@@ -22,12 +22,13 @@ use tokio::task::yield_now;
 use tokio::time::{Duration, sleep};
 
 use super::manifest::{ChainedSegment, Trail, TrailError};
-use super::seal::GATHER_PAUSE;
 use crate::handle::WeakHandle;
 use crate::store::rows::LoadError;
 
 /// Events read at a time.
 const EVENTS_PER_READ: usize = 128;
+/// The pause while a segment is not here yet.
+const WAIT_PAUSE: Duration = Duration::from_millis(200);
 /// The pause after a failure, in which a full disk may get free space.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
@@ -118,7 +119,7 @@ fn matches_drop(rewritten: &Rewrite, drop: &PayloadDrop) -> bool {
 /// Runs until Raft ends.
 pub async fn run(weak: WeakHandle) {
     let Some(handle) = weak.upgrade() else { return };
-    let mut applied = handle.applied();
+    let (mut administered, mut lacking) = (handle.administered(), handle.trail().watch_lacking());
     drop(handle);
     let mut dropper = PayloadDropper::default();
     let mut finished = None;
@@ -127,15 +128,15 @@ pub async fn run(weak: WeakHandle) {
         if handle.stopped_because().is_some() {
             return;
         }
-        applied.mark_unchanged();
+        administered.mark_unchanged();
         let (trail, drops) = (handle.trail(), handle.state().dropped.clone());
         drop(handle);
         // A snapshot may have brought back segments as they were before a drop.
-        let changes = *trail.watch_lacking().borrow();
+        let changes = *lacking.borrow_and_update();
         if finished.as_ref().is_none_or(|(before, finished)| *before != changes || !drops.ptr_eq(finished)) {
             let result = dropper.apply_drops(&trail, drops.values()).await;
             match result {
-                // A segment that is not sealed here yet is checked again with the next entry.
+                // A segment that is not sealed here yet is checked again in a moment.
                 Ok(all) => finished = all.then_some((changes, drops)),
                 Err(TrailError::Rows(LoadError::Storage(StorageError::Closed))) => return,
                 Err(error) => {
@@ -146,10 +147,15 @@ pub async fn run(weak: WeakHandle) {
             }
         }
         drop(trail);
-        if applied.changed().await.is_err() {
+        let woken = tokio::select! {
+            biased;
+            changed = administered.changed() => changed,
+            changed = lacking.changed() => changed,
+            () = sleep(WAIT_PAUSE), if finished.is_none() => Ok(()),
+        };
+        if woken.is_err() {
             return;
         }
-        sleep(GATHER_PAUSE).await;
     }
 }
 

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use only1mcp_cluster::TrailFailure;
 use only1mcp_domain::audit::{ChainHead, SealedEvent};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::row::{RowKey, Table};
 use only1mcp_storage::{Engine, Rows, SegmentName, Segments, StorageError, read_segment, segment_exists};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
-use super::names::segment_row;
+use super::unstored::Unstored;
 use crate::received_snapshot::VerifiedSnapshot;
 use crate::store::install_rows;
 use crate::store::rows::{self, LoadError};
@@ -78,6 +78,15 @@ pub struct Trail {
     /// Counts changes of the set of lacking segments.
     lacking: watch::Sender<u64>,
     dropped: AtomicU64,
+    pub(super) unstored: Mutex<Unstored>,
+    /// Held while the state's rows or the names of segments are written. Locked before `manifest`.
+    pub(super) storing: Mutex<()>,
+    /// Told when there is something to seal or store.
+    pub(super) due: Arc<Notify>,
+    /// The last event.
+    pub(super) head: watch::Sender<AuditIndex>,
+    /// Why the row store takes no more.
+    pub(super) failed: OnceLock<StorageError>,
 }
 
 struct Manifest {
@@ -122,7 +131,20 @@ impl Trail {
         let manifest = RwLock::new(Manifest::of(&*files, names));
         let (installing, lacking) = (AtomicBool::new(false), watch::Sender::new(0));
         let dropped = AtomicU64::new(0);
-        Self { engine, files, segment_events, manifest, installing, lacking, dropped }
+        Self {
+            engine,
+            files,
+            segment_events,
+            manifest,
+            installing,
+            lacking,
+            dropped,
+            unstored: Mutex::default(),
+            storing: Mutex::default(),
+            due: Arc::default(),
+            head: watch::Sender::default(),
+            failed: OnceLock::new(),
+        }
     }
 
     pub fn engine(&self) -> &dyn Engine {
@@ -211,14 +233,12 @@ impl Trail {
     /// Replaces `old` by `new`, which holds the same events without some payloads. If `new` is not on this node, it
     /// counts as lacking. Does nothing if `old` is no longer in the list.
     pub fn replace(&self, old: &SegmentName, new: SegmentName) -> Result<(), StorageError> {
+        let storing = self.storing();
+        let place = self.read().position_of(old.first);
+        let Some(place) = place.filter(|_| self.is_current(old)) else { return Ok(()) };
+        // The record of the drop is stored with it.
+        self.store_with(&storing, None, Some(&new), || ())?;
         let mut manifest = self.write();
-        let Some(place) =
-            manifest.position_of(old.first).filter(|place| manifest.names.get(*place) == Some(old))
-        else {
-            return Ok(());
-        };
-        let (key, value) = segment_row(&new);
-        self.engine.write(vec![(key, Some(value))], true)?;
         if let Some(name) = manifest.names.get_mut(place) {
             *name = new;
         }
@@ -307,6 +327,19 @@ impl Trail {
         // The lock is held while rows are read, so that none is deleted meanwhile.
         let manifest = self.read();
         let Some(place) = manifest.position_of(from) else {
+            let last = AuditIndex(from.0.saturating_add(u64::try_from(limit).unwrap_or(u64::MAX)));
+            let (unstored, first_unstored) = {
+                let unstored = self.unstored();
+                (unstored.events(from, last), unstored.first_event())
+            };
+            if let Some(events) = unstored {
+                let events = events.iter().flat_map(|events| events.iter());
+                return Ok(events.filter(|event| event.index >= from).take(limit).cloned().collect());
+            }
+            // Later rows may be those after a segment that is being added.
+            let stored =
+                first_unstored.and_then(|first| usize::try_from(first.0.saturating_sub(from.0)).ok());
+            let limit = stored.map_or(limit, |stored| stored.min(limit));
             let events = rows::audit_events(&*self.engine, from, limit)?;
             let first = events.first().map_or(from, |event| event.index);
             let gapless = events.iter().zip(first.0..).all(|(event, index)| event.index.0 == index);
@@ -335,6 +368,7 @@ impl Trail {
     /// Replaces all rows and names with those of a verified snapshot, durably. Its segments that are not on this node
     /// count as lacking.
     pub fn install(&self, meta: &SnapshotMeta, verified: &VerifiedSnapshot) -> Result<(), StorageError> {
+        let _storing = self.storing();
         self.installing.store(true, Ordering::Release);
         let mut manifest = self.write();
         let result = install_rows(&*self.engine, meta, verified);
@@ -343,6 +377,9 @@ impl Trail {
                 Manifest { rows_deleted: true, ..Manifest::of(&*self.files, verified.segments.clone()) };
         }
         drop(manifest);
+        if result.is_ok() {
+            self.begin_at(meta, verified.state.chain.index);
+        }
         self.installing.store(false, Ordering::Release);
         self.lacking.send_modify(|count| *count = count.wrapping_add(1));
         result
@@ -352,15 +389,15 @@ impl Trail {
     /// Does nothing if the list has changed meanwhile.
     // INVARIANT: P6 (rows go only after this is durable)
     pub fn add_segment(&self, after: ChainHead, name: SegmentName) -> Result<(), StorageError> {
-        let mut manifest = self.write();
-        if manifest.sealed() != after {
+        let storing = self.storing();
+        if self.sealed() != after {
             return Ok(());
         }
-        let (key, value) = segment_row(&name);
-        self.engine.write(vec![(key, Some(value))], true)?;
-        manifest.names.push(name);
-        manifest.rows_deleted = false;
-        Ok(())
+        self.store_with(&storing, Some(name.last), Some(&name), || {
+            let mut manifest = self.write();
+            manifest.names.push(name);
+            manifest.rows_deleted = false;
+        })
     }
 
     /// Deletes some of the rows whose events are in segments. Returns true when none is left.
@@ -368,11 +405,11 @@ impl Trail {
         if self.read().rows_deleted {
             return Ok(true);
         }
-        let mut manifest = self.write();
-        let end = RowKey::audit(AuditIndex(manifest.sealed().index.0.saturating_add(1))).0;
+        let _storing = self.storing();
+        let end = RowKey::audit(AuditIndex(self.sealed().index.0.saturating_add(1))).0;
         let found = self.engine.scan(&[Table::Audit.number()], &end, ROWS_PER_DELETE)?;
         if found.is_empty() {
-            manifest.rows_deleted = true;
+            self.write().rows_deleted = true;
             return Ok(true);
         }
         let rows: Rows = found.into_iter().map(|(key, _)| (key, None)).collect();

@@ -1,6 +1,7 @@
-//! The audit trail of this node: sealed segments, followed by rows. Readers see one chain.
+//! The audit trail of this node: sealed segments, then some events as rows, then the rest in memory. Readers see one chain.
 //!
-//! `manifest.rs` keeps the list of segments and which of them this node lacks. `seal.rs` moves rows into segments.
+//! `manifest.rs` keeps the list of segments and which of them this node lacks. `unstored.rs` holds what `apply` produced,
+//! `seal.rs` writes its events as a segment, and `store.rs` its rows.
 //! `retention_due.rs` finds payloads that are past their retention days, and `expire.rs` drops them. `fetch.rs` gets
 //! lacking segments from other members. `tree.rs` keeps the Merkle tree over the trail. `names.rs` defines how segments
 //! are named in rows and snapshots.
@@ -15,11 +16,14 @@ mod manifest;
 mod names;
 mod retention_due;
 mod seal;
+mod store;
 mod tree;
+mod unstored;
 
 pub use manifest::{Trail, TrailError};
 pub use names::{segment_from_wire, segment_row, segment_to_wire, segments};
 pub use tree::{Tree, TreeError};
+pub use unstored::Produced;
 
 use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName, Segments, StorageError};
 use tokio::task::JoinSet;

@@ -1,9 +1,11 @@
-//! Moves audit rows into segments, as soon as there are enough events after the last segment to fill another.
+//! Writes the open segment as soon as it is full.
 //!
-//! The rows are read twice, so that no segment is ever held in memory. The file is synced and read back completely
-//! before it counts, and only then are its rows deleted. After a crash the work starts again; a segment file that
-//! exists already is checked instead of written.
+//! The events are gone through twice: for the segment's name, then for its file. That is synced and read back completely
+//! before it counts. After a crash the work starts again; a segment file that exists already is checked instead of written.
 
+use std::sync::Arc;
+
+use only1mcp_cluster::Background;
 use only1mcp_domain::audit::{ChainHead, SealedEvent};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_storage::{SegmentCopy, SegmentDraft, SegmentWriter, StorageError};
@@ -14,43 +16,48 @@ use super::manifest::{Trail, TrailError};
 use crate::handle::WeakHandle;
 use crate::store::rows;
 
-/// Rows read at a time.
-const ROWS_PER_READ: usize = 128;
-/// How long entries gather before they are looked at. A busy node would otherwise be woken by each.
-pub(super) const GATHER_PAUSE: Duration = Duration::from_millis(100);
+/// Events taken at a time.
+const EVENTS_PER_STEP: usize = 512;
 /// The pause after a failure, in which a full disk may get free space.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// Runs until Raft ends.
 pub async fn run(weak: WeakHandle) {
-    let Some(handle) = weak.upgrade() else { return };
-    let mut applied = handle.applied();
-    drop(handle);
+    let Some(due) = weak.upgrade().map(|handle| handle.trail().due.clone()) else { return };
     loop {
         let Some(handle) = weak.upgrade() else { return };
         if handle.stopped_because().is_some() {
             return;
         }
-        let (trail, head) = (handle.trail(), handle.state().chain.index);
+        let (trail, background) = (handle.trail(), handle.background().clone());
+        let head = *trail.head.borrow();
+        handle.tree().add_unsealed(head);
         drop(handle);
-        if let Err(error) = seal_due(&trail, head).await {
-            if matches!(&error, TrailError::Rows(rows::LoadError::Storage(StorageError::Closed))) {
-                return;
-            }
-            tracing::error!(code = error.code(), %error, "audit events could not be sealed yet; trying again");
-            sleep(RETRY_PAUSE).await;
-            continue;
-        }
-        drop(trail);
-        if applied.changed().await.is_err() {
+        let sealed = seal_due(&trail, head, &background).await;
+        let is_due = trail.unstored().is_due();
+        // If that fails, the next entry stops the node.
+        if let Some(trail) = is_due.then(|| trail.clone())
+            && background.run(move || trail.store()).await.is_err()
+        {
             return;
         }
-        sleep(GATHER_PAUSE).await;
+        match sealed {
+            Ok(()) => {
+                drop(trail);
+                due.notified().await;
+            }
+            Err(TrailError::Rows(rows::LoadError::Storage(StorageError::Closed))) => return,
+            Err(error) => {
+                tracing::error!(code = error.code(), %error, "audit events could not be sealed yet; trying again");
+                drop(trail);
+                sleep(RETRY_PAUSE).await;
+            }
+        }
     }
 }
 
 /// Seals every full segment up to `head`.
-pub async fn seal_due(trail: &Trail, head: AuditIndex) -> Result<(), TrailError> {
+async fn seal_due(trail: &Arc<Trail>, head: AuditIndex, background: &Background) -> Result<(), TrailError> {
     loop {
         while !trail.delete_sealed_rows()? {
             yield_now().await;
@@ -60,7 +67,7 @@ pub async fn seal_due(trail: &Trail, head: AuditIndex) -> Result<(), TrailError>
         if head.0 < after.index.0.saturating_add(events) {
             return Ok(());
         }
-        match seal(trail, after).await {
+        match seal(trail, after, background).await {
             Ok(()) => {}
             // A snapshot was installed meanwhile, and its segments replaced this list.
             Err(_) if trail.sealed() != after => {}
@@ -69,45 +76,53 @@ pub async fn seal_due(trail: &Trail, head: AuditIndex) -> Result<(), TrailError>
     }
 }
 
-async fn seal(trail: &Trail, after: ChainHead) -> Result<(), TrailError> {
+async fn seal(trail: &Arc<Trail>, after: ChainHead, background: &Background) -> Result<(), TrailError> {
     let files = trail.files();
     let mut draft = SegmentDraft::after(after, trail.segment_events())?;
-    for_each_event(trail, after, |event| draft.add(event)).await?;
+    for_each_event(
+        trail,
+        after,
+        |event, is_own| if is_own { draft.add_own(event) } else { draft.add(event) },
+    )
+    .await?;
     let plan = draft.finish()?;
     let name = plan.name;
     let there = files.size(&name.address, SegmentCopy::Whole)?.is_some();
     if !there || super::check(files, name, after.hash, SegmentCopy::Whole).await.is_err() {
         let mut writer = SegmentWriter::begin(files, plan)?;
-        for_each_event(trail, after, |event| writer.add(event)).await?;
+        for_each_event(trail, after, |event, _| writer.add(event)).await?;
         writer.finish()?;
-        // INVARIANT: P6 (read back before anything relies on it)
-        if let Err(error) = super::check(files, name, after.hash, SegmentCopy::Whole).await {
-            files.remove(&name.address, SegmentCopy::Whole)?;
-            return Err(error.into());
-        }
     }
-    trail.add_segment(after, name)?;
+    let own = trail.clone();
+    background.run(move || own.add_segment(after, name)).await?;
     tracing::info!(segment = %name.address, first = name.first.0, last = name.last.0, "audit events were sealed");
     Ok(())
 }
 
-/// Calls `take` with each event of the next segment.
+/// Calls `take` with each event of the next segment, and with whether it has never left memory.
 async fn for_each_event(
     trail: &Trail,
     after: ChainHead,
-    mut take: impl FnMut(&SealedEvent) -> Result<(), StorageError>,
+    mut take: impl FnMut(&SealedEvent, bool) -> Result<(), StorageError>,
 ) -> Result<(), TrailError> {
-    let mut left = trail.segment_events();
-    let mut next = after.index.0.saturating_add(1);
-    while left > 0 {
-        let events = rows::audit_events(trail.engine(), AuditIndex(next), left.min(ROWS_PER_READ))?;
-        let Some(last) = events.last() else {
-            let problem = format!("audit events from {next} on are missing");
+    let count = |events: usize| u64::try_from(events).unwrap_or(u64::MAX);
+    let (mut done, end) = (after.index, after.index.0.saturating_add(count(trail.segment_events())));
+    while done.0 < end {
+        let from = AuditIndex(done.0.saturating_add(1));
+        let last = AuditIndex(end.min(done.0.saturating_add(count(EVENTS_PER_STEP))));
+        let (events, is_own) = trail.shared_events(from, EVENTS_PER_STEP)?;
+        for event in events
+            .iter()
+            .flat_map(|events| events.iter())
+            .filter(|event| (from..=last).contains(&event.index))
+        {
+            take(event, is_own)?;
+            done = event.index;
+        }
+        if done < from {
+            let problem = format!("audit events from {from} on are missing");
             return Err(rows::LoadError::State { problem }.into());
-        };
-        next = last.index.0.saturating_add(1);
-        left = left.saturating_sub(events.len());
-        events.iter().try_for_each(&mut take)?;
+        }
         yield_now().await;
     }
     Ok(())

@@ -2,6 +2,7 @@
 //! of this node, so a proof reads at most two tiles of events. Everything is derived from the events, so whatever is
 //! missing is computed again.
 
+use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_cluster::TrailFailure;
@@ -19,10 +20,11 @@ use crate::store::rows::{self, LoadError};
 /// The height of a tile: it has 2^10 leaves.
 const TILE_LEVEL: u32 = 10;
 const TILE: u64 = 1 << TILE_LEVEL;
+/// Tiles whose leaves stay in memory.
+const RECENT_TILES: usize = 32;
 /// Events added at a time.
 const EVENTS_PER_READ: usize = 256;
-/// How long new events are gathered before they are added. Reading rows makes the engine write out what it would rather
-/// gather: a tree that added each entry by itself cost every node more than the entry.
+/// How long new events are gathered before they are added, so that not each entry wakes a thread.
 const GATHER_PAUSE: Duration = Duration::from_millis(500);
 /// The pause after a failure, in which a lacking segment may arrive.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -60,13 +62,21 @@ pub struct Tree {
 #[derive(Default)]
 struct Tiles {
     tiles: Complete,
+    /// How many of them have a row.
+    stored: u64,
     /// Leaves of the tile that is not complete yet.
     open: Complete,
-    /// The leaves of the last tile that a proof needed, with its number.
-    cached_tile: Option<(u64, Complete)>,
+    /// The leaves of the tiles that were last completed or needed for a proof, with their numbers. Checkpoints are
+    /// signed from these.
+    recent: VecDeque<(u64, Complete)>,
 }
 
 impl Tiles {
+    fn remember(&mut self, tile: u64, leaves: Complete) {
+        self.recent.push_front((tile, leaves));
+        self.recent.truncate(RECENT_TILES);
+    }
+
     fn size(&self) -> u64 {
         self.tiles.len().saturating_mul(TILE).saturating_add(self.open.len())
     }
@@ -89,7 +99,7 @@ impl Tree {
             }
             Ok(())
         })?;
-        let kept = Tiles { tiles, ..Tiles::default() };
+        let kept = Tiles { stored: tiles.len(), tiles, ..Tiles::default() };
         let size = watch::Sender::new(kept.size());
         Ok(Self { trail, kept: Mutex::new(kept), size })
     }
@@ -105,35 +115,53 @@ impl Tree {
 
     /// Adds more events to the tree. Returns false when there are none.
     fn add_events(&self) -> Result<bool, TrailError> {
-        let next = self.kept().size().saturating_add(1);
-        let events = self.trail.events(AuditIndex(next), EVENTS_PER_READ)?;
+        let next = AuditIndex(self.kept().size().saturating_add(1));
+        let (events, _) = self.trail.shared_events(next, EVENTS_PER_READ)?;
         let mut kept = self.kept();
-        for event in &events {
+        for event in events.iter().flat_map(|events| events.iter()) {
+            if event.index.0 != kept.size().saturating_add(1) {
+                continue;
+            }
             kept.open.push(merkle::leaf(event.index, event.digest));
             if let Some(root) = kept.open.get(TILE_LEVEL, 0) {
+                let (tile, leaves) = (kept.tiles.len(), std::mem::take(&mut kept.open));
                 kept.tiles.push(root);
-                kept.open = Complete::default();
-                self.store_tiles(&kept.tiles)?;
+                kept.remember(tile, leaves);
             }
         }
+        self.store_tiles(&mut kept)?;
         let size = kept.size();
-        drop(kept);
         self.size.send_replace(size);
-        Ok(!events.is_empty())
+        Ok(size >= next.0)
     }
 
-    /// Writes the last tile's row, or all of them if a snapshot has replaced the rows.
-    fn store_tiles(&self, tiles: &Complete) -> Result<(), StorageError> {
-        let last = tiles.len().saturating_sub(1);
+    /// Adds the events up to `head` while they are still in memory. A tree that is further behind reads segments anyway,
+    /// and its own task reports errors.
+    pub(super) fn add_unsealed(&self, head: AuditIndex) {
+        let unsealed = self.trail.sealed().index.0..head.0;
+        let size = || self.kept().size();
+        while unsealed.contains(&size()) && self.add_events().unwrap_or(false) {}
+    }
+
+    /// Writes the rows of new tiles, or of all if a snapshot has replaced the rows. A tile waits until its events are on
+    /// disk, so that no start finds a tree that is ahead of the trail.
+    fn store_tiles(&self, kept: &mut Tiles) -> Result<(), StorageError> {
+        let end = kept.tiles.len().min(self.trail.unstored().stored.1.0 / TILE);
+        if end <= kept.stored {
+            return Ok(());
+        }
         let engine = self.trail.engine();
-        let lost = match last.checked_sub(1) {
+        let lost = match kept.stored.checked_sub(1) {
             Some(before) => engine.get(&key(before))?.is_none(),
             None => false,
         };
-        let from = if lost { 0 } else { last };
-        let parts = (from..).zip(tiles.parts().iter().skip(usize::try_from(from).unwrap_or(usize::MAX)));
+        let from = if lost { 0 } else { kept.stored };
+        let parts =
+            (from..end).zip(kept.tiles.parts().iter().skip(usize::try_from(from).unwrap_or(usize::MAX)));
         let rows: Rows = parts.map(|(tile, root)| (key(tile), Some(root.0.to_vec()))).collect();
-        engine.write(rows, false)
+        engine.write(rows, false)?;
+        kept.stored = end;
+        Ok(())
     }
 
     fn with<T>(
@@ -194,15 +222,20 @@ impl Nodes for NodeReader<'_> {
         if tile == self.kept.tiles.len() {
             return self.kept.open.get(level, within).ok_or_else(missing);
         }
-        if self.kept.cached_tile.as_ref().is_none_or(|(cached, _)| *cached != tile) {
+        if self.kept.recent.iter().all(|(cached, _)| *cached != tile) {
             let first = AuditIndex(tile.saturating_mul(TILE).saturating_add(1));
             let mut leaves = Complete::default();
             for event in self.trail.events(first, usize::try_from(TILE).unwrap_or(usize::MAX))? {
                 leaves.push(merkle::leaf(event.index, event.digest));
             }
-            self.kept.cached_tile = Some((tile, leaves));
+            self.kept.remember(tile, leaves);
         }
-        let node = self.kept.cached_tile.as_ref().and_then(|(_, leaves)| leaves.get(level, within));
+        let node = self
+            .kept
+            .recent
+            .iter()
+            .find(|(cached, _)| *cached == tile)
+            .and_then(|(_, leaves)| leaves.get(level, within));
         node.ok_or_else(missing)
     }
 }
@@ -210,7 +243,7 @@ impl Nodes for NodeReader<'_> {
 /// Runs until Raft ends.
 pub async fn run(weak: WeakHandle) {
     let Some(handle) = weak.upgrade() else { return };
-    let mut applied = handle.applied();
+    let mut head = handle.trail().head.subscribe();
     drop(handle);
     loop {
         let Some(handle) = weak.upgrade() else { return };
@@ -219,12 +252,12 @@ pub async fn run(weak: WeakHandle) {
         }
         let tree = handle.tree();
         drop(handle);
-        applied.mark_unchanged();
+        head.mark_unchanged();
         match tree.add_events() {
             Ok(true) => yield_now().await,
             Ok(false) => {
                 drop(tree);
-                if applied.changed().await.is_err() {
+                if head.changed().await.is_err() {
                     return;
                 }
                 sleep(GATHER_PAUSE).await;
@@ -268,6 +301,9 @@ mod tests {
         let tree = Tree::load(Arc::clone(&trail)).unwrap();
         assert_eq!(*tree.size().borrow(), 0);
         while tree.add_events().unwrap() {}
+        assert_eq!(*Tree::load(Arc::clone(&trail)).unwrap().size().borrow(), 0, "the stored head is behind");
+        trail.begin_at(&Default::default(), head.index);
+        assert!(!tree.add_events().unwrap());
         let again = Tree::load(Arc::clone(&trail)).unwrap();
         assert_eq!(*again.size().borrow(), 2 * TILE, "complete tiles come from rows");
         while again.add_events().unwrap() {}
@@ -296,6 +332,7 @@ mod tests {
             more.push((RowKey::audit(event.index).0, Some(codec::encode_row(&RowValue::Audit(event)))));
         }
         engine.write(more, true).unwrap();
+        trail.begin_at(&Default::default(), head.index);
         while tree.add_events().unwrap() {}
         assert_eq!(*Tree::load(trail).unwrap().size().borrow(), 3 * TILE);
     }

@@ -11,23 +11,23 @@ use std::sync::Arc;
 use only1mcp_consensus::{Consensus, Stores};
 use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{
-    Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal,
+    Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal,
 };
 use only1mcp_domain::apply::{AnyRecord, LoginPolicy, Note, Provider, Sender};
 use only1mcp_domain::audit::{Expired, RetentionClass, SealedEvent, Verifier};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite, Secret32, Via};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{
-    ApiKeyId, AuditIndex, BudgetId, CallId, DecisionId, Digest, NodeId, PrincipalId, PublicKey, RecordId,
-    Revision, RoleId, RuleId, SourceId, SubjectKeyId, TenantId, WebhookId,
+    ApiKeyId, AuditIndex, BudgetId, CallId, DecisionId, Digest, GrantId, NodeId, PrincipalId, PublicKey,
+    RecordId, Revision, RoleId, RuleId, SourceId, SubjectKeyId, TenantId, UpstreamId, WebhookId,
 };
 use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, Charge, LimitId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
     ApiKey, Budget, BudgetScope, Confidential, Counter, DutyId, Glob, Held, Kept, Login, Measure, Method,
     NewLogin, Offer, PeriodKind, Personal, Principal, PrincipalKind, Proof, Provision, Provisioned, Renewal,
-    Reset, RetentionDays, RunAs, Slot, Step, TenantKey, TokenRule, ToolRestriction, Webhook, WebhookEvent,
-    WrappedKey,
+    Reset, RetentionDays, RunAs, SealMode, Slot, Step, TenantKey, TokenRule, ToolRestriction, Webhook,
+    WebhookEvent, WrappedKey,
 };
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{Engine, FileRaftLog, FileSegments, RaftLogOptions, SledEngine};
@@ -36,8 +36,17 @@ use crate::retention;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 8] =
-    ["version-1", "version-2", "version-3", "version-4", "version-5", "version-6", "version-7", "version-8"];
+const VERSIONS: [&str; 9] = [
+    "version-1",
+    "version-2",
+    "version-3",
+    "version-4",
+    "version-5",
+    "version-6",
+    "version-7",
+    "version-8",
+    "version-9",
+];
 
 fn folder_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
@@ -237,19 +246,44 @@ async fn add_spending(world: &mut World) {
         first_at: observed_at,
         last_at: observed_at,
     };
+    let open = admission(refusal.caller.clone());
     let records = [
         Record::Ask(Box::new(Ask { call, direct: false, until: TimestampMs(0), parts })),
         Record::Completion(ended),
         Record::Refusal(Box::new(refusal)),
         Record::NodeNotice { kind: NoticeKind::Keys, detail: "data key 2 in place of 1".to_owned() },
     ];
-    for (sequence, record) in (1..).zip(records) {
+    let alone = vec![Record::Alone { journaled: false }, open];
+    for (sequence, records) in (1..).zip(records.map(|record| vec![record]).into_iter().chain([alone])) {
         let digest = Digest([u8::try_from(sequence).unwrap(); 32]);
-        let batch = Batch { node, incarnation, sequence, digest, records: vec![record] };
+        let batch = Batch { node, incarnation, sequence, digest, records };
         world.command(1, Command::Activity(batch), Via::Node(node)).await;
     }
     let spent = world.handle(1).state().ledger.accounts.values().map(|account| account.posted).sum::<i128>();
-    assert_eq!(spent, 9);
+    assert_eq!((spent, world.handle(1).state().open_calls.len()), (9, 1));
+}
+
+/// A call that stays open in the state, from feature level 12 on.
+fn admission(caller: Caller) -> Record {
+    Record::Admission(Box::new(Admission {
+        call: CallId([3; 16]),
+        tenant: caller.tenant.clone(),
+        caller,
+        kind: ItemKind::Tool,
+        item: "files__read".to_owned(),
+        upstream: UpstreamId::new("files").unwrap(),
+        argument_digest: Digest([4; 32]),
+        decision: DecisionId([5; 16]),
+        grant: GrantId::new("g").unwrap(),
+        role_path: vec![RoleId::new("admin").unwrap()],
+        revision: Revision(1),
+        mode: SealMode::Sealed,
+        observed_at: TimestampMs(START_MS),
+        holds: Vec::new(),
+        quote: None,
+        counts: Vec::new(),
+        tags: Default::default(),
+    }))
 }
 
 /// Adds what feature level 8 introduced: addresses without secrets in events, old secrets of webhooks beside a new one,

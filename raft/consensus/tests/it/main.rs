@@ -18,4 +18,5 @@ mod peers;
 mod reads;
 mod retention;
 mod segments;
+mod stored_once;
 mod world;

@@ -21,9 +21,7 @@ use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, NodeId, PrincipalId, Ten
 use only1mcp_domain::model::{ApiKey, ClusterSettings, JoinToken, NodeRole, Principal, PrincipalKind};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_storage::{
-    FileRaftLog, FileSegments, MemDisk, MemOptions, RaftLogOptions, SledEngine, WriteBehind,
-};
+use only1mcp_storage::{FileRaftLog, FileSegments, MemDisk, MemOptions, RaftLogOptions, SledEngine};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::oneshot;
@@ -192,6 +190,9 @@ pub struct World {
     pub old_version: std::collections::BTreeSet<u64>,
     /// The time on the proposers' clocks. Units: milliseconds since the Unix epoch.
     pub now_ms: u64,
+    pub background: only1mcp_cluster::Background,
+    /// Row stores in place of those on the nodes' disks.
+    pub engines: BTreeMap<u64, Arc<dyn only1mcp_storage::Engine>>,
     commands: u64,
 }
 
@@ -229,6 +230,8 @@ impl World {
             level: 2,
             old_version: Default::default(),
             now_ms: START_MS,
+            background: Default::default(),
+            engines: BTreeMap::new(),
             commands: 0,
         };
         for id in 1..=nodes {
@@ -242,7 +245,7 @@ impl World {
             let rows = SledEngine::open(folder.join("state")).unwrap();
             return Stores {
                 log: Arc::new(FileRaftLog::open(folder.join("log"), RaftLogOptions::default()).unwrap()),
-                engine: Arc::new(WriteBehind::new(rows).unwrap()),
+                engine: Arc::new(rows),
                 segments: Arc::new(FileSegments::open(folder.join("segments")).unwrap()),
             };
         }
@@ -250,7 +253,7 @@ impl World {
         let rows = self.row_disks.get(&id).unwrap_or(disk);
         Stores {
             log: Arc::new(disk.log()),
-            engine: Arc::new(rows.engine()),
+            engine: self.engines.get(&id).cloned().unwrap_or_else(|| Arc::new(rows.engine())),
             segments: Arc::new(disk.segments()),
         }
     }
@@ -259,6 +262,7 @@ impl World {
         let clock = Arc::new(FixedClock { suspended_ms: self.suspended[&id].clone() });
         let mut options = Options::new(NodeId(id), name(id), self.addresses[&id].to_string(), clock);
         options.timing = timing();
+        options.background = self.background.clone();
         options.snapshot_every_entries = self.snapshot_every;
         options.keep_entries = self.keep;
         options.segment_events = self.segment_events;

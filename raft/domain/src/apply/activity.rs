@@ -1,12 +1,13 @@
 //! Applies the nodes' activity batches: in order, each once, with every record checked again against the current state.
 
-use crate::activity::{Admission, Batch, Record, RecordApplied, Unauthenticated};
+use crate::activity::{Admission, Batch, Record, RecordApplied, Unauthenticated, keeps_open_calls};
 use crate::apply::activity_event as event;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
 use crate::apply::ledger;
 use crate::apply::member::not_found;
+use crate::apply::open_calls;
 use crate::apply::recheck;
 use crate::apply::validate::{Check, ensure, invalid, list_of};
 use crate::ids::{ApiKeyId, AuditIndex, Incarnation, NodeId};
@@ -30,7 +31,12 @@ pub(super) fn open_incarnation(change: &mut Change<'_>, node: NodeId) -> Result<
     let old = change.state.activity.get(&node).cloned().unwrap_or_default();
     let incarnation = Incarnation(change.log_index.max(old.incarnation.0.saturating_add(1)));
     let last_sequence = old.last_sequence;
-    let opened = NodeActivity { incarnation, window: old.window, ..NodeActivity::default() };
+    let opened = NodeActivity {
+        incarnation,
+        window: old.window,
+        unjournaled: old.unjournaled,
+        ..NodeActivity::default()
+    };
     change.put_activity(node, opened);
     ledger::free_permits(change, node);
     Ok(Report::silent().answering(Outcome::IncarnationOpened { incarnation, last_sequence }))
@@ -73,9 +79,12 @@ pub(super) fn apply_batch(change: &mut Change<'_>, batch: &Batch) -> Result<Repo
     }
     ensure(!activity.journal_sealed, "batch", "comes after the journal was sealed")?;
     check(batch, change.now())?;
+    let is_known = change.state.feature_level() >= limits::FEATURE_LEVEL_ALONE;
+    ensure(is_known || !keeps_open_calls(&batch.records), "batch", "needs a higher feature level")?;
 
     let first_index = AuditIndex(change.state.chain.index.0.saturating_add(1));
     remember_batch(change, batch, activity, first_index);
+    open_calls::follow(change, batch);
     let records = (0..).zip(&batch.records);
     let records =
         records.map(|(ordinal, record)| apply_record(change, batch.node, record, ordinal)).collect();
@@ -115,6 +124,10 @@ fn remember_batch(
     let Batch { node, incarnation, sequence, digest, .. } = *batch;
     let seen = BatchSeen { incarnation, sequence, digest, first_index };
     activity.last_sequence = sequence;
+    activity.unjournaled = match batch.records.first() {
+        Some(Record::Alone { journaled: false }) => activity.unjournaled.saturating_add(1),
+        _ => 0,
+    };
     activity.window.push_back(seen);
     while activity.window.len() > limits::BATCH_WINDOW_MAX {
         if let Some(oldest) = activity.window.pop_front() {
@@ -153,6 +166,7 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
         Record::Return(parts) => list_of("parts", parts.len(), limits::ASK_PARTS_MAX),
         Record::AuditRead(read) => ensure(read.count > 0, "count", "is zero"),
         Record::Restarted { .. }
+        | Record::Alone { .. }
         | Record::SettledThrough(_)
         | Record::SessionOpened(_)
         | Record::SessionClosed(_)
@@ -205,6 +219,7 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
             ledger::set_settled_through(change, node, *at);
             return silent;
         }
+        Record::Alone { .. } => return silent,
         Record::Refusal(refusal) => event::refusal(change, node, refusal),
         Record::SessionOpened(session) => event::session(change, node, session, true),
         Record::SessionClosed(session) => event::session(change, node, session, false),

@@ -1,5 +1,7 @@
 //! Builds the audit event of each kind of activity record.
 
+use std::fmt::Write as _;
+
 use crate::activity::{
     Admission, AuditRead, AuditReadKind, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Refusal,
     SessionEvent, Unauthenticated, trail,
@@ -106,7 +108,10 @@ pub(super) fn completion(
 
 /// A detail with an amount of an account. Units: those of its measure.
 fn amount(what: &str, account: &AccountKey, amount: i128) -> (String, String) {
-    (cut(&format!("{what} {account}")), amount.to_string())
+    // Several for each call, so the text does not grow step by step.
+    let mut name = String::with_capacity(128);
+    let _ = write!(name, "{what} {account}");
+    (if name.len() > limits::EVENT_TEXT_BYTES_MAX { cut(&name) } else { name }, amount.to_string())
 }
 
 /// Details of an account that its readers cannot look up once the account or its limit is deleted.

@@ -7,7 +7,7 @@ use imbl::OrdMap;
 
 use crate::apply::records::{Kind, RecordName};
 use crate::apply::{audit, ledger, ledger_fault};
-use crate::audit::{AuditEvent, SealedEvent, encode};
+use crate::audit::{AuditEvent, ChainHead, SealedEvent, encode};
 use crate::command::{Actor, Entry, Via};
 use crate::cost::{CostPlace, CostRecord};
 use crate::ids::{
@@ -277,12 +277,11 @@ impl<'a> Change<'a> {
     }
 
     /// Appends `event` to the chain. INVARIANT: P3
-    pub(super) fn seal(&mut self, event: &AuditEvent) -> SealedEvent {
+    pub(super) fn seal(&mut self, event: &AuditEvent) -> ChainHead {
         let signed = audit::with_origin_signature(self, event);
         let sealed = self.state.chain.append(encode(signed.as_ref().unwrap_or(event)));
-        self.write(RowValue::Audit(sealed.clone()));
-        self.audit.push(sealed.clone());
-        sealed
+        self.audit.push(sealed);
+        self.state.chain
     }
 
     pub(super) fn effect(&mut self, effect: Effect) {
@@ -328,11 +327,11 @@ impl<'a> Change<'a> {
         self.state.sources.insert(record, source);
     }
 
-    fn write(&mut self, value: RowValue) {
+    pub(super) fn write(&mut self, value: RowValue) {
         self.rows.push(value.into());
     }
 
-    fn erase(&mut self, key: RowKey) {
+    pub(super) fn erase(&mut self, key: RowKey) {
         self.rows.push(RowChange { key, value: None });
     }
 
@@ -383,6 +382,7 @@ impl<'a> Change<'a> {
     }
 
     pub(super) fn remove_activity(&mut self, node: NodeId) {
+        super::open_calls::forget_all(self, node);
         if let Some(old) = self.state.activity.remove(&node) {
             self.erase(RowKey::activity(node));
             old.window.iter().for_each(|seen| self.erase_batch_row(node, seen));

@@ -21,6 +21,7 @@ mod ledger;
 mod ledger_fault;
 mod member;
 mod memory;
+mod open_calls;
 mod people;
 mod recheck;
 mod records;

@@ -103,6 +103,10 @@ impl State {
                     source: source.clone(),
                 }),
             )
+            .chain(self.open_calls.iter().map(|((node, _), admission)| RowValue::OpenCall {
+                node: *node,
+                admission: admission.clone(),
+            }))
             .map(RowChange::from)
     }
 
@@ -140,6 +144,9 @@ impl State {
                 }
                 RowValue::Batch { node, seen } => {
                     batches.insert((node, seen.incarnation, seen.sequence), seen);
+                }
+                RowValue::OpenCall { node, admission } => {
+                    state.open_calls.insert((node, admission.call), admission);
                 }
                 RowValue::Command { id, seen } => state.set_command(id, seen),
                 RowValue::ClosedSession { id, expires_at } => state.set_closed_session(id, expires_at),
@@ -263,6 +270,7 @@ pub(super) fn activity_row(node: NodeId, activity: &NodeActivity) -> ActivityRow
         incarnation: activity.incarnation.0,
         last_sequence: activity.last_sequence,
         journal_sealed: activity.journal_sealed,
+        unjournaled: activity.unjournaled,
     }
 }
 
@@ -271,6 +279,7 @@ fn activity(row: &ActivityRow) -> NodeActivity {
         incarnation: Incarnation(row.incarnation),
         last_sequence: row.last_sequence,
         journal_sealed: row.journal_sealed,
+        unjournaled: row.unjournaled,
         window: imbl::Vector::new(),
     }
 }

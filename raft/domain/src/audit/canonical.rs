@@ -52,6 +52,8 @@ use crate::time::TimestampMs;
 const VERSION: u8 = 1;
 /// The version of an event with sealed parts.
 const VERSION_SEALED: u8 = 2;
+/// Room for the events of most calls.
+const USUAL_BYTES: usize = 1 << 10;
 
 /// Why bytes are not a canonical event.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -68,7 +70,8 @@ pub enum CanonicalError {
 
 /// Encodes `event`. Details are sorted and deduplicated.
 pub fn encode(event: &AuditEvent) -> Vec<u8> {
-    let mut out = Writer(vec![if event.personal.is_empty() { VERSION } else { VERSION_SEALED }]);
+    let mut out = Writer(Vec::with_capacity(USUAL_BYTES));
+    out.0.push(if event.personal.is_empty() { VERSION } else { VERSION_SEALED });
     out.field(0x01, &event.kind.number().to_be_bytes());
     out.field(0x02, &[event.severity.number()]);
     out.field(0x03, event.tenant.as_str().as_bytes());
@@ -169,11 +172,11 @@ impl Writer {
 fn push_part(out: &mut Vec<u8>, value: &[u8]) {
     let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
     out.extend_from_slice(&length.to_be_bytes());
-    out.extend(value.iter().take(usize::try_from(length).unwrap_or(usize::MAX)));
+    out.extend_from_slice(value.get(..usize::try_from(length).unwrap_or(usize::MAX)).unwrap_or(value));
 }
 
 pub(super) fn parts<'a>(texts: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
-    let mut out = Vec::new();
+    let mut out = Vec::with_capacity(USUAL_BYTES / 2);
     texts.into_iter().for_each(|text| push_part(&mut out, text.as_bytes()));
     out
 }
@@ -191,7 +194,7 @@ pub(super) fn detail_parts(details: &[(String, String)]) -> Vec<u8> {
 }
 
 fn personal_parts(personal: &[(SlotPart, Slot)]) -> Vec<u8> {
-    let mut out = Vec::new();
+    let mut out = Vec::with_capacity(USUAL_BYTES / 2);
     for (part, slot) in personal {
         push_part(&mut out, &[part.number()]);
         push_part(&mut out, &slot.key.0);

@@ -8,8 +8,9 @@ impl CompiledPolicy {
     /// second factor come last. `first` is the result of [`CompiledPolicy::decide`]; all its parts that do not depend
     /// on the path are taken over.
     pub fn alternatives(&self, request: &Request<'_>, first: &Evidence) -> Vec<Evidence> {
-        let facts = self.facts(request);
-        let Ok(caller) = self.identify(request, &facts) else { return Vec::new() };
+        let named = self.named_by(request);
+        let facts = named.facts(request);
+        let Ok(caller) = named.identify(request, &facts) else { return Vec::new() };
         let others = caller.paths(Wanted::new(request.action), &facts);
         let others = others.filter(|other| other.failures.is_empty() && **other.proof != *first.path);
         let mut others: Vec<_> = others

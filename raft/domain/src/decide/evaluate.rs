@@ -20,6 +20,7 @@
 
 use std::sync::Arc;
 
+use crate::decide::found::Named;
 use crate::decide::guard::{Facts, Failures, names_one};
 use crate::decide::index::Hashed;
 use crate::decide::permissions::Wanted;
@@ -28,7 +29,7 @@ use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};
 use crate::ids::{RoleId, RuleId};
 use crate::model::{ApiKey, DenySubject, Permission};
-use crate::standing::{self, CallerId};
+use crate::standing;
 
 /// A denial without the policy revision.
 #[derive(Debug)]
@@ -75,7 +76,11 @@ pub(super) struct Considered<'p> {
 impl CompiledPolicy {
     /// Decides one request, without I/O or locks. Anything that is missing or broken denies (P5).
     pub fn decide(&self, request: &Request<'_>) -> Decision {
-        match self.judge(request) {
+        self.decide_on(self.named_by(request), request)
+    }
+
+    pub(super) fn decide_on(&self, named: Named<'_>, request: &Request<'_>) -> Decision {
+        match self.judge(named, request) {
             Ok(evidence) => Decision::Allow(evidence),
             Err(Refusal { reason, rule, path }) => {
                 Decision::Deny(Denial { reason, revision: self.revision(), rule, path })
@@ -84,15 +89,17 @@ impl CompiledPolicy {
     }
 
     // INVARIANT: P5, P7
-    fn judge(&self, request: &Request<'_>) -> Result<Evidence, Refusal> {
-        let facts = self.facts(request);
-        let caller = self.identify(request, &facts)?;
+    fn judge(&self, named: Named<'_>, request: &Request<'_>) -> Result<Evidence, Refusal> {
+        let facts = named.facts(request);
+        let caller = named.identify(request, &facts)?;
         let wanted = Wanted::new(request.action);
         let item = wanted.item();
         caller.meet_demands(item.is_some(), &facts)?;
         if let Some(item) = item {
             caller.pass_denies(request, item, &facts)?;
-            caller.target.upstreams.check(self.shared_upstreams(), item.text)?;
+            named
+                .offered
+                .unwrap_or_else(|| caller.target.upstreams.check(self.shared_upstreams(), item.text))?;
         }
         let mut chosen = caller.choose_path(wanted, &facts)?;
         if let Some(item) = item {
@@ -107,37 +114,31 @@ impl CompiledPolicy {
             mfa_waived: chosen.waived,
         })
     }
+}
 
+impl<'p> Named<'p> {
     /// Gathers what conditions are compared with.
     pub(super) fn facts<'r>(&self, request: &Request<'r>) -> Facts<'r> {
         let mut facts = Facts::new(&request.context);
-        let by_key = |id| self.key(id).is_some_and(ApiKey::shows_second_factor);
-        facts.mfa |= request.key.is_some_and(by_key);
+        facts.mfa |= self.key.is_some_and(ApiKey::shows_second_factor);
         facts
     }
 
     /// Runs steps 1 to 5.
-    pub(super) fn identify<'p>(
-        &'p self,
-        request: &Request<'_>,
-        facts: &Facts<'_>,
-    ) -> Result<Caller<'p>, Refusal> {
-        let home = self.tenant(request.caller_tenant).ok_or(Reason::TenantUnknown)?;
+    pub(super) fn identify(&self, request: &Request<'_>, facts: &Facts<'_>) -> Result<Caller<'p>, Refusal> {
+        let home = self.home.ok_or(Reason::TenantUnknown)?;
         standing::check_tenant(Some(home.active))?;
         let cross_tenant = request.tenant != request.caller_tenant;
         if cross_tenant && !request.caller_tenant.is_system() {
             return Err(Reason::CrossTenant.into());
         }
-        let target =
-            if cross_tenant { self.tenant(request.tenant).ok_or(Reason::TenantUnknown)? } else { home };
+        let target = self.target.ok_or(Reason::TenantUnknown)?;
         if !target.active && !matches!(request.action, Action::Administer(_)) {
             return Err(Reason::TenantSuspended.into());
         }
-        let principal = home.principals.get(request.principal.as_str()).ok_or(Reason::PrincipalUnknown)?;
+        let principal = self.principal.ok_or(Reason::PrincipalUnknown)?;
         standing::check_principal(Some(principal.enabled))?;
-        let (tenant, principal_id) = (request.caller_tenant, request.principal);
-        let caller = CallerId { tenant, principal: principal_id, key: request.key };
-        let key = caller.check_key(facts.now, |id| self.key(id))?;
+        let key = request.caller().check_key(facts.now, |_| self.key)?;
         let only_roles =
             key.and_then(|key| key.login.as_ref()).map(|login| &*login.roles).unwrap_or_default();
         if let Some(key) = key {

@@ -36,8 +36,9 @@ pub struct Explanation {
 /// Decides `request` and explains the decision. `policy` was built from `state`.
 pub fn explain(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Explanation {
     let decision = policy.decide(request);
-    let facts = policy.facts(request);
-    let caller = policy.identify(request, &facts).ok();
+    let named = policy.named_by(request);
+    let facts = named.facts(request);
+    let caller = named.identify(request, &facts).ok();
     let paths = caller.map(|caller| reports(&caller, request, &facts)).unwrap_or_default();
     Explanation {
         summary: summary(request, &decision),

@@ -7,6 +7,7 @@ mod changes;
 mod compiled;
 mod evaluate;
 mod explain;
+mod found;
 mod guard;
 mod index;
 mod items;
@@ -22,6 +23,7 @@ mod tenant;
 
 pub use compiled::CompiledPolicy;
 pub use explain::{Explanation, PathReport, explain};
+pub use found::Found;
 pub use items::{split_item, upstream_in};
 pub use reason::Reason;
 pub use request::{Action, Context, Decision, Denial, Evidence, Request, RolePath};

@@ -111,19 +111,19 @@ impl World {
         let before = self.state.clone();
         let log_index = before.last_applied + 1;
         let applied = self.state.apply(log_index, entry);
-        let mut audit_rows = Vec::new();
         for change in applied.rows.clone() {
             assert_eq!(change.value.as_ref().map(RowValue::key).unwrap_or(change.key.clone()), change.key);
             match change.value {
-                Some(RowValue::Audit(event)) => audit_rows.push(event),
                 Some(RowValue::Cost(record)) => drop(self.costs.insert(change.key, *record)),
-                Some(value) => drop(self.mirror.insert(change.key, value)),
+                Some(value) => {
+                    let is_once = change.key.table().unwrap().is_written_once();
+                    assert!(self.mirror.insert(change.key, value).is_none() || !is_once);
+                }
                 None => {
                     assert!(self.mirror.remove(&change.key).is_some(), "nothing at {:?}", change.key.table())
                 }
             }
         }
-        assert_eq!(audit_rows, applied.audit);
         for event in &applied.audit {
             self.verifier.push(event).unwrap();
             self.events.push(decode(&event.bytes).unwrap());

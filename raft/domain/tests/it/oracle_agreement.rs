@@ -37,6 +37,10 @@ fn compare(seeds: std::ops::Range<u64>) -> BTreeMap<Option<Reason>, usize> {
             let owned = OwnedRequest::random(rng);
             let request = owned.request();
             let decision = policy.decide(&request);
+            if let Some(item) = request.action.item() {
+                let found = policy.find(request.caller(), request.tenant, item);
+                assert_eq!(policy.decide_with(&found, &request), decision, "seed {seed}, case {case}");
+            }
             let (found, expected) = (in_oracle_form(&decision), expect(&state, &request));
             if found != expected {
                 report(seed, case, &policy, &state, &request, &expected);

@@ -34,7 +34,7 @@ async fn site(tls: Option<Arc<ServerTls>>, limits: HttpLimits) -> Site {
     let address = listener.local_addr().unwrap();
     let (stop, open) = (CancellationToken::new(), Arc::new(Notify::new()));
     let incoming = accept(listener, tls, anyone(), AcceptLimits::default(), stop.clone());
-    let served = tokio::spawn(serve_http(incoming, router(Arc::clone(&open)), limits, stop.clone()));
+    let served = tokio::spawn(serve_http(incoming, router(Arc::clone(&open)).into(), limits, stop.clone()));
     Site { address, stop, served, open }
 }
 

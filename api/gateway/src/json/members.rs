@@ -1,0 +1,122 @@
+//! Splits the text of an object into its members, in one pass and without a copy. serde_json reads every name and value;
+//! only the punctuation between them is read here, because serde does not say where in the text an object lies.
+
+use bytestring::ByteString;
+use serde::Deserialize as _;
+use serde_json::value::RawValue;
+
+use crate::json::object::{Member, RawObject};
+
+/// The members of a message that are split in the same pass.
+const INNER: [&str; 2] = ["params", "result"];
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum BadObject {
+    Syntax,
+    /// JSON, but no object with distinct members.
+    Shape,
+}
+
+pub(super) fn split(text: &ByteString) -> Result<RawObject, BadObject> {
+    let mut reader = Reader { text, rest: text };
+    let object =
+        if reader.rest().starts_with('{') { reader.object(&INNER)? } else { reader.value().map(|_| None)? };
+    if reader.rest().is_empty() { object.ok_or(BadObject::Shape) } else { Err(BadObject::Syntax) }
+}
+
+struct Reader<'t> {
+    text: &'t ByteString,
+    rest: &'t str,
+}
+
+impl<'t> Reader<'t> {
+    /// Skips white space.
+    fn rest(&mut self) -> &'t str {
+        self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);
+        self.rest
+    }
+
+    fn sign(&mut self, sign: char) -> Result<(), BadObject> {
+        self.rest = self.rest().strip_prefix(sign).ok_or(BadObject::Syntax)?;
+        Ok(())
+    }
+
+    fn value(&mut self) -> Result<&'t str, BadObject> {
+        let value = <&RawValue>::deserialize(&mut serde_json::Deserializer::from_str(self.rest()));
+        let value = value.map_err(|_| BadObject::Syntax)?.get();
+        self.rest = self.rest.get(value.len()..).ok_or(BadObject::Syntax)?;
+        Ok(value)
+    }
+
+    /// `None` for a name whose escapes give no text.
+    fn name(&mut self) -> Result<Option<ByteString>, BadObject> {
+        let quoted = self.value()?;
+        let plain =
+            quoted.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).ok_or(BadObject::Syntax)?;
+        if plain.contains('\\') {
+            return Ok(serde_json::from_str::<String>(quoted).ok().map(ByteString::from));
+        }
+        Ok(Some(self.text.slice_ref(plain)))
+    }
+
+    /// Reads an object, and those in its members `inner`. `None` if its names are not distinct.
+    fn object(&mut self, inner: &[&str]) -> Result<Option<RawObject>, BadObject> {
+        let (mut members, mut is_readable) = (Vec::new(), true);
+        self.sign('{')?;
+        while self.sign('}').is_err() {
+            if !members.is_empty() {
+                self.sign(',')?;
+            }
+            let name = self.name()?;
+            is_readable &= name.is_some();
+            let name = name.unwrap_or_default();
+            self.sign(':')?;
+            let from = self.rest();
+            let is_inner = from.starts_with('{') && inner.contains(&&*name);
+            let object = if is_inner { self.object(&[])? } else { self.value().map(|_| None)? };
+            let text = from.get(..from.len() - self.rest.len()).ok_or(BadObject::Syntax)?;
+            members.push(Member { name, text: self.text.slice_ref(text), object });
+        }
+        let mut names: Vec<&str> = members.iter().map(|member| &*member.name).collect();
+        names.sort_unstable();
+        let is_distinct = is_readable && names.windows(2).all(|pair| pair.first() != pair.last());
+        Ok(is_distinct.then_some(RawObject { members }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const SAMPLE: &str =
+        r#" {"id":-1.5e3, "p\u0061rams" :{"a":[1,{}],"b" : "ü\"}" } ,"result":{},"x":null} "#;
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(20_000))]
+
+        /// The gateway and an upstream must never read a message differently.
+        #[test]
+        fn damaged_texts_are_read_as_serde_json_reads_them(
+            edits in prop::collection::vec((0..SAMPLE.len(), 0..4usize, prop::sample::select(
+                &["", "{", "}", "[", "]", ",", ":", "\"", "\\", " ", "\n", "\u{c}", "0", "a", "\"a\":1,"][..])), 0..3)
+        ) {
+            let mut text: Vec<char> = SAMPLE.chars().collect();
+            for (at, length, new) in edits {
+                text.splice(at.min(text.len())..(at + length).min(text.len()), new.chars());
+            }
+            let text: String = text.into_iter().collect();
+            let found = split(&text.clone().into());
+            let is_json = serde_json::from_str::<&RawValue>(&text).is_ok();
+            prop_assert_eq!(!matches!(found, Err(BadObject::Syntax)), is_json, "{}", text);
+            if let (Ok(mut found), Ok(whole)) = (found, serde_json::from_str::<serde_json::Value>(&text)) {
+                let line = match found.take_object("params") {
+                    Some(params) => found.to_line_with("params", &params),
+                    None => found.to_line(),
+                };
+                prop_assert_eq!(serde_json::from_slice::<serde_json::Value>(&line.into_bytes()).unwrap(), whole);
+            }
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Tests of when batches are made, sent and forgotten.
+
+use only1mcp_domain::activity::{CallOutcome, Completion, NoticeKind};
+use only1mcp_domain::ids::{Digest, TenantId};
+use only1mcp_domain::time::TimestampMs;
+
+use super::*;
+
+fn begun(now: Instant) -> Batches {
+    Batches::new(Recovered { incarnation: Incarnation(1), position: 0, batches: Vec::new() }, now)
+}
+
+fn notice(urgent: bool) -> Item {
+    let record = Record::NodeNotice { kind: NoticeKind::Alarm, detail: "x".to_owned() };
+    Item { record, urgent, progress: None }
+}
+
+/// Forms the batch that is due at `now`, writes it at `position` and returns its number.
+fn journal(batches: &mut Batches, now: Instant, position: u64) -> u64 {
+    let formed = batches.form(now, || false).unwrap();
+    let sequence = formed.batch.sequence;
+    batches.keep(formed, Some(position));
+    batches.journaled();
+    sequence
+}
+
+#[test]
+fn urgent_records_go_at_once_and_others_linger() {
+    let start = Instant::now();
+    let mut batches = begun(start);
+    batches.queue(notice(false), start);
+    assert_eq!(batches.due_at(), Some(start + LINGER));
+    assert!(batches.form(start + LINGER - Duration::from_nanos(1), || false).is_none());
+    batches.queue(notice(true), start + Duration::from_millis(1));
+    assert_eq!(batches.due_at(), Some(start));
+    assert_eq!(batches.form(start + Duration::from_millis(1), || false).unwrap().records.len(), 2);
+    assert_eq!(batches.due_at(), None);
+}
+
+#[test]
+fn a_batch_waits_for_company_only_after_a_busy_round() {
+    for (round, waits) in [(*COMPANY.start() - 1, false), (*COMPANY.start(), true)] {
+        let now = Instant::now();
+        let mut batches = begun(now);
+        (0..round).for_each(|_| batches.queue(notice(true), now));
+        let sequence = journal(&mut batches, now, 1);
+        batches.next_to_send(now).unwrap();
+        assert_eq!(batches.rest(now), (WakeBy::Nothing, Some(now + GATHER_TIME)));
+        batches.applied(sequence, &[]).unwrap();
+        batches.forget_applied();
+        assert_eq!(batches.rest(now), (WakeBy::Urgent(1), Some(now + LINGER)));
+        assert_eq!(batches.rest(now + LINGER), (WakeBy::Any, None));
+        batches.queue(notice(true), now);
+        assert_eq!(batches.due_at(), Some(if waits { now + COMPANY_WAIT } else { now }));
+        (1..round).for_each(|_| batches.queue(notice(true), now));
+        assert_eq!(batches.due_at(), Some(now));
+    }
+}
+
+#[test]
+fn an_unjournaled_batch_has_none_before_it_and_none_behind_it() {
+    let start = Instant::now();
+    let (mut batches, later) = (begun(start), start + LINGER);
+    batches.queue(notice(true), start);
+    let formed = batches.form(start, || true).unwrap();
+    assert!(!formed.needs_journal());
+    batches.keep(formed, None);
+    batches.next_to_send(start).unwrap();
+    batches.queue(notice(true), start);
+    assert!(batches.form(later, || false).is_none());
+    batches.applied(1, &[]).unwrap();
+    batches.forget_applied();
+    assert!(batches.must_journal(&[], start + JOURNAL_INTERVAL));
+    journal(&mut batches, later, 1);
+    assert!(batches.must_journal(&[], later));
+}
+
+#[test]
+fn one_batch_is_in_flight_until_several_wait() {
+    let start = Instant::now();
+    let mut batches = begun(start);
+    let mut now = start;
+    for position in 1..=2 {
+        batches.queue(notice(true), now);
+        now += Duration::from_millis(100);
+        journal(&mut batches, now, position);
+        assert_eq!(batches.next_to_send(now).is_some(), position == 1, "batch {position}");
+    }
+    batches.queue(notice(true), now);
+    now += Duration::from_millis(100);
+    journal(&mut batches, now, 3);
+    let sent = batches.next_to_send(now).unwrap();
+    assert_eq!(sent.batch.sequence, 2);
+    assert!(sent.before.is_some(), "it follows the first");
+    assert!(batches.next_to_send(now).is_none(), "one waits, and the way is near");
+}
+
+/// INVARIANT: P1, P3 (a restart closes the call only if it finds its admission)
+#[test]
+fn the_journal_keeps_what_a_restart_needs() {
+    let now = Instant::now();
+    let mut batches = begun(now);
+    assert_eq!(batches.needed_from(), 0);
+    batches.open_calls.insert(CallId([1; 16]), 7);
+    let end = Completion {
+        call: CallId([1; 16]),
+        tenant: TenantId::system(),
+        outcome: CallOutcome::Success,
+        result_digest: Digest::default(),
+        result_bytes: 0,
+        duration_ms: 0,
+        observed_at: TimestampMs(1),
+        charges: Vec::new(),
+        cost: None,
+    };
+    batches.queue(Item { record: Record::Completion(end), urgent: true, progress: None }, now);
+    let sequence = journal(&mut batches, now, 9);
+    assert!(batches.next_to_send(now).is_some());
+    assert_eq!(batches.needed_from(), 7, "the end is not applied yet");
+    assert_eq!(batches.applied(sequence, &[]).unwrap().over, [CallId([1; 16])]);
+    assert_eq!(batches.needed_from(), 9);
+    batches.forget_applied();
+    assert!(batches.is_idle() && batches.needed_from() == 9);
+}

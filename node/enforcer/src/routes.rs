@@ -1,0 +1,132 @@
+//! What is known of a call before it comes: its caller with all grants, its upstream and its accounts. The first call
+//! compiles that into a *route*, and further ones find it with one look-up. Routes end with the records that they were
+//! compiled from. Each call is still decided, priced and held by itself.
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+
+use only1mcp_domain::decide::{Found, RolePath};
+use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
+use only1mcp_domain::ledger::TouchedLimit;
+use only1mcp_domain::model::Upstream;
+use only1mcp_domain::price::{Metering, PriceBook};
+use only1mcp_domain::standing::CallerId;
+use only1mcp_domain::{State, limits};
+
+use crate::view::View;
+
+/// Everything that a route depends on, beside the records.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct RouteKey<'a> {
+    pub key: Option<&'a ApiKeyId>,
+    pub caller_tenant: &'a TenantId,
+    pub principal: &'a PrincipalId,
+    pub project: Option<&'a ProjectId>,
+    pub tenant: &'a TenantId,
+    pub upstream: &'a UpstreamId,
+    pub item: &'a str,
+}
+
+/// An enabled upstream with its secrets, once they were opened. All routes to it share one.
+type OpenedUpstream = Arc<OnceLock<Arc<Upstream>>>;
+
+/// The way of one caller's calls to one item.
+#[derive(Debug)]
+pub struct Route {
+    caller: (Option<ApiKeyId>, TenantId, PrincipalId, Option<ProjectId>),
+    called: (TenantId, UpstreamId, Box<str>),
+    /// The log index of the [`Routes`] that it belongs to.
+    compiled_at: u64,
+    pub(crate) found: Found,
+    pub upstream: OpenedUpstream,
+    /// The accounts, once a call was allowed.
+    pub(crate) accounts: OnceLock<Accounts>,
+}
+
+/// What counts the calls that one role path allows.
+#[derive(Debug)]
+pub(crate) struct Accounts {
+    pub(crate) path: Arc<RolePath>,
+    pub(crate) metering: Option<Arc<Metering>>,
+    pub(crate) limits: Vec<TouchedLimit>,
+}
+
+impl Route {
+    pub(crate) fn key(&self) -> RouteKey<'_> {
+        let ((key, caller_tenant, principal, project), (tenant, upstream, item)) =
+            (&self.caller, &self.called);
+        RouteKey {
+            key: key.as_ref(),
+            caller_tenant,
+            principal,
+            project: project.as_ref(),
+            tenant,
+            upstream,
+            item,
+        }
+    }
+}
+
+/// The routes that were compiled from the same records.
+#[derive(Debug)]
+pub(crate) struct Routes {
+    records: Arc<State>,
+    hasher: RandomState,
+    known: RwLock<Known>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    /// By the hash of their key, so that no key is copied to look for one.
+    routes: HashMap<u64, Arc<Route>>,
+    upstreams: HashMap<(TenantId, UpstreamId), OpenedUpstream>,
+}
+
+impl Routes {
+    pub(crate) fn of(records: Arc<State>) -> Arc<Self> {
+        Arc::new(Self { records, hasher: RandomState::new(), known: RwLock::default() })
+    }
+
+    /// Whether `state` still has the same records. INVARIANT: P1, P4
+    pub(crate) fn fit(&self, state: &State) -> bool {
+        let records = &self.records;
+        records.policy_revision == state.policy_revision
+            && records.tenants.ptr_eq(&state.tenants)
+            && records.budgets.ptr_eq(&state.budgets)
+            && records.upstreams.ptr_eq(&state.upstreams)
+            && PriceBook::is_current(records, state)
+    }
+
+    pub(crate) fn have(&self, route: &Route) -> bool {
+        route.compiled_at == self.records.last_applied
+    }
+}
+
+impl View {
+    /// Returns the route for `key`, which is compiled if there is none.
+    pub fn route(&self, key: RouteKey<'_>) -> Arc<Route> {
+        let Routes { records, hasher, known } = &*self.routes;
+        let hash = hasher.hash_one(key);
+        let found = known.read().unwrap_or_else(PoisonError::into_inner).routes.get(&hash).cloned();
+        if let Some(route) = found.filter(|route| route.key() == key) {
+            return route;
+        }
+        let RouteKey { key, caller_tenant, principal, project, tenant, upstream, item } = key;
+        let found = self.policy.find(CallerId { tenant: caller_tenant, principal, key }, tenant, item);
+        let mut known = known.write().unwrap_or_else(PoisonError::into_inner);
+        // Compiling takes microseconds, so whoever fills the table costs others little. INVARIANT: P7
+        let full = (known.routes.len() >= limits::ROUTES_MAX).then(|| std::mem::take(&mut *known));
+        let route = Arc::new(Route {
+            caller: (key.cloned(), caller_tenant.clone(), principal.clone(), project.cloned()),
+            called: (tenant.clone(), upstream.clone(), item.into()),
+            compiled_at: records.last_applied,
+            found,
+            upstream: known.upstreams.entry((tenant.clone(), upstream.clone())).or_default().clone(),
+            accounts: OnceLock::new(),
+        });
+        known.routes.insert(hash, route.clone());
+        drop((known, full));
+        route
+    }
+}

@@ -1,0 +1,171 @@
+//! Takes what `apply` produced, and brings it into the row store: with a full segment, or earlier where that is needed.
+//! Only then do events become rows, until their segment is sealed.
+
+use std::collections::BTreeMap;
+use std::sync::{MutexGuard, PoisonError};
+
+use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::limits;
+use only1mcp_domain::row::{RowKey, RowValue};
+use only1mcp_proto::codec;
+use only1mcp_storage::{Row, SegmentName, StorageError};
+
+use super::manifest::{Trail, TrailError};
+use super::names::segment_row;
+use super::unstored::{Events, Produced, Unstored};
+use crate::store::rows;
+use crate::types::{LogId, SnapshotMeta};
+
+impl Trail {
+    pub(super) fn unstored(&self) -> MutexGuard<'_, Unstored> {
+        self.unstored.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn storing(&self) -> MutexGuard<'_, ()> {
+        self.storing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Goes on from rows that stand at `meta` and `head`.
+    pub fn begin_at(&self, meta: &SnapshotMeta, head: AuditIndex) {
+        let empty = Unstored::after((meta.last_log_id, head), self.sealed().index, self.segment_events());
+        *self.unstored() = empty;
+        self.head.send_replace(head);
+        self.due.notify_one();
+    }
+
+    /// Takes what the entries up to `meta` produced, without waiting for a disk. Returns true if memory holds too much,
+    /// so that [`Trail::store`] has to come before further entries.
+    /// Errors: the row store has failed.
+    pub fn push(
+        &self,
+        produced: Produced,
+        meta: SnapshotMeta,
+        head: AuditIndex,
+    ) -> Result<bool, StorageError> {
+        self.failed.get().cloned().map_or(Ok(()), Err)?;
+        // Any reader may have found damage.
+        if self.engine().is_closed() {
+            return Err(StorageError::Closed);
+        }
+        let mut unstored = self.unstored();
+        let is_due = unstored.push(produced, meta, head);
+        let is_full = unstored.bytes() > limits::UNSTORED_BYTES_MAX;
+        drop(unstored);
+        self.head.send_if_modified(|known| std::mem::replace(known, head) != head);
+        if is_due {
+            self.due.notify_one();
+        }
+        Ok(is_full)
+    }
+
+    /// Returns the last entry that the rows on disk cover.
+    pub fn stored(&self) -> Option<LogId> {
+        self.unstored().stored.0
+    }
+
+    /// Makes everything durable that was applied so far.
+    pub fn store(&self) -> Result<(), StorageError> {
+        self.store_with(&self.storing(), None, None, || ())
+    }
+
+    /// Stores the rows up to the event `upto` (`None`: all) and the name of `segment`, in one durable batch. `then` runs
+    /// before memory forgets them. INVARIANT: P6
+    pub(super) fn store_with(
+        &self,
+        _storing: &MutexGuard<'_, ()>,
+        upto: Option<AuditIndex>,
+        segment: Option<&SegmentName>,
+        then: impl FnOnce(),
+    ) -> Result<(), StorageError> {
+        let spans = self.unstored().spans_upto(upto);
+        let mut batch = BTreeMap::new();
+        let mut own = Vec::from_iter(segment.map(segment_row));
+        for (key, row) in spans.iter().flat_map(|span| &span.rows) {
+            batch.insert(key.0.clone(), row.value.as_deref().map(codec::encode_row));
+        }
+        if let Some(last) = spans.last() {
+            own.push(rows::applied_row(&last.meta));
+            let on_disk = self.unstored().stored.1.max(segment.map(|name| name.last).unwrap_or_default());
+            let first = AuditIndex(on_disk.0.saturating_add(1));
+            let events = self.unstored().events(first, last.head).unwrap_or_default();
+            for event in events.iter().flat_map(|events| events.iter()).filter(|event| event.index >= first) {
+                own.push((RowKey::audit(event.index).0, codec::encode_row(&RowValue::Audit(event.clone()))));
+            }
+        }
+        batch.extend(own.into_iter().map(|(key, value)| (key, Some(value))));
+        let engine = self.engine();
+        let written =
+            if batch.is_empty() { engine.sync() } else { engine.write(batch.into_iter().collect(), true) };
+        written.inspect_err(|error| drop(self.failed.set(error.clone())))?;
+        then();
+        let events = self.unstored().forget(spans.len());
+        drop(events);
+        Ok(())
+    }
+
+    /// Returns `count` events from `from` on, as far as there are any, and whether they have never left memory. Those are
+    /// not copied, and come with some others on either side.
+    pub(super) fn shared_events(
+        &self,
+        from: AuditIndex,
+        count: usize,
+    ) -> Result<(Vec<Events>, bool), TrailError> {
+        let last = AuditIndex(from.0.saturating_add(u64::try_from(count).unwrap_or(u64::MAX)));
+        let unstored = self.unstored().events(from, last);
+        match unstored {
+            Some(events) => Ok((events, true)),
+            None => Ok((vec![self.events(from, count)?.into()], false)),
+        }
+    }
+
+    /// Returns at most `limit` rows in `from..to`, stored or not, of a table to which `apply` only adds.
+    pub fn added_rows(&self, from: &RowKey, to: &RowKey, limit: usize) -> Result<Vec<Row>, StorageError> {
+        // Memory is read first, because rows move from there to the disk.
+        let unstored = self.unstored().rows(from, to, limit);
+        let stored = self.engine().scan(&from.0, &to.0, limit)?;
+        let mut all: BTreeMap<_, _> = stored.into_iter().collect();
+        all.extend(unstored.into_iter().map(|(key, value)| (key.0, codec::encode_row(&value))));
+        Ok(all.into_iter().take(limit).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use only1mcp_storage::{Fault, LogPosition, MemDisk, MemOptions};
+
+    use super::*;
+
+    #[test]
+    fn memory_is_bounded_and_a_failed_store_takes_no_more() {
+        let disk = MemDisk::new(MemOptions::default());
+        let trail = Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 100, Vec::new());
+        trail.begin_at(&SnapshotMeta::default(), AuditIndex(0));
+        let last_log_id = Some(crate::convert::log_id(LogPosition::default()));
+        let meta = SnapshotMeta { last_log_id, ..SnapshotMeta::default() };
+        let push = |bytes| {
+            let is_full = trail.push(Produced { bytes, ..Produced::default() }, meta.clone(), AuditIndex(0));
+            Some((trail.unstored().is_due(), is_full.ok()?))
+        };
+        let half = limits::UNSTORED_BYTES_MAX / 2;
+        assert_eq!(
+            [half, 1, half - 1, 1].map(push),
+            [(false, false), (true, false), (true, false), (true, true)].map(Some)
+        );
+        trail.store().unwrap();
+        assert_eq!((push(1), trail.stored()), (Some((false, false)), last_log_id));
+        disk.fail_after(0, Fault::Io);
+        assert!(trail.store().is_err() && push(1).is_none());
+    }
+
+    #[test]
+    fn a_store_that_another_user_found_broken_takes_no_more() {
+        let disk = MemDisk::new(MemOptions::default());
+        let trail = Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 100, Vec::new());
+        trail.begin_at(&SnapshotMeta::default(), AuditIndex(0));
+        disk.fail_after(0, Fault::Io);
+        assert!(trail.engine().write(vec![(vec![1], None)], true).is_err());
+        assert!(trail.push(Produced::default(), SnapshotMeta::default(), AuditIndex(0)).is_err());
+    }
+}

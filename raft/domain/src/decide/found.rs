@@ -1,0 +1,87 @@
+//! Looks up the records that a request names. They can be kept for further requests of the same caller and item; no decision
+//! is kept, because that depends on each request's context.
+
+use std::sync::Arc;
+
+use crate::decide::tenant::{CompiledPrincipal, CompiledTenant};
+use crate::decide::{CompiledPolicy, Decision, Reason, Request};
+use crate::ids::{Revision, TenantId};
+use crate::model::ApiKey;
+use crate::standing::CallerId;
+
+/// What a request names, as far as it exists.
+#[derive(Clone, Copy)]
+pub(super) struct Named<'p> {
+    /// The caller's tenant.
+    pub(super) home: Option<&'p Arc<CompiledTenant>>,
+    /// The resource's tenant.
+    pub(super) target: Option<&'p Arc<CompiledTenant>>,
+    /// With its grants.
+    pub(super) principal: Option<&'p Arc<CompiledPrincipal>>,
+    pub(super) key: Option<&'p ApiKey>,
+    /// Whether the item's upstream offers it, if that was looked up.
+    pub(super) offered: Option<Result<(), Reason>>,
+}
+
+/// The records of one caller and one item in one revision of the policy.
+#[derive(Debug)]
+pub struct Found {
+    revision: Revision,
+    home: Option<Arc<CompiledTenant>>,
+    target: Option<Arc<CompiledTenant>>,
+    principal: Option<Arc<CompiledPrincipal>>,
+    key: Option<ApiKey>,
+    offered: Result<(), Reason>,
+}
+
+impl CompiledPolicy {
+    pub(super) fn named_by(&self, request: &Request<'_>) -> Named<'_> {
+        self.named(request.caller(), request.tenant)
+    }
+
+    fn named(&self, caller: CallerId<'_>, tenant: &TenantId) -> Named<'_> {
+        let home = self.tenant(caller.tenant);
+        Named {
+            home,
+            target: if tenant == caller.tenant { home } else { self.tenant(tenant) },
+            principal: home.and_then(|home| home.principals.get(caller.principal.as_str())),
+            key: caller.key.and_then(|id| self.key(id)),
+            offered: None,
+        }
+    }
+
+    /// Finds what decisions need on `caller` and `item` of `tenant`.
+    pub fn find(&self, caller: CallerId<'_>, tenant: &TenantId, item: &str) -> Found {
+        let Named { home, target, principal, key, .. } = self.named(caller, tenant);
+        Found {
+            revision: self.revision(),
+            home: home.cloned(),
+            target: target.cloned(),
+            principal: principal.cloned(),
+            key: key.cloned(),
+            offered: self.check_item(tenant, item),
+        }
+    }
+
+    /// Decides as [`CompiledPolicy::decide`] does. `found` is for the request's caller, tenant and item.
+    pub fn decide_with(&self, found: &Found, request: &Request<'_>) -> Decision {
+        // INVARIANT: P4
+        if found.revision != self.revision() {
+            return self.decide(request);
+        }
+        let named = Named {
+            home: found.home.as_ref(),
+            target: found.target.as_ref(),
+            principal: found.principal.as_ref(),
+            key: found.key.as_ref(),
+            offered: Some(found.offered),
+        };
+        self.decide_on(named, request)
+    }
+}
+
+impl Request<'_> {
+    pub fn caller(&self) -> CallerId<'_> {
+        CallerId { tenant: self.caller_tenant, principal: self.principal, key: self.key }
+    }
+}
