@@ -9,8 +9,8 @@ use std::time::Duration;
 use only1mcp_cluster::Background;
 use only1mcp_consensus::{Consensus, Handle, Handlers, Options, ProposeError, Seed, Stores};
 use only1mcp_domain::command::{Command, RecordCommand, Via};
-use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::model::NodeRole;
+use only1mcp_domain::ids::{NodeId, TenantId};
+use only1mcp_domain::model::{NodeRole, Quota};
 use only1mcp_enforcer::{Enforcer, Parts, Service, SystemZones};
 use only1mcp_node::host::{HostClock, HostEntropy};
 use only1mcp_node::serve::ports::wall_clock::WallClock;
@@ -81,6 +81,11 @@ impl Members {
         let record =
             Command::Record(RecordCommand::PutUpstream { upstream: Box::new(upstream()), if_revision: None });
         members.propose(record, Via::ApiKey).await;
+        // The usual quota would be used up within seconds.
+        let mut tenant = Box::new(members.first().state().tenants[&TenantId::system()].value.clone());
+        tenant.quotas.max_requests_per_minute = Quota::AtMost(100_000_000);
+        let update = RecordCommand::UpdateTenant { tenant, if_revision: None };
+        members.propose(Command::Record(update), Via::ApiKey).await;
         for (handle, journal, consensus) in journals {
             let parts = Parts {
                 cluster: ConsensusPort::new(handle),
