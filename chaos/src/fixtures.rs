@@ -171,6 +171,7 @@ fn upstream(tenant: &TenantId) -> Result<Upstream, IdError> {
         disabled_tools: Vec::new(),
         concurrency_max: 8,
         call_timeout_ms: 30_000,
+        handling: Default::default(),
         created_at: AT,
         updated_at: AT,
     })

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::header_values;
+use only1mcp_domain::apply::{AnyRecord, header_values};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::limits;
@@ -25,6 +25,8 @@ use crate::wire;
 const CONCURRENCY_DEFAULT: u32 = 64;
 /// Timeout of a call, if the request names none.
 const CALL_TIMEOUT_MS_DEFAULT: u64 = 60_000;
+/// The same for an upstream that limits silence.
+const LIVELY_CALL_TIMEOUT_MS_DEFAULT: u64 = 3_600_000;
 
 pub(crate) struct UpstreamsService(pub(crate) Arc<Core>);
 
@@ -63,7 +65,10 @@ pub(crate) fn with_defaults(call: &Call, mut upstream: m::Upstream) -> m::Upstre
         upstream.concurrency_max = CONCURRENCY_DEFAULT;
     }
     if upstream.call_timeout_ms == 0 {
-        upstream.call_timeout_ms = CALL_TIMEOUT_MS_DEFAULT;
+        upstream.call_timeout_ms = match upstream.silence_timeout_ms {
+            0 => CALL_TIMEOUT_MS_DEFAULT,
+            silence => silence.max(LIVELY_CALL_TIMEOUT_MS_DEFAULT),
+        };
     }
     upstream
 }
@@ -87,6 +92,7 @@ impl UpstreamsService {
                 requested.fill_secrets_from(&readable);
             }
             let mut upstream: Upstream = wire::record("upstream", Some(requested))?;
+            wire::check_level("upstream", AnyRecord::from(upstream.clone()).since_level(), view)?;
             // Checked here, because `apply` cannot read sealed headers.
             header_values(&upstream).map_err(AdminError::Rejected)?;
             (upstream.created_at, upstream.updated_at) =

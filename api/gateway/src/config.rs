@@ -13,12 +13,14 @@ pub struct Config {
     pub upstream_message_bytes_max: usize,
     /// The longest time in which a request's body must arrive.
     pub body_read_ms_max: u64,
-    /// The longest duration of a call, whatever its upstream's own timeout says.
-    pub call_ms_max: u64,
     /// How long a finished answer waits for its admission to be committed before it is withheld.
     pub seal_ms_max: u64,
     /// How long a list waits for one upstream. Slower ones are reported as unavailable.
     pub list_ms_max: u64,
+    /// The same for an upstream whose last list is known, or that was too slow last time.
+    pub known_list_ms_max: u64,
+    /// How long the first session on a node waits for the instructions of an upstream; 0 connects to none for them.
+    pub instructions_ms_max: u64,
     /// The longest time for connecting to an upstream over HTTP, including its initialization.
     pub connect_ms_max: u64,
     /// The same for an upstream that is a process. Launchers such as `npx` and `uvx` download the server first.
@@ -28,7 +30,10 @@ pub struct Config {
     pub session_reopen_ms_min: u64,
     /// How long a call waits at an upstream that has reached its concurrency limit.
     pub permit_wait_ms_max: u64,
+    /// After this time without use a session gives back its connections and processes. Its next request adopts it.
     pub session_idle_ms: u64,
+    /// The memory for the copies from which sessions are adopted. Beyond it the largest are dropped.
+    pub session_copies_bytes_max: usize,
     pub session_ms_max: u64,
     pub sessions_max: usize,
     pub sessions_per_principal_max: usize,
@@ -76,14 +81,16 @@ impl Default for Config {
             json_depth_max: limits::JSON_DEPTH_MAX,
             upstream_message_bytes_max: limits::UPSTREAM_MESSAGE_BYTES_MAX,
             body_read_ms_max: 30_000,
-            call_ms_max: 600_000,
             seal_ms_max: 10_000,
             list_ms_max: 5_000,
+            known_list_ms_max: 250,
+            instructions_ms_max: 2_000,
             connect_ms_max: 10_000,
             process_start_ms_max: 120_000,
             session_reopen_ms_min: 10_000,
             permit_wait_ms_max: 2_000,
             session_idle_ms: 30 * 60_000,
+            session_copies_bytes_max: 64 << 20,
             session_ms_max: limits::MCP_SESSION_MS_MAX,
             sessions_max: 10_000,
             sessions_per_principal_max: 256,

@@ -44,6 +44,8 @@ pub(crate) struct Sender {
     pub(crate) id: McpSessionId,
     /// Present if this node is the session's home and holds the session.
     pub(crate) session: Option<Arc<Session>>,
+    /// The node is leaving, and no other takes its calls.
+    pub(crate) is_leaving: bool,
 }
 
 impl Inner {
@@ -110,6 +112,7 @@ impl Inner {
             Err(error) => Reply::Now(error.to_response(Some(&id.raw))),
         };
         if let Some(kind) = ListKind::of_method(method) {
+            let _awaited_at_shutdown = self.calls.token();
             return done(Box::pin(self.list(&sender.caller, sender.session.as_ref(), kind, &params)).await);
         }
         match method {
@@ -144,7 +147,7 @@ impl Inner {
         };
         let reader = sink.reader(None);
         let (caller, session) = (sender.caller.clone(), sender.session.clone());
-        let call = Call { caller, session, id, target, sink, flight };
+        let call = Call { caller, session, id, target, sink, flight, is_leaving: sender.is_leaving };
         Reply::Later(reader, Running::new(Box::pin(self.calls.track_future(run(self.clone(), call)))))
     }
 
@@ -222,6 +225,14 @@ impl Inner {
         else {
             return;
         };
+        for slot in session.slots() {
+            let Some(connection) = slot.open_connection() else { continue };
+            let waiting = slot
+                .active()
+                .into_iter()
+                .filter(|call| server_request.concerns(&connection, call.sink.stream));
+            waiting.for_each(|call| call.silence.interrupt());
+        }
         self.send_to_upstream(server_request.connection.upgrade(), object.with("id", server_request.id));
     }
 
@@ -242,6 +253,7 @@ impl Inner {
         let level = level.ok_or_else(|| RpcError::new(code::INVALID_PARAMS, "level is not a log level"))?;
         if let Some(session) = &sender.session {
             session.set_log_level(level.to_owned());
+            self.session_changed(session).await;
             let params = RawObject::default().with("level", level.to_owned()).to_raw();
             let open = session.slots().into_iter().filter_map(|slot| slot.open_connection());
             let requests = open.filter(|connection| connection.offers.logging).map(|connection| {

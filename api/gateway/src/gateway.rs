@@ -8,8 +8,9 @@ use axum::response::Response;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Upstream;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
+use crate::adoption::share_copies;
 use crate::config::Config;
 use crate::http::{answer, handle_forwarded, router, tenant_in};
 use crate::inner::Inner;
@@ -19,6 +20,13 @@ use crate::probe::{Probe, probe};
 use crate::revoke::{follow, reap};
 use crate::session::EndReason;
 use crate::upstream::UpstreamHealth;
+
+/// A node that leaves passes requests on until none has come for `QUIET`, within `LINGER_MAX`. So a load
+/// balancer can notice that it is not ready.
+const QUIET: Duration = Duration::from_millis(250);
+const LINGER_MAX: Duration = Duration::from_secs(3);
+/// The least time that the last answers get to leave.
+const LAST_ANSWERS: Duration = Duration::from_millis(500);
 
 /// One node's MCP gateway. Cheap to clone; runs until [`Gateway::shutdown`].
 #[derive(Clone)]
@@ -34,6 +42,7 @@ impl Gateway {
         let effects = inner.enforcement.effects();
         inner.tasks.spawn(follow(inner.clone(), effects));
         inner.tasks.spawn(reap(inner.clone()));
+        inner.tasks.spawn(share_copies(inner.clone()));
         Self { inner }
     }
 
@@ -83,7 +92,7 @@ impl Gateway {
         self.inner.metrics.snapshot(self.inner.sessions.len(), self.inner.flights.count())
     }
 
-    /// Stops taking new sessions and calls. Running ones continue.
+    /// Passes new sessions and calls on to other nodes, or refuses them if there are none. Running ones continue.
     pub fn drain(&self) {
         self.inner.drain();
     }
@@ -91,19 +100,41 @@ impl Gateway {
     /// Drains until `deadline`, then ends the calls that still run. Closes sessions, streams and connections, and
     /// returns when every task has ended and every child process is reaped.
     pub async fn shutdown(&self, deadline: Instant) {
+        self.leave(deadline, async {}).await;
+    }
+
+    /// Does the same as [`Gateway::shutdown`]. `close_port` is awaited once no endless stream is left that would hold it up.
+    pub async fn leave(&self, deadline: Instant, close_port: impl Future<Output = ()>) {
         let inner = &self.inner;
         inner.drain();
+        if !inner.homes.others().is_empty() {
+            let _ = timeout_at(deadline, timeout(LINGER_MAX, self.linger())).await;
+        }
         inner.calls.close();
         if timeout_at(deadline, inner.calls.wait()).await.is_err() {
             inner.flights.end_all();
+            // Lists end with their connections.
+            inner.stop.cancel();
             inner.calls.wait().await;
         }
         for session in inner.sessions.all() {
             inner.close_session(session.id, &EndReason::Shutdown);
         }
         inner.stop.cancel();
-        inner.close_shared();
+        let _ = timeout_at(deadline.max(Instant::now() + LAST_ANSWERS), close_port).await;
+        inner.left.cancel();
         inner.tasks.close();
         inner.tasks.wait().await;
+    }
+
+    async fn linger(&self) {
+        self.inner.copies_shared().await;
+        loop {
+            let before = self.metrics().forwarded;
+            sleep(QUIET).await;
+            if self.metrics().forwarded == before {
+                return;
+            }
+        }
     }
 }

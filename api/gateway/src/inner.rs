@@ -10,6 +10,7 @@ use only1mcp_domain::model::{SessionMode, Upstream};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::adoption::Copies;
 use crate::config::{Config, ms};
 use crate::json::{RawObject, is_temporary};
 use crate::metrics::Metrics;
@@ -36,14 +37,18 @@ pub(crate) struct Inner {
     pub(crate) config: Arc<Config>,
     pub(crate) metrics: Metrics,
     pub(crate) sessions: Sessions,
+    pub(crate) copies: Copies,
+    pub(crate) started_at_ms: u64,
     pub(crate) flights: Flights,
     upstreams: Mutex<Upstreams>,
-    parts: Parts,
+    pub(crate) parts: Parts,
     /// Calls in progress. A drain waits for them.
     pub(crate) calls: TaskTracker,
     /// All other tasks.
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
+    /// Cancelled last, when the node no longer waits for requests that it has forwarded.
+    pub(crate) left: CancellationToken,
     draining: AtomicBool,
 }
 
@@ -62,12 +67,14 @@ impl Inner {
         homes: Arc<dyn HomeNodes>,
         config: Config,
     ) -> Arc<Self> {
-        let (config, tasks) = (Arc::new(config), TaskTracker::new());
+        let (config, tasks, stop) = (Arc::new(config), TaskTracker::new(), CancellationToken::new());
         let client = HttpClient::new(ms(config.connect_ms_max), &config.upstream_authorities);
         Arc::new(Self {
             homes,
             metrics: Metrics::default(),
             sessions: Sessions::default(),
+            copies: Copies::default(),
+            started_at_ms: enforcement.now_ms(),
             flights: Flights::default(),
             upstreams: Mutex::default(),
             parts: Parts {
@@ -75,12 +82,14 @@ impl Inner {
                 config: config.clone(),
                 enforcement: enforcement.clone(),
                 tasks: tasks.clone(),
+                stop: stop.clone(),
             },
             enforcement,
             config,
             calls: TaskTracker::new(),
             tasks,
-            stop: CancellationToken::new(),
+            stop,
+            left: CancellationToken::new(),
             draining: AtomicBool::new(false),
         })
     }
@@ -110,7 +119,7 @@ impl Inner {
                 let session = session?;
                 let make = || {
                     let trial = self.take_trial_slot(upstream, session);
-                    let slot = trial.unwrap_or_else(|| Slot::new(self.upstream_state(upstream)));
+                    let slot = trial.unwrap_or_else(|| Slot::new(self.upstream_state(upstream), &self.stop));
                     slot.belong_to(session);
                     // The client may have set a log level before there was a connection.
                     if let Some(connection) = slot.open_connection() {
@@ -135,12 +144,9 @@ impl Inner {
                 if let Some(slot) = known(&upstreams) {
                     return Some(slot);
                 }
-                let slot = Slot::new(state);
+                let slot = Slot::new(state, &self.stop);
                 if let Some(old) = upstreams.shared.insert(upstream_key(upstream), slot.clone()) {
                     old.close();
-                }
-                if self.stop.is_cancelled() {
-                    slot.close();
                 }
                 Some(slot)
             }
@@ -157,14 +163,16 @@ impl Inner {
             return Ok(connection);
         }
         let own = session.filter(|_| slot.state.upstream.session_mode == SessionMode::PerSession);
+        let known = slot.state.known.of(own);
         let initialize = match own {
             Some(session) => InitializeParams {
                 version: session.version.text(),
                 capabilities: session.capabilities.clone(),
+                known,
             },
             None => {
                 let nothing = RawObject::default().to_raw();
-                InitializeParams { version: Version::LATEST.text(), capabilities: nothing }
+                InitializeParams { version: Version::LATEST.text(), capabilities: nothing, known }
             }
         };
         let (inner, of) = (self.clone(), Arc::downgrade(slot));
@@ -243,17 +251,14 @@ impl Inner {
         all
     }
 
-    pub(crate) fn close_shared(&self) {
-        for (_, slot) in self.lock().shared.drain() {
-            slot.close();
-        }
-    }
-
     /// Ends a session on this node: its requests, streams, connections and processes.
     pub(crate) fn close_session(&self, session: McpSessionId, ended: &EndReason) {
         self.flights.close_session(session, ended);
         if let Some(session) = self.sessions.remove(session) {
             session.close();
+            if matches!(ended, EndReason::AuthorityLost) {
+                self.copy_session(&session);
+            }
         }
     }
 

@@ -5,13 +5,16 @@
 //! fields reach the other side unchanged.
 //! Start at `http/post.rs` for the path of a request, at `call/run.rs` for the path of a call.
 
+mod adoption;
 mod call;
 mod config;
 mod dispatch;
 mod gateway;
 mod http;
 mod inner;
+mod instructions;
 mod json;
+mod listing;
 mod lists;
 mod metrics;
 mod outbound;
@@ -25,6 +28,7 @@ mod session;
 mod trial;
 mod unsolicited;
 mod upstream;
+mod warm;
 
 pub use config::Config;
 pub use gateway::Gateway;

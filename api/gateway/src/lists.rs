@@ -4,18 +4,15 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_domain::model::Upstream;
 use serde_json::json;
 use serde_json::value::RawValue;
-use tokio::time::timeout;
 
-use crate::config::ms;
 use crate::inner::Inner;
 use crate::json::{RawObject, RpcError, code, raw, string};
 use crate::ports::CallerInfo;
-use crate::protocol::{Cursor, ListKind, Listed, fetch};
+use crate::protocol::{Cursor, ListKind};
 use crate::session::Session;
-use crate::upstream::UpstreamError;
 
 const UNAVAILABLE: &str = "only1mcp/unavailable";
 
@@ -79,33 +76,5 @@ impl Inner {
             result.set("_meta", RawObject::default().with(UNAVAILABLE, raw(&unavailable)).to_raw());
         }
         Ok(result.to_raw())
-    }
-
-    /// Returns the items of one upstream, waiting at most `list_ms_max`.
-    async fn items(
-        self: &Arc<Self>,
-        upstream: &Arc<Upstream>,
-        session: Option<&Arc<Session>>,
-        kind: ListKind,
-    ) -> Result<Arc<Listed>, UpstreamError> {
-        let slot = self.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
-        let fetched = timeout(ms(self.config.list_ms_max), async {
-            let connection = self.connect(&slot, session).await?;
-            match fetch(&connection, kind, &self.config).await {
-                // Only the session was lost. The list is asked for again in a new one.
-                Err(UpstreamError::SessionLost { .. }) => {
-                    let again = fetch(&*self.connect(&slot, session).await?, kind, &self.config).await;
-                    again.map_err(|error| slot.state.retry_error(error))
-                }
-                fetched => fetched,
-            }
-        });
-        match fetched.await {
-            Ok(fetched) => fetched,
-            Err(_) if slot.mark_list_missed() && matches!(upstream.transport, Transport::Stdio { .. }) => {
-                Err(UpstreamError::Starting)
-            }
-            Err(_) => Err(UpstreamError::TimedOut),
-        }
     }
 }

@@ -171,6 +171,9 @@ pub trait Enforcement: Send + Sync + 'static {
     /// nor records anything.
     fn may_view(&self, caller: &CallerInfo, upstream: &UpstreamId, own_name: &str, item: &str) -> Decision;
 
+    /// Decides in the same way whether what an earlier call has begun may go on.
+    fn may_call(&self, caller: &CallerInfo, item: &str) -> bool;
+
     /// Looks up all that a call of `item` needs. `None` where [`Enforcement::upstream`] finds none.
     fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route>;
 
@@ -180,6 +183,9 @@ pub trait Enforcement: Send + Sync + 'static {
     /// Returns the enabled upstreams that the tenant can use, its own and the shared ones, ordered by id.
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>>;
 
+    /// Returns the enabled upstreams of all tenants that are started ahead.
+    fn warm_upstreams(&self) -> Vec<Arc<Upstream>>;
+
     /// Returns those of [`Enforcement::upstreams`] of which the caller may see some item.
     fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>>;
 
@@ -188,6 +194,12 @@ pub trait Enforcement: Send + Sync + 'static {
     /// Returns the configured addresses of the nodes and the tenant, as `host` or `host:port`. Pages from there may use
     /// the gateway.
     fn configured_hosts(&self, tenant: &TenantId) -> Vec<String>;
+
+    /// Whether this node takes calls of the tenant, whoever makes them.
+    fn serves(&self, tenant: &TenantId) -> bool;
+
+    /// Waits until this node knows all that the cluster has committed. Returns false if it reaches no leader in time.
+    fn catch_up(&self) -> BoxFuture<'_, bool>;
 
     /// Whether the session was closed on any node of the cluster.
     fn is_session_closed(&self, session: &McpSessionId) -> bool;
@@ -245,15 +257,21 @@ pub struct ForwardedAnswer {
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ForwardError {
-    /// The node was removed, has failed, or was not reached within its deadline.
+    /// The node was removed, has failed, or was not reached within its deadline. It did not get the request.
     #[error("node {0} cannot be reached")]
     Gone(NodeId),
+    /// The request was sent and may have had its effect.
+    #[error("node {0} was lost before it answered")]
+    Lost(NodeId),
 }
 
 /// Reaches other nodes' gateways over the peer port.
 pub trait HomeNodes: Send + Sync + 'static {
     /// Returns all other members, at most `limits::NODES_MAX`.
     fn others(&self) -> Vec<NodeId>;
+
+    /// Returns all members in the region of `node`.
+    fn in_region_of(&self, node: NodeId) -> Vec<NodeId>;
 
     fn forward(
         &self,

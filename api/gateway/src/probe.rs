@@ -91,7 +91,7 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
             "check that the server runs, and that the nodes can reach it at this address"
         }
         (Transport::Http { .. }, _) => {
-            "check that the address is the server's MCP endpoint (Streamable HTTP), with its path: many end in /mcp"
+            "check that the address is the server's MCP endpoint, with its path: many end in /mcp"
         }
     }
 }

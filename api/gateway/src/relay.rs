@@ -34,6 +34,12 @@ pub(crate) fn server_request_number(id: &RawValue) -> Option<u64> {
     crate::json::string_of(id)?.strip_prefix("only1mcp-")?.parse().ok()
 }
 
+/// Returns the number of the upstream's request that a client's message answers.
+pub(crate) fn answered_number(message: &Message) -> Option<u64> {
+    let Kind::Response { id } = &message.kind else { return None };
+    server_request_number(&id.as_ref()?.raw)
+}
+
 /// Maps an upstream's notification for the client. `progress` is the client's progress token of the call to which the
 /// notification belongs. Returns `None` if the client gets nothing.
 pub(crate) fn notification_out(

@@ -32,7 +32,10 @@ pub(crate) async fn follow(inner: Arc<Inner>, mut effects: Receiver<Effect>) {
         match received {
             Ok(Effect::PolicyChanged { tenant }) => inner.recheck(tenant.as_ref()),
             Ok(Effect::UpstreamsChanged { tenant }) => inner.upstreams_changed(&tenant),
-            Ok(Effect::SessionClosed { session }) => inner.close_session(session, &EndReason::SessionClosed),
+            Ok(Effect::SessionClosed { session }) => {
+                inner.close_session(session, &EndReason::SessionClosed);
+                inner.copies.remove(session);
+            }
             Ok(
                 Effect::NodesChanged
                 | Effect::SettingsChanged
@@ -48,7 +51,7 @@ pub(crate) async fn follow(inner: Arc<Inner>, mut effects: Receiver<Effect>) {
     }
 }
 
-/// Closes idle and expired sessions until the gateway stops.
+/// Closes expired sessions, gives up idle ones and starts warm upstreams, until the gateway stops.
 pub(crate) async fn reap(inner: Arc<Inner>) {
     loop {
         tokio::select! {
@@ -56,11 +59,16 @@ pub(crate) async fn reap(inner: Arc<Inner>) {
             () = inner.stop.cancelled() => return,
         }
         let now_ms = inner.enforcement.now_ms();
+        inner.copies.remove_expired(now_ms);
+        inner.sessions.forget_ended();
+        inner.warm_upstreams();
         for session in inner.sessions.all() {
             let read = session.stream.has_reader() || inner.flights.has_session(session.id);
             let idle = !read && session.idle_for() >= ms(inner.config.session_idle_ms);
-            if idle || now_ms >= session.expires_at_ms {
+            if now_ms >= session.expires_at_ms {
                 inner.close_session(session.id, &EndReason::SessionClosed);
+            } else if idle {
+                inner.sessions.retire(session.id);
             }
         }
     }
@@ -96,7 +104,7 @@ impl Inner {
 
     fn upstreams_changed(&self, tenant: &TenantId) {
         self.close_changed_upstreams(tenant);
-        for session in self.sessions.all() {
+        for session in [self.sessions.all(), self.sessions.all_retired()].concat() {
             // Shared upstreams belong to the system tenant, and every tenant may see them.
             if tenant.is_system() || session.caller.tenant == *tenant {
                 let current = self.enforcement.upstreams(&session.caller.tenant);

@@ -21,7 +21,7 @@ impl Inner {
         if let Some(shared) = self.slot(upstream, None) {
             return shared;
         }
-        let slot = Slot::new(self.upstream_state(upstream));
+        let slot = Slot::new(self.upstream_state(upstream), &self.stop);
         if let Some(old) = self.lock().trials.insert(upstream_key(upstream), slot.clone()) {
             old.close();
         }

@@ -1,8 +1,10 @@
 //! Unsolicited messages of an upstream: those on its listening stream, and those on a process's single stream that do
 //! not say to which call they belong.
 
+use std::pin::pin;
 use std::sync::{Arc, Weak};
 
+use futures_util::stream::{StreamExt as _, poll_fn};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -22,9 +24,10 @@ pub(crate) async fn handle_unsolicited(
     connection: Weak<Connection>,
     mut unsolicited: mpsc::Receiver<Message>,
 ) {
-    announce_missed_lists(&inner, &slot, &connection);
     restore_client_state(&inner, &slot, &connection).await;
-    while let Some(message) = unsolicited.recv().await {
+    let Some(closed) = connection.upgrade().map(|connection| connection.closed()) else { return };
+    let mut messages = pin!(poll_fn(|context| unsolicited.poll_recv(context)).take_until(closed));
+    while let Some(message) = messages.next().await {
         let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
         let session = match slot.owner() {
             Some(session) => match session.upgrade() {
@@ -35,7 +38,7 @@ pub(crate) async fn handle_unsolicited(
         };
         tokio::select! {
             () = handle_message(&inner, session.as_ref(), &slot, &connection, message) => {}
-            () = connection.closed() => return,
+            () = connection.closed() => break,
         }
     }
     resume_subscriptions(&inner, &slot, &connection).await;
@@ -46,30 +49,12 @@ pub(crate) async fn handle_unsolicited(
 async fn resume_subscriptions(inner: &Arc<Inner>, slot: &Weak<Slot>, connection: &Weak<Connection>) {
     let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
     let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };
-    let is_lost = !connection.is_usable() && !connection.is_closed();
+    let is_lost = !connection.is_usable();
     // An upstream that loses every session immediately must not be reconnected to in a loop.
     let has_lasted = connection.opened_at.elapsed() >= ms(inner.config.session_reopen_ms_min);
     drop(connection);
     if is_lost && has_lasted && !slot.subscriptions().is_empty() {
         inner.reopen(slot, session).await;
-    }
-}
-
-/// Announces changed lists to clients that got their lists before this upstream was connected. They then list again.
-fn announce_missed_lists(inner: &Inner, slot: &Weak<Slot>, connection: &Weak<Connection>) {
-    let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
-    if !slot.take_list_missed() {
-        return;
-    }
-    match slot.owner() {
-        Some(session) => {
-            session.upgrade().iter().for_each(|session| Inner::announce_all_lists(session));
-        }
-        None => {
-            for kind in ListKind::ANNOUNCED {
-                inner.announce_shared_change(&connection.upstream, &kind.changed_method());
-            }
-        }
     }
 }
 
@@ -100,6 +85,7 @@ async fn handle_message(
     message: Message,
 ) {
     if let Some(call) = call_with_progress_token(slot, &message) {
+        call.silence.interrupt();
         // INVARIANT: P2
         if all_sealed(inner, std::slice::from_ref(&call)).await
             && let Some(message) =

@@ -43,6 +43,7 @@ pub fn upstream() -> Upstream {
         disabled_tools: Vec::new(),
         concurrency_max: 1_000,
         call_timeout_ms: 10_000,
+        handling: Default::default(),
         created_at: now(),
         updated_at: now(),
     }

@@ -104,12 +104,21 @@ pub(super) struct AddArgs {
     /// Use one upstream session per node for all callers. Only for servers that keep no state about their callers.
     #[arg(long)]
     shared_stateless: bool,
+    /// Its sessions hold state, as a browser's do. When one is lost, its client is told instead of given a new one.
+    #[arg(long, conflicts_with = "shared_stateless")]
+    stateful: bool,
+    /// Start it on each node before a client asks. For programs that are slow to start.
+    #[arg(long)]
+    warm: bool,
     /// The most calls at once from each node.
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     concurrency: u32,
-    /// Time limit of one call, as 60s.
+    /// Time limit of a whole call, up to 24h. Default: 60s, or 1h with --silence-timeout.
     #[arg(long, value_parser = duration_or_seconds)]
     call_timeout: Option<u64>,
+    /// End a call after this time without progress or an open question to the client, as 60s.
+    #[arg(long, value_parser = duration_or_seconds)]
+    silence_timeout: Option<u64>,
     /// Register the upstream without offering its tools yet.
     #[arg(long)]
     disabled: bool,
@@ -202,6 +211,9 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         enabled: !args.disabled,
         concurrency_max: args.concurrency,
         call_timeout_ms: args.call_timeout.unwrap_or_default(),
+        silence_timeout_ms: args.silence_timeout.unwrap_or_default(),
+        stateful: args.stateful,
+        warm: args.warm,
         ..Default::default()
     };
     // Revision 0 means that no upstream with this id may exist yet.
@@ -321,6 +333,9 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
         "disabled_tools": upstream.disabled_tools,
         "concurrency_max": upstream.concurrency_max,
         "call_timeout": duration_text(upstream.call_timeout_ms),
+        "silence_timeout": (upstream.silence_timeout_ms > 0).then(|| duration_text(upstream.silence_timeout_ms)),
+        "stateful": upstream.stateful,
+        "warm": upstream.warm,
         "health_status": health.map(|health| health.status.clone()),
         "health_detail": health.map(|health| health.detail.clone()),
         "health_since": health.and_then(|health| health.since_ms).map(time_text),

@@ -30,6 +30,8 @@ use tokio::time::{Duration, Instant, timeout};
 const TOMBSTONE_DEADLINE: Duration = Duration::from_secs(5);
 /// The longest wait for a login that another node let in.
 const LOGIN_WAIT: Duration = Duration::from_secs(5);
+/// The longest wait for a leader before a session is adopted, and the pause between attempts.
+const LEADER_WAIT: (Duration, Duration) = (Duration::from_secs(10), Duration::from_millis(50));
 
 /// The gateway's enforcement port of this node.
 pub struct GatewayPort {
@@ -329,6 +331,10 @@ impl Enforcement for GatewayPort {
         self.enforcer.decide(&facts(caller), Action::View(item))
     }
 
+    fn may_call(&self, caller: &CallerInfo, item: &str) -> bool {
+        self.enforcer.decide(&facts(caller), Action::Execute(item)).is_allow()
+    }
+
     fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route> {
         let Identity { tenant: caller_tenant, principal, key } = &caller.identity;
         let (key, project, tenant) = (Some(key), caller.project.as_ref(), &caller.tenant);
@@ -359,6 +365,16 @@ impl Enforcement for GatewayPort {
         offered.filter_map(|upstream| self.readable(&view.state, upstream)).collect()
     }
 
+    fn warm_upstreams(&self) -> Vec<Arc<Upstream>> {
+        let view = self.enforcer.view();
+        let warm = view
+            .state
+            .upstreams
+            .iter()
+            .filter(|((tenant, _), record)| record.value.handling.warm && self.serves(tenant));
+        warm.filter_map(|((tenant, id), _)| self.upstream(tenant, id)).collect()
+    }
+
     fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>> {
         let view = self.enforcer.view();
         let (home, principal) = (&caller.identity.tenant, &caller.identity.principal);
@@ -380,6 +396,24 @@ impl Enforcement for GatewayPort {
         let members = view.state.nodes.values().filter(|node| node.value.role != NodeRole::Removed);
         let domain = view.state.tenants.get(tenant).and_then(|tenant| tenant.value.custom_domain.clone());
         members.map(|node| node.value.http_address.clone()).chain(domain).collect()
+    }
+
+    fn serves(&self, tenant: &TenantId) -> bool {
+        let is_active = self.enforcer.view().policy.is_active(tenant) == Some(true);
+        is_active && self.enforcer.serves(tenant).is_ok() && !self.enforcer.is_disk_low()
+    }
+
+    fn catch_up(&self) -> BoxFuture<'_, bool> {
+        let (longest, pause) = LEADER_WAIT;
+        let caught_up = async move {
+            loop {
+                match self.cluster.read_index(Instant::now() + longest).await {
+                    Some(index) => return self.enforcer.wait_view(index).await,
+                    None => tokio::time::sleep(pause).await,
+                }
+            }
+        };
+        Box::pin(async move { timeout(longest, caught_up).await.is_ok() })
     }
 
     fn is_session_closed(&self, session: &McpSessionId) -> bool {

@@ -19,6 +19,8 @@ use tonic::Status;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(600);
 /// A home node that does not answer within this counts as gone.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+/// What a node answers whose gateway is not there yet.
+const NOT_STARTED: &str = "the node starts";
 
 /// Forwards requests to the gateways of other nodes.
 pub struct PeerHomes {
@@ -41,13 +43,20 @@ impl HomeNodes for PeerHomes {
         others.map(|(node, _)| *node).collect()
     }
 
+    fn in_region_of(&self, node: NodeId) -> Vec<NodeId> {
+        let state = self.handle.state();
+        let region = |node: &NodeId| state.nodes.get(node).map(|record| &record.value.region);
+        let is_near = |other: &NodeId| state.is_member(*other) && region(other) == region(&node);
+        state.nodes.keys().copied().filter(is_near).collect()
+    }
+
     fn forward(
         &self,
         node: NodeId,
         request: Forwarded,
     ) -> BoxFuture<'_, Result<ForwardedAnswer, ForwardError>> {
         Box::pin(async move {
-            let gone = || ForwardError::Gone(node);
+            let (gone, lost) = (|| ForwardError::Gone(node), || ForwardError::Lost(node));
             let mut client = self.handle.peer(node).ok_or_else(gone)?;
             // The connection to a dead node may look open for a while, so its status is requested first.
             let from = self.handle.node().0;
@@ -70,11 +79,12 @@ impl HomeNodes for PeerHomes {
                 tenant: request.tenant.map(|tenant| tenant.to_string()).unwrap_or_default(),
                 copy: request.copy,
             };
-            let answer = timeout(ANSWER_TIMEOUT, client.forward_mcp(message)).await.map_err(|_| gone())?;
-            let mut parts = answer.map_err(|_| gone())?.into_inner();
+            let answer = timeout(ANSWER_TIMEOUT, client.forward_mcp(message)).await.map_err(|_| lost())?;
+            let failed = |status: Status| if status.message() == NOT_STARTED { gone() } else { lost() };
+            let mut parts = answer.map_err(failed)?.into_inner();
             let head = match parts.next().await {
                 Some(Ok(peer::ForwardMcpResponse { part: Some(Part::Head(head)) })) => head,
-                _ => return Err(gone()),
+                _ => return Err(lost()),
             };
             let body = parts.map(|part| match part {
                 Ok(peer::ForwardMcpResponse { part: Some(Part::Data(data)) }) => Ok(data),
@@ -103,7 +113,7 @@ impl ForwardHandler for ForwardService {
         request: peer::ForwardMcpRequest,
     ) -> BoxFuture<'_, Result<ForwardStream, Status>> {
         Box::pin(async move {
-            let gateway = self.gateway.get().ok_or_else(|| Status::unavailable("the node starts"))?;
+            let gateway = self.gateway.get().ok_or_else(|| Status::unavailable(NOT_STARTED))?;
             let tenant = match request.tenant.as_str() {
                 "" => None,
                 id => Some(TenantId::new(id).map_err(|error| Status::invalid_argument(error.to_string()))?),

@@ -37,6 +37,7 @@ use crate::pki::CertIdentity;
 use crate::serve::encryption::unused_keys::Stored;
 use crate::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
 use crate::serve::http::certificates::Certificates;
+use crate::serve::http::front::Front;
 use crate::serve::http::metrics;
 use crate::serve::http::readiness::Readiness;
 use crate::serve::members::feature_level::{feature_level_max, test_setting};
@@ -398,12 +399,10 @@ impl Member {
         }
     }
 
-    /// Stops the node: refuses new calls, waits for running ones, hands in all activity, and gives up leadership.
-    pub async fn stop(self, deadline: Instant) -> anyhow::Result<()> {
+    /// Stops the node: passes new calls on, waits for running ones, hands in all activity, and gives up leadership.
+    pub async fn stop(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
         let Self { handle, enforcer, service, gateway, mut tasks, ports_stop, .. } = self;
-        enforcer.drain();
-        let for_calls = deadline.checked_sub(Duration::from_secs(2)).unwrap_or(deadline).max(Instant::now());
-        gateway.shutdown(for_calls).await;
+        gateway.leave(for_calls(deadline), front.close()).await;
         let detail = format!("version {}", env!("CARGO_PKG_VERSION"));
         enforcer.notice(only1mcp_domain::activity::NoticeKind::Shutdown, detail);
         if let Err(why) = service.stop(deadline).await {
@@ -417,11 +416,10 @@ impl Member {
     }
 
     /// Hands in the journal and leaves the cluster for good. Also succeeds if the node was removed before.
-    pub async fn leave(self, deadline: Instant) -> anyhow::Result<()> {
-        let Self { handle, enforcer, service, gateway, ports_stop, personal, tasks: _tasks, .. } = self;
+    pub async fn leave(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
+        let Self { handle, service, gateway, ports_stop, personal, tasks: _tasks, .. } = self;
         leave::wait_for_key_holder(&handle, deadline).await?;
-        enforcer.drain();
-        gateway.shutdown(deadline).await;
+        gateway.leave(for_calls(deadline), front.close()).await;
         let left = async {
             service.stop(deadline).await.map_err(|why| anyhow::anyhow!(why))?;
             leave::request_removal(&handle, deadline).await
@@ -437,6 +435,11 @@ impl Member {
         handle.shutdown().await?;
         Ok(())
     }
+}
+
+/// Returns until when calls may run, so that time is left to hand in their records.
+fn for_calls(deadline: Instant) -> Instant {
+    deadline.checked_sub(Duration::from_secs(2)).unwrap_or(deadline).max(Instant::now())
 }
 
 /// Starts consensus with the cluster's replicated timing, even if this node remembers an older one.

@@ -20,7 +20,7 @@ use crate::serve::encryption::rotate::Rotation;
 use crate::serve::encryption::unseal::{self, Unsealed};
 use crate::serve::erasure::GenerationStore;
 use crate::serve::http::certificates::Certificates;
-use crate::serve::http::health;
+use crate::serve::http::front::Front;
 use crate::serve::http::readiness::{Phase, Readiness};
 use crate::serve::member::{Authorities, Joined, Member, TlsConnector, keeper, listen};
 use crate::serve::members::first_entry;
@@ -31,7 +31,7 @@ use crate::serve::members::leave;
 use crate::serve::members::timing_change;
 use crate::serve::signals;
 use crate::telemetry;
-use crate::tls::{self, AcceptLimits, ClientCertificate, Keeper, NodeConnector, ServerTls};
+use crate::tls::{Keeper, NodeConnector};
 
 mod founding;
 
@@ -113,6 +113,7 @@ struct Node {
     stop: CancellationToken,
     readiness: Readiness,
     later: Later,
+    front: Front,
     threads: Threads,
     peer_keeper: Arc<Keeper>,
     admin_keeper: Arc<Keeper>,
@@ -136,7 +137,7 @@ impl Node {
         let socket = ControlSocket::open(&config.control_socket(), sender)?;
         let readiness = Readiness::new(Phase::Starting, certificates.clone());
         let later = Later::default();
-        serve_front(&config, &readiness, &later, &threads, &stop).await?;
+        let front = Front::open(&config, &readiness, &later, &threads, &stop).await?;
         tokio::spawn(certificates.watch());
         Ok(Self {
             config,
@@ -145,6 +146,7 @@ impl Node {
             stop,
             readiness,
             later,
+            front,
             threads,
             peer_keeper,
             admin_keeper,
@@ -259,12 +261,12 @@ impl Node {
                 () = &mut ended => {
                     tracing::info!("shutting down");
                     self.readiness.set(Phase::Draining);
-                    return member.stop(Instant::now() + patience).await.map(|()| Next::End);
+                    return member.stop(Instant::now() + patience, &self.front).await.map(|()| Next::End);
                 }
                 () = &mut restart_turn => {
                     tracing::info!("the cluster's times were changed: the node starts anew with them");
                     self.readiness.set(Phase::Draining);
-                    let stopping = member.stop(Instant::now() + patience);
+                    let stopping = member.stop(Instant::now() + patience, &self.front);
                     // A request to end that arrives now is meant for the node, not only for this process.
                     let (stopped, end_requested) = timing_change::stop_watching(stopping, ended.as_mut()).await;
                     stopped?;
@@ -277,13 +279,13 @@ impl Node {
                 why = member.failed() => {
                     self.readiness.set(Phase::Failed(why.clone()));
                     tracing::error!(%why, "the node has failed and ends");
-                    let _ = member.stop(Instant::now() + Duration::from_secs(1)).await;
+                    let _ = member.stop(Instant::now() + Duration::from_secs(1), &self.front).await;
                     anyhow::bail!("the node failed: {why}");
                 }
                 asked = self.asked.recv() => match asked {
                     Some((ControlRequest::Leave, answer)) => {
                         self.readiness.set(Phase::Draining);
-                        let left = member.leave(Instant::now() + patience).await;
+                        let left = member.leave(Instant::now() + patience, &self.front).await;
                         drop(answer.send(match &left {
                             Ok(()) => ControlAnswer::Left,
                             Err(error) => failed("LEAVE_FAILED", format!("{error:#}; the node ends, start it to try again")),
@@ -402,31 +404,4 @@ async fn answer_while_waiting(asked: &mut mpsc::Receiver<PendingRequest>, phase:
     while let Some((request, answer)) = asked.recv().await {
         drop(answer.send(not_ready(&request, phase, why)));
     }
-}
-
-async fn serve_front(
-    config: &NodeConfig,
-    readiness: &Readiness,
-    later: &Later,
-    threads: &Threads,
-    stop: &CancellationToken,
-) -> anyhow::Result<()> {
-    let listener = listen(config.http.listen, "http").await?;
-    let server_tls = match &config.http.tls {
-        Some(files) => {
-            let keeper = keeper("http", files, readiness.certificates(), stop).await?;
-            Some(ServerTls::new(keeper, ClientCertificate::None, &["h2", "http/1.1"])?)
-        }
-        None => None,
-    };
-    let _with_calls = threads.calls.enter();
-    let incoming =
-        tls::accept(listener, server_tls, Arc::new(|_| true), AcceptLimits::default(), stop.clone());
-    let waits = readiness.clone();
-    let why_not =
-        move || format!("not ready: the node {}\n", waits.why_not().unwrap_or_else(|| "starts".to_owned()));
-    let handler =
-        only1mcp_ports::http_port(health::router(readiness.clone()), why_not, later.clone(), threads.clone());
-    tokio::spawn(tls::serve_http(incoming, handler, tls::HttpLimits::default(), stop.clone()));
-    Ok(())
 }

@@ -61,6 +61,7 @@ mod quotas;
 mod records;
 mod regions;
 mod residency;
+mod rolling;
 mod scrub;
 mod session_quota;
 mod sessions;

@@ -12,7 +12,7 @@ async fn status_of(client: &Client, method: &str) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn session_works_on_every_node_until_its_home_dies() {
+async fn session_works_on_every_node_and_outlives_its_home() {
     let mut cluster = Cluster::start(10).await;
     let home = cluster.client(1, &cluster.key("developer")).await;
     let mut elsewhere = [home.at(&cluster.mcp_url(2)), home.at(&cluster.mcp_url(3))];
@@ -47,16 +47,10 @@ async fn session_works_on_every_node_until_its_home_dies() {
     stream.until_closed().await;
     for client in &mut elsewhere {
         assert_eq!(status_of(client, "ping").await, 200, "a ping needs no home node");
-        assert_eq!(client.call("demo__echo", json!({"text": "x"})).await.status, 404);
-        assert_eq!(client.initialize().await.status, 200);
         assert_eq!(client.call("demo__echo", json!({"text": "anew"})).await.text(), Some("anew"));
     }
     cluster.restart(1).await;
-    assert_eq!(
-        home.clone().call("demo__echo", json!({"text": "x"})).await.status,
-        404,
-        "the restarted node does not have the session"
-    );
+    assert_eq!(home.clone().call("demo__echo", json!({"text": "x"})).await.text(), Some("x"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

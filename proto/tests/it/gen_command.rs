@@ -90,6 +90,7 @@ impl Gen {
         entries.extend(self.token_entries());
         entries.extend(self.people_entries());
         entries.push(self.alone_entry());
+        entries.push(self.handling_entry());
         entries
     }
 

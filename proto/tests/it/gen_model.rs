@@ -293,6 +293,7 @@ impl Gen {
             disabled_tools: self.list(Gen::text),
             concurrency_max: self.number32(),
             call_timeout_ms: self.number(),
+            handling: Default::default(),
             created_at: self.time(),
             updated_at: self.time(),
             secrets: None,

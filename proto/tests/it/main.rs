@@ -15,6 +15,7 @@ mod gen_alone;
 mod gen_command;
 mod gen_cost;
 mod gen_epoch;
+mod gen_handling;
 mod gen_ledger;
 mod gen_model;
 mod gen_people;

@@ -230,13 +230,15 @@ pub const HEADER_VALUE_BYTES_MAX: usize = 4_096;
 /// The highest `concurrency_max` of an upstream: its calls in flight on one node.
 pub const UPSTREAM_CONCURRENCY_MAX: u32 = 10_000;
 /// The longest timeout of one call, in milliseconds.
-pub const CALL_TIMEOUT_MS_MAX: u64 = 3_600_000;
+pub const CALL_TIMEOUT_MS_MAX: u64 = 24 * 3_600_000;
+/// The same below [`FEATURE_LEVEL_HANDLING`].
+pub const EARLIER_CALL_TIMEOUT_MS_MAX: u64 = 3_600_000;
 /// Bounds of the replicated timing settings, in milliseconds.
 pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this program supports.
-pub const FEATURE_LEVEL_MAX: u32 = 12;
+pub const FEATURE_LEVEL_MAX: u32 = 13;
 /// The feature level from which on nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which on the number of persons is limited, and members report when a destroyed generation key
@@ -283,6 +285,8 @@ pub const FEATURE_LEVEL_TOKENS: u32 = 10;
 pub const FEATURE_LEVEL_PEOPLE: u32 = 11;
 /// The level from which on the log of a cluster's only member stands for its journal.
 pub const FEATURE_LEVEL_ALONE: u32 = 12;
+/// The level from which on upstreams may be stateful or warm, limit silence, and take a day for a call.
+pub const FEATURE_LEVEL_HANDLING: u32 = 13;
 /// The feature level from which an adopted key table never returns the key of an erased person.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

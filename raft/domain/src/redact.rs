@@ -118,6 +118,7 @@ mod tests {
             disabled_tools: Vec::new(),
             concurrency_max: 1,
             call_timeout_ms: 1,
+            handling: Default::default(),
             created_at: TimestampMs(0),
             updated_at: TimestampMs(0),
         }

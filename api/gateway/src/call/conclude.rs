@@ -56,9 +56,13 @@ impl Call {
                 )
                 .await
             }
-            End::TimedOut => {
+            End::TimedOut { limit, ms } => {
                 self.cancel_at_upstream(inner, sent, Some(string("the call took too long")));
-                let error = upstream_failure(&UpstreamError::TimedOut, self.upstream());
+                let mut error = upstream_failure(&UpstreamError::TimedOut, self.upstream());
+                error.message += &format!(" (its {limit} is {:?})", Duration::from_millis(ms));
+                if let Some(data) = error.data.as_mut().and_then(serde_json::Value::as_object_mut) {
+                    data.extend([("limit".to_owned(), limit.into()), ("limit_ms".to_owned(), ms.into())]);
+                }
                 self.conclude_failure(inner, admitted, ending(CallOutcome::TimedOut, used), &error).await
             }
             End::Stopped(ended) => self.conclude_stopped(inner, admitted, ended, sent, used).await,
@@ -185,7 +189,7 @@ impl Call {
             EndReason::AuthorityLost => {
                 (CallOutcome::Withheld, None, RpcError::reason(Reason::RevokedInFlight))
             }
-            EndReason::Shutdown => (CallOutcome::Cancelled, None, RpcError::reason(Reason::Draining)),
+            EndReason::Shutdown => (CallOutcome::Cancelled, None, RpcError::node_leaving()),
         };
         self.cancel_at_upstream(inner, sent, reason);
         let ending = Ending { outcome, result_digest: Digest::default(), result_bytes: 0, used };

@@ -3,9 +3,11 @@
 mod conclude;
 mod run;
 mod running;
+mod silence;
 mod target;
 mod usage;
 
 pub(crate) use run::{Call, run};
 pub(crate) use running::Running;
-pub(crate) use target::{Method, Target};
+pub(crate) use silence::Silence;
+pub(crate) use target::{Method, Target, digest_of};

@@ -7,6 +7,7 @@ use std::time::Duration;
 use only1mcp_domain::decide::Reason;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::call::Silence;
 use crate::call::target::{Method, Target};
 use crate::config::ms;
 use crate::inner::Inner;
@@ -15,7 +16,7 @@ use crate::ports::{AdmittedCall, CallRequest, CallerInfo, Receipt, Refused, Rout
 use crate::relay::{Outgoing, notification_out, reject_server_request, request_out};
 use crate::session::{EndReason, EventLog, Flight, Session};
 use crate::upstream::{ActiveCall, Connection, Inbound, Slot, UpstreamError};
-use only1mcp_domain::model::{SessionMode, Upstream};
+use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 
 pub(crate) struct Call {
     pub(crate) caller: Arc<CallerInfo>,
@@ -24,6 +25,7 @@ pub(crate) struct Call {
     pub(crate) target: Target,
     pub(crate) sink: Arc<EventLog>,
     pub(crate) flight: Flight,
+    pub(crate) is_leaving: bool,
 }
 
 /// How the work on an admitted call ended.
@@ -35,7 +37,11 @@ pub(super) enum End {
         took: Duration,
     },
     Failed(UpstreamError),
-    TimedOut,
+    /// The upstream's `limit` of `ms` milliseconds has ended it.
+    TimedOut {
+        limit: &'static str,
+        ms: u64,
+    },
     Stopped(EndReason),
     /// The enforcer refused to let anything leave.
     Withheld(Refused),
@@ -78,14 +84,14 @@ async fn answer(inner: &Arc<Inner>, call: &Call) -> Line {
     let target = &call.target;
     let route =
         target.upstream.as_ref().and_then(|id| inner.enforcement.route(&call.caller, id, &target.item));
-    let own_reason = if inner.is_draining() { Some(Reason::Draining) } else { None };
+    let own_reason = if call.is_leaving || inner.calls.is_closed() { Some(Reason::Draining) } else { None };
     let (Some(Route { upstream, compiled }), None) = (route, own_reason) else {
         let reason = own_reason.unwrap_or(Reason::UpstreamUnknown);
         return refuse(&inner.enforcement.refuse(&call.caller, target.kind, &target.item, reason).await);
     };
     // Read before the decision, so that this admission counts as outdated if the policy changes meanwhile.
     let policy_version = call.session.as_ref().map_or(0, |session| session.policy_version());
-    let until = started + ms(inner.config.call_ms_max.min(upstream.call_timeout_ms));
+    let until = started + ms(upstream.call_timeout_ms);
     let admitted = inner.enforcement.admit(CallRequest {
         caller: call.caller.clone(),
         kind: target.kind,
@@ -113,7 +119,7 @@ async fn answer(inner: &Arc<Inner>, call: &Call) -> Line {
         biased;
         ended = call.flight.ended() => End::Stopped(ended),
         end = timeout_at(until, dispatch(inner, call, &upstream, &admitted, policy_version, &sent)) => {
-            end.unwrap_or(End::TimedOut)
+            end.unwrap_or(End::TimedOut { limit: "call_timeout", ms: upstream.call_timeout_ms })
         }
     };
     let (answer, outcome) = call.conclude(inner, &*admitted, end, &sent).await;
@@ -199,20 +205,43 @@ async fn exchange(
     if !connection.offers.serves(call.target.method) {
         return End::NotOffered { why: "this upstream does not support the method" };
     }
+    let Handling { stateful, silence_timeout_ms, .. } = connection.upstream.handling;
+    if let Some(session) = session.filter(|_| stateful) {
+        match session.stateful.bind(&connection) {
+            Ok(true) => inner.session_changed(session).await,
+            Ok(false) => {}
+            Err(error) => return End::Failed(error),
+        }
+    }
+    let silence = Silence::new(silence_timeout_ms);
+    let has_open_question =
+        || session.is_some_and(|session| session.has_open_question(&connection, call.sink.stream));
     let id = connection.next_id();
     let _active = slot.enter(ActiveCall {
         admitted: admitted.clone(),
         sink: call.sink.clone(),
         request: id,
         progress: call.target.progress.clone(),
+        silence: silence.clone(),
     });
-    let message = request_line(id, call.target.method.name(), &call.target.params_for_upstream(id));
+    let message = request_line(
+        id,
+        call.target.method.name(),
+        &call.target.params_for_upstream(id, silence_timeout_ms > 0),
+    );
     inner.enforcement.pace(&call.caller.tenant, message.len() as u64).await;
     *sent.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
     let sent_at = Instant::now();
     let mut exchange = connection.exchange(id, message).await;
     loop {
-        match exchange.next().await {
+        let inbound = tokio::select! {
+            biased;
+            inbound = exchange.next() => inbound,
+            () = silence.too_long(has_open_question) => {
+                return End::TimedOut { limit: "silence_timeout", ms: silence_timeout_ms };
+            }
+        };
+        match inbound {
             Inbound::Interim(message) => {
                 if let Err(refused) =
                     Box::pin(forward_interim(inner, call, session, &connection, admitted, message)).await
@@ -223,6 +252,9 @@ async fn exchange(
             Inbound::Answer(message) => {
                 connection.state.succeeded();
                 record_subscription(call, slot, &message);
+                if let Some(session) = session.filter(|_| call.target.method.is_subscription()) {
+                    inner.session_changed(session).await;
+                }
                 return End::Answered { message, connection, took: sent_at.elapsed() };
             }
             Inbound::Failed(error) => {
@@ -300,6 +332,7 @@ pub(super) async fn refuse_unrecorded(inner: &Inner, call: &Call) -> Refused {
 pub(super) fn upstream_failure(error: &UpstreamError, upstream: &str) -> RpcError {
     let (number, code) = match error {
         UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
+        UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),
         _ => (code::UPSTREAM, "upstream_failed"),
     };
     RpcError::new(number, format!("upstream {upstream} {error}"))

@@ -148,14 +148,16 @@ impl Target {
     }
 
     /// Returns the parameters for the upstream, with its own name for the item and the gateway's progress token.
-    pub(crate) fn params_for_upstream(&self, id: u64) -> RawObject {
+    /// `needs_progress` asks for progress even if the client did not.
+    pub(crate) fn params_for_upstream(&self, id: u64, needs_progress: bool) -> RawObject {
         let mut params = self.params.clone();
         let member = if self.kind == ItemKind::Resource { "uri" } else { "name" };
         match self.params.object("ref").filter(|_| self.method == Method::Complete) {
             Some(reference) => params.set("ref", reference.with(member, string(&self.own_name)).to_raw()),
             None => params.set(member, string(&self.own_name)),
         }
-        if let (Some(_), Some(meta)) = (&self.progress, params.object("_meta")) {
+        if needs_progress || self.progress.is_some() {
+            let meta = params.object("_meta").unwrap_or_default();
             params.set("_meta", meta.with("progressToken", number(id)).to_raw());
         }
         params
@@ -182,7 +184,7 @@ mod tests {
         let target = target(Method::CallTool, params).unwrap();
         assert_eq!(target.argument_digest, digest_of(br#"{"n":1e3, "a":[ ]}"#));
         assert_eq!(
-            target.params_for_upstream(7).to_raw().get(),
+            target.params_for_upstream(7, false).to_raw().get(),
             r#"{"x":1.0,"name":"echo","arguments":{"n":1e3, "a":[ ]},"_meta":{"k":0,"progressToken":7,"z":{}}}"#
         );
     }
@@ -212,7 +214,7 @@ mod tests {
         let of = |meta: &str| {
             let params = format!(r#"{{"name":"up__echo","_meta":{meta}}}"#);
             let target = target(Method::CallTool, &params).unwrap();
-            assert!(target.params_for_upstream(1).to_raw().get().contains(meta), "{meta}");
+            assert!(target.params_for_upstream(1, false).to_raw().get().contains(meta), "{meta}");
             target.tags.into_iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>()
         };
         assert_eq!(of(r#"{"only1mcp/tags":{"b":"2","a":"1"}}"#), ["a=1", "b=2"]);

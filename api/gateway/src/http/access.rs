@@ -161,7 +161,12 @@ impl Inner {
     }
 
     /// Whether the request has no `Origin` header, or comes from a page that may use the tenant's tools.
-    fn origin_is_allowed(&self, incoming: &Incoming, authority: Option<&str>, tenant: &TenantId) -> bool {
+    pub(super) fn origin_is_allowed(
+        &self,
+        incoming: &Incoming,
+        authority: Option<&str>,
+        tenant: &TenantId,
+    ) -> bool {
         let origin = match single(&incoming.headers, &ORIGIN) {
             Ok(None) => return true,
             Ok(Some(origin)) => origin,

@@ -1,43 +1,65 @@
 //! Forwards requests that only a session's home node can answer, and handles those that other nodes forward.
 
+use std::future::ready;
 use std::sync::Arc;
 
 use axum::body::Body;
 use bytes::Bytes;
 use futures_util::StreamExt as _;
-use futures_util::stream::FuturesUnordered;
+use futures_util::stream::{self, FuturesUnordered};
 use http::header::{CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue, TRANSFER_ENCODING, UPGRADE};
 use http::{HeaderMap, Method, Response, StatusCode, Uri};
 use only1mcp_domain::ids::{NodeId, TenantId};
 use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
 
 use crate::config::ms;
-use crate::http::access::session_not_found;
-use crate::http::answer::{Answer, empty};
+use crate::http::answer::{Answer, empty, error};
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::routes::handle;
+use crate::http::stream::Events;
 use crate::inner::Inner;
-use crate::json::Message;
-use crate::ports::{Forwarded, ForwardedAnswer};
+use crate::json::{Message, RequestId, RpcError};
+use crate::ports::{ForwardError, Forwarded, ForwardedAnswer};
 
 /// Headers that apply to a single connection and are not forwarded.
 const HOP_BY_HOP: [HeaderName; 4] = [CONNECTION, TRANSFER_ENCODING, CONTENT_LENGTH, UPGRADE];
 
 impl Inner {
-    /// Forwards a request to the session's home. If that node cannot be reached, its sessions are lost and the client
-    /// must begin a new one.
+    /// Forwards a request, whose message has `id`. `None` if the node did not get it.
     pub(crate) async fn forward(
         &self,
-        home: NodeId,
-        incoming: Incoming,
+        node: NodeId,
+        incoming: &mut Incoming,
         body: Bytes,
-    ) -> Result<Answer, Answer> {
-        if incoming.forwarded {
-            return Err(session_not_found());
-        }
-        let request = self.to_forwarded(&incoming, body, false);
-        let answer = self.homes.forward(home, request).await.map_err(|_| session_not_found())?;
-        let mut response = Response::new(Body::from_stream(answer.body));
+        id: Option<&RequestId>,
+    ) -> Option<Answer> {
+        let request = self.to_forwarded(incoming, body, false);
+        // The SDKs fail one call for an error that names it, but their whole session for an HTTP status.
+        let status = if id.is_some() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+        let failed = |problem| Some(error(status, &problem, id.map(|id| &*id.raw)));
+        let answer = match self.left.run_until_cancelled(self.homes.forward(node, request)).await {
+            Some(Ok(answer)) => answer,
+            Some(Err(ForwardError::Gone(_))) => return None,
+            Some(Err(ForwardError::Lost(_))) if incoming.method == Method::GET => return None,
+            Some(Err(ForwardError::Lost(_))) => return failed(RpcError::node_lost()),
+            None => return failed(RpcError::node_leaving()),
+        };
+        let is_stream =
+            answer.headers.iter().any(|(name, value)| name == "content-type" && value == "text/event-stream");
+        let body = match id {
+            Some(id) if is_stream => ending_with_answer(answer.body, id.clone(), self.left.clone()),
+            None if is_stream && incoming.method == Method::GET => {
+                // A stream that ends is opened again by its client.
+                answer
+                    .body
+                    .take_while(|chunk| ready(chunk.is_ok()))
+                    .take_until(self.stop.clone().cancelled_owned())
+                    .boxed()
+            }
+            Some(_) | None => answer.body,
+        };
+        let mut response = Response::new(Body::from_stream(body));
         *response.status_mut() = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::BAD_GATEWAY);
         for (name, value) in answer.headers {
             let name = HeaderName::from_bytes(name.as_bytes());
@@ -49,18 +71,17 @@ impl Inner {
                 _ => {}
             }
         }
-        Ok(response)
+        Some(response)
     }
 
-    /// Sends a cancellation to all other members, because only the node that runs the request knows it. Ends when a
-    /// member has found the request, when all have answered, or when the time is up. A cancellation that comes too late
-    /// has no effect.
-    pub(crate) fn broadcast_cancellation<'a>(
+    /// Sends a cancellation or an answer to all other members, because only the node that runs its call knows that. Ends when
+    /// a member has taken it, when all have answered, or when the time is up.
+    pub(crate) fn broadcast<'a>(
         &'a self,
         incoming: &Incoming,
-        cancellation: &Message,
+        message: &Message,
     ) -> impl Future<Output = ()> + Send + use<'a> {
-        let body = cancellation.object.to_line().into_bytes();
+        let body = message.object.to_line().into_bytes();
         let others = self.homes.others().into_iter();
         let mut answers: FuturesUnordered<_> = others
             .map(|node| self.homes.forward(node, self.to_forwarded(incoming, body.clone(), true)))
@@ -95,7 +116,28 @@ impl Inner {
     }
 }
 
+/// Ends the stream of a call with an error if it breaks, because its client would wait for the answer.
+fn ending_with_answer(events: Events, id: RequestId, left: CancellationToken) -> Events {
+    let next = |state: Option<(Events, RequestId, CancellationToken)>| async move {
+        let (mut events, id, left) = state?;
+        let problem = match left.run_until_cancelled(events.next()).await {
+            Some(Some(Ok(chunk))) => return Some((Ok(chunk), Some((events, id, left)))),
+            Some(None) => return None,
+            Some(Some(Err(_))) => RpcError::node_lost(),
+            None => RpcError::node_leaving(),
+        };
+        // The first blank line ends an event that broke off.
+        let event = [b"\n\ndata: ".as_slice(), &problem.to_response(Some(&id.raw)), b"\n\n"].concat();
+        Some((Ok(event.into()), None))
+    };
+    stream::unfold(Some((events, id, left)), next).boxed()
+}
+
 pub(crate) async fn handle_forwarded(inner: Arc<Inner>, request: Forwarded) -> ForwardedAnswer {
+    if let Some(answer) = inner.answer_node(&request) {
+        let body = stream::iter([Ok(answer.into())]).boxed();
+        return ForwardedAnswer { status: StatusCode::OK.as_u16(), headers: Vec::new(), body };
+    }
     let mut headers = HeaderMap::new();
     for (name, value) in request.headers {
         let (name, value) = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_maybe_shared(value));

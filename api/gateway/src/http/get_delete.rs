@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::StatusCode;
+use only1mcp_domain::decide::Reason;
 
-use crate::http::access::{check_version, session_not_found, session_refused};
+use crate::http::access::{check_version, session_refused};
 use crate::http::answer::{Answer, empty, error};
 use crate::http::headers::{LAST_EVENT_ID, accepts, single};
+use crate::http::home::{Home, unavailable};
 use crate::http::incoming::Incoming;
 use crate::http::stream::{StreamOptions, events, parse_event_id, streamed};
 use crate::inner::Inner;
@@ -23,17 +25,21 @@ impl Inner {
         }
         check_version(&incoming)?;
         let token = self.verify_session(&incoming, &mut caller)?;
-        if token.home != self.enforcement.node() {
-            return self.forward(token.home, incoming, Bytes::new()).await;
-        }
-        let session = self.sessions.get(token.session).ok_or_else(session_not_found)?;
+        let session = match self.sessions.get(token.session) {
+            Some(session) => session,
+            None => match self.reach_home(&token, &mut caller, &mut incoming, Bytes::new(), None).await? {
+                Home::Here(session) => session,
+                Home::Elsewhere(answer) => return Ok(answer),
+                Home::Nowhere => return Err(unavailable(Reason::Draining)),
+            },
+        };
         session.touch();
         let unknown = || bad(StatusCode::BAD_REQUEST, "Last-Event-ID names no stream that can be resumed");
         let reader = match single(&incoming.headers, &LAST_EVENT_ID).map_err(|_| unknown())? {
             None => session.stream.reader(None),
             Some(text) => {
                 let (stream, seen) = parse_event_id(text).ok_or_else(unknown)?;
-                session.stream(stream).ok_or_else(unknown)?.reader(Some(seen))
+                session.resume(stream, seen).ok_or_else(unknown)?
             }
         };
         let options = StreamOptions { ids: true, primed: token.version.primes_streams() };

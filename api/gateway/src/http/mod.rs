@@ -2,10 +2,13 @@
 
 mod access;
 mod answer;
+mod cors;
 mod forward;
 mod get_delete;
 mod headers;
+mod home;
 mod incoming;
+mod initialize;
 mod login;
 mod origin;
 mod post;

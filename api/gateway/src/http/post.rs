@@ -7,7 +7,6 @@ use bytestring::ByteString;
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use http::StatusCode;
-use http::header::HeaderValue;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use only1mcp_domain::decide::Reason;
 use serde_json::value::RawValue;
@@ -16,16 +15,17 @@ use tokio::time::{Duration, timeout};
 use crate::call::Running;
 use crate::config::ms;
 use crate::dispatch::{Reply, Sender};
-use crate::http::access::{check_version, random_id, session_not_found, session_refused};
+use crate::http::access::{check_version, session_not_found, session_refused};
 use crate::http::answer::{Answer, empty, error, json};
-use crate::http::headers::{SESSION, accepts, is_json};
+use crate::http::headers::{accepts, is_json};
+use crate::http::home::{Home, unavailable};
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::stream::{Events, StreamOptions, events, streamed};
 use crate::inner::Inner;
-use crate::json::{BadMessage, Kind, Message, RequestId, RpcError, code, response, too_deep};
+use crate::json::{BadMessage, Kind, Line, Message, RequestId, RpcError, code, too_deep};
 use crate::ports::CallerInfo;
-use crate::protocol::{InitializeRequest, initialize_result};
-use crate::session::{Full, Reader, Session, TokenText};
+use crate::relay::answered_number;
+use crate::session::{Reader, TokenText};
 
 /// What is read of the body of a refused request.
 const REST_BYTES_MAX: usize = 64 << 10;
@@ -49,8 +49,8 @@ impl Inner {
             let why = "Content-Type must be application/json";
             return Err(bad(StatusCode::UNSUPPORTED_MEDIA_TYPE, code::BAD_REQUEST, why));
         }
-        if !accepts(&incoming.headers, &["application/json", "text/event-stream"]) {
-            let why = "Accept must name application/json and text/event-stream";
+        if !["application/json", "text/event-stream"].iter().any(|kind| accepts(&incoming.headers, &[kind])) {
+            let why = "Accept must name application/json or text/event-stream";
             return Err(bad(StatusCode::NOT_ACCEPTABLE, code::BAD_REQUEST, why));
         }
         check_version(incoming)?;
@@ -75,7 +75,7 @@ impl Inner {
             && let Kind::Request { id, method } = &message.kind
             && method == "initialize"
         {
-            return Box::pin(self.initialize(caller, id, message)).await;
+            return Box::pin(self.initialize(caller, incoming, id, message)).await;
         }
         let token = self.verify_session(&incoming, &mut caller)?;
         let (messages, batch) = match posted {
@@ -86,31 +86,42 @@ impl Inner {
                 return Err(bad(StatusCode::BAD_REQUEST, code::INVALID_REQUEST, why));
             }
         };
-        let here = token.home == self.enforcement.node();
-        let session = if here { self.sessions.get(token.session) } else { None };
-        if session.is_none() && messages.iter().any(|m| self.needs_home(&caller, m)) {
-            return if here {
-                Err(session_not_found())
-            } else {
-                Box::pin(self.forward(token.home, incoming, body)).await
-            };
+        let asker = |number| self.sessions.retired(token.session).filter(|retired| retired.has_given(number));
+        let answered = messages.first().filter(|_| !batch).and_then(answered_number);
+        let mut session = answered.and_then(asker).or_else(|| self.sessions.get(token.session));
+        let mut is_leaving = self.is_draining();
+        let request = messages.iter().find_map(Message::request_id);
+        let lacks_home = session.is_none() && messages.iter().any(|m| self.needs_home(&caller, m));
+        if !incoming.copy && (lacks_home || (is_leaving && request.is_some())) {
+            let id = request.filter(|_| !batch);
+            match Box::pin(self.reach_home(&token, &mut caller, &mut incoming, body, id)).await? {
+                Home::Here(adopted) => (session, is_leaving) = (Some(adopted), false),
+                Home::Elsewhere(answer) => return Ok(answer),
+                Home::Nowhere if lacks_home => return Err(unavailable(Reason::Draining)),
+                Home::Nowhere => {}
+            }
         }
         if let Some(session) = &session {
             session.touch();
         }
         let held = |named: &RequestId| self.flights.holds(token.session, named);
-        let elsewhere: Vec<&Message> =
-            messages.iter().filter(|m| m.cancels().is_some_and(|named| !held(&named))).collect();
+        let asked = |number| session.as_ref().is_some_and(|session| session.has_given(number));
+        let is_elsewhere = |m: &&Message| {
+            m.cancels().is_some_and(|named| !held(&named))
+                || answered_number(m).is_some_and(|number| !asked(number))
+        };
+        let elsewhere: Vec<&Message> = messages.iter().filter(is_elsewhere).collect();
         if incoming.copy && !elsewhere.is_empty() {
             // The request does not run on this node either. The status tells the sending node to wait for other
             // members.
             return Ok(empty(StatusCode::NO_CONTENT));
         }
         let broadcasts: Vec<_> =
-            elsewhere.into_iter().map(|message| self.broadcast_cancellation(&incoming, message)).collect();
+            elsewhere.into_iter().map(|message| self.broadcast(&incoming, message)).collect();
         join_all(broadcasts).await;
-        let sender = Sender { caller: Arc::new(caller), id: token.session, session };
-        self.reply(&sender, &token, messages, batch).await
+        let sender = Sender { caller: Arc::new(caller), id: token.session, session, is_leaving };
+        let takes_streams = accepts(&incoming.headers, &["text/event-stream"]);
+        self.reply(&sender, &token, messages, batch, takes_streams).await
     }
 
     async fn reply(
@@ -119,6 +130,7 @@ impl Inner {
         token: &TokenText,
         mut messages: Vec<Message>,
         batch: bool,
+        takes_streams: bool,
     ) -> Result<Answer, Answer> {
         let options = StreamOptions { ids: sender.session.is_some(), primed: token.version.primes_streams() };
         let one = if batch { None } else { messages.pop() };
@@ -126,6 +138,10 @@ impl Inner {
             return match self.dispatch(sender, message).await {
                 Reply::Accepted => Ok(empty(StatusCode::ACCEPTED)),
                 Reply::Now(answer) => Ok(json(StatusCode::OK, answer)),
+                Reply::Later(reader, call) if !takes_streams => {
+                    let answer = call.until(last_message(sender, reader)).await;
+                    Ok(json(StatusCode::OK, answer.ok_or_else(session_not_found)?))
+                }
                 Reply::Later(reader, call) => self.answer_of(sender, (reader, call), &options).await,
                 Reply::Refused(status, problem) => Err(error(status, &problem, None)),
             };
@@ -138,6 +154,10 @@ impl Inner {
                 Reply::Later(reader, _in_its_own_task) => later.push(reader),
                 Reply::Refused(_, problem) => now.push(problem.to_response(None)),
             }
+        }
+        if !takes_streams {
+            let answers = join_all(later.drain(..).map(|reader| last_message(sender, reader))).await;
+            now.extend(answers.into_iter().flatten().map(Line::into_bytes));
         }
         if later.is_empty() {
             return Ok(if now.is_empty() {
@@ -178,67 +198,6 @@ impl Inner {
             Err(_) => None,
         };
         Ok(streamed(events(self, reader, first, options)))
-    }
-
-    async fn initialize(
-        &self,
-        mut caller: CallerInfo,
-        id: &RequestId,
-        message: &Message,
-    ) -> Result<Answer, Answer> {
-        let busy = |problem: &RpcError| error(StatusCode::SERVICE_UNAVAILABLE, problem, Some(&id.raw));
-        if self.is_draining() {
-            return Err(busy(&RpcError::reason(Reason::Draining)));
-        }
-        let read =
-            message.params().ok_or("params has a duplicate member").and_then(|p| InitializeRequest::read(&p));
-        let asked = match read {
-            Ok(asked) => asked,
-            Err(why) => {
-                let problem = RpcError::new(code::INVALID_PARAMS, why);
-                return Ok(json(StatusCode::OK, problem.to_response(Some(&id.raw))));
-            }
-        };
-        let session = random_id().ok_or_else(|| busy(&RpcError::reason(Reason::Overloaded)))?;
-        caller.session = Some(session);
-        let check = || self.enforcement.check_session(&caller).map_err(|refused| session_refused(&refused));
-        check()?;
-        let permit = self.enforcement.acquire_session_permit(&caller).await;
-        let permit = permit.map_err(|refused| busy(&RpcError::refused(&refused)))?;
-        // INVARIANT: P4 (a revocation during the wait could not end this session, which did not exist yet)
-        check()?;
-        let issued_at_ms = self.enforcement.now_ms();
-        let token = TokenText {
-            session,
-            identity: caller.identity.clone(),
-            tenant: caller.tenant.clone(),
-            home: self.enforcement.node(),
-            version: asked.version,
-            capabilities: asked.capabilities,
-            issued_at_ms,
-            expires_at_ms: issued_at_ms.saturating_add(self.config.session_ms_max),
-        };
-        let text = self.token_key()?.seal(&token).map_err(|_| busy(&RpcError::reason(Reason::Overloaded)))?;
-        let opened = Session::new(
-            session,
-            caller.clone(),
-            asked.version,
-            asked.stated,
-            token.expires_at_ms,
-            permit,
-            &self.config,
-        );
-        self.sessions
-            .insert(opened, &self.config)
-            .map_err(|Full(max)| busy(&RpcError::overloaded("sessions", max)))?;
-        self.metrics.session_opened();
-        let version = asked.version.text();
-        self.enforcement.session_opened(&caller, &asked.client_name, &asked.client_version, version);
-        let mut answer = json(StatusCode::OK, response(&id.raw, initialize_result(asked.version)));
-        if let Ok(value) = HeaderValue::from_str(&text) {
-            answer.headers_mut().insert(SESSION, value);
-        }
-        Ok(answer)
     }
 
     /// Reads the whole body, within bounds of size and time.
@@ -287,6 +246,20 @@ impl Inner {
             return Err(bad(StatusCode::BAD_REQUEST, code::INVALID_REQUEST, &why));
         }
         Ok(Posted::Batch(parts.into_iter().map(|part| message(part.get())).collect::<Result<_, _>>()?))
+    }
+}
+
+/// Returns a call's answer for a client that takes no stream. What comes before it goes to the session's own stream.
+async fn last_message(sender: &Sender, mut reader: Reader) -> Option<Line> {
+    loop {
+        let event = reader.next().await?;
+        if event.last {
+            sender.session.iter().for_each(|session| session.forget_stream(reader.stream()));
+            return Some(event.message);
+        }
+        if let Some(session) = &sender.session {
+            session.stream.push(event.message);
+        }
     }
 }
 

@@ -10,8 +10,11 @@ use futures_util::future::BoxFuture;
 use http::Method;
 
 use crate::http::answer::{Answer, no_such_method};
+use crate::http::cors::{let_read, preflight};
+use crate::http::headers::accepts;
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::login::{METADATA, metadata};
+use crate::http::stream::as_stream;
 use crate::inner::Inner;
 
 pub(crate) fn router(inner: Arc<Inner>) -> Router {
@@ -64,11 +67,21 @@ fn read(request: Request, path_tenant: Option<String>) -> Incoming {
 }
 
 pub(crate) async fn handle(inner: Arc<Inner>, incoming: Incoming) -> Answer {
+    let page = inner.reading_page(&incoming);
+    let takes_json = accepts(&incoming.headers, &["application/json"]);
     let answered = match incoming.method {
+        Method::OPTIONS if page.is_some() => Ok(preflight(&incoming)),
         Method::POST => inner.post(incoming).await,
         Method::GET => Box::pin(inner.get(incoming)).await,
         Method::DELETE => Box::pin(inner.delete(incoming)).await,
         _ => Err(no_such_method()),
     };
-    answered.unwrap_or_else(|refusal| refusal)
+    let mut answer = match answered {
+        Ok(answer) if !takes_json => as_stream(answer),
+        Ok(answer) | Err(answer) => answer,
+    };
+    if let Some(origin) = page {
+        let_read(&mut answer, origin);
+    }
+    answer
 }

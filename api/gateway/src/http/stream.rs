@@ -107,6 +107,18 @@ pub(crate) fn streamed(events: Events) -> Answer {
     answer
 }
 
+/// Turns a message in JSON into a stream of one event, for a client that accepts nothing else.
+pub(crate) fn as_stream(mut answer: Answer) -> Answer {
+    if answer.status() != StatusCode::OK
+        || answer.headers().get(CONTENT_TYPE).is_none_or(|kind| kind != "application/json")
+    {
+        return answer;
+    }
+    answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/event-stream"));
+    let text = |text: &'static str| stream::iter([Ok(Bytes::from(text))]);
+    answer.map(|body| Body::from_stream(text("data: ").chain(body.into_data_stream()).chain(text("\n\n"))))
+}
+
 /// Returns the stream and sequence number of an event id.
 pub(crate) fn parse_event_id(text: &str) -> Option<(u64, u64)> {
     let (stream, seq) = text.split_once('-')?;

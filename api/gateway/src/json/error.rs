@@ -110,6 +110,21 @@ impl RpcError {
         )
     }
 
+    /// Creates the error for a call that outlasted the time in which its node had to stop.
+    pub(crate) fn node_leaving() -> Self {
+        Self::interrupted("node_leaving", "had to stop")
+    }
+
+    pub(crate) fn node_lost() -> Self {
+        Self::interrupted("node_lost", "was lost")
+    }
+
+    fn interrupted(code: &str, how: &str) -> Self {
+        let ask = "check whether the call has done its work before you repeat it; the session goes on";
+        Self::new(code::REFUSED, format!("a node of the gateway {how} during the call ({code}): {ask}"))
+            .with_data(json!({"code": code, "ask": ask}))
+    }
+
     pub(crate) fn no_such_method(method: &str) -> Self {
         let shown: String = method.chars().take(64).collect();
         Self::new(code::METHOD_NOT_FOUND, format!("method {shown:?} is not offered"))

@@ -91,6 +91,13 @@ impl Message {
         Ok(Self { kind, object })
     }
 
+    pub(crate) fn request_id(&self) -> Option<&RequestId> {
+        match &self.kind {
+            Kind::Request { id, .. } => Some(id),
+            Kind::Notification { .. } | Kind::Response { .. } => None,
+        }
+    }
+
     /// Returns the id of the request that this message cancels, if it is a cancellation.
     pub(crate) fn cancels(&self) -> Option<RequestId> {
         match &self.kind {

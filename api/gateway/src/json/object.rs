@@ -83,6 +83,10 @@ impl RawObject {
         }
     }
 
+    pub(crate) fn remove(&mut self, name: &str) {
+        self.members.retain(|member| &*member.name != name);
+    }
+
     pub(crate) fn with(mut self, name: &str, value: Box<RawValue>) -> Self {
         self.set(name, value);
         self

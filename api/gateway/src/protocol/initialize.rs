@@ -51,7 +51,7 @@ fn cut(mut text: String) -> String {
 
 /// Returns the result of `initialize`. It announces everything that the gateway may offer, because upstreams can be
 /// added during a session.
-pub(crate) fn initialize_result(version: Version) -> Box<RawValue> {
+pub(crate) fn initialize_result(version: Version, instructions: &str) -> Box<RawValue> {
     let capabilities = json!({
         "completions": {},
         "logging": {},
@@ -59,9 +59,12 @@ pub(crate) fn initialize_result(version: Version) -> Box<RawValue> {
         "resources": {"listChanged": true, "subscribe": true},
         "tools": {"listChanged": true},
     });
-    RawObject::default()
+    let mut result = RawObject::default()
         .with("protocolVersion", string(version.text()))
         .with("capabilities", raw(&capabilities))
-        .with("serverInfo", implementation())
-        .to_raw()
+        .with("serverInfo", implementation());
+    if !instructions.is_empty() {
+        result.set("instructions", string(instructions));
+    }
+    result.to_raw()
 }

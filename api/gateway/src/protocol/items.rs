@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use only1mcp_domain::ids::UpstreamId;
 use serde_json::value::RawValue;
-use tokio::time::Instant;
 
 use crate::config::Config;
 use crate::json::{RawObject, string};
@@ -13,7 +12,7 @@ use crate::protocol::{expose_name, expose_uri, schema};
 use crate::upstream::{Connection, UpstreamError};
 
 /// The most pages that are fetched for one list.
-const PAGES_MAX: usize = 200;
+pub(crate) const PAGES_MAX: usize = 200;
 /// The most left-out items of one list that are named. Of further ones only the number is reported.
 const NAMED_MAX: usize = 32;
 /// The longest name of a left-out item that is shown in full.
@@ -57,7 +56,8 @@ impl ListKind {
 
     /// Returns the notification that announces a changed list of this kind.
     pub(crate) fn changed_method(self) -> String {
-        format!("notifications/{}/list_changed", self.member())
+        let announced = if self == Self::Templates { Self::Resources } else { self };
+        format!("notifications/{}/list_changed", announced.member())
     }
 
     /// Returns the kinds of lists that have changed according to `notification`.
@@ -164,13 +164,12 @@ pub(crate) async fn fetch(
 ) -> Result<Arc<Listed>, UpstreamError> {
     if !connection.offers(kind) {
         let none = Arc::<Listed>::default();
-        connection.state.record_list(kind, &none);
+        connection.keep_list(kind, &none);
         return Ok(none);
     }
     if let Some(list) = connection.cached_list(kind, config) {
         return Ok(list);
     }
-    let asked_at = Instant::now();
     let (mut list, mut cursor, mut seen) = (Listed::default(), None::<String>, BTreeSet::new());
     let endless = UpstreamError::Protocol { why: "its list does not end" };
     loop {
@@ -201,8 +200,7 @@ pub(crate) async fn fetch(
     }
     list.shorten_left_out();
     let list = Arc::new(list);
-    connection.state.record_list(kind, &list);
-    connection.cache_list(kind, asked_at, list.clone());
+    connection.keep_list(kind, &list);
     Ok(list)
 }
 

@@ -11,6 +11,6 @@ mod version;
 
 pub(crate) use cursor::Cursor;
 pub(crate) use initialize::{InitializeRequest, initialize_result};
-pub(crate) use items::{ListKind, Listed, fetch};
+pub(crate) use items::{ListKind, Listed, PAGES_MAX, fetch};
 pub(crate) use names::{expose_name, expose_uri, split_name, split_uri};
 pub(crate) use version::{ClientCapabilities, Version};

@@ -1,6 +1,8 @@
 //! Protocol versions that clients may use, and clients' capabilities.
 
-use crate::json::RawObject;
+use serde_json::value::RawValue;
+
+use crate::json::{RawObject, raw};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Version {
@@ -53,11 +55,39 @@ impl Version {
 pub(crate) struct ClientCapabilities(u8);
 
 impl ClientCapabilities {
-    const NAMES: [(&'static str, u8); 3] = [("roots", 1), ("sampling", 2), ("elicitation", 4)];
+    /// Each capability and each of their parts, in the order of their bits.
+    const NAMES: [(&'static str, Option<&'static str>); 8] = [
+        ("roots", None),
+        ("sampling", None),
+        ("elicitation", None),
+        ("roots", Some("listChanged")),
+        ("sampling", Some("context")),
+        ("sampling", Some("tools")),
+        ("elicitation", Some("form")),
+        ("elicitation", Some("url")),
+    ];
 
     pub(crate) fn read(stated: &RawObject) -> Self {
-        let bits = Self::NAMES.iter().filter(|(name, _)| stated.get(name).is_some()).map(|(_, bit)| bit);
-        Self(bits.fold(0, |all, bit| all | bit))
+        let has = |(name, part): (&str, Option<&str>)| {
+            stated
+                .object(name)
+                .is_some_and(|one| part.is_none_or(|part| one.is_true(part) || one.object(part).is_some()))
+        };
+        Self(Self::NAMES.into_iter().rev().fold(0, |bits, named| bits << 1 | u8::from(has(named))))
+    }
+
+    /// Returns them as a client would state them.
+    pub(crate) fn stated(self) -> Box<RawValue> {
+        let mut stated = RawObject::default();
+        for (_, (name, part)) in Self::NAMES.into_iter().enumerate().filter(|(bit, _)| self.0 >> bit & 1 == 1)
+        {
+            let mut one = stated.object(name).unwrap_or_default();
+            if let Some(part) = part {
+                one.set(part, if part == "listChanged" { raw(&true) } else { RawObject::default().to_raw() });
+            }
+            stated.set(name, one.to_raw());
+        }
+        stated.to_raw()
     }
 
     pub(crate) fn bits(self) -> u8 {

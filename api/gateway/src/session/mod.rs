@@ -4,6 +4,7 @@ mod flight;
 mod log;
 mod registry;
 mod state;
+mod stateful;
 mod token;
 
 pub(crate) use flight::{EndReason, Flight, Flights, InUse};

@@ -1,7 +1,7 @@
 //! The table of sessions whose home is this node.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use only1mcp_domain::ids::{McpSessionId, PrincipalId, TenantId};
 
@@ -14,6 +14,8 @@ type Owner = (TenantId, PrincipalId);
 struct Table {
     sessions: HashMap<McpSessionId, Arc<Session>>,
     per_owner: HashMap<Owner, usize>,
+    /// Sessions that have another home now. Each ends with its last call here.
+    retired: HashMap<McpSessionId, Weak<Session>>,
 }
 
 /// This limit on sessions is reached.
@@ -28,8 +30,12 @@ fn owner(session: &Session) -> Owner {
 }
 
 impl Sessions {
-    pub(crate) fn insert(&self, session: Arc<Session>, config: &Config) -> Result<(), Full> {
+    /// Returns the session, or the one with its id that was there first.
+    pub(crate) fn insert(&self, session: Arc<Session>, config: &Config) -> Result<Arc<Session>, Full> {
         let mut table = self.lock();
+        if let Some(first) = table.sessions.get(&session.id) {
+            return Ok(first.clone());
+        }
         let of_owner = table.per_owner.get(&owner(&session)).copied().unwrap_or(0);
         let limits =
             [(table.sessions.len(), config.sessions_max), (of_owner, config.sessions_per_principal_max)];
@@ -37,8 +43,8 @@ impl Sessions {
             return Err(Full(max));
         }
         *table.per_owner.entry(owner(&session)).or_default() += 1;
-        table.sessions.insert(session.id, session);
-        Ok(())
+        table.sessions.insert(session.id, session.clone());
+        Ok(session)
     }
 
     pub(crate) fn get(&self, id: McpSessionId) -> Option<Arc<Session>> {
@@ -56,6 +62,25 @@ impl Sessions {
             }
         }
         Some(session)
+    }
+
+    pub(crate) fn retire(&self, id: McpSessionId) {
+        let Some(session) = self.get(id) else { return };
+        self.lock().retired.insert(id, Arc::downgrade(&session));
+        self.remove(id);
+        session.retire();
+    }
+
+    pub(crate) fn retired(&self, id: McpSessionId) -> Option<Arc<Session>> {
+        self.lock().retired.get(&id)?.upgrade()
+    }
+
+    pub(crate) fn all_retired(&self) -> Vec<Arc<Session>> {
+        self.lock().retired.values().filter_map(Weak::upgrade).collect()
+    }
+
+    pub(crate) fn forget_ended(&self) {
+        self.lock().retired.retain(|_, session| session.strong_count() > 0);
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<Session>> {

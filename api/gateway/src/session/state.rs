@@ -14,12 +14,13 @@ use tokio_util::sync::CancellationToken;
 use crate::config::Config;
 use crate::ports::{CallerInfo, SessionPermit};
 use crate::protocol::Version;
-use crate::session::{Bounds, EventLog};
+use crate::session::stateful::Stateful;
+use crate::session::{Bounds, EventLog, Reader, TokenText};
 use crate::upstream::{Connection, Slot, is_same_id};
 
 /// The most unanswered requests of upstreams to one session's client.
 pub(crate) const SERVER_REQUESTS_MAX: usize = 64;
-/// A request that is not answered within this time is dropped.
+/// A request outside a call that is not answered within this time is dropped.
 const SERVER_REQUEST_AGE_MAX: Duration = Duration::from_secs(3_600);
 
 /// A request of an upstream to the client: the connection that gets the answer, and the upstream's id for it.
@@ -41,6 +42,12 @@ impl ServerRequest {
     ) -> Self {
         Self { connection: Arc::downgrade(connection), id, progress_token, stream, at: Instant::now() }
     }
+
+    /// Whether the call with this stream may be waiting for the answer. A process does not say which of its calls asks.
+    pub(crate) fn concerns(&self, connection: &Arc<Connection>, stream: u64) -> bool {
+        std::ptr::eq(self.connection.as_ptr(), Arc::as_ptr(connection))
+            && self.stream.is_none_or(|own| own == stream)
+    }
 }
 
 #[derive(Default)]
@@ -59,6 +66,9 @@ pub(crate) struct Session {
     /// The client's capabilities as it stated them. Upstreams of this session receive the same.
     pub(crate) capabilities: Box<RawValue>,
     pub(crate) expires_at_ms: u64,
+    /// 0 at its first home. It is the upper half of the numbers of streams and requests, so no two homes give the same.
+    pub(crate) generation: u32,
+    pub(crate) stateful: Stateful,
     /// The stream for messages that belong to no request. The client reads it by GET.
     pub(crate) stream: Arc<EventLog>,
     pub(crate) closed: CancellationToken,
@@ -83,23 +93,25 @@ struct Notified {
 
 impl Session {
     pub(crate) fn new(
-        id: McpSessionId,
+        token: &TokenText,
         caller: CallerInfo,
-        version: Version,
         capabilities: Box<RawValue>,
-        expires_at_ms: u64,
+        generation: u32,
         permit: SessionPermit,
         config: &Config,
     ) -> Arc<Self> {
+        let first = u64::from(generation) << u32::BITS;
         Arc::new(Self {
-            id,
+            id: token.session,
             caller,
-            version,
+            version: token.version,
             capabilities,
-            expires_at_ms,
-            stream: EventLog::new(0, Bounds::of_session(config)),
+            expires_at_ms: token.expires_at_ms,
+            generation,
+            stateful: Stateful::default(),
+            stream: EventLog::new(first, Bounds::of_session(config)),
             closed: CancellationToken::new(),
-            next: AtomicU64::new(1),
+            next: AtomicU64::new(first + 1),
             policy_version: AtomicU64::new(1),
             lists_changed: AtomicBool::new(false),
             used: Mutex::new(Instant::now()),
@@ -162,11 +174,17 @@ impl Session {
         log
     }
 
-    pub(crate) fn stream(&self, number: u64) -> Option<Arc<EventLog>> {
-        if number == 0 {
-            return Some(self.stream.clone());
+    /// Returns a reader after the event `seen` of a stream. That of the session at an earlier home goes on with this one's.
+    pub(crate) fn resume(&self, number: u64, seen: u64) -> Option<Reader> {
+        if number.trailing_zeros() >= u32::BITS {
+            return Some(self.stream.reader(self.has_given(number).then_some(seen)));
         }
-        self.lock().streams.iter().find(|log| log.stream == number).cloned()
+        self.lock().streams.iter().find(|log| log.stream == number).map(|log| log.reader(Some(seen)))
+    }
+
+    /// Whether the number of a stream or request is from this home.
+    pub(crate) fn has_given(&self, number: u64) -> bool {
+        number >> u32::BITS == u64::from(self.generation)
     }
 
     /// Removes a stream whose answer was sent as plain JSON, so there is nothing to resume.
@@ -214,15 +232,23 @@ impl Session {
     /// Stores an upstream's request to the client and returns its number. `None` if there are too many.
     pub(crate) fn add_server_request(&self, make: impl FnOnce() -> ServerRequest) -> Option<u64> {
         let mut parts = self.lock();
-        parts
-            .server_requests
-            .retain(|_, server_request| server_request.at.elapsed() < SERVER_REQUEST_AGE_MAX);
+        parts.server_requests.retain(|_, server_request| {
+            server_request.stream.is_some() || server_request.at.elapsed() < SERVER_REQUEST_AGE_MAX
+        });
         if parts.server_requests.len() >= SERVER_REQUESTS_MAX {
             return None;
         }
         let number = self.next.fetch_add(1, Ordering::Relaxed);
         parts.server_requests.insert(number, make());
         Some(number)
+    }
+
+    /// Numbers rise, so a question that was there before the call does not count.
+    pub(crate) fn has_open_question(&self, connection: &Arc<Connection>, stream: u64) -> bool {
+        self.lock()
+            .server_requests
+            .range(stream..)
+            .any(|(_, server_request)| server_request.concerns(connection, stream))
     }
 
     pub(crate) fn take_server_request(&self, number: u64) -> Option<ServerRequest> {
@@ -262,7 +288,7 @@ impl Session {
     /// Ends streams and connections. The tasks that own processes kill and reap them.
     pub(crate) fn close(&self) {
         self.closed.cancel();
-        self.stream.finish();
+        self.retire();
         let mut parts = self.lock();
         for (_, slot) in parts.slots.drain() {
             slot.close();
@@ -271,7 +297,11 @@ impl Session {
             log.finish();
         }
         parts.server_requests.clear();
-        drop(parts);
+    }
+
+    /// Gives up what the session's next home needs: the client's stream and the permit.
+    pub(super) fn retire(&self) {
+        self.stream.finish();
         drop(self.permit.lock().unwrap_or_else(PoisonError::into_inner).take());
     }
 

@@ -32,6 +32,12 @@ pub(crate) enum UpstreamError {
     Ended { how: String },
     #[error("ended its session (HTTP {status})")]
     SessionLost { status: u16 },
+    #[error("has lost what it held for this session; connect again to begin anew with it")]
+    StateLost,
+    #[error("needs input that the client did not give")]
+    NoInput,
+    #[error("has as many subscriptions of this session as it may; end one first")]
+    TooManySubscriptions,
     #[error("needs a connection for each session, and this request belongs to no session")]
     NoSession,
     #[error("did not answer in time")]
@@ -57,6 +63,9 @@ impl UpstreamError {
             | Self::NotMcp { .. }
             | Self::TooLarge { .. }
             | Self::SessionLost { .. }
+            | Self::StateLost
+            | Self::NoInput
+            | Self::TooManySubscriptions
             | Self::NoSession
             | Self::TimedOut
             | Self::Version { .. }

@@ -9,8 +9,9 @@ use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, Fuse, FusedFuture as _};
 use tokio::sync::mpsc;
 
-use crate::json::Message;
-use crate::upstream::UpstreamError;
+use crate::json::{Kind, Message};
+use crate::upstream::modern::SUBSCRIPTION_ID;
+use crate::upstream::{UpstreamError, number_of};
 
 /// The most messages of one exchange that wait to be read.
 const INBOUND_MAX: usize = 256;
@@ -51,6 +52,30 @@ impl Inbox {
 }
 
 impl Exchange {
+    /// An exchange that `run` makes of others. It leaves what comes before its answer in the inbox.
+    pub(super) fn of<F>(run: impl FnOnce(Arc<Inbox>) -> F) -> Self
+    where
+        F: Future<Output = Result<Message, UpstreamError>> + Send + 'static,
+    {
+        let inbox = Arc::<Inbox>::default();
+        let to = inbox.clone();
+        let post =
+            run(inbox.clone()).map(move |end| to.put(end.map_or_else(Inbound::Failed, Inbound::Answer)));
+        Self::Posted { post: post.boxed().fuse(), inbox }
+    }
+
+    /// Waits for the answer and passes the messages before it on.
+    pub(super) async fn pass_on(&mut self, to: &Inbox) -> Result<Message, UpstreamError> {
+        loop {
+            match self.next().await {
+                Inbound::Interim(message) => to.put(Inbound::Interim(message)),
+                Inbound::Answer(message) => return Ok(message),
+                Inbound::Failed(error) => return Err(error),
+            }
+            to.emptied().await;
+        }
+    }
+
     pub(crate) async fn next(&mut self) -> Inbound {
         let next = poll_fn(|context| match self {
             Self::Pending { received, .. } => received.poll_recv(context),
@@ -64,7 +89,7 @@ impl Exchange {
     }
 
     /// Waits for the answer and ignores the messages before it.
-    pub(crate) async fn answer(mut self) -> Result<Message, UpstreamError> {
+    pub(crate) async fn answer(&mut self) -> Result<Message, UpstreamError> {
         loop {
             match self.next().await {
                 Inbound::Interim(_) => {}
@@ -137,5 +162,32 @@ impl Pending {
 impl Drop for PendingGuard {
     fn drop(&mut self) {
         self.pending.with(|table| table.waiting.remove(&self.id));
+    }
+}
+
+/// Passes a message to its exchange: answers by id, progress by its token, which is the request's id. A subscription's
+/// messages name its request too. All others are unsolicited.
+pub(super) fn route(message: Message, pending: &Pending, unsolicited: &mpsc::Sender<Message>) {
+    let exchange = match &message.kind {
+        Kind::Response { id } => {
+            if let Some(id) = id.as_ref().and_then(|id| number_of(&id.raw)) {
+                pending.deliver(id, Inbound::Answer(message));
+            }
+            return;
+        }
+        Kind::Notification { method } if method == "notifications/progress" => {
+            message.params().and_then(|params| params.get("progressToken").and_then(number_of))
+        }
+        Kind::Notification { .. } => message
+            .params()
+            .and_then(|params| params.object("_meta")?.get(SUBSCRIPTION_ID).and_then(number_of)),
+        Kind::Request { .. } => None,
+    };
+    let taken = match exchange {
+        Some(id) => pending.deliver(id, Inbound::Interim(message)),
+        None => unsolicited.try_send(message).is_ok(),
+    };
+    if !taken {
+        tracing::debug!("dropped a message of an upstream: no request waits for it, or its queue is full");
     }
 }

@@ -1,10 +1,13 @@
 //! The handshake with an upstream: the parameters of `initialize`, and the capabilities in its answer.
 
+use std::sync::Arc;
+
 use serde_json::value::RawValue;
 
 use crate::call::Method;
 use crate::json::{Message, RawObject, raw, string};
 use crate::upstream::UpstreamError;
+use crate::upstream::known::Known;
 
 /// Supported protocol versions of upstreams. Their messages are alike in everything that the gateway reads.
 const VERSIONS: [&str; 4] = ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"];
@@ -14,6 +17,8 @@ const VERSIONS: [&str; 4] = ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-
 pub(crate) struct InitializeParams {
     pub(crate) version: &'static str,
     pub(crate) capabilities: Box<RawValue>,
+    /// Where the answers to such a client are kept.
+    pub(crate) known: Arc<Known>,
 }
 
 impl InitializeParams {
@@ -35,6 +40,7 @@ pub(crate) fn implementation() -> Box<RawValue> {
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Offers {
     pub(crate) version: String,
+    pub(super) instructions: String,
     pub(crate) tools: bool,
     pub(crate) prompts: bool,
     pub(crate) resources: bool,
@@ -54,12 +60,18 @@ impl Offers {
         if !VERSIONS.contains(&version.as_str()) {
             return Err(UpstreamError::Version { version: version.chars().take(32).collect() });
         }
-        let can = result.object("capabilities").ok_or(broken)?;
+        Self::of(version, &result).ok_or(broken)
+    }
+
+    /// Reads the result of `initialize` or `server/discover`.
+    pub(super) fn of(version: String, result: &RawObject) -> Option<Self> {
+        let can = result.object("capabilities")?;
         let announces = |name: &str| can.object(name).is_some_and(|one| one.is_true("listChanged"));
         // The oldest version supports completions, but has no capability of that name.
         let completions = version == VERSIONS[0] || can.get("completions").is_some();
-        Ok(Self {
+        Some(Self {
             version,
+            instructions: result.text("instructions").unwrap_or_default(),
             tools: can.get("tools").is_some(),
             prompts: can.get("prompts").is_some(),
             resources: can.get("resources").is_some(),

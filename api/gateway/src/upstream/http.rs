@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use http::HeaderMap;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -18,10 +19,11 @@ use crate::upstream::{Exchange, Inbound, UpstreamError};
 /// The longest time for notifying the upstream of the session's end.
 const DELETE_WITHIN: Duration = Duration::from_secs(2);
 /// The longest time in which an upstream must take a notification.
-const NOTIFY_WITHIN: Duration = Duration::from_secs(10);
+pub(super) const NOTIFY_WITHIN: Duration = Duration::from_secs(10);
 
+#[derive(Clone)]
 pub(crate) struct HttpLink {
-    wire: Arc<Wire>,
+    pub(super) wire: Arc<Wire>,
     tasks: TaskTracker,
     closed: CancellationToken,
 }
@@ -31,7 +33,7 @@ impl HttpLink {
         Self { wire: Arc::new(wire), tasks, closed }
     }
 
-    pub(crate) fn exchange(&self, id: u64, body: Line) -> Exchange {
+    pub(crate) fn exchange(&self, id: u64, body: Line, headers: HeaderMap) -> Exchange {
         let inbox = Arc::<Inbox>::default();
         let (wire, closed, to) = (self.wire.clone(), self.closed.clone(), inbox.clone());
         let post = async move {
@@ -41,7 +43,7 @@ impl HttpLink {
             let end = tokio::select! {
                 // An answer that has arrived counts, even if the link was closed meanwhile.
                 biased;
-                end = post(&wire, id, body, &to) => end,
+                end = post(&wire, id, body, headers, &to) => end,
                 () = closed.cancelled() => Err(UpstreamError::Closed),
             };
             if let Err(error) = end {

@@ -1,21 +1,29 @@
 //! MCP servers behind the gateway: connections that carry raw messages, and the slots that keep and reopen them.
 
+mod backoff;
 mod client;
 mod connection;
 mod error;
 mod exchange;
+#[cfg(test)]
+mod fuzz_tests;
 mod handshake;
 mod http;
 mod id_scanner;
 mod ids;
+mod known;
 mod lines;
+mod link;
 mod listen;
+mod modern;
 mod post;
 mod program;
 mod redirect;
 mod session_check;
 mod slot;
+mod spare;
 mod sse;
+mod sse_link;
 mod state;
 mod stderr;
 mod stdio;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use hyper::Response;
 use hyper::body::Incoming;
 
@@ -27,8 +27,14 @@ const KIND_CHARS_MAX: usize = 64;
 
 /// Sends the request and forwards all messages for it to `to`, the answer last.
 /// Errors: there is no answer. After `SessionLost` the request may be sent again, because the upstream has not read it.
-pub(super) async fn post(wire: &Wire, id: u64, body: Line, to: &Inbox) -> Result<(), UpstreamError> {
-    let response = wire.post(body).await?;
+pub(super) async fn post(
+    wire: &Wire,
+    id: u64,
+    body: Line,
+    headers: HeaderMap,
+    to: &Inbox,
+) -> Result<(), UpstreamError> {
+    let response = wire.post_with(body, headers).await?;
     let status = response.status();
     if !status.is_success() {
         let error = status_error(&response);

@@ -2,7 +2,7 @@
 //! session and upstream, or one per node for a shared upstream.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
 use futures_util::FutureExt as _;
@@ -11,13 +11,16 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
+use crate::call::Silence;
 use crate::json::Message;
+use crate::listing::Listings;
 use crate::ports::AdmittedCall;
 use crate::session::{EventLog, Session};
+use crate::upstream::backoff::Backoff;
 use crate::upstream::{Connection, InitializeParams, Parts, UpstreamError, UpstreamState};
 
 /// The most resources to which one session may subscribe at one upstream.
-const SUBSCRIPTIONS_MAX: usize = 256;
+pub(super) const SUBSCRIPTIONS_MAX: usize = 256;
 
 /// A call that runs on the slot's connection. Messages that it causes are held back until its admission is sealed.
 #[derive(Clone)]
@@ -28,6 +31,7 @@ pub(crate) struct ActiveCall {
     pub(crate) request: u64,
     /// The client's own progress token.
     pub(crate) progress: Option<Box<RawValue>>,
+    pub(crate) silence: Silence,
 }
 
 type Opening = Shared<BoxFuture<'static, Result<Arc<Connection>, UpstreamError>>>;
@@ -49,8 +53,8 @@ pub(crate) struct Slot {
     /// it over.
     owner: OnceLock<Weak<Session>>,
     connection_state: Mutex<ConnectionState>,
-    /// A client got a list without this upstream's items, because the connection was not open yet.
-    is_list_missed: AtomicBool,
+    backoff: Mutex<Backoff>,
+    pub(crate) listings: Listings,
     active: Mutex<BTreeMap<u64, ActiveCall>>,
     /// The number of calls so far, over all connections of the slot.
     entered: AtomicU64,
@@ -61,17 +65,18 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
-    pub(crate) fn new(state: Arc<UpstreamState>) -> Arc<Self> {
+    pub(crate) fn new(state: Arc<UpstreamState>, stop: &CancellationToken) -> Arc<Self> {
         Arc::new(Self {
             state,
             owner: OnceLock::new(),
             connection_state: Mutex::default(),
-            is_list_missed: AtomicBool::new(false),
+            backoff: Mutex::default(),
+            listings: Listings::default(),
             active: Mutex::default(),
             entered: AtomicU64::new(0),
             admitted_version: AtomicU64::new(0),
             subscriptions: Mutex::default(),
-            closed: CancellationToken::new(),
+            closed: stop.child_token(),
         })
     }
 
@@ -104,7 +109,7 @@ impl Slot {
                     if self.closed.is_cancelled() {
                         return Err(UpstreamError::Closed);
                     }
-                    self.state.check_backoff()?;
+                    lock(&self.backoff).check()?;
                     let opening = self.open(parts.clone(), initialize.clone(), opened).boxed().shared();
                     parts.tasks.spawn(opening.clone());
                     *connection_state = ConnectionState::Opening(opening.clone());
@@ -135,6 +140,7 @@ impl Slot {
                 Err(error) => state.handshake_failed(error),
             }
             let slot = slot.upgrade().ok_or(UpstreamError::Closed)?;
+            lock(&slot.backoff).record(made.as_ref().err());
             match made {
                 Ok((connection, unsolicited)) => {
                     *lock(&slot.connection_state) = ConnectionState::Open(connection.clone());
@@ -160,19 +166,6 @@ impl Slot {
     /// Whether there is an open connection, even if the upstream has lost its session.
     pub(crate) fn is_connected(&self) -> bool {
         matches!(&*lock(&self.connection_state), ConnectionState::Open(connection) if !connection.is_closed())
-    }
-
-    /// Records that a list was returned without this upstream's items, if the connection is still being opened, and
-    /// returns whether it is. The client is notified once the connection is open, see [`Self::take_list_missed`].
-    pub(crate) fn mark_list_missed(&self) -> bool {
-        let connection_state = lock(&self.connection_state);
-        let is_opening = matches!(&*connection_state, ConnectionState::Opening(_));
-        self.is_list_missed.fetch_or(is_opening, Ordering::AcqRel);
-        is_opening
-    }
-
-    pub(crate) fn take_list_missed(&self) -> bool {
-        self.is_list_missed.swap(false, Ordering::AcqRel)
     }
 
     pub(crate) fn enter(self: &Arc<Self>, active: ActiveCall) -> ActiveCallGuard {

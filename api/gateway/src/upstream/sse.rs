@@ -2,6 +2,9 @@
 
 use bytes::{Buf, Bytes, BytesMut};
 
+/// The names of the events that carry messages.
+pub(super) const MESSAGES: &[&str] = &["", "message"];
+
 /// One event, with its data lines joined.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct SseEvent {
@@ -14,10 +17,10 @@ pub(crate) struct SseEvent {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct TooLarge;
 
-/// A parser of server-sent events. The data of events with another name than `message` is ignored, because MCP uses no
-/// others.
+/// A parser of server-sent events. The data of events with other names than the wanted ones is ignored.
 /// Source: HTML Living Standard, "Server-sent events", parsing.
 pub(crate) struct SseParser {
+    pub(super) wanted: &'static [&'static str],
     buffer: BytesMut,
     /// The number of bytes at the start of `buffer` that are known to hold no line end.
     scanned: usize,
@@ -25,8 +28,8 @@ pub(crate) struct SseParser {
     after_cr: bool,
     first_line: bool,
     current: SseEvent,
-    /// The current event has another name than `message`.
-    is_foreign: bool,
+    /// The name of the current event.
+    name: String,
     /// The current event is too long, and the rest of it is skipped.
     is_passed_over: bool,
     event_bytes: usize,
@@ -41,7 +44,8 @@ impl SseParser {
             after_cr: false,
             first_line: true,
             current: SseEvent::default(),
-            is_foreign: false,
+            name: String::new(),
+            wanted: MESSAGES,
             is_passed_over: false,
             event_bytes: 0,
             event_bytes_max,
@@ -58,7 +62,7 @@ impl SseParser {
             if line.is_empty() {
                 self.event_bytes = 0;
                 let mut event = std::mem::take(&mut self.current);
-                if std::mem::take(&mut self.is_foreign) {
+                if !self.wanted.contains(&std::mem::take(&mut self.name).as_str()) {
                     event.data = None;
                 }
                 if !std::mem::take(&mut self.is_passed_over) && event != SseEvent::default() {
@@ -128,7 +132,7 @@ impl SseParser {
             "retry" if value.bytes().all(|digit| digit.is_ascii_digit()) => {
                 self.current.retry_ms = value.parse().ok().or(self.current.retry_ms);
             }
-            "event" => self.is_foreign = !matches!(value, "" | "message"),
+            "event" => value.clone_into(&mut self.name),
             // Comments and unknown fields carry nothing for MCP.
             _ => {}
         }

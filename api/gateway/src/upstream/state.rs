@@ -1,8 +1,6 @@
-//! The state of an upstream on this node, common to all sessions: health, backoff, calls in flight, and the size of its
-//! lists.
+//! The state of an upstream on this node, common to all sessions: health, calls in flight, and what is known of it.
 //!
-//! Its health depends on handshakes and transport failures, never on the answer to one request. Only failed handshakes
-//! delay new connections, so that one caller's requests cannot keep the others away.
+//! Its health depends on handshakes and transport failures, never on the answer to one request.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,12 +14,9 @@ use tokio::time::{Instant, timeout};
 
 use crate::protocol::{ListKind, Listed};
 use crate::upstream::UpstreamError;
+use crate::upstream::known::Audiences;
+use crate::upstream::spare::Spare;
 
-const BACKOFF_MIN: Duration = Duration::from_millis(250);
-/// The longest delay, and so the longest time after an outage until the upstream is used again.
-const BACKOFF_MAX: Duration = Duration::from_secs(10);
-/// The longest delay that an upstream may ask for.
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
 /// The most permits that the semaphore is created with.
 const CONCURRENCY_MAX: usize = 100_000;
 
@@ -56,10 +51,6 @@ pub struct UpstreamHealth {
 struct State {
     health: Health,
     since: Instant,
-    /// The number of failed handshakes since the last successful one.
-    refusals: u32,
-    /// The time before which no handshake is tried, and the error of the last one.
-    retry: Option<(Instant, String)>,
     /// The exposed names in its last list.
     tools: Option<Arc<[String]>>,
     left_out: BTreeMap<ListKind, Vec<String>>,
@@ -67,6 +58,8 @@ struct State {
 
 pub(crate) struct UpstreamState {
     pub(crate) upstream: Arc<Upstream>,
+    pub(crate) known: Audiences,
+    pub(super) spare: Spare,
     permits: Arc<Semaphore>,
     places: usize,
     state: Mutex<State>,
@@ -81,13 +74,19 @@ impl UpstreamState {
         let state = Mutex::new(State {
             health: Health::Unknown,
             since: Instant::now(),
-            refusals: 0,
-            retry: None,
             tools: None,
             left_out: BTreeMap::new(),
         });
         let (permits, misreports_lost_sessions) = (Arc::new(Semaphore::new(places)), AtomicBool::new(false));
-        Arc::new(Self { upstream, permits, places, state, misreports_lost_sessions })
+        Arc::new(Self {
+            upstream,
+            known: Audiences::default(),
+            spare: Spare::default(),
+            permits,
+            places,
+            state,
+            misreports_lost_sessions,
+        })
     }
 
     /// Takes a permit for one call. `None` if none became free within `wait`.
@@ -95,43 +94,16 @@ impl UpstreamState {
         timeout(wait, self.permits.clone().acquire_owned()).await.ok()?.ok()
     }
 
-    /// Checks whether a handshake may be tried.
-    /// Errors: `BackingOff` until the delay after the last failed handshake is over.
-    pub(crate) fn check_backoff(&self) -> Result<(), UpstreamError> {
-        let state = self.lock();
-        let Some((at, last)) = &state.retry else { return Ok(()) };
-        let left = at.saturating_duration_since(Instant::now());
-        if left.is_zero() {
-            return Ok(());
-        }
-        let retry_ms = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
-        Err(UpstreamError::BackingOff { retry_ms, last: last.clone() })
-    }
-
     /// Records that a handshake or a request was answered.
     pub(crate) fn succeeded(&self) {
         let mut state = self.lock();
-        (state.refusals, state.retry) = (0, None);
         if state.health != Health::Ok {
             (state.health, state.since) = (Health::Ok, Instant::now());
         }
     }
 
-    /// Records a failed handshake. After the first failure the next attempt may follow immediately, or when the
-    /// upstream asked for it. After each further one the delay grows.
     pub(crate) fn handshake_failed(&self, error: &UpstreamError) {
-        let mut state = self.lock();
-        let before = state.refusals;
-        state.refusals = before.saturating_add(1);
-        let doubled = 1u32.checked_shl(before.saturating_sub(1)).unwrap_or(u32::MAX);
-        let own = if before == 0 { Duration::ZERO } else { BACKOFF_MIN.saturating_mul(doubled) };
-        let asked = match error {
-            UpstreamError::Status { retry_after: Some(asked), .. } => *asked,
-            _ => Duration::ZERO,
-        };
-        state.retry =
-            Some((Instant::now() + own.min(BACKOFF_MAX).max(asked.min(RETRY_AFTER_MAX)), error.to_string()));
-        state.fail(error);
+        self.lock().fail(error);
     }
 
     /// Records a failed request. Only transport failures affect the upstream's health.
@@ -224,6 +196,7 @@ pub(crate) mod tests {
             disabled_tools: Vec::new(),
             concurrency_max: 1,
             call_timeout_ms: 1_000,
+            handling: Default::default(),
             created_at: TimestampMs(0),
             updated_at: TimestampMs(0),
         }
@@ -233,41 +206,18 @@ pub(crate) mod tests {
         UpstreamState::new(Arc::new(upstream(Transport::Http { url: "http://127.0.0.1/".to_owned() })))
     }
 
-    fn status(status: u16, retry_after: Option<u64>) -> UpstreamError {
-        UpstreamError::Status { status, retry_after: retry_after.map(Duration::from_secs) }
+    fn status(status: u16) -> UpstreamError {
+        UpstreamError::Status { status, retry_after: None }
     }
 
     #[test]
-    fn failed_requests_never_delay_new_connections() {
+    fn only_outages_count_as_failures() {
         let state = state();
         for _ in 0..20 {
-            state.request_failed(&status(503, None));
-            state.request_failed(&status(400, None));
+            state.request_failed(&status(503));
+            state.request_failed(&status(400));
         }
-        assert!(state.check_backoff().is_ok());
         let health = state.report(0).health;
         assert_eq!(health, Health::Failing { error: "answered HTTP 503".to_owned(), failures: 20 });
-    }
-
-    #[test]
-    fn failed_handshakes_delay_the_next_within_bounds() {
-        let state = state();
-        state.handshake_failed(&status(500, None));
-        assert!(state.check_backoff().is_ok(), "the first is tried again at once");
-        let wait = |state: &UpstreamState| match state.check_backoff() {
-            Err(UpstreamError::BackingOff { retry_ms, last }) => (retry_ms, last),
-            other => panic!("{other:?}"),
-        };
-        for _ in 0..40 {
-            state.handshake_failed(&status(500, None));
-        }
-        let (retry_ms, last) = wait(&state);
-        assert!((5_000..=10_000).contains(&retry_ms) && last == "answered HTTP 500", "{retry_ms} {last}");
-        state.succeeded();
-        assert!(state.check_backoff().is_ok());
-        state.handshake_failed(&status(503, Some(20)));
-        assert!((10_001..=20_000).contains(&wait(&state).0), "as long as it asked for");
-        state.handshake_failed(&status(503, Some(100_000)));
-        assert!((20_001..=30_000).contains(&wait(&state).0), "but not for ever");
     }
 }

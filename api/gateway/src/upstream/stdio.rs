@@ -13,11 +13,10 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::json::{self, Kind, Message, RawObject};
+use crate::json::{self, Message, RawObject};
 use crate::ports::Confinement;
-use crate::upstream::exchange::Pending;
+use crate::upstream::exchange::{Pending, route};
 use crate::upstream::id_scanner::IdScanner;
-use crate::upstream::ids::number_of;
 use crate::upstream::lines::{Line, Lines};
 use crate::upstream::stderr::StderrLog;
 use crate::upstream::wire::parse_messages;
@@ -26,6 +25,7 @@ use crate::upstream::{Exchange, Inbound, UpstreamError, program};
 /// The most messages that wait for the child to read them.
 const OUTBOUND_MAX: usize = 64;
 
+#[derive(Clone)]
 pub(crate) struct StdioLink {
     outbound: mpsc::Sender<json::Line>,
     pending: Pending,
@@ -177,29 +177,5 @@ async fn read(stdout: impl AsyncRead + Unpin, pending: &Pending, options: &Stdio
         if let Some(id) = answered_id {
             pending.deliver(id, Inbound::Failed(error));
         }
-    }
-}
-
-/// Passes a message to its exchange: answers by id, progress by its token, which is the request's id. All other
-/// messages name no request and are unsolicited.
-fn route(message: Message, pending: &Pending, unsolicited: &mpsc::Sender<Message>) {
-    let exchange = match &message.kind {
-        Kind::Response { id } => {
-            if let Some(id) = id.as_ref().and_then(|id| number_of(&id.raw)) {
-                pending.deliver(id, Inbound::Answer(message));
-            }
-            return;
-        }
-        Kind::Notification { method } if method == "notifications/progress" => {
-            message.params().and_then(|params| params.get("progressToken").and_then(number_of))
-        }
-        Kind::Notification { .. } | Kind::Request { .. } => None,
-    };
-    let taken = match exchange {
-        Some(id) => pending.deliver(id, Inbound::Interim(message)),
-        None => unsolicited.try_send(message).is_ok(),
-    };
-    if !taken {
-        tracing::debug!("dropped a message of an upstream: no request waits for it, or its queue is full");
     }
 }

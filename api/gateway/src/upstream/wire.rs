@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytestring::ByteString;
 use futures_util::FutureExt as _;
-use http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, RETRY_AFTER};
-use http::{Method, Request, Response, Uri};
+use http::header::{ACCEPT, CONTENT_TYPE, HOST, HeaderMap, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
+use http::{Method, Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use only1mcp_domain::model::HeaderSecret;
@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::json::{BadMessage, Line, Message};
 use crate::upstream::redirect::{self, REDIRECTS_MAX};
-use crate::upstream::sse::{SseEvent, SseParser};
+use crate::upstream::sse::{MESSAGES, SseEvent, SseParser};
 use crate::upstream::{HttpClient, UpstreamError, UpstreamState};
 
 pub(crate) const SESSION: HeaderName = HeaderName::from_static("mcp-session-id");
@@ -76,6 +76,31 @@ impl Wire {
     }
 
     pub(crate) async fn post(&self, body: Line) -> Result<Response<Incoming>, UpstreamError> {
+        self.post_with(body, HeaderMap::new()).await
+    }
+
+    /// Returns the wire to the address that an upstream has named for messages.
+    /// Errors: it has another origin, which must not get the headers.
+    pub(super) fn to_endpoint(&self, endpoint: &str) -> Result<Self, UpstreamError> {
+        let location = HeaderMap::from_iter(endpoint.parse().ok().map(|value| (LOCATION, value)));
+        let uri = redirect::next(&self.uri, StatusCode::TEMPORARY_REDIRECT, &location).ok().flatten();
+        let uri =
+            uri.ok_or(UpstreamError::Protocol { why: "its endpoint for messages is not at its own origin" })?;
+        Self::new(
+            self.client.clone(),
+            &uri.to_string(),
+            &self.state.upstream.headers,
+            self.state.clone(),
+            self.message_bytes_max,
+        )
+    }
+
+    /// Posts with `more` headers. The upstream's configured ones win.
+    pub(super) async fn post_with(
+        &self,
+        body: Line,
+        mut more: HeaderMap,
+    ) -> Result<Response<Incoming>, UpstreamError> {
         let build = || {
             let accept = HeaderValue::from_static("application/json, text/event-stream");
             self.headers(&[(ACCEPT, accept), (CONTENT_TYPE, HeaderValue::from_static("application/json"))])
@@ -85,7 +110,10 @@ impl Wire {
             Some(kept) => kept.get_or_init(build),
             None => &build(),
         };
-        self.send(Method::POST, body, headers).await
+        if !more.is_empty() {
+            more.extend(headers.clone());
+        }
+        self.send(Method::POST, body, if more.is_empty() { headers } else { &more }).await
     }
 
     pub(crate) async fn get(&self, last_event_id: Option<&str>) -> Result<Response<Incoming>, UpstreamError> {
@@ -200,6 +228,17 @@ pub(crate) struct Events {
 impl Events {
     pub(crate) fn new(response: Response<Incoming>, bytes_max: usize) -> Self {
         Self { body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
+    }
+
+    /// Returns the address with which a stream of HTTP+SSE begins.
+    pub(super) async fn endpoint(&mut self) -> Option<String> {
+        self.parser.wanted = &["endpoint"];
+        loop {
+            if let Some(endpoint) = self.next().await.ok()??.data {
+                self.parser.wanted = MESSAGES;
+                return Some(endpoint);
+            }
+        }
     }
 
     /// Reads the end of the stream after its answer, because a connection is used again only then.

@@ -74,7 +74,7 @@ async fn origins_and_media_types_are_checked() {
     }
     assert_eq!(with("content-type", "text/plain").post(&ping).await.status, 415);
     assert_eq!(with("content-type", "application/json; charset=utf-8").post(&ping).await.status, 200);
-    assert_eq!(with("accept", "application/json").post(&ping).await.status, 406);
+    assert_eq!(with("accept", "text/html").post(&ping).await.status, 406);
     assert_eq!(with("accept", "application/json").get().await.status, 406);
     assert_eq!(with("accept", "*/*").post(&ping).await.status, 200);
     assert_eq!(with("x-only1mcp-project", "no spaces").post(&ping).await.status, 400);

@@ -59,6 +59,7 @@ pub struct Fake {
     /// The permits for sessions.
     pub permits: Arc<Semaphore>,
     pub now_ms: AtomicU64,
+    pub is_cut_off: Mutex<bool>,
     pub effects: broadcast::Sender<Effect>,
 }
 
@@ -87,6 +88,7 @@ impl Fake {
             queued: watch::Sender::new(false),
             waiting_admissions: Arc::default(),
             permits: Arc::new(Semaphore::new(1_000)),
+            is_cut_off: Mutex::default(),
             now_ms: AtomicU64::new(1_700_000_000_000),
             effects: broadcast::Sender::new(64),
         })
@@ -368,6 +370,22 @@ impl Enforcement for Fake {
         self.opened.lock().unwrap().push((client.to_owned(), version.to_owned()));
     }
 
+    fn serves(&self, _: &TenantId) -> bool {
+        self.sessions_refused.lock().unwrap().is_none()
+    }
+
+    fn may_call(&self, _: &CallerInfo, item: &str) -> bool {
+        !self.denied.lock().unwrap().contains(item)
+    }
+
+    fn catch_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { !*self.is_cut_off.lock().unwrap() })
+    }
+
+    fn warm_upstreams(&self) -> Vec<Arc<Upstream>> {
+        self.upstreams.lock().unwrap().iter().filter(|upstream| upstream.handling.warm).cloned().collect()
+    }
+
     fn session_key(&self) -> Option<[u8; 32]> {
         Some([5; 32])
     }
@@ -390,6 +408,10 @@ impl HomeNodes for Homes {
         let mut others: Vec<NodeId> = self.0.lock().unwrap().keys().copied().collect();
         others.sort();
         others
+    }
+
+    fn in_region_of(&self, _: NodeId) -> Vec<NodeId> {
+        (1..=3).map(NodeId).collect()
     }
 
     fn forward(

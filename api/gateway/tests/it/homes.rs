@@ -1,4 +1,4 @@
-//! Tests with several nodes: requests that run on any node, requests that need the session's home, and a lost home.
+//! Tests with several nodes: requests that run on any node, and requests that need the session's home.
 
 use http::Method;
 use only1mcp_domain::activity::CallOutcome;
@@ -21,7 +21,7 @@ async fn two(upstreams: Vec<only1mcp_domain::model::Upstream>) -> (World, World,
 }
 
 /// Starts the session's home and two more nodes, which all reach each other.
-async fn three(upstreams: Vec<only1mcp_domain::model::Upstream>) -> (World, World, World, Client) {
+pub async fn three(upstreams: Vec<only1mcp_domain::model::Upstream>) -> (World, World, World, Client) {
     let mut worlds = Vec::new();
     for node in 1..=3 {
         worlds.push(World::with(node, upstreams.clone(), |_| {}).await);
@@ -84,28 +84,6 @@ async fn requests_that_need_session_state_go_home() {
     assert_eq!(other.gateway.metrics().sessions_open, 0);
     home.shutdown().await;
     while stream.event().await.is_some() {}
-}
-
-#[tokio::test]
-async fn session_is_lost_with_its_home() {
-    let (addr, _) = serve().await;
-    let (_home, other, at_home, client) = two(vec![http("own", addr)]).await;
-    other.homes.0.lock().unwrap().clear();
-    for answer in [
-        client.post(&request(1, "tools/call", json!({"name": "own__echo"}))).await,
-        client.post(&request(1, "tools/list", json!({}))).await,
-        client.get().await,
-    ] {
-        assert_eq!(answer.status, 404);
-    }
-    assert_eq!(client.ask(1, "ping", json!({})).await["result"], json!({}));
-    // Node 1 after a restart, without its sessions.
-    let again = World::with(1, vec![http("own", addr)], |_| {}).await;
-    let mut client = at_home.clone();
-    client.addr = again.addr;
-    assert_eq!(client.post(&request(1, "tools/call", json!({"name": "own__echo"}))).await.status, 404);
-    assert_eq!(client.get().await.status, 404);
-    assert_eq!(client.ask(1, "ping", json!({})).await["result"], json!({}));
 }
 
 #[tokio::test]
@@ -219,11 +197,9 @@ async fn streams_are_read_and_resumed_through_any_node() {
 #[tokio::test]
 async fn custom_notifications_are_forwarded_to_the_home() {
     let upstream = crate::scripted::always(crate::scripted::text_result("ok")).await;
-    let (_home, other, at_home, client) = two(vec![http("own", upstream.addr)]).await;
+    let (_home, _other, at_home, client) = two(vec![http("own", upstream.addr)]).await;
     at_home.call(1, "own__t", json!({})).await;
     let note = json!({"jsonrpc": "2.0", "method": "notifications/x-team/note", "params": {"x": 1}});
     assert_eq!(client.post(&note).await.status, 202);
     assert_eq!(upstream.texts("notifications/x-team/note").len(), 1);
-    other.homes.0.lock().unwrap().clear();
-    assert_eq!(client.post(&note).await.status, 404, "the upstream session survived its home");
 }

@@ -104,7 +104,7 @@ async fn shutdown_ends_calls_after_its_deadline() {
     });
     until("the admission", || !world.fake.admitted.lock().unwrap().is_empty()).await;
     world.gateway.shutdown(Instant::now() + Duration::from_millis(100)).await;
-    assert_eq!(running.await.unwrap()["error"]["data"]["code"], "draining");
+    assert_eq!(running.await.unwrap()["error"]["data"]["code"], "node_leaving");
     let metrics = world.gateway.metrics();
     assert_eq!((metrics.sessions_open, metrics.requests_in_flight, metrics.streams_open), (0, 0, 0));
     assert!(metrics.calls.contains(&("cancelled", 1)));

@@ -10,11 +10,14 @@
 )]
 
 mod abandoned_calls;
+mod adoption;
 mod bad_input;
 mod broken;
+mod browsers;
 mod calls;
 mod capabilities;
 mod client;
+mod eras;
 mod fake;
 mod handshake;
 mod homes;
@@ -32,6 +35,7 @@ mod scripted;
 mod seal;
 mod sessioned;
 mod sessions;
+mod slow;
 mod streams;
 mod tls;
 mod trial;

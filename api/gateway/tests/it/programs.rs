@@ -11,7 +11,7 @@ use crate::world::{World, until, upstream};
 
 /// A server as a shell script. It runs `first`, then answers requests. `on_call` handles calls, and answers them with
 /// `answer TEXT`.
-fn program(first: &str, on_call: &str) -> Upstream {
+pub fn program(first: &str, on_call: &str) -> Upstream {
     let hello = json!({"protocolVersion": "2025-11-25", "capabilities": {"tools": {}},
         "serverInfo": {"name": "sh", "version": "1"}});
     let tools = json!({"tools": [{"name": "t", "inputSchema": {"type": "object"}}]});
@@ -43,7 +43,7 @@ async fn unavailable(world: &World) -> String {
     listed["result"]["_meta"]["only1mcp/unavailable"][0]["error"].as_str().unwrap_or_default().to_owned()
 }
 
-fn text(answer: &Value) -> &str {
+pub fn text(answer: &Value) -> &str {
     answer["result"]["content"][0]["text"].as_str().unwrap_or_else(|| panic!("{answer}"))
 }
 

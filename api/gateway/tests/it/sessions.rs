@@ -228,7 +228,7 @@ async fn changed_upstreams_close_connections_and_announce_new_lists() {
 }
 
 #[tokio::test]
-async fn idle_sessions_are_closed() {
+async fn idle_sessions_give_back_their_connections_until_the_next_call() {
     let upstream = always(text_result("ok")).await;
     let world = World::with(1, vec![http("up", upstream.addr)], |config| config.session_idle_ms = 200).await;
     let (idle, reading) = (world.ann().await, world.ann().await);
@@ -236,9 +236,7 @@ async fn idle_sessions_are_closed() {
     let stream = reading.get().await;
     until("the reaper", || world.gateway.metrics().sessions_open == 1).await;
     until("the upstream's DELETE", || *upstream.deleted.lock().unwrap() == 1).await;
-    // Requests that need no session state still work. The others need a new session.
-    assert_eq!(idle.ask(2, "ping", json!({})).await["result"], json!({}));
-    assert_eq!(idle.post(&request(3, "tools/call", json!({"name": "up__t"}))).await.status, 404);
+    assert_eq!(idle.call(3, "up__t", json!({})).await["result"]["content"][0]["text"], "ok");
     drop(stream);
     until("the reaper", || world.gateway.metrics().sessions_open == 0).await;
 }

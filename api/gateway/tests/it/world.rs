@@ -27,7 +27,9 @@ impl World {
     }
 
     pub async fn with(node: u64, upstreams: Vec<Upstream>, change: impl FnOnce(&mut Config)) -> Self {
-        let mut config = Config { reap_ms: 50, ..Config::default() };
+        // Most tests count connections, and want the newest list even on a busy machine.
+        let mut config =
+            Config { reap_ms: 50, instructions_ms_max: 0, known_list_ms_max: 5_000, ..Config::default() };
         change(&mut config);
         let (fake, homes) = (Fake::new(node, upstreams), Arc::new(Homes::default()));
         let gateway = Gateway::new(fake.clone(), homes.clone(), config);
@@ -76,6 +78,7 @@ pub fn upstream(id: &str, transport: Transport) -> Upstream {
         disabled_tools: Vec::new(),
         concurrency_max: 16,
         call_timeout_ms: 20_000,
+        handling: Default::default(),
         created_at: TimestampMs(0),
         updated_at: TimestampMs(0),
     }

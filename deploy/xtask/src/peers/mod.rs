@@ -41,6 +41,7 @@ pub fn ensure() -> Result<Vec<Peer>> {
         let threads = [
             scope.spawn(|| node::ensure(&kit).context("peers on Node.js")),
             scope.spawn(|| Ok(vec![python::ensure(&kit).context("MCP peer in Python")?])),
+            scope.spawn(|| Ok(vec![python::ensure_first(&kit).context("MCP peer in Python, 1.x")?])),
             scope.spawn(|| Ok(vec![python::ensure_moto(&kit).context("moto")?])),
             scope.spawn(|| python::ensure_identity(&kit).context("identity peers in Python")),
             // One thread for all of Debian's, because apt locks its lists.

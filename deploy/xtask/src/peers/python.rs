@@ -10,16 +10,24 @@ use super::kit::Kit;
 use crate::run::{self, Cmd, say};
 
 /// Versions are pinned, so that tests always run against the same peers.
-const MCP: &str = "mcp==2.3.0";
+const MCP: &str = "mcp==2.3.0 fastmcp-slim[client]==4.2.10";
+const MCP_1: &str = "mcp==1.30.0";
 const MOTO: &str = "moto[server]==5.2.1";
 const IDENTITY: &str = "pysaml2==7.5.5 scim2-cli==0.6.0 aiosmtpd==1.4.6";
 
-/// Installs the MCP SDK. `bin/mcp-python` is the Python interpreter that has it.
+/// Installs the MCP SDK and fastmcp's client. `bin/mcp-python` is the Python interpreter that has them.
 pub fn ensure(kit: &Kit) -> Result<Peer> {
     let dir = environment(kit, "mcp-python", MCP)?;
     let python = dir.join("bin").join("python");
     kit.starter("mcp-python", &python, &[])?;
     Ok(Peer { name: "mcp-python", version: version(&python, "mcp")?, origin: "PyPI, mcp".to_owned() })
+}
+
+/// Installs the SDK's first major version, for `bin/mcp-python-1`.
+pub fn ensure_first(kit: &Kit) -> Result<Peer> {
+    let python = environment(kit, "mcp-python-1", MCP_1)?.join("bin").join("python");
+    kit.starter("mcp-python-1", &python, &[])?;
+    Ok(Peer { name: "mcp-python-1", version: version(&python, "mcp")?, origin: "PyPI, mcp".to_owned() })
 }
 
 /// Installs the AWS emulator. Start it as `bin/moto-server -H 127.0.0.1 -p PORT`.

@@ -440,6 +440,7 @@ fn first_state() -> State {
         disabled_tools: Vec::new(),
         concurrency_max: 8,
         call_timeout_ms: 30_000,
+        handling: Default::default(),
         created_at: NOW,
         updated_at: NOW,
     };

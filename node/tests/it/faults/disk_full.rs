@@ -81,7 +81,8 @@ async fn fill_disk(world: &mut World) {
     for refused in replies.iter().filter_map(|reply| reply.result.as_ref().err()) {
         // The node may refuse for these reasons before it ends.
         assert!(
-            ["disk_low", "stale", "audit_unavailable", "draining"].contains(&refused.as_str()),
+            ["disk_low", "stale", "audit_unavailable", "draining", "node_leaving"]
+                .contains(&refused.as_str()),
             "{refused}"
         );
     }

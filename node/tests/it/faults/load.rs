@@ -105,11 +105,6 @@ async fn keep_calling(shared: Rc<Shared>, mut client: Client, node: usize, name:
             sleep(PAUSE_BROKEN).await;
             continue;
         };
-        if exchange.status == 404 {
-            // The session ended with its home node. The protocol asks for a new session.
-            client.session = None;
-            continue;
-        }
         let result = match exchange.receipt() {
             Some(receipt) => {
                 assert_eq!(exchange.text(), Some(text.as_str()), "another call's answer");

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::model::{HeaderSecret, SessionMode, Transport, Upstream};
+use only1mcp_domain::model::{Handling, HeaderSecret, SessionMode, Transport, Upstream};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
@@ -69,6 +69,9 @@ impl model::Upstream {
             disabled_tools: upstream.disabled_tools.clone(),
             concurrency_max: upstream.concurrency_max,
             call_timeout_ms: upstream.call_timeout_ms,
+            stateful: upstream.handling.stateful,
+            warm: upstream.handling.warm,
+            silence_timeout_ms: upstream.handling.silence_timeout_ms,
             created_at_ms: upstream.created_at.0,
             updated_at_ms: upstream.updated_at.0,
             secrets: upstream.secrets.as_ref().map(Into::into),
@@ -164,6 +167,11 @@ impl TryFrom<model::Upstream> for Upstream {
             disabled_tools: wire.disabled_tools,
             concurrency_max: wire.concurrency_max,
             call_timeout_ms: wire.call_timeout_ms,
+            handling: Handling {
+                stateful: wire.stateful,
+                warm: wire.warm,
+                silence_timeout_ms: wire.silence_timeout_ms,
+            },
             created_at: TimestampMs(wire.created_at_ms),
             updated_at: TimestampMs(wire.updated_at_ms),
             secrets: wire.secrets.map(TryInto::try_into).transpose()?,
@@ -195,6 +203,7 @@ mod tests {
             disabled_tools: Vec::new(),
             concurrency_max: 4,
             call_timeout_ms: 1_000,
+            handling: Handling::default(),
             created_at: TimestampMs(1),
             updated_at: TimestampMs(2),
             secrets: None,

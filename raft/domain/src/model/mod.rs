@@ -47,5 +47,5 @@ pub use tenant::{
     BillingAccount, Branding, IsolationMode, NetworkConfig, Quota, ResourceQuotas, Tenant, TenantStatus,
     TenantTier,
 };
-pub use upstream::{HeaderSecret, SessionMode, Transport, Upstream};
+pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};
 pub use webhook::{Disabled, OldKey, Webhook, WebhookEvent};

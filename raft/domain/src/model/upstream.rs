@@ -37,6 +37,17 @@ impl std::fmt::Debug for HeaderSecret {
     }
 }
 
+/// What the gateway does about a server that is slow, or that holds state.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Handling {
+    /// Its sessions hold state, so a new one never replaces one that was used.
+    pub stateful: bool,
+    /// Each node starts it before a client asks.
+    pub warm: bool,
+    /// How long a call may go without a message or an open question; 0 for no limit. Units: milliseconds.
+    pub silence_timeout_ms: u64,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Upstream {
     /// The owner. Upstreams of `system` are shared: every tenant may see them unless it selects some.
@@ -56,6 +67,7 @@ pub struct Upstream {
     pub concurrency_max: u32,
     /// Units: milliseconds for one call.
     pub call_timeout_ms: u64,
+    pub handling: Handling,
     pub created_at: TimestampMs,
     pub updated_at: TimestampMs,
 }

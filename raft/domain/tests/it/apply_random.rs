@@ -174,6 +174,7 @@ fn command(dice: &mut Dice<'_>, state: &State) -> Command {
         26 => Command::Record(RecordCommand::DeleteDeny { tenant, rule: rule_id("d") }),
         27 => put_upstream(Upstream {
             call_timeout_ms: dice.pick(&[0, 1, u64::MAX]),
+            handling: Default::default(),
             ..upstream(tenant_name, "files")
         }),
         28 => {

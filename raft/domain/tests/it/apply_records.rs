@@ -245,6 +245,7 @@ pub fn upstream(tenant: &str, id: &str) -> Upstream {
         disabled_tools: Vec::new(),
         concurrency_max: 8,
         call_timeout_ms: 30_000,
+        handling: Default::default(),
         created_at: TimestampMs(START_MS),
         updated_at: TimestampMs(START_MS),
     }

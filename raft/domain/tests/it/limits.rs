@@ -196,9 +196,21 @@ fn upstream_fields_are_bounded() {
     assert_maximum(&world, UPSTREAM_CONCURRENCY_MAX as usize, |n| {
         put_upstream(Upstream { concurrency_max: n as u32, ..upstream("acme", "n") })
     });
-    assert_maximum(&world, CALL_TIMEOUT_MS_MAX as usize, |n| {
-        put_upstream(Upstream { call_timeout_ms: n as u64, ..upstream("acme", "n") })
-    });
+    let [mut before, mut now] =
+        [FEATURE_LEVEL_HANDLING - 1, FEATURE_LEVEL_HANDLING].map(crate::logins::at_level);
+    for (world, max) in [(&before, EARLIER_CALL_TIMEOUT_MS_MAX), (&now, CALL_TIMEOUT_MS_MAX)] {
+        assert_maximum(world, max as usize, |n| {
+            put_upstream(Upstream { call_timeout_ms: n as u64, ..upstream("acme", "n") })
+        });
+    }
+    let handled = |n: usize| {
+        let handling = Handling { stateful: true, warm: true, silence_timeout_ms: n as u64 };
+        Upstream { handling, call_timeout_ms: 500, ..upstream("acme", "n") }
+    };
+    assert_maximum(&now, 500, |n| put_upstream(handled(n)));
+    assert!(before.refused(put_upstream(handled(1))).to_string().contains("feature level 13"));
+    let shared = Upstream { session_mode: SessionMode::SharedStateless, ..handled(1) };
+    assert!(now.refused(put_upstream(shared)).to_string().contains("stateful"));
 }
 
 /// Asserts that `one_more` is accepted when `max - 1` records exist and refused when `max` exist. The world itself has

@@ -95,6 +95,7 @@ pub fn upstream(tenant: &TenantId, id: &str) -> Upstream {
         disabled_tools: Vec::new(),
         concurrency_max: 1,
         call_timeout_ms: 1_000,
+        handling: Default::default(),
         created_at: CREATED_AT,
         updated_at: CREATED_AT,
     }

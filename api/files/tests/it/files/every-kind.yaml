@@ -46,6 +46,9 @@ upstreams:
     call_timeout: 1m30s
   - id: local
     transport: {stdio: {command: /usr/bin/files, args: [--quiet], env: {TOKEN: secret}}}
+    stateful: true
+    warm: true
+    silence_timeout: 30s
 budgets:
   - id: month
     scope: {project: alpha}

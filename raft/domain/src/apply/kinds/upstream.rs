@@ -11,7 +11,7 @@ use crate::apply::validate::{Check, description, distinct, ensure, filled, inval
 use crate::audit::EventKind;
 use crate::ids::{TenantId, UpstreamId};
 use crate::limits;
-use crate::model::{Permission, Quota, ResourceQuotas, SessionMode, Transport, Upstream};
+use crate::model::{Handling, Permission, Quota, ResourceQuotas, SessionMode, Transport, Upstream};
 use crate::outcome::{Effect, Rejection};
 use crate::state::State;
 
@@ -62,7 +62,7 @@ impl Kind for Upstream {
             SessionMode::PerSession => "per_session",
             SessionMode::SharedStateless => "shared_stateless",
         };
-        Object::new()
+        let described = Object::new()
             .text("id", &self.id)
             .text("description", &self.description)
             .object("transport", transport)
@@ -71,8 +71,20 @@ impl Kind for Upstream {
             .flag("enabled", self.enabled)
             .texts("disabled_tools", &self.disabled_tools)
             .number("concurrency_max", self.concurrency_max)
-            .number("call_timeout_ms", self.call_timeout_ms)
+            .number("call_timeout_ms", self.call_timeout_ms);
+        if self.handling == Handling::default() {
+            return described.bounded();
+        }
+        let Handling { stateful, warm, silence_timeout_ms } = self.handling;
+        described
+            .flag("stateful", stateful)
+            .flag("warm", warm)
+            .number("silence_timeout_ms", silence_timeout_ms)
             .bounded()
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.handling == Handling::default() { 0 } else { limits::FEATURE_LEVEL_HANDLING }
     }
 
     /// An upstream over stdio starts a process on every node, so only operators may set one.
@@ -92,7 +104,7 @@ impl Kind for Upstream {
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
-        check_fields(self)?;
+        check_fields(self, state.feature_level())?;
         let sealed = self.secrets.is_some() || !has_secrets(self);
         ensure(
             sealed || !is_resident(state, &self.tenant),
@@ -151,7 +163,7 @@ pub(in crate::apply) fn set_tool_enabled(
     if !enabled {
         new.disabled_tools.push(tool.clone());
     }
-    check_fields(&new)?;
+    check_fields(&new, change.state.feature_level())?;
     Ok(replace(change, &old, new))
 }
 
@@ -170,7 +182,7 @@ fn find(change: &Change<'_>, tenant: &TenantId, id: &UpstreamId) -> Result<Upstr
     record.map(|record| record.value.clone()).ok_or_else(|| not_found("upstream", id.as_str()))
 }
 
-fn check_fields(upstream: &Upstream) -> Check {
+fn check_fields(upstream: &Upstream, level: u32) -> Check {
     description(&upstream.description)?;
     match &upstream.transport {
         Transport::Http { url: address } => url("transport.url", address)?,
@@ -206,8 +218,21 @@ fn check_fields(upstream: &Upstream) -> Check {
         .try_for_each(|tool| filled("disabled_tools", tool, limits::TOOL_NAME_BYTES_MAX))?;
     let calls = (1..=limits::UPSTREAM_CONCURRENCY_MAX).contains(&upstream.concurrency_max);
     ensure(calls, "concurrency_max", &format!("is not from 1 to {}", limits::UPSTREAM_CONCURRENCY_MAX))?;
-    let time = (1..=limits::CALL_TIMEOUT_MS_MAX).contains(&upstream.call_timeout_ms);
-    ensure(time, "call_timeout_ms", &format!("is not from 1 to {}", limits::CALL_TIMEOUT_MS_MAX))?;
+    let ms_max = if level >= limits::FEATURE_LEVEL_HANDLING {
+        limits::CALL_TIMEOUT_MS_MAX
+    } else {
+        limits::EARLIER_CALL_TIMEOUT_MS_MAX
+    };
+    let time = (1..=ms_max).contains(&upstream.call_timeout_ms);
+    ensure(time, "call_timeout_ms", &format!("is not from 1 to {ms_max}"))?;
+    let Handling { stateful, silence_timeout_ms, .. } = upstream.handling;
+    ensure(
+        silence_timeout_ms <= upstream.call_timeout_ms,
+        "silence_timeout_ms",
+        "is longer than call_timeout_ms",
+    )?;
+    let is_shared = upstream.session_mode == SessionMode::SharedStateless;
+    ensure(!(stateful && is_shared), "stateful", "does not go with a shared stateless session")?;
     fits_row(upstream)
 }
 

@@ -1,0 +1,110 @@
+//! Makes a copy of a session, and a session of a copy. Without a copy its token is enough to go on.
+
+use std::sync::Arc;
+
+use only1mcp_domain::decide::Reason;
+use serde_json::value::RawValue;
+
+use super::copies::{CopyVersion, SessionCopy};
+use crate::inner::Inner;
+use crate::json::{RpcError, string, string_of};
+use crate::ports::CallerInfo;
+use crate::protocol::{expose_name, expose_uri, split_uri};
+use crate::session::{Full, Session, TokenText};
+
+/// The subscriptions of one copy. Further ones end with their home.
+const SUBSCRIPTIONS_BYTES_MAX: usize = 128 << 10;
+
+impl Inner {
+    /// Makes this node the session's home. The caller must check the session's authority again afterwards.
+    /// Errors: temporary ones.
+    pub(crate) async fn adopt(
+        self: &Arc<Self>,
+        token: &TokenText,
+        caller: &CallerInfo,
+    ) -> Result<Arc<Session>, RpcError> {
+        // A node that is cut off finds no home either, and must not take the session from one that works.
+        if !self.enforcement.catch_up().await {
+            return Err(RpcError::reason(Reason::Stale));
+        }
+        let permit = match self.sessions.get(token.session) {
+            Some(adopted) => return Ok(adopted),
+            None => self.enforcement.acquire_session_permit(caller).await,
+        };
+        let permit = match permit {
+            Ok(permit) => permit,
+            Err(refused) => {
+                return self.sessions.get(token.session).ok_or_else(|| RpcError::refused(&refused));
+            }
+        };
+        let copy = self.copies.get(token.session).unwrap_or_default();
+        // The session's age puts this after adoptions of which no copy is left.
+        let age_s = self.enforcement.now_ms().saturating_sub(token.issued_at_ms) / 1_000;
+        let generation = copy.version.generation.max(u32::try_from(age_s).unwrap_or(0)).saturating_add(1);
+        let capabilities =
+            RawValue::from_string(copy.capabilities.clone()).unwrap_or_else(|_| token.capabilities.stated());
+        let made = Session::new(token, caller.clone(), capabilities, generation, permit, &self.config);
+        made.stateful.lose(copy.stateful.as_deref());
+        if let Some(level) = &copy.log_level {
+            made.set_log_level(string(level));
+        }
+        let session = self.sessions.insert(made.clone(), &self.config);
+        let session = session.map_err(|Full(max)| RpcError::overloaded("sessions", max))?;
+        if Arc::ptr_eq(&session, &made) {
+            self.subscribe_again(&session, &copy.subscriptions);
+            // Nobody watched the lists meanwhile.
+            Self::announce_all_lists(&session);
+            self.copy_session(&session);
+            tracing::debug!(session = %session.id, "a session was adopted");
+        }
+        Ok(session)
+    }
+
+    fn subscribe_again(self: &Arc<Self>, session: &Arc<Session>, uris: &[String]) {
+        for (id, uri) in uris.iter().filter_map(|uri| split_uri(uri)) {
+            // INVARIANT: P4
+            if self.enforcement.may_call(&session.caller, &expose_name(&id, &uri))
+                && let Some(upstream) =
+                    self.upstream(&session.caller.tenant, &id).filter(|found| !found.handling.stateful)
+                && let Some(slot) = self.slot(&upstream, Some(session)).filter(|slot| slot.owner().is_some())
+            {
+                slot.add_subscription(&uri);
+            }
+        }
+        for slot in session.slots() {
+            self.tasks.spawn(self.reopen(slot, session.clone()));
+        }
+    }
+
+    /// Notes the session as it is now, for the other nodes.
+    pub(crate) fn copy_session(&self, session: &Session) {
+        // Taken first, so that the copy with the highest number has every change.
+        let change = self.copies.next_number();
+        let mut bytes = 0;
+        let subscriptions = session.slots().into_iter().flat_map(|slot| {
+            slot.subscriptions().into_iter().map(move |uri| expose_uri(&slot.state.upstream.id, &uri))
+        });
+        let fits = |uri: &String| {
+            bytes += uri.len();
+            bytes <= SUBSCRIPTIONS_BYTES_MAX
+        };
+        let copy = SessionCopy {
+            session: session.id.0,
+            version: CopyVersion { generation: session.generation, home: self.enforcement.node().0, change },
+            expires_at_ms: session.expires_at_ms,
+            capabilities: session.capabilities.get().to_owned(),
+            log_level: session.log_level().and_then(|level| string_of(&level)),
+            subscriptions: subscriptions.take_while(fits).collect(),
+            stateful: session.stateful.called(),
+            has_ended: session.closed.is_cancelled(),
+        };
+        self.copies.put(copy, self.config.session_copies_bytes_max);
+        self.copies.changed.notify_one();
+    }
+
+    /// Copies a session that has changed, and waits a moment for the other nodes to have it.
+    pub(crate) async fn session_changed(&self, session: &Session) {
+        self.copy_session(session);
+        Box::pin(self.copies_shared()).await;
+    }
+}

@@ -1,0 +1,156 @@
+//! What nodes tell each other about sessions: their copies, and who has one. Both travel as forwarded requests with methods
+//! that no client's request is forwarded with. A node of an older version refuses them, and so adopts nothing.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use bytes::BytesMut;
+use futures_util::TryStreamExt as _;
+use futures_util::future::join_all;
+use only1mcp_domain::ids::{McpSessionId, NodeId, TenantId};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use sha3::{Digest as _, Sha3_256};
+use tokio::time::{Duration, timeout};
+
+use super::copies::{CopyVersion, SessionCopy};
+use crate::inner::Inner;
+use crate::ports::Forwarded;
+
+const KEEP: &str = "keep-sessions";
+const FIND: &str = "find-session";
+const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+/// How soon a node that was restarted or cut off gets what it lacks.
+const SHARE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a client waits for other nodes to learn what it has set.
+const SHARED_WITHIN: Duration = Duration::from_millis(500);
+const MESSAGE_BYTES: usize = 256 << 10;
+
+/// What one node has of a session.
+#[derive(Serialize, Deserialize)]
+struct Standing {
+    is_willing: bool,
+    is_home: bool,
+    copy: Option<CopyVersion>,
+}
+
+/// How far another node has this one's copies.
+#[derive(Clone, Copy, Default)]
+struct Sent {
+    /// Names its process.
+    started_at_ms: u64,
+    upto: u64,
+}
+
+/// Sends copies to the other nodes of the region until the gateway stops.
+pub(crate) async fn share_copies(inner: Arc<Inner>) {
+    let (inner, own) = (&*inner, inner.enforcement.node());
+    let sharing = async {
+        let mut sent = HashMap::new();
+        loop {
+            let _ = timeout(SHARE_INTERVAL, inner.copies.changed.notified()).await;
+            let number = inner.copies.next_number();
+            let others = inner.homes.in_region_of(own).into_iter().filter(|node| *node != own);
+            let rounds =
+                others.map(|node| inner.send_copies(node, sent.get(&node).copied().unwrap_or_default()));
+            sent = join_all(rounds).await.into_iter().collect();
+            inner.copies.shared.send_replace(number);
+        }
+    };
+    inner.stop.run_until_cancelled(sharing).await;
+}
+
+impl Inner {
+    async fn send_copies(&self, node: NodeId, mut sent: Sent) -> (NodeId, Sent) {
+        let Some(newest) = self.copies.newest() else { return (node, sent) };
+        loop {
+            let (copies, upto) = self.copies.after(sent.upto, MESSAGE_BYTES);
+            let Some(started_at_ms) = self.ask_node(node, KEEP, &copies).await else { return (node, sent) };
+            let has_restarted = sent.upto > 0 && started_at_ms != sent.started_at_ms;
+            sent = Sent { started_at_ms, upto: if has_restarted { 0 } else { upto } };
+            if !has_restarted && (copies.is_empty() || upto >= newest) {
+                return (node, sent);
+            }
+        }
+    }
+
+    /// Waits a moment for the other nodes to have the copies as they are now.
+    pub(crate) async fn copies_shared(&self) {
+        let (number, mut shared) = (self.copies.next_number(), self.copies.shared.subscribe());
+        self.copies.changed.notify_one();
+        let _ = timeout(SHARED_WITHIN, shared.wait_for(|shared| *shared > number)).await;
+    }
+
+    /// Returns the node that has the session, or else the one that is to adopt it. All nodes that reach the same others
+    /// choose the same one: by the newest copy, by the region of its first home, and then by lot.
+    pub(crate) async fn find_home(
+        &self,
+        session: McpSessionId,
+        tenant: &TenantId,
+        first_home: NodeId,
+    ) -> Option<NodeId> {
+        let ask = |node| async move {
+            Some((node, self.ask_node(node, FIND, &(session.0, tenant.as_str())).await?))
+        };
+        let mut found = join_all(self.homes.others().into_iter().map(ask)).await;
+        found.push(Some((self.enforcement.node(), self.standing(session, tenant))));
+        let near = self.homes.in_region_of(first_home);
+        let willing = found.into_iter().flatten().filter(|(_, standing)| standing.is_willing);
+        let best = willing.max_by_key(|(node, standing)| {
+            let lot: [u8; 32] = Sha3_256::digest([&session.0[..], &node.0.to_be_bytes()].concat()).into();
+            (standing.is_home, standing.copy, near.contains(node), lot)
+        });
+        best.map(|(node, _)| node)
+    }
+
+    fn standing(&self, session: McpSessionId, tenant: &TenantId) -> Standing {
+        let is_home = self.sessions.get(session).is_some();
+        let can_adopt = self.enforcement.serves(tenant) && self.sessions.len() < self.config.sessions_max;
+        Standing {
+            is_willing: !self.is_draining() && (is_home || can_adopt),
+            is_home,
+            copy: self.copies.get(session).map(|copy| copy.version),
+        }
+    }
+
+    async fn ask_node<T: DeserializeOwned>(
+        &self,
+        node: NodeId,
+        method: &str,
+        body: &impl Serialize,
+    ) -> Option<T> {
+        let (method, body) = (method.to_owned(), serde_json::to_vec(body).ok()?.into());
+        let request = Forwarded { method, headers: Vec::new(), body, source: None, tenant: None, copy: true };
+        let answer =
+            async { self.homes.forward(node, request).await.ok()?.body.try_collect::<BytesMut>().await.ok() };
+        serde_json::from_slice(&timeout(ANSWER_WITHIN, answer).await.ok()??).ok()
+    }
+
+    /// Answers another node's own request. `None` for that of a client.
+    pub(crate) fn answer_node(&self, request: &Forwarded) -> Option<Vec<u8>> {
+        match request.method.as_str() {
+            FIND => {
+                let (session, tenant): (_, &str) = serde_json::from_slice(&request.body).ok()?;
+                serde_json::to_vec(&self.standing(McpSessionId(session), &TenantId::new(tenant).ok()?)).ok()
+            }
+            KEEP => {
+                let copies: Vec<SessionCopy> = serde_json::from_slice(&request.body).ok()?;
+                copies.into_iter().for_each(|copy| self.keep_copy(copy));
+                serde_json::to_vec(&self.started_at_ms).ok()
+            }
+            _ => None,
+        }
+    }
+
+    fn keep_copy(&self, copy: SessionCopy) {
+        let (id, CopyVersion { generation, home, .. }) = (McpSessionId(copy.session), copy.version);
+        if self.enforcement.is_session_closed(&id) || copy.expires_at_ms <= self.enforcement.now_ms() {
+            return;
+        }
+        self.copies.put(copy, self.config.session_copies_bytes_max);
+        let own = self.enforcement.node().0;
+        if self.sessions.get(id).is_some_and(|session| (session.generation, own) < (generation, home)) {
+            self.sessions.retire(id);
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! The limit on a call's silence. It begins anew with each message, and does not run out while the client is being asked.
+
+use std::sync::Arc;
+
+use tokio::sync::Notify;
+use tokio::time::{Duration, timeout};
+
+#[derive(Clone)]
+pub(crate) struct Silence(Option<(Duration, Arc<Notify>)>);
+
+impl Silence {
+    /// `limit_ms`: 0 for none.
+    pub(super) fn new(limit_ms: u64) -> Self {
+        Self((limit_ms > 0).then(|| (Duration::from_millis(limit_ms), Arc::default())))
+    }
+
+    pub(crate) fn interrupt(&self) {
+        if let Some((_, heard)) = &self.0 {
+            heard.notify_one();
+        }
+    }
+
+    pub(super) async fn too_long(&self, has_open_question: impl Fn() -> bool) {
+        let Some((limit, heard)) = &self.0 else { return std::future::pending().await };
+        while timeout(*limit, heard.notified()).await.is_ok() || has_open_question() {}
+    }
+}

@@ -1,0 +1,52 @@
+//! Merges what upstreams say about their own use into the instructions that a client gets with its session.
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use only1mcp_domain::model::Upstream;
+use tokio::time::{Instant, timeout_at};
+
+use crate::config::ms;
+use crate::inner::Inner;
+use crate::protocol::{ListKind, expose_name};
+use crate::session::Session;
+
+/// They take room in a model's context. An upstream's that do not fit any more are left out whole.
+const BYTES_MAX: usize = 64 << 10;
+
+impl Inner {
+    pub(crate) async fn instructions(self: &Arc<Self>, session: &Arc<Session>) -> String {
+        let upstreams = self.enforcement.visible_upstreams(&session.caller);
+        let parts = join_all(upstreams.iter().map(|upstream| self.instructions_of(upstream, session))).await;
+        let mut merged = String::new();
+        for part in parts.into_iter().flatten() {
+            if merged.len() + part.len() <= BYTES_MAX {
+                merged += &part;
+            }
+        }
+        merged.trim_end().to_owned()
+    }
+
+    async fn instructions_of(
+        self: &Arc<Self>,
+        upstream: &Arc<Upstream>,
+        session: &Arc<Session>,
+    ) -> Option<String> {
+        let known = self.upstream_state(upstream).known.of(Some(session));
+        let until = known.needed_since() + ms(self.config.instructions_ms_max);
+        // The session keeps the connection and the list, which it would ask for next.
+        let tools = match known.list(ListKind::Tools) {
+            Some(tools) => tools,
+            None if until <= Instant::now() => return None,
+            None => {
+                timeout_at(until, self.items(upstream, Some(session), ListKind::Tools)).await.ok()?.ok()?
+            }
+        };
+        tools.items.iter().find(|tool| {
+            self.enforcement.may_view(&session.caller, &upstream.id, &tool.own_name, &tool.item).is_allow()
+        })?;
+        let text = known.instructions().filter(|text| !text.is_empty() && text.len() <= BYTES_MAX)?;
+        let prefix = expose_name(&upstream.id, "");
+        Some(format!("# Tools and prompts whose names begin with {prefix}\n\n{text}\n\n"))
+    }
+}

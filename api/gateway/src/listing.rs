@@ -1,0 +1,139 @@
+//! Gets one upstream's list without letting a client wait long. The request goes on in the background, the client gets
+//! the last known list meanwhile, and is notified if the new one differs.
+
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use only1mcp_domain::model::{Transport, Upstream};
+use tokio::sync::SetOnce;
+use tokio::time::{Duration, Instant, timeout, timeout_at};
+
+use crate::config::ms;
+use crate::inner::Inner;
+use crate::json::notification;
+use crate::protocol::{ListKind, Listed, fetch};
+use crate::session::Session;
+use crate::upstream::{Connection, Slot, UpstreamError};
+
+/// How long an upstream that is connected may take for a list.
+const FETCH_WITHIN: Duration = Duration::from_secs(30);
+
+type Fetched = Result<Arc<Listed>, UpstreamError>;
+
+/// The newest request of a slot for each kind of list.
+#[derive(Default)]
+pub(crate) struct Listings(Mutex<HashMap<ListKind, Arc<Listing>>>);
+
+struct Listing {
+    /// What clients get after `until`.
+    known: Option<Arc<Listed>>,
+    until: Instant,
+    /// A client did not wait for the result.
+    is_missed: AtomicBool,
+    result: SetOnce<Fetched>,
+}
+
+impl Inner {
+    pub(crate) async fn items(
+        self: &Arc<Self>,
+        upstream: &Arc<Upstream>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+    ) -> Fetched {
+        let slot = self.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
+        if let Some(list) = slot.open_connection().and_then(|open| open.cached_list(kind, &self.config)) {
+            return Ok(list);
+        }
+        let listing = self.listing(&slot, session, kind);
+        if timeout_at(listing.until, listing.result.wait()).await.is_err() {
+            listing.is_missed.store(true, Ordering::SeqCst);
+        }
+        // Read after the mark, so that the client gets the result or its announcement.
+        if let Some(result) = listing.result.get() {
+            return result.clone();
+        }
+        slot.state.known.everybody.set_late(kind, true);
+        let is_starting = !slot.is_connected() && matches!(upstream.transport, Transport::Stdio { .. });
+        listing.known.clone().ok_or(if is_starting {
+            UpstreamError::Starting
+        } else {
+            UpstreamError::TimedOut
+        })
+    }
+
+    /// Returns the request that is under way, or begins one.
+    fn listing(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+    ) -> Arc<Listing> {
+        let owner = session.filter(|_| slot.owner().is_some());
+        let mut listings = slot.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = match listings.get(&kind).map(|last| (last, last.result.get())) {
+            Some((running, None)) => return running.clone(),
+            Some((_, Some(last))) => last.clone().ok(),
+            None => slot.state.known.of(owner).list(kind),
+        };
+        // Only a session's home can tell it of the new list.
+        let is_brief = (known.is_some() && session.is_some()) || slot.state.known.everybody.is_late(kind);
+        let until = Instant::now()
+            + ms(if is_brief { self.config.known_list_ms_max } else { self.config.list_ms_max });
+        let listing =
+            Arc::new(Listing { known, until, is_missed: AtomicBool::new(false), result: SetOnce::new() });
+        listings.insert(kind, listing.clone());
+        self.tasks.spawn(self.clone().run_listing(listing.clone(), slot.clone(), owner.cloned(), kind));
+        listing
+    }
+
+    /// Asks once more if a change was announced meanwhile, because a client that has heard of it joins this request.
+    async fn fetch_current(&self, connection: &Connection, kind: ListKind) -> Fetched {
+        let before = connection.changes.load(Ordering::Relaxed);
+        let list = fetch(connection, kind, &self.config).await?;
+        if connection.changes.load(Ordering::Relaxed) == before {
+            return Ok(list);
+        }
+        connection.drop_cached_list(kind);
+        fetch(connection, kind, &self.config).await
+    }
+
+    async fn run_listing(
+        self: Arc<Self>,
+        listing: Arc<Listing>,
+        slot: Arc<Slot>,
+        owner: Option<Arc<Session>>,
+        kind: ListKind,
+    ) {
+        let attempt = || async {
+            let connection = self.connect(&slot, owner.as_ref()).await?;
+            timeout(FETCH_WITHIN, self.fetch_current(&connection, kind))
+                .await
+                .unwrap_or(Err(UpstreamError::TimedOut))
+        };
+        let result = match attempt().await {
+            // Only the session was lost. The list is asked for again in a new one.
+            Err(UpstreamError::SessionLost { .. }) => {
+                attempt().await.map_err(|error| slot.state.retry_error(error))
+            }
+            result => result,
+        };
+        if result.is_ok() {
+            slot.state.known.everybody.set_late(kind, false);
+        }
+        let differs = !texts(result.as_deref().ok()).eq(texts(listing.known.as_deref()));
+        let _ = listing.result.set(result);
+        if differs && listing.is_missed.load(Ordering::SeqCst) {
+            match owner {
+                Some(session) => {
+                    session.stream.push(notification(&kind.changed_method(), None).to_line());
+                }
+                None => self.announce_shared_change(&slot.state.upstream, &kind.changed_method()),
+            }
+        }
+    }
+}
+
+fn texts(list: Option<&Listed>) -> impl Iterator<Item = &str> {
+    list.into_iter().flat_map(|list| &list.items).map(|item| item.raw.get())
+}

@@ -1,0 +1,45 @@
+//! Binds a session to the first connection on which it calls a stateful upstream. Another one would not have its state.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use crate::upstream::{Connection, UpstreamError};
+
+#[derive(Default)]
+pub(crate) struct Stateful(Mutex<Called>);
+
+#[derive(Default)]
+struct Called {
+    /// By the upstream's id.
+    connections: BTreeMap<String, Weak<Connection>>,
+    /// Nobody knows which ones an earlier home called.
+    is_unknown: bool,
+}
+
+impl Stateful {
+    fn lock(&self) -> MutexGuard<'_, Called> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether this is the first call to the upstream.
+    /// Errors: `StateLost`.
+    pub(crate) fn bind(&self, connection: &Arc<Connection>) -> Result<bool, UpstreamError> {
+        let (mut called, id, this) =
+            (self.lock(), connection.upstream.id.as_str(), Arc::downgrade(connection));
+        if called.is_unknown || called.connections.get(id).is_some_and(|first| !first.ptr_eq(&this)) {
+            return Err(UpstreamError::StateLost);
+        }
+        Ok(called.connections.insert(id.to_owned(), this).is_none())
+    }
+
+    pub(crate) fn called(&self) -> Option<Vec<String>> {
+        let called = self.lock();
+        (!called.is_unknown).then(|| called.connections.keys().cloned().collect())
+    }
+
+    /// Takes what [`Stateful::called`] returned at an earlier home.
+    pub(crate) fn lose(&self, ids: Option<&[String]>) {
+        let connections = ids.into_iter().flatten().map(|id| (id.clone(), Weak::new())).collect();
+        *self.lock() = Called { connections, is_unknown: ids.is_none() };
+    }
+}

@@ -1,0 +1,92 @@
+//! What an upstream told this node before a client had told it more than its capabilities. Other sessions of that tenant
+//! with the same capabilities may be given it, and all sessions if there were none. INVARIANT: P7
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use only1mcp_domain::ids::{Digest, TenantId};
+use tokio::time::Instant;
+
+use crate::call::digest_of;
+use crate::protocol::{ListKind, Listed};
+use crate::session::Session;
+
+const AUDIENCES_MAX: usize = 64;
+
+#[derive(Default)]
+pub(crate) struct Audiences {
+    pub(crate) everybody: Arc<Known>,
+    others: Mutex<BTreeMap<(TenantId, Digest), Arc<Known>>>,
+}
+
+impl Audiences {
+    /// Returns what is known for the connections that `owner` has of its own.
+    pub(crate) fn of(&self, owner: Option<&Arc<Session>>) -> Arc<Known> {
+        let Some(owner) = owner.filter(|owner| owner.capabilities.get() != "{}") else {
+            return self.everybody.clone();
+        };
+        let key = (owner.caller.tenant.clone(), digest_of(owner.capabilities.get().as_bytes()));
+        let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+        if others.len() >= AUDIENCES_MAX && !others.contains_key(&key) {
+            others.clear();
+        }
+        let new = || Arc::new(Known { told: Mutex::default(), otherwise: Some(self.everybody.clone()) });
+        others.entry(key).or_insert_with(new).clone()
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Known {
+    told: Mutex<Told>,
+    otherwise: Option<Arc<Self>>,
+}
+
+#[derive(Default)]
+struct Told {
+    lists: BTreeMap<ListKind, Arc<Listed>>,
+    /// The lists for which a client has last waited in vain.
+    late: BTreeSet<ListKind>,
+    /// Empty if it has none.
+    instructions: Option<Arc<str>>,
+    first_needed: Option<Instant>,
+}
+
+impl Known {
+    fn lock(&self) -> MutexGuard<'_, Told> {
+        self.told.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn list(&self, kind: ListKind) -> Option<Arc<Listed>> {
+        self.lock().lists.get(&kind).cloned().or_else(|| self.otherwise.as_ref()?.list(kind))
+    }
+
+    pub(super) fn set_list(&self, kind: ListKind, list: Arc<Listed>) {
+        self.lock().lists.insert(kind, list);
+    }
+
+    pub(crate) fn is_late(&self, kind: ListKind) -> bool {
+        self.lock().late.contains(&kind)
+    }
+
+    pub(crate) fn set_late(&self, kind: ListKind, is_late: bool) {
+        let late = &mut self.lock().late;
+        if is_late {
+            late.insert(kind)
+        } else {
+            late.remove(&kind)
+        };
+    }
+
+    pub(crate) fn instructions(&self) -> Option<Arc<str>> {
+        self.lock().instructions.clone().or_else(|| self.otherwise.as_ref()?.instructions())
+    }
+
+    /// Returns when this was first called.
+    pub(crate) fn needed_since(&self) -> Instant {
+        *self.lock().first_needed.get_or_insert_with(Instant::now)
+    }
+
+    pub(super) fn set_instructions(&self, text: &str) {
+        self.lock().instructions = Some(text.into());
+    }
+}

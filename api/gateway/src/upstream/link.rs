@@ -1,0 +1,197 @@
+//! The ways in which upstreams speak, and how the gateway finds out which one it is: `initialize` first; where that is
+//! refused, `server/discover`; and then the event stream of HTTP+SSE.
+
+use std::sync::Arc;
+
+use http::HeaderMap;
+use only1mcp_domain::model::Transport;
+use tokio::sync::mpsc;
+use tokio::time::{Duration, timeout};
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tokio_util::task::TaskTracker;
+
+use crate::config::ms;
+use crate::json::{Line, Message, RawObject, notification, number, request};
+use crate::upstream::handshake::Offers;
+use crate::upstream::http::HttpLink;
+use crate::upstream::modern::ModernLink;
+use crate::upstream::sse_link::SseLink;
+use crate::upstream::stdio::{StdioLink, StdioOptions};
+use crate::upstream::wire::Wire;
+use crate::upstream::{Exchange, InitializeParams, Parts, UpstreamError, UpstreamState};
+
+/// The most unsolicited messages that wait to be handled.
+const UNSOLICITED_MAX: usize = 256;
+/// How long each other way is tried. A server may ignore what it does not know.
+const TRIAL: Duration = Duration::from_secs(3);
+
+/// What carries the messages of either era.
+#[derive(Clone)]
+pub(super) enum Carrier {
+    Http(HttpLink),
+    Stdio(StdioLink),
+}
+
+pub(super) enum Link {
+    Http(HttpLink),
+    Stdio(StdioLink),
+    Sse(SseLink),
+    Modern(Arc<ModernLink>),
+}
+
+/// Where a link's tasks run, end, and leave unsolicited messages.
+#[derive(Clone)]
+pub(super) struct Surroundings {
+    pub(super) tasks: TaskTracker,
+    pub(super) closed: CancellationToken,
+    pub(super) unsolicited: mpsc::Sender<Message>,
+}
+
+impl Surroundings {
+    /// Runs `work` in the background until the link closes.
+    pub(super) fn spawn(&self, work: impl Future<Output: Send> + Send + 'static) {
+        self.tasks.spawn(self.closed.clone().run_until_cancelled_owned(work));
+    }
+}
+
+/// A link before its handshake. Dropping it ends its process.
+pub(super) struct Started {
+    carrier: Carrier,
+    around: Surroundings,
+    received: mpsc::Receiver<Message>,
+    guard: DropGuard,
+}
+
+pub(super) struct Ready {
+    pub(super) link: Link,
+    pub(super) offers: Offers,
+    pub(super) received: mpsc::Receiver<Message>,
+    pub(super) closed: CancellationToken,
+}
+
+impl Started {
+    pub(super) fn new(
+        state: &Arc<UpstreamState>,
+        parts: &Parts,
+        closed: CancellationToken,
+    ) -> Result<Self, UpstreamError> {
+        let (unsolicited, received) = mpsc::channel(UNSOLICITED_MAX);
+        let guard = closed.clone().drop_guard();
+        let around = Surroundings { tasks: parts.tasks.clone(), closed, unsolicited };
+        let Surroundings { tasks, closed, unsolicited } = around.clone();
+        let (upstream, message_bytes_max) = (&state.upstream, parts.config.upstream_message_bytes_max);
+        let carrier = match &upstream.transport {
+            Transport::Http { url } => {
+                let wire = Wire::new(
+                    parts.client.clone(),
+                    url,
+                    &upstream.headers,
+                    state.clone(),
+                    message_bytes_max,
+                )?;
+                Carrier::Http(HttpLink::new(wire, tasks, closed))
+            }
+            Transport::Stdio { .. } => {
+                let exit = ms(parts.config.child_exit_ms);
+                let confined = parts.enforcement.confinement(&upstream.tenant);
+                let options = StdioOptions { message_bytes_max, exit, tasks, closed, unsolicited, confined };
+                Carrier::Stdio(StdioLink::start(upstream, options)?)
+            }
+        };
+        Ok(Self { carrier, around, received, guard })
+    }
+
+    pub(super) fn is_alive(&self) -> bool {
+        !self.around.closed.is_cancelled()
+    }
+
+    pub(super) fn ending_with(self, closed: CancellationToken) -> Self {
+        let own = self.around.closed.clone();
+        self.around.spawn(async move {
+            closed.cancelled().await;
+            own.cancel();
+        });
+        self
+    }
+
+    /// Errors: those of the upstream. Nothing is left running then.
+    pub(super) async fn handshake(
+        self,
+        parts: &Parts,
+        initialize: &InitializeParams,
+    ) -> Result<Ready, UpstreamError> {
+        let within = match &self.carrier {
+            Carrier::Http(_) => ms(parts.config.connect_ms_max),
+            Carrier::Stdio(_) => ms(parts.config.process_start_ms_max),
+        };
+        let found = self.around.closed.run_until_cancelled(timeout(within, self.find_way(initialize))).await;
+        let found =
+            found.map_or(Err(UpstreamError::Closed), |found| found.unwrap_or(Err(UpstreamError::TimedOut)));
+        let (link, offers) = match (found, &self.carrier) {
+            (Ok(found), _) => found,
+            (Err(error), Carrier::Http(_)) => return Err(error.without_session_loss()),
+            (Err(error), Carrier::Stdio(stdio)) => return Err(stdio.explain(error).await),
+        };
+        if let Link::Http(http) = &link {
+            http.listen_in_background(self.around.unsolicited);
+        }
+        Ok(Ready { link, offers, received: self.received, closed: self.guard.disarm() })
+    }
+
+    async fn find_way(&self, initialize: &InitializeParams) -> Result<(Link, Offers), UpstreamError> {
+        let link = match self.carrier.clone() {
+            Carrier::Http(http) => Link::Http(http),
+            Carrier::Stdio(stdio) => Link::Stdio(stdio),
+        };
+        let refusal = match link.initialize(initialize).await {
+            Err(
+                refusal @ (UpstreamError::Refused { .. }
+                | UpstreamError::Status { status: 400 | 404 | 405, .. }),
+            ) => refusal,
+            other => return other,
+        };
+        let discovered = ModernLink::discover(self.carrier.clone(), self.around.clone(), initialize);
+        if let Ok(Some((modern, offers))) = timeout(TRIAL, discovered).await {
+            return Ok((Link::Modern(modern), offers));
+        }
+        if let Carrier::Http(http) = &self.carrier
+            && let Ok(Some(opened)) = timeout(TRIAL, SseLink::open(&http.wire, &self.around)).await
+        {
+            return Link::Sse(opened?).initialize(initialize).await;
+        }
+        Err(refusal)
+    }
+}
+
+impl Link {
+    async fn initialize(self, initialize: &InitializeParams) -> Result<(Self, Offers), UpstreamError> {
+        let first = request(number(1), "initialize", initialize.params());
+        let offers = Offers::read(&self.exchange(1, first.to_line()).await.answer().await?)?;
+        if let Self::Http(http) = &self {
+            http.set_version(&offers.version);
+        }
+        self.send(&notification("notifications/initialized", None)).await?;
+        Ok((self, offers))
+    }
+
+    pub(super) async fn exchange(&self, id: u64, line: Line) -> Exchange {
+        match self {
+            Self::Http(http) => http.exchange(id, line, HeaderMap::new()),
+            Self::Stdio(stdio) => stdio.exchange(id, line).await,
+            Self::Sse(sse) => sse.exchange(id, line),
+            Self::Modern(modern) => modern.exchange(line),
+        }
+    }
+
+    pub(super) async fn send(&self, object: &RawObject) -> Result<(), UpstreamError> {
+        match self {
+            Self::Http(http) => http.send(object).await,
+            Self::Stdio(stdio) => stdio.send(object).await,
+            Self::Sse(sse) => sse.send(object).await,
+            Self::Modern(modern) => {
+                modern.take_answer(object);
+                Ok(())
+            }
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! Sends requests that each state version, capabilities and log level, and answers those that the version has dropped.
+
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use serde_json::value::RawValue;
+use tokio::sync::oneshot;
+use tokio_util::sync::DropGuard;
+
+use super::headers::{self, Mirrored};
+use crate::json::{CANCELLED, Kind, Line, Message, RawObject, notification, number, raw, request, string};
+use crate::protocol::{ListKind, PAGES_MAX};
+use crate::upstream::exchange::Inbox;
+use crate::upstream::handshake::{Offers, result_of};
+use crate::upstream::link::{Carrier, Surroundings};
+use crate::upstream::{Exchange, InitializeParams, UpstreamError, implementation};
+
+pub(super) const VERSION: &str = "2026-07-28";
+const HEADER_MISMATCH: i64 = -32020;
+
+pub(in crate::upstream) struct ModernLink {
+    carrier: Carrier,
+    pub(super) around: Surroundings,
+    pub(super) capabilities: RawObject,
+    next: AtomicU64,
+    kept: Mutex<Kept>,
+}
+
+#[derive(Default)]
+pub(super) struct Kept {
+    log_level: Option<Box<RawValue>>,
+    /// The arguments that tools want in headers. `None` before the first call.
+    mirrored: Option<HashMap<String, Vec<Mirrored>>>,
+    pub(super) questions: HashMap<u64, oneshot::Sender<RawObject>>,
+    pub(super) subscriptions: HashMap<String, DropGuard>,
+}
+
+/// A request that is cancelled if it is dropped before its answer. Over HTTP the end of its stream does that.
+pub(super) struct Sent<'a> {
+    link: &'a ModernLink,
+    unanswered: Option<u64>,
+    pub(super) exchange: Exchange,
+}
+
+impl Drop for Sent<'_> {
+    fn drop(&mut self) {
+        if let (Some(id), Carrier::Stdio(stdio)) = (self.unanswered, &self.link.carrier) {
+            let (stdio, params) = (stdio.clone(), RawObject::default().with("requestId", number(id)));
+            self.link
+                .around
+                .spawn(async move { stdio.send(&notification(CANCELLED, Some(params.to_raw()))).await });
+        }
+    }
+}
+
+impl ModernLink {
+    /// `None` if the upstream does not speak this version.
+    pub(in crate::upstream) async fn discover(
+        carrier: Carrier,
+        around: Surroundings,
+        initialize: &InitializeParams,
+    ) -> Option<(Arc<Self>, Offers)> {
+        let mut capabilities = RawObject::of(&initialize.capabilities)?;
+        // Tasks of the earlier versions are not those of this one.
+        capabilities.remove("tasks");
+        let link =
+            Arc::new(Self { carrier, around, capabilities, next: AtomicU64::new(2), kept: Mutex::default() });
+        let result = link.ask("server/discover", RawObject::default()).await.ok()?;
+        let versions: Vec<String> = serde_json::from_str(result.source("supportedVersions")?).ok()?;
+        let offers = Offers::of(versions.into_iter().find(|version| version == VERSION)?, &result)?;
+        link.listen_for_changes(&offers);
+        Some((link, offers))
+    }
+
+    pub(super) fn kept(&self) -> MutexGuard<'_, Kept> {
+        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn next_id(&self) -> u64 {
+        self.next.fetch_add(1, Ordering::Relaxed)
+    }
+
+    pub(in crate::upstream) fn exchange(self: &Arc<Self>, line: Line) -> Exchange {
+        let link = self.clone();
+        Exchange::of(|to| async move {
+            let answer = link.around.closed.run_until_cancelled(Box::pin(link.answer(line, &to))).await;
+            answer.unwrap_or(Err(UpstreamError::Closed))
+        })
+    }
+
+    async fn answer(self: &Arc<Self>, line: Line, to: &Inbox) -> Result<Message, UpstreamError> {
+        let text = bytestring::ByteString::try_from(line.into_bytes()).unwrap_or_default();
+        let asked = RawObject::parse(text).unwrap_or_default();
+        let (method, params) =
+            (asked.text("method").unwrap_or_default(), asked.object("params").unwrap_or_default());
+        let uri = || params.text("uri").unwrap_or_default();
+        match method.as_str() {
+            "logging/setLevel" => self.kept().log_level = params.get("level").map(ToOwned::to_owned),
+            "resources/subscribe" => self.subscribe(uri()).await?,
+            "resources/unsubscribe" => drop(self.kept().subscriptions.remove(&uri())),
+            _ => return self.with_input(&method, params, to).await,
+        }
+        let object =
+            RawObject::default().with("jsonrpc", string("2.0")).with("result", RawObject::default().to_raw());
+        Ok(Message { kind: Kind::Response { id: None }, object })
+    }
+
+    /// Sends one request. If a tool wants other headers than the known ones it has not run, and is called again.
+    pub(super) async fn round(
+        &self,
+        method: &str,
+        params: &RawObject,
+        to: &Inbox,
+    ) -> Result<Message, UpstreamError> {
+        let mirrors = method == "tools/call" && matches!(self.carrier, Carrier::Http(_));
+        let mut must_list = mirrors && self.kept().mirrored.is_none();
+        loop {
+            if must_list {
+                self.learn_headers().await?;
+            }
+            let mut sent = self.send(method, params.clone()).await;
+            let answer = sent.exchange.pass_on(to).await?;
+            sent.unanswered = None;
+            if must_list
+                || !mirrors
+                || !matches!(result_of(&answer), Err(UpstreamError::Refused { code: HEADER_MISMATCH, .. }))
+            {
+                return Ok(answer);
+            }
+            must_list = true;
+        }
+    }
+
+    async fn learn_headers(&self) -> Result<(), UpstreamError> {
+        let (mut mirrored, mut params) = (HashMap::new(), RawObject::default());
+        for _ in 0..PAGES_MAX {
+            let page = self.ask(ListKind::Tools.method(), params.clone()).await?;
+            let tools = page.array("tools").unwrap_or_default();
+            mirrored.extend(
+                tools
+                    .iter()
+                    .filter_map(|tool| headers::of_tool(tool))
+                    .take(headers::TOOLS_MAX - mirrored.len()),
+            );
+            let Some(cursor) = page.text("nextCursor") else { break };
+            params.set("cursor", string(&cursor));
+        }
+        self.kept().mirrored = Some(mirrored);
+        Ok(())
+    }
+
+    async fn ask(&self, method: &str, params: RawObject) -> Result<RawObject, UpstreamError> {
+        let mut sent = self.send(method, params).await;
+        sent.unanswered = None;
+        result_of(&sent.exchange.answer().await?)
+    }
+
+    pub(super) async fn send(&self, method: &str, params: RawObject) -> Sent<'_> {
+        let id = self.next_id();
+        let mut meta = params
+            .object("_meta")
+            .unwrap_or_default()
+            .with("io.modelcontextprotocol/protocolVersion", string(VERSION))
+            .with("io.modelcontextprotocol/clientCapabilities", raw(&self.capabilities))
+            .with("io.modelcontextprotocol/clientInfo", implementation());
+        if let Some(level) = self.kept().log_level.clone() {
+            meta.set("io.modelcontextprotocol/logLevel", level);
+        }
+        if meta.source("progressToken").is_some() {
+            meta.set("progressToken", number(id));
+        }
+        let params = params.with("_meta", meta.to_raw());
+        let line = request(number(id), method, RawValue::NULL.to_owned()).to_line_with("params", &params);
+        let exchange = match &self.carrier {
+            Carrier::Http(http) => {
+                http.exchange(id, line, headers::of_request(method, &params, self.kept().mirrored.as_ref()))
+            }
+            Carrier::Stdio(stdio) => stdio.exchange(id, line).await,
+        };
+        Sent { link: self, unanswered: Some(id), exchange }
+    }
+}

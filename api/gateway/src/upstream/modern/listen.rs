@@ -1,0 +1,79 @@
+//! Keeps `subscriptions/listen` open: once for changed lists, and once for each resource that the client has subscribed to.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+use tokio::time::{Duration, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::ModernLink;
+use crate::json::{CANCELLED, Kind, RawObject, raw};
+use crate::upstream::handshake::{Offers, result_of};
+use crate::upstream::slot::SUBSCRIPTIONS_MAX;
+use crate::upstream::{Inbound, UpstreamError};
+
+pub(in crate::upstream) const SUBSCRIPTION_ID: &str = "io.modelcontextprotocol/subscriptionId";
+const ACKNOWLEDGED: &str = "notifications/subscriptions/acknowledged";
+const RETRY_AFTER: Duration = Duration::from_millis(500);
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
+
+type Begun = oneshot::Sender<Result<(), UpstreamError>>;
+
+impl ModernLink {
+    pub(super) fn listen_for_changes(self: &Arc<Self>, offers: &Offers) {
+        let Offers {
+            announces_tools: tools, announces_prompts: prompts, announces_resources: resources, ..
+        } = *offers;
+        if tools || prompts || resources {
+            let filter = json!({
+                "toolsListChanged": tools,
+                "promptsListChanged": prompts,
+                "resourcesListChanged": resources,
+            });
+            self.around.spawn(self.clone().listen(filter, None));
+        }
+    }
+
+    /// Returns once the upstream has acknowledged the subscription.
+    pub(super) async fn subscribe(self: &Arc<Self>, uri: String) -> Result<(), UpstreamError> {
+        if self.kept().subscriptions.len() >= SUBSCRIPTIONS_MAX {
+            return Err(UpstreamError::TooManySubscriptions);
+        }
+        let ((begun, acknowledged), ended) = (oneshot::channel(), CancellationToken::new());
+        let guard = ended.clone().drop_guard();
+        let listening = self.clone().listen(json!({"resourceSubscriptions": [&uri]}), Some(begun));
+        self.around.spawn(ended.run_until_cancelled_owned(listening));
+        acknowledged.await.unwrap_or(Err(UpstreamError::Closed))?;
+        self.kept().subscriptions.insert(uri, guard);
+        Ok(())
+    }
+
+    async fn listen(self: Arc<Self>, filter: Value, mut begun: Option<Begun>) {
+        let (params, mut wait) = (RawObject::default().with("notifications", raw(&filter)), RETRY_AFTER);
+        let mut tell = |result| drop(begun.take().map(|begun| begun.send(result)));
+        loop {
+            let mut sent = self.send("subscriptions/listen", params.clone()).await;
+            let end = loop {
+                let message = match sent.exchange.next().await {
+                    Inbound::Interim(message) => message,
+                    Inbound::Answer(answer) => break result_of(&answer).err(),
+                    Inbound::Failed(error) => break Some(error),
+                };
+                let Kind::Notification { method } = &message.kind else { continue };
+                match method.as_str() {
+                    ACKNOWLEDGED => {
+                        wait = RETRY_AFTER;
+                        tell(Ok(()));
+                    }
+                    CANCELLED => break None,
+                    _ => drop(self.around.unsolicited.send(message).await),
+                }
+            };
+            drop(sent);
+            tell(Err(end.unwrap_or(UpstreamError::Closed)));
+            sleep(wait).await;
+            wait = (wait * 2).min(RETRY_AFTER_MAX);
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! The spare process of a warm upstream. It has started and waits for its handshake, so it suits any client.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use only1mcp_domain::model::{SessionMode, Transport};
+use tokio::time::{Duration, Instant};
+
+use crate::upstream::link::Started;
+use crate::upstream::{Parts, UpstreamState};
+
+/// The time between two looks at a warm upstream, and so between the starts of one that keeps failing.
+const WARM_INTERVAL: Duration = Duration::from_secs(30);
+
+#[derive(Default)]
+pub(super) struct Spare(Mutex<Kept>);
+
+#[derive(Default)]
+struct Kept {
+    process: Option<Started>,
+    is_warming: bool,
+    has_worked: bool,
+    warmed_at: Option<Instant>,
+}
+
+/// One look at a warm upstream. No other begins before it is dropped.
+pub(crate) struct Warming(Arc<UpstreamState>);
+
+impl UpstreamState {
+    fn kept(&self) -> MutexGuard<'_, Kept> {
+        self.spare.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn begin_warming(self: &Arc<Self>) -> Option<Warming> {
+        let mut kept = self.kept();
+        if kept.is_warming || kept.warmed_at.is_some_and(|at| at.elapsed() < WARM_INTERVAL) {
+            return None;
+        }
+        kept.is_warming = true;
+        Some(Warming(self.clone()))
+    }
+
+    pub(crate) fn end_spare(&self) {
+        self.kept().process = None;
+    }
+
+    /// Returns the spare process, and starts the next.
+    pub(super) fn take_spare(self: &Arc<Self>, parts: &Parts) -> Option<Started> {
+        let spare = self.kept().process.take().filter(Started::is_alive)?;
+        self.start_spare(parts);
+        Some(spare)
+    }
+
+    fn start_spare(self: &Arc<Self>, parts: &Parts) {
+        let mut kept = self.kept();
+        if self.upstream.session_mode == SessionMode::PerSession
+            && matches!(self.upstream.transport, Transport::Stdio { .. })
+            && !kept.process.as_ref().is_some_and(Started::is_alive)
+        {
+            kept.process = Started::new(self, parts, parts.stop.child_token()).ok();
+        }
+    }
+}
+
+impl Warming {
+    pub(crate) fn is_first(&self) -> bool {
+        !self.0.kept().has_worked
+    }
+
+    pub(crate) fn finish(self, parts: &Parts) {
+        self.0.kept().has_worked = true;
+        self.0.start_spare(parts);
+    }
+}
+
+impl Drop for Warming {
+    fn drop(&mut self) {
+        let mut kept = self.0.kept();
+        (kept.is_warming, kept.warmed_at) = (false, Some(Instant::now()));
+    }
+}

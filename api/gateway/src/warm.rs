@@ -1,0 +1,42 @@
+//! Starts upstreams before a client asks, and learns their lists.
+
+use std::sync::Arc;
+
+use only1mcp_domain::model::SessionMode;
+use tokio::time::timeout;
+
+use crate::config::ms;
+use crate::inner::Inner;
+use crate::protocol::{ListKind, fetch};
+use crate::upstream::Slot;
+
+impl Inner {
+    pub(crate) fn warm_upstreams(self: &Arc<Self>) {
+        let warm = self.enforcement.warm_upstreams();
+        for state in self
+            .upstream_states()
+            .iter()
+            .filter(|state| state.upstream.handling.warm && !warm.contains(&state.upstream))
+        {
+            state.end_spare();
+        }
+        for upstream in warm.iter().filter(|_| !self.is_draining()) {
+            let state = self.upstream_state(upstream);
+            let Some(warming) = state.begin_warming() else { continue };
+            let slot = self.slot(upstream, None).unwrap_or_else(|| Slot::new(state.clone(), &self.stop));
+            let inner = self.clone();
+            self.tasks.spawn(async move {
+                let is_shared = state.upstream.session_mode == SessionMode::SharedStateless;
+                if (is_shared || warming.is_first()) && slot.open_connection().is_none() {
+                    let Ok(connection) = inner.connect(&slot, None).await else { return };
+                    for kind in ListKind::ALL {
+                        let _ =
+                            timeout(ms(inner.config.list_ms_max), fetch(&connection, kind, &inner.config))
+                                .await;
+                    }
+                }
+                warming.finish(&inner.parts);
+            });
+        }
+    }
+}

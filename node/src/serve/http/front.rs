@@ -1,0 +1,62 @@
+//! Opens and closes the HTTP port.
+
+use std::sync::Arc;
+
+use only1mcp_ports::{Later, Threads};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use crate::config::NodeConfig;
+use crate::serve::http::health;
+use crate::serve::http::readiness::Readiness;
+use crate::serve::member::{keeper, listen};
+use crate::tls::{self, AcceptLimits, ClientCertificate, ServerTls};
+
+pub struct Front {
+    stop: CancellationToken,
+    serving: TaskTracker,
+}
+
+impl Front {
+    /// Serves health at once, and the rest when `later` is there.
+    pub async fn open(
+        config: &NodeConfig,
+        readiness: &Readiness,
+        later: &Later,
+        threads: &Threads,
+        stop: &CancellationToken,
+    ) -> anyhow::Result<Self> {
+        let (stop, serving) = (stop.child_token(), TaskTracker::new());
+        let listener = listen(config.http.listen, "http").await?;
+        let server_tls = match &config.http.tls {
+            Some(files) => {
+                let keeper = keeper("http", files, readiness.certificates(), &stop).await?;
+                Some(ServerTls::new(keeper, ClientCertificate::None, &["h2", "http/1.1"])?)
+            }
+            None => None,
+        };
+        let _with_calls = threads.calls.enter();
+        let incoming =
+            tls::accept(listener, server_tls, Arc::new(|_| true), AcceptLimits::default(), stop.clone());
+        let waits = readiness.clone();
+        let why_not = move || {
+            format!("not ready: the node {}\n", waits.why_not().unwrap_or_else(|| "starts".to_owned()))
+        };
+        let handler = only1mcp_ports::http_port(
+            health::router(readiness.clone()),
+            why_not,
+            later.clone(),
+            threads.clone(),
+        );
+        let limits = tls::HttpLimits { drain_ms_max: config.shutdown_ms, ..tls::HttpLimits::default() };
+        serving.spawn(tls::serve_http(incoming, handler, limits, stop.clone()));
+        serving.close();
+        Ok(Self { stop, serving })
+    }
+
+    /// Takes no more connections, and waits for the answers that are on their way.
+    pub async fn close(&self) {
+        self.stop.cancel();
+        self.serving.wait().await;
+    }
+}
