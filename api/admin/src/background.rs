@@ -32,3 +32,27 @@ pub(crate) async fn in_background<T: Send + 'static>(
     drop(waiting);
     done.map_err(|_| AdminError::Internal { detail: "a question was not answered" })?
 }
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use only1mcp_domain::ids::{PrincipalId, TenantId};
+    use tonic::metadata::MetadataMap;
+
+    use super::*;
+    use crate::call::Identity;
+
+    #[tokio::test]
+    async fn question_beyond_the_places_waits_until_its_deadline() {
+        let principal = PrincipalId::new("ann").unwrap();
+        let identity = Identity { tenant: TenantId::system(), principal, key: None, mfa: false };
+        let call = Call::new("Policy/TestPolicy", identity, None, &MetadataMap::new(), String::new());
+        let _three = PLACES.acquire_many(3).await.unwrap();
+        assert_eq!(in_background(&call, |_| Ok(PLACES.available_permits())).await.unwrap(), 0);
+
+        let _fourth = PLACES.acquire().await.unwrap();
+        let call = Call { deadline: Instant::now() + Duration::from_millis(10), ..call };
+        assert!(matches!(in_background(&call, |_| Ok(())).await, Err(AdminError::Overloaded)));
+    }
+}

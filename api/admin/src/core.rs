@@ -17,13 +17,12 @@ use crate::authority::{self, Need};
 use crate::call::{Call, Identity};
 use crate::credential::Credentials;
 use crate::error::AdminError;
+use crate::long_read::LongReads;
 use crate::page::Pins;
 use crate::ports::{AdminRefusal, Consistency, Ports, SourceAddress, View};
 
 /// The highest staleness that a LOCAL read may allow.
 const LOCAL_STALENESS_MS_MAX: u64 = 600_000;
-/// Concurrent requests that read long ranges, for instance to verify or export the audit chain.
-const CHAIN_WALKS_MAX: usize = 4;
 /// Concurrent watch streams.
 const WATCHES_MAX: usize = 256;
 
@@ -31,7 +30,7 @@ const WATCHES_MAX: usize = 256;
 pub struct Core {
     pub(crate) ports: Ports,
     pub(crate) pins: Pins,
-    pub(crate) chain_walks: std::sync::Arc<Semaphore>,
+    pub(crate) long_reads: LongReads,
     pub(crate) watches: std::sync::Arc<Semaphore>,
     credentials: Credentials,
 }
@@ -41,7 +40,7 @@ impl Core {
         Self {
             ports,
             pins: Pins::new(),
-            chain_walks: std::sync::Arc::new(Semaphore::new(CHAIN_WALKS_MAX)),
+            long_reads: LongReads::new(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
             credentials: Credentials::new(),
         }

@@ -67,6 +67,8 @@ pub enum AdminError {
     PageTokenStale,
     #[error("too many requests of this kind at once")]
     Overloaded,
+    #[error("nothing more of this answer was read for {minutes} minutes, so it ends here and is not whole")]
+    NotRead { minutes: u64 },
     #[error("the audit trail could not be read on this node")]
     AuditUnreadable,
     #[error("{detail}; try again, or ask another node")]
@@ -152,6 +154,7 @@ impl AdminError {
             Self::PageTokenInvalid => "PAGE_TOKEN_INVALID",
             Self::PageTokenStale => "PAGE_TOKEN_STALE",
             Self::Overloaded => "OVERLOADED",
+            Self::NotRead { .. } => "NOT_READ",
             Self::AuditUnreadable => "AUDIT_UNREADABLE",
             Self::AuditFetching { code, .. } | Self::NotEntitled { code, .. } => code,
             Self::SegmentReplaced { .. } => "SEGMENT_REPLACED",
@@ -183,7 +186,7 @@ impl AdminError {
             | Self::WrongRegion { .. }
             | Self::TooOld
             | Self::TenantKey { .. } => Code::FailedPrecondition,
-            Self::PageTokenStale | Self::SegmentReplaced { .. } => Code::Aborted,
+            Self::PageTokenStale | Self::NotRead { .. } | Self::SegmentReplaced { .. } => Code::Aborted,
             Self::Overloaded | Self::PeriodTooLong | Self::ChangesTooLarge { .. } => Code::ResourceExhausted,
             Self::AuditUnreadable | Self::CostsUnreadable | Self::Internal { .. } => Code::Internal,
         }
@@ -214,6 +217,7 @@ impl AdminError {
             | Self::MembershipRefused { .. }
             | Self::PageTokenInvalid
             | Self::PageTokenStale
+            | Self::NotRead { .. }
             | Self::AuditUnreadable
             | Self::SegmentReplaced { .. }
             | Self::RecordOutside { .. }

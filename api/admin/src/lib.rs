@@ -25,6 +25,7 @@ pub mod error;
 mod guard;
 mod health;
 mod hex;
+mod long_read;
 mod not_enforced;
 mod outside;
 mod page;

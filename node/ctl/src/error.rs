@@ -56,6 +56,7 @@ fn hint(code: &str) -> Option<&'static str> {
             "the message names the event: `--to-index` with it, or without, which is up to the newest"
         }
         "SEGMENT_REPLACED" => "run `ctl backup create` again, without --command-id",
+        "NOT_READ" => "run the command again with its output in a file, and read that",
         "PAGE_TOKEN_STALE" => "the list took too long to read: run the command again",
         _ => return None,
     })

@@ -10,8 +10,6 @@ use only1mcp_domain::state::State;
 use only1mcp_proofs::{ExportSigner, ExportStatement, Origin};
 use only1mcp_proto::admin as pb;
 use pb::export_audit_response::{Header, Part, Signature};
-use tokio::sync::mpsc;
-use tonic::Status;
 
 use super::read_record::{range_text, record_trail_read};
 use super::retention::{self, expired_payload};
@@ -21,8 +19,7 @@ use crate::audit_event::{decode_event, full_record, place_record, unreadable_rec
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-
-pub(super) type Parts = mpsc::Receiver<Result<pb::ExportAuditResponse, Status>>;
+use crate::long_read::{Outlet, Parts};
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
@@ -31,10 +28,10 @@ pub(super) async fn export(
     core: Arc<Core>,
     call: Call,
     message: pb::ExportAuditRequest,
-) -> Result<Parts, AdminError> {
+) -> Result<Parts<pb::ExportAuditResponse>, AdminError> {
     let trail = Trail::parse(&call, &message.tenant)?;
     let view = core.read(&call, None, &trail.authority()).await?;
-    let walk = core.chain_walks.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
+    let read = core.long_reads.begin()?;
     let head = view.state.chain.index.0;
     let requested_from = message.from_index.max(1);
     let to = if message.to_index == 0 { head } else { message.to_index };
@@ -64,15 +61,10 @@ pub(super) async fn export(
         log_time_ms: view.state.log_time.0,
         epoch: view.state.cluster.as_ref().map_or(0, |cluster| cluster.epoch),
     };
-    let (sender, parts) = mpsc::channel(BUFFERED);
-    tokio::spawn(async move {
-        let _walk = walk;
-        if let Err(error) = send(&core, &call, &trail, header, from..=to, &sender).await {
-            // A caller that went away needs no error.
-            let _ = sender.send(Err(error.into())).await;
-        }
-    });
-    Ok(parts)
+    Ok(read.stream(
+        BUFFERED,
+        |outlet| async move { send(&core, &call, &trail, header, from..=to, &outlet).await },
+    ))
 }
 
 async fn send(
@@ -81,14 +73,12 @@ async fn send(
     trail: &Trail,
     header: Header,
     range: std::ops::RangeInclusive<u64>,
-    sender: &mpsc::Sender<Result<pb::ExportAuditResponse, Status>>,
+    outlet: &Outlet<pb::ExportAuditResponse>,
 ) -> Result<(), AdminError> {
-    let part = |part| Ok(pb::ExportAuditResponse { part: Some(part) });
+    let part = |part| pb::ExportAuditResponse { part: Some(part) };
     let statement = statement(&header);
     let mut signer = ExportSigner::default();
-    if sender.send(part(Part::Header(header))).await.is_err() {
-        return Ok(());
-    }
+    outlet.send(part(Part::Header(header))).await?;
     let (mut next, to) = range.into_inner();
     while next <= to {
         core.authorize(call, &core.ports.cluster.view(), &trail.authority())?;
@@ -101,9 +91,7 @@ async fn send(
             let record = export_record(core, &state, trail, sealed, to)?;
             let has_content = record.sealed.as_ref().is_some_and(|sealed| !sealed.canonical.is_empty());
             signer.add(sealed.index, sealed.digest, sealed.hash, has_content);
-            if sender.send(part(Part::Record(record))).await.is_err() {
-                return Ok(());
-            }
+            outlet.send(part(Part::Record(record))).await?;
             next = sealed.index.0 + 1;
         }
     }
@@ -116,8 +104,7 @@ async fn send(
         signature: signed.signature.to_vec().into(),
         checkpoint,
     };
-    let _ = sender.send(part(Part::Signature(signature))).await;
-    Ok(())
+    outlet.send(part(Part::Signature(signature))).await
 }
 
 /// Builds the statement about the whole export, which this node signs.

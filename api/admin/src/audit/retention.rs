@@ -115,7 +115,7 @@ pub(super) async fn plan(
     message: pb::PlanRetentionRequest,
 ) -> Result<pb::PlanRetentionResponse, AdminError> {
     let view = core.read(call, None, &TenantId::system()).await?;
-    let _walk = core.chain_walks.try_acquire().map_err(|_| AdminError::Overloaded)?;
+    let _walk = core.long_reads.begin()?;
     let (mut segments, mut next_index) = (Vec::new(), message.from_index.max(1));
     while segments.len() < SEGMENTS_MAX {
         let due = core.ports.cluster.retention_due(AuditIndex(next_index)).await;

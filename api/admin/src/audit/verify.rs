@@ -18,7 +18,7 @@ pub(super) async fn verify(
     message: pb::VerifyAuditRequest,
 ) -> Result<pb::VerifyAuditResponse, AdminError> {
     let view = core.read(call, None, &call.identity.tenant).await?;
-    let _walk = core.chain_walks.try_acquire().map_err(|_| AdminError::Overloaded)?;
+    let _walk = core.long_reads.begin()?;
     let head = view.state.chain;
     let from = message.from_index.max(1);
     let to = if message.to_index == 0 { head.index.0 } else { message.to_index };

@@ -7,14 +7,11 @@ use futures_util::StreamExt as _;
 use only1mcp_domain::command::{BackupNote, Command};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::admin as pb;
-use tokio::sync::mpsc;
-use tonic::Status;
 
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-
-pub(super) type Frames = mpsc::Receiver<Result<pb::CreateBackupResponse, Status>>;
+use crate::long_read::Parts;
 
 /// Frames that are buffered until the caller takes them.
 const BUFFERED: usize = 2;
@@ -23,8 +20,8 @@ pub(super) async fn create(
     core: Arc<Core>,
     call: Call,
     message: pb::CreateBackupRequest,
-) -> Result<Frames, AdminError> {
-    let walk = core.chain_walks.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
+) -> Result<Parts<pb::CreateBackupResponse>, AdminError> {
+    let read = core.long_reads.begin()?;
     let node = core.ports.cluster.node();
     let command = Command::NoteBackup(BackupNote { node });
     let result = core.write(&call, &message, TenantId::system(), |_, _| Ok(command)).await?;
@@ -41,31 +38,19 @@ pub(super) async fn create(
         version: env!("CARGO_PKG_VERSION").to_owned(),
         log_index: image.log_index,
     };
-    let (sender, frames) = mpsc::channel(BUFFERED);
-    tokio::spawn(async move {
-        let _walk = walk;
-        let first = pb::CreateBackupResponse { header: Some(header), frame: Bytes::new() };
-        if sender.send(Ok(first)).await.is_err() {
-            return;
-        }
+    Ok(read.stream(BUFFERED, |outlet| async move {
+        outlet.send(pb::CreateBackupResponse { header: Some(header), frame: Bytes::new() }).await?;
         let mut frames = image.frames;
         while let Some(frame) = frames.next().await {
-            let part = match (check_authority(&core, &call), frame) {
-                (Ok(()), Ok(frame)) => Ok(pb::CreateBackupResponse { header: None, frame }),
-                (Ok(()), Err(detail)) => {
-                    tracing::error!(detail, "an image for a backup could not be made");
-                    Err(Status::from(AdminError::AuditUnreadable))
-                }
-                (Err(error), _) => Err(Status::from(error)),
-            };
-            let ends = part.is_err();
-            // A caller that went away needs no error.
-            if sender.send(part).await.is_err() || ends {
-                return;
-            }
+            check_authority(&core, &call)?;
+            let frame = frame.map_err(|detail| {
+                tracing::error!(detail, "an image for a backup could not be made");
+                AdminError::AuditUnreadable
+            })?;
+            outlet.send(pb::CreateBackupResponse { header: None, frame }).await?;
         }
-    });
-    Ok(frames)
+        Ok(())
+    }))
 }
 
 /// Checks that the caller is still an operator. A backup takes a while, and ends when the caller loses that right.

@@ -6,16 +6,13 @@ use only1mcp_domain::activity::{AuditRead, AuditReadKind};
 use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use tokio::sync::mpsc;
-use tonic::Status;
 
 use super::image::check_authority;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::long_read::Parts;
 use crate::ports::TrailFailure;
-
-pub(super) type Chunks = mpsc::Receiver<Result<pb::ReadSegmentResponse, Status>>;
 
 /// Chunks that are buffered until the caller takes them.
 const BUFFERED: usize = 2;
@@ -24,9 +21,9 @@ pub(super) async fn read(
     core: Arc<Core>,
     call: Call,
     message: pb::ReadSegmentRequest,
-) -> Result<Chunks, AdminError> {
+) -> Result<Parts<pb::ReadSegmentResponse>, AdminError> {
     core.read(&call, None, &TenantId::system()).await?;
-    let walk = core.chain_walks.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
+    let long_read = core.long_reads.begin()?;
     let address: [u8; 32] = message
         .address
         .as_ref()
@@ -48,30 +45,18 @@ pub(super) async fn read(
     if !core.ports.host.record_audit_read(read) {
         return Err(AdminError::Overloaded);
     }
-    let (sender, chunks) = mpsc::channel(BUFFERED);
-    tokio::spawn(async move {
-        let _walk = walk;
+    Ok(long_read.stream(BUFFERED, |outlet| async move {
         let mut offset = message.offset;
         loop {
-            let chunk = match check_authority(&core, &call) {
-                Ok(()) => read_chunk(&core, first, address, offset).await,
-                Err(error) => Err(error),
-            };
-            let part = match chunk {
-                Ok(chunk) if chunk.is_empty() => return,
-                Ok(chunk) => {
-                    offset = offset.saturating_add(u64::try_from(chunk.len()).unwrap_or(u64::MAX));
-                    Ok(pb::ReadSegmentResponse { chunk })
-                }
-                Err(error) => Err(Status::from(error)),
-            };
-            let ends = part.is_err();
-            if sender.send(part).await.is_err() || ends {
-                return;
+            check_authority(&core, &call)?;
+            let chunk = read_chunk(&core, first, address, offset).await?;
+            if chunk.is_empty() {
+                return Ok(());
             }
+            offset = offset.saturating_add(u64::try_from(chunk.len()).unwrap_or(u64::MAX));
+            outlet.send(pb::ReadSegmentResponse { chunk }).await?;
         }
-    });
-    Ok(chunks)
+    }))
 }
 
 async fn read_chunk(

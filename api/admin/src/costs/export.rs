@@ -8,8 +8,6 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::export_costs_response::{Footer, Header, Part};
-use tokio::sync::mpsc;
-use tonic::Status;
 
 use super::report::TOO_LARGE;
 use super::walk::Walk;
@@ -18,9 +16,8 @@ use crate::audit::read_record::record_cost_read;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::long_read::{Outlet, Parts};
 use crate::ports::View;
-
-pub(super) type Parts = mpsc::Receiver<Result<pb::ExportCostsResponse, Status>>;
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
@@ -29,24 +26,18 @@ pub(super) async fn export(
     core: Arc<Core>,
     call: Call,
     message: pb::ExportCostsRequest,
-) -> Result<Parts, AdminError> {
+) -> Result<Parts<pb::ExportCostsResponse>, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(&call, None, &tenant).await?;
     let from = TimestampMs(message.from_ms);
     let to = TimestampMs(if message.to_ms == 0 { u64::MAX } else { message.to_ms });
     period::check(from, to)?;
     let parameters = format!("from_ms={} to_ms={}", message.from_ms, message.to_ms);
-    let permit = core.chain_walks.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
+    let read = core.long_reads.begin()?;
     record_cost_read(&core, &call, AuditReadKind::CostExport, &tenant, parameters, 0)?;
-    let (sender, parts) = mpsc::channel(BUFFERED);
-    tokio::spawn(async move {
-        let _permit = permit;
-        if let Err(error) = send(&core, &call, &view, &tenant, (from, to), &sender).await {
-            // A caller that went away needs no error.
-            let _ = sender.send(Err(error.into())).await;
-        }
-    });
-    Ok(parts)
+    Ok(read.stream(BUFFERED, |outlet| async move {
+        send(&core, &call, &view, &tenant, (from, to), &outlet).await
+    }))
 }
 
 async fn send(
@@ -55,9 +46,9 @@ async fn send(
     view: &View,
     tenant: &TenantId,
     (from, to): (TimestampMs, TimestampMs),
-    sender: &mpsc::Sender<Result<pb::ExportCostsResponse, Status>>,
+    outlet: &Outlet<pb::ExportCostsResponse>,
 ) -> Result<(), AdminError> {
-    let part = |part| Ok(pb::ExportCostsResponse { part: Some(part) });
+    let part = |part| pb::ExportCostsResponse { part: Some(part) };
     let header = Header {
         read: core.read_info(view),
         tenant: tenant.to_string(),
@@ -65,9 +56,7 @@ async fn send(
         to_ms: to.0,
         provisional: period::is_provisional(view, to),
     };
-    if sender.send(part(Part::Header(header))).await.is_err() {
-        return Ok(());
-    }
+    outlet.send(part(Part::Header(header))).await?;
     let mut walk = Walk::new(core, view, tenant, from, to);
     let (mut records, mut sum) = (0, PicoUsd::ZERO);
     loop {
@@ -82,11 +71,8 @@ async fn send(
             sum = sum.checked_add(cost).map_err(|_| TOO_LARGE)?;
             records += 1;
             let message = cost_record::to_wire(record, cost).map_err(|_| TOO_LARGE)?;
-            if sender.send(part(Part::Record(message))).await.is_err() {
-                return Ok(());
-            }
+            outlet.send(part(Part::Record(message))).await?;
         }
     }
-    let _ = sender.send(part(Part::Footer(Footer { records, cost: sum.to_string() }))).await;
-    Ok(())
+    outlet.send(part(Part::Footer(Footer { records, cost: sum.to_string() }))).await
 }

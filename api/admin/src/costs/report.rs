@@ -105,7 +105,7 @@ pub(super) async fn report(
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
     let mut parameters = Parameters::parse(core, call, &message)?;
-    let _walk = core.chain_walks.try_acquire().map_err(|_| AdminError::Overloaded)?;
+    let _walk = core.long_reads.begin()?;
     let mut walk = Walk::new(core, &view, &tenant, parameters.from, parameters.to);
     let mut groups = Groups::default();
     let mut records_read = 0;

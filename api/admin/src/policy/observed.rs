@@ -12,11 +12,12 @@ use pb::sum_observed_response::Part;
 
 use super::recorded::{details, is_admission};
 use super::tenant_records::of_tenant;
-use super::walk::{Parts, Reading, Walk};
+use super::walk::{Reading, Walk};
 use crate::authority::Need;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::long_read::Parts;
 
 /// The principals, and the items, that are counted for one rule.
 const NAMES_MAX: usize = 100;
@@ -43,8 +44,8 @@ pub(super) async fn sum(
         calls: 0,
         tells_idle: walk.core.may(&walk.call, &walk.view, tenant, &Need::InTenant(Permission::GlobalRead)),
     };
-    let permit = walk.permit()?;
-    walk.start(permit, "policy observed", sums)
+    let read = walk.core.long_reads.begin()?;
+    walk.start(read, "policy observed", sums)
 }
 
 struct Sums {

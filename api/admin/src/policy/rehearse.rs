@@ -13,11 +13,12 @@ use super::bearing::Bearing;
 use super::decided::{Decided, Outcome, is_same};
 use super::recorded::Recorded;
 use super::service::{changed_view, off_thread};
-use super::walk::{Parts, Reading, Walk};
+use super::walk::{Reading, Walk};
 use crate::authority::OTHERS_RIGHTS;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::long_read::Parts;
 use crate::ports::View;
 
 /// Answers that are kept because calls repeat. Beyond this they are worked out anew.
@@ -30,7 +31,7 @@ pub(super) async fn rehearse(
 ) -> Result<Parts<pb::RehearsePolicyResponse>, AdminError> {
     let walk = Walk::open(core.clone(), call, message.period, OTHERS_RIGHTS.clone()).await?;
     let change = message.change.ok_or_else(|| AdminError::invalid("change", "is missing"))?;
-    let permit = walk.permit()?;
+    let read = walk.core.long_reads.begin()?;
     // Before a follower is named, so that a faulty change is refused once and not by each of them.
     let changed = changed_view(&core, &walk.call, &walk.view, Some(change)).await?;
     if let Some(answer) = walk.left_to_followers::<Rehearsal>() {
@@ -49,7 +50,7 @@ pub(super) async fn rehearse(
             summary,
         }
     });
-    walk.start(permit, "policy rehearse", rehearsal.await?)
+    walk.start(read, "policy rehearse", rehearsal.await?)
 }
 
 struct Rehearsal {

@@ -85,7 +85,7 @@ pub(super) async fn changed_view(
     .await
 }
 
-/// Runs slow work of a request that holds a permit, which bounds how many there are.
+/// Runs slow work of a long read, whose place bounds how many there are.
 pub(super) async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, AdminError> {

@@ -8,9 +8,8 @@ use only1mcp_domain::audit::{AuditEvent, EventKind, Expired, RetentionClass, Sea
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
-use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
-use tonic::Status;
 
 use super::service::off_thread;
 use crate::audit::read_record::record_read;
@@ -20,6 +19,7 @@ use crate::authority::Need;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::long_read::{LongRead, Outlet, Parts};
 use crate::ports::View;
 
 /// After each step the reading rests this many times as long as the step took: it uses a quarter of one core.
@@ -30,9 +30,6 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 const FOLLOWERS_WITHIN: Duration = Duration::from_secs(1);
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
-
-pub(super) type Parts<M> = mpsc::Receiver<Result<M, Status>>;
-type Sender<M> = mpsc::Sender<Result<M, Status>>;
 
 /// What is made of the events.
 pub(super) trait Reading: Send + 'static {
@@ -112,25 +109,18 @@ impl Walk {
 
     /// Returns the whole answer if it only names followers.
     pub(super) fn left_to_followers<R: Reading>(&self) -> Option<Parts<R::Message>> {
-        (!self.reader.followers.is_empty()).then(|| self.begin::<R>().1)
-    }
-
-    fn begin<R: Reading>(&self) -> (Sender<R::Message>, Parts<R::Message>) {
-        let (sender, parts) = mpsc::channel(BUFFERED);
-        // The channel is new, so it has room.
-        let _ = sender.try_send(Ok(R::reader(self.reader.clone())));
-        (sender, parts)
-    }
-
-    /// Errors: `Overloaded` if the node reads too many long ranges already.
-    pub(super) fn permit(&self) -> Result<OwnedSemaphorePermit, AdminError> {
-        self.core.chain_walks.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)
+        (!self.reader.followers.is_empty()).then(|| {
+            let (sender, parts) = mpsc::channel(1);
+            // The channel is new, so it has room.
+            let _ = sender.try_send(Ok(R::reader(self.reader.clone())));
+            parts
+        })
     }
 
     /// Records the reading in the trail, and starts it. It ends when the caller goes away or loses its authority.
     pub(super) fn start<R: Reading>(
         self,
-        permit: OwnedSemaphorePermit,
+        read: LongRead,
         purpose: &str,
         reading: R,
     ) -> Result<Parts<R::Message>, AdminError> {
@@ -138,23 +128,11 @@ impl Walk {
         let until = if to_ms == 0 { String::new() } else { format!(" to_ms={to_ms}") };
         let asked = format!("{purpose} from_ms={from_ms}{until}");
         record_read(&self.core, &self.call, AuditReadKind::Query, (self.tenant.clone(), false), asked, 0)?;
-        let (sender, parts) = self.begin::<R>();
-        tokio::spawn(async move {
-            let _permit = permit;
-            tokio::select! {
-                last = self.run(reading, &sender) => drop(sender.send(last.map_err(Status::from)).await),
-                () = sender.closed() => {}
-            }
-        });
-        Ok(parts)
+        Ok(read.stream(BUFFERED, |outlet| async move { self.run(reading, &outlet).await }))
     }
 
-    /// Sends all messages but the last, which it returns.
-    async fn run<R: Reading>(
-        &self,
-        mut reading: R,
-        sender: &Sender<R::Message>,
-    ) -> Result<R::Message, AdminError> {
+    async fn run<R: Reading>(&self, mut reading: R, outlet: &Outlet<R::Message>) -> Result<(), AdminError> {
+        outlet.send(R::reader(self.reader.clone())).await?;
         let mut place = Place {
             tenant: self.tenant.clone(),
             from_ms: self.period.from_ms,
@@ -180,13 +158,13 @@ impl Walk {
                 out.push(R::progress(place.progress));
             }
             for message in out {
-                sender.send(Ok(message)).await.map_err(|_| AdminError::Stopped)?;
+                outlet.send(message).await?;
             }
             if place.next > 0 {
                 sleep(rest).await;
             }
         }
-        Ok(reading.end(place.unreadable))
+        outlet.send(reading.end(place.unreadable)).await
     }
 }
 

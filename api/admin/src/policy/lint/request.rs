@@ -25,13 +25,13 @@ pub(in crate::policy) async fn lint(
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(&call, None).await?;
     authorize(&core, &call, &view, &tenant)?;
-    let permit = core.chain_walks.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
+    let read = core.long_reads.begin()?;
     let changed = changed_view(&core, &call, &view, message.change).await?;
     if !changed.state.tenants.contains_key(&tenant) {
         return Err(AdminError::not_found("tenant", tenant));
     }
     off_thread(move || {
-        let _permit = permit;
+        let _read = read;
         let lint = Lint::new(&core, &changed, &changed.state, &tenant);
         let mut all = lint.of_kinds(&KINDS).map(|one| pb::lint_policy_response::Warning {
             code: one.code.name().to_owned(),

@@ -1,0 +1,120 @@
+//! Requests that read long ranges: exports, backups, reports, rehearsals. A node runs a few at once, so one whose caller
+//! takes nothing is ended: it would keep its place, and the state that it reads, for good.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::timeout;
+use tonic::Status;
+
+use crate::error::AdminError;
+
+const PLACES: usize = 4;
+/// How long a message waits for room.
+const UNREAD_MAX: Duration = Duration::from_mins(10);
+
+/// The messages of an answer. It is whole unless the last is an error.
+pub(crate) type Parts<M> = mpsc::Receiver<Result<M, Status>>;
+
+pub(crate) struct LongReads(Arc<Semaphore>);
+
+impl LongReads {
+    pub(crate) fn new() -> Self {
+        Self(Arc::new(Semaphore::new(PLACES)))
+    }
+
+    /// Errors: `Overloaded` if all places are taken.
+    pub(crate) fn begin(&self) -> Result<LongRead, AdminError> {
+        let place = self.0.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;
+        Ok(LongRead { _place: place })
+    }
+}
+
+/// Keeps a place until it is dropped.
+pub(crate) struct LongRead {
+    _place: OwnedSemaphorePermit,
+}
+
+impl LongRead {
+    /// Runs `work` until it ends or the caller goes away. So many messages are `buffered` until the caller takes them.
+    pub(crate) fn stream<M: Send + 'static, F>(
+        self,
+        buffered: usize,
+        work: impl FnOnce(Outlet<M>) -> F,
+    ) -> Parts<M>
+    where
+        F: Future<Output = Result<(), AdminError>> + Send + 'static,
+    {
+        let (sender, parts) = mpsc::channel(buffered + 1);
+        // An error must find room however full the buffer is, or a part of the answer would pass for all of it.
+        let last = sender.clone().try_reserve_owned();
+        let work = Box::pin(work(Outlet(sender.clone())));
+        tokio::spawn(async move {
+            let ended = tokio::select! {
+                ended = work => ended,
+                () = sender.closed() => Ok(()),
+            };
+            drop(self);
+            if let (Err(error), Ok(last)) = (ended, last) {
+                last.send(Err(error.into()));
+            }
+        });
+        parts
+    }
+}
+
+pub(crate) struct Outlet<M>(mpsc::Sender<Result<M, Status>>);
+
+impl<M> Outlet<M> {
+    /// Errors: `NotRead`.
+    pub(crate) async fn send(&self, message: M) -> Result<(), AdminError> {
+        let sent = timeout(UNREAD_MAX, self.0.send(Ok(message))).await;
+        sent.ok().and_then(Result::ok).ok_or(AdminError::NotRead { minutes: UNREAD_MAX.as_secs() / 60 })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::sleep;
+
+    use super::*;
+
+    fn count_to_nine(reads: &LongReads) -> Parts<u8> {
+        reads.begin().unwrap().stream(2, |outlet| async move {
+            for number in 1..=9 {
+                outlet.send(number).await?;
+            }
+            Ok(())
+        })
+    }
+
+    async fn rest(mut parts: Parts<u8>) -> Vec<Result<u8, tonic::Code>> {
+        let mut all = Vec::new();
+        while let Some(part) = parts.recv().await {
+            all.push(part.map_err(|status| status.code()));
+        }
+        all
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn caller_who_takes_nothing_loses_the_place_and_learns_why() {
+        let reads = LongReads::new();
+        let mut streams: Vec<_> = (0..PLACES).map(|_| count_to_nine(&reads)).collect();
+        sleep(UNREAD_MAX.saturating_sub(Duration::from_secs(1))).await;
+        assert!(matches!(reads.begin(), Err(AdminError::Overloaded)));
+        assert_eq!(rest(streams.remove(0)).await, (1..=9).map(Ok).collect::<Vec<_>>());
+
+        sleep(Duration::from_secs(2)).await;
+        assert_eq!(reads.0.available_permits(), PLACES);
+        assert_eq!(rest(streams.remove(0)).await, [Ok(1), Ok(2), Err(tonic::Code::Aborted)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn caller_who_goes_away_frees_the_place_at_once() {
+        let reads = LongReads::new();
+        drop(reads.begin().unwrap().stream::<u8, _>(1, |_| std::future::pending()));
+        sleep(Duration::from_millis(1)).await;
+        assert_eq!(reads.0.available_permits(), PLACES);
+    }
+}
