@@ -1,4 +1,5 @@
-//! Typed identifiers. Their form is checked once, when they are created.
+//! Typed identifiers. Their form is checked once, when they are created. A short text lies in the value itself, so
+//! that comparing or copying it reads no other memory.
 
 use std::fmt;
 
@@ -59,7 +60,7 @@ macro_rules! text_id {
     ($(#[$doc:meta])* $name:ident, $kind:literal, $alphabet:ident, $max:expr) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-        pub struct $name(std::sync::Arc<str>);
+        pub struct $name(smol_str::SmolStr);
 
         impl $name {
             /// Checks and wraps `text`.

@@ -19,6 +19,8 @@ pub const ENDS: i32 = 9_900;
 /// The hours of the roles. Units: minutes of the day.
 pub const OPENS: u16 = 30;
 pub const CLOSES: u16 = 1_410;
+/// Its clocks show UTC, by which the peers go.
+const ZONE: &str = "Africa/Abidjan";
 pub const NETWORK: &str = "10.0.0.0/8";
 pub const REFERENCE: &str = "^INV-[0-9]+$";
 
@@ -35,13 +37,16 @@ pub struct Circumstances {
     pub arguments: String,
 }
 
-struct Utc;
+/// Looks a zone up as a node does.
+struct SystemZones;
 
-impl Zones for Utc {
-    fn local(&self, _: &str, at: TimestampMs) -> Option<LocalTime> {
-        let minutes = at.0 / 60_000;
-        let weekday = ((minutes / 1_440 + 3) % 7 + 1) as u8;
-        Some(LocalTime { weekday, minute_of_day: (minutes % 1_440) as u16 })
+impl Zones for SystemZones {
+    fn local(&self, zone: &str, at: TimestampMs) -> Option<LocalTime> {
+        let at = jiff::Timestamp::from_millisecond(at.0.try_into().ok()?).ok()?;
+        let local = at.to_zoned_datetime(jiff::tz::TimeZone::get(zone).ok()?);
+        let weekday = local.weekday().to_monday_one_offset().unsigned_abs();
+        let minute_of_day = (i16::from(local.hour()) * 60 + i16::from(local.minute())).unsigned_abs();
+        Some(LocalTime { weekday, minute_of_day })
     }
 }
 
@@ -88,7 +93,7 @@ impl Circumstances {
             mfa: self.mfa,
             project: has_conditions.then_some(&self.project),
             server: Some(&self.server),
-            zones: &Utc,
+            zones: &SystemZones,
             call: CallContext { arguments: Some(&arguments), hints: Some(hints), ..CallContext::default() },
         })
     }
@@ -117,7 +122,7 @@ pub fn of_roles(upstreams: Vec<UpstreamId>) -> Constraints {
             ArgumentCondition { pattern: Some(Pattern::new(REFERENCE)), ..field("/reference") },
         ],
     };
-    let zone = "UTC".to_owned();
+    let zone = ZONE.to_owned();
     Constraints {
         time_window: Some(TimeWindow { zone, days: Weekdays::ALL, start_minute: OPENS, end_minute: CLOSES }),
         ip_allowlist: Some(vec![NETWORK.parse().unwrap()]),

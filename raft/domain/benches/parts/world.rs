@@ -99,15 +99,14 @@ impl World {
         Self { tenant: TenantId::new("acme").unwrap(), has_conditions, roles, persons, denies }
     }
 
-    /// Each by any person. Of four, two are about a tool of a role that the person is granted, one about a tool of that
-    /// role or of one that it inherits from, and one about any tool.
+    /// Each by any person. Of four, three are about any of the tools that one of the person's grants gives, by its role
+    /// or by inheritance, and one is about any tool at all.
     pub fn questions(&self, count: usize) -> Vec<Question> {
         let rng = &mut Lcg(7);
         let question = |n: usize| {
             let (principal, held) = &self.persons[rng.below(self.persons.len())];
             let granted = held[rng.below(held.len())];
-            let steps = if n % 4 == 1 { rng.below(granted % CHAIN + 1) } else { 0 };
-            let role = &self.roles[granted - steps];
+            let role = &self.roles[granted - rng.below(granted % CHAIN + 1)];
             let item = match n.is_multiple_of(4) {
                 true => tool(rng),
                 false => role.tools[rng.below(TOOLS_PER_ROLE)].clone(),

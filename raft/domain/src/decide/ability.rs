@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::decide::calls::Applies;
+use crate::decide::calls::{Applies, Calls};
 use crate::decide::clauses::{unmet, when_text};
 use crate::decide::evaluate::Caller;
 use crate::decide::guard::Facts;
@@ -117,7 +117,7 @@ fn conditions(policy: &CompiledPolicy, state: &State, strict: &Request<'_>) -> O
     let wanted = Wanted::new(strict.action);
     let paths = open.caller.paths(wanted, &open.hoped);
     let paths = paths.filter(|path| path.permission.is_some() && path.failures.is_empty());
-    let mut found = one_of(paths.map(|path| open.unmet(path.proof)).collect());
+    let mut found = one_of(paths.map(|path| open.unmet(&path.proof())).collect());
     let Some(item) = wanted.item() else { return Some(found) };
     let key = |id: &RuleId| (strict.tenant.clone(), id.clone());
     let (denies, restrictions) = open.caller.objecting(strict, item, &open.feared);
@@ -140,15 +140,19 @@ impl Open<'_> {
     /// `named` are the conditions that must hold anyway.
     fn of_restriction(&self, rule: &ToolRestriction, item: &str, named: &[String]) -> Vec<String> {
         let id = &rule.id;
-        let when = rule.when.as_deref().filter(|when| when.applies(&self.hoped) == Applies::No);
+        let when = rule
+            .when
+            .as_ref()
+            .filter(|when| Calls::new(Arc::clone(when)).applies(&self.hoped) == Applies::No);
         let when = when.map(|when| when_text(when, item));
         let mut ways: Vec<Vec<String>> = Vec::new();
         for grant in self.caller.grants() {
-            for (path, proof) in grant.reach.paths.iter().zip(&grant.proofs) {
+            for path in &grant.reach.paths {
                 let failures = || grant.failures(&self.hoped).with(path.failures(&self.hoped));
                 let is_named = path.reaches().is_some_and(|role| rule.allowed_roles.contains(role));
                 if is_named && grant.waive(failures()).0.is_empty() {
-                    ways.push(self.unmet(proof).into_iter().filter(|text| !named.contains(text)).collect());
+                    let unmet = self.unmet(&grant.proof(path));
+                    ways.push(unmet.into_iter().filter(|text| !named.contains(text)).collect());
                 }
             }
         }

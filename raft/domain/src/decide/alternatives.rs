@@ -12,11 +12,11 @@ impl CompiledPolicy {
         let facts = named.facts(request);
         let Ok(caller) = named.identify(request, &facts) else { return Vec::new() };
         let others = caller.paths(Wanted::new(request.action), &facts);
-        let others = others.filter(|other| other.failures.is_empty() && **other.proof != *first.path);
+        let others = others.filter(|other| other.failures.is_empty() && other.proof() != first.path);
         let mut others: Vec<_> = others
             .filter_map(|other| {
                 let evidence = Evidence {
-                    path: other.proof.clone(),
+                    path: other.proof(),
                     permission: other.permission?,
                     mfa_waived: first.mfa_waived || other.waived,
                     ..first.clone()

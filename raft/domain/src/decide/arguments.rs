@@ -1,7 +1,6 @@
 //! Reads fields of a call's arguments by JSON pointer. Each level is parsed once, and only if a condition leads there.
 //! What an upstream could read differently is not read at all.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -9,6 +8,7 @@ use std::sync::OnceLock;
 use rust_decimal::Decimal;
 use serde::de::{Deserializer as _, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
+use smol_str::SmolStr;
 
 use crate::limits;
 
@@ -27,12 +27,34 @@ struct Node {
 
 #[derive(Debug)]
 enum Inner {
-    Members(Vec<(String, Node)>),
+    Members(Members),
     /// The first elements, and how many there are.
     Elements(Vec<Node>, usize),
     /// A string that has escapes, without them.
     Unescaped(String),
     Unreadable,
+}
+
+#[derive(Debug)]
+struct Members {
+    all: Vec<(SmolStr, Node)>,
+    /// Of all names, so that a search need not ask each.
+    are_ascii: bool,
+}
+
+/// The steps of a JSON pointer, without escapes. Most have one.
+#[derive(Clone, Debug)]
+pub(super) struct Pointer {
+    first: SmolStr,
+    deeper: Box<[SmolStr]>,
+}
+
+impl Pointer {
+    pub(super) fn new(text: &str) -> Option<Self> {
+        let unescaped = |step: &str| step.replace("~1", "/").replace("~0", "~").into();
+        let mut steps = text.strip_prefix('/')?.split('/').map(unescaped);
+        Some(Self { first: steps.next()?, deeper: steps.collect() })
+    }
 }
 
 /// The value of a field.
@@ -53,11 +75,11 @@ impl<'a> Arguments<'a> {
 
     /// Returns `None` for a field that is absent, null, an object, there twice (also in another case), or a number that
     /// has no exact decimal form.
-    pub(super) fn field(&self, pointer: &str) -> Option<Field<'_>> {
+    pub(super) fn field(&self, pointer: &Pointer) -> Option<Field<'_>> {
         let mut node = &self.root;
-        for step in pointer.strip_prefix('/')?.split('/') {
+        for step in std::iter::once(&pointer.first).chain(&pointer.deeper) {
             node = match self.inner(node) {
-                Inner::Members(members) => member(members, &unescaped(step))?,
+                Inner::Members(members) => members.get(step)?,
                 Inner::Elements(elements, _) => elements.get(position(step)?)?,
                 Inner::Unescaped(_) | Inner::Unreadable => return None,
             };
@@ -65,7 +87,9 @@ impl<'a> Arguments<'a> {
         let text = self.text.get(node.place.clone())?;
         match text.as_bytes().first()? {
             // The level above has checked it.
-            b'"' if !text.contains('\\') => text.get(1..text.len().checked_sub(1)?).map(Field::Text),
+            b'"' if !text.bytes().any(|byte| byte == b'\\') => {
+                text.get(1..text.len().checked_sub(1)?).map(Field::Text)
+            }
             b'"' | b'[' => match self.inner(node) {
                 Inner::Unescaped(text) => Some(Field::Text(text)),
                 Inner::Elements(_, count) => Some(Field::List(*count)),
@@ -113,28 +137,30 @@ pub(crate) fn number(text: &str) -> Option<Decimal> {
     .ok()
 }
 
-fn unescaped(step: &str) -> Cow<'_, str> {
-    if step.contains('~') { step.replace("~1", "/").replace("~0", "~").into() } else { step.into() }
-}
-
 fn position(step: &str) -> Option<usize> {
     let is_plain = step.bytes().all(|byte| byte.is_ascii_digit()) && (step == "0" || !step.starts_with('0'));
     step.parse().ok().filter(|_| is_plain)
 }
 
-/// Some readers take the first of two equal names, some the last, and Go's ignores case.
-fn member<'n>(members: &'n [(String, Node)], wanted: &str) -> Option<&'n Node> {
-    fn folded(name: &str) -> impl Iterator<Item = char> {
-        name.chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase)
+impl Members {
+    /// Some readers take the first of two equal names, some the last, and Go's ignores case.
+    fn get(&self, wanted: &SmolStr) -> Option<&Node> {
+        fn folded(name: &str) -> impl Iterator<Item = char> {
+            name.chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase)
+        }
+        let is_ascii = wanted.is_ascii();
+        let mut found = None;
+        for (name, node) in &self.all {
+            let is_alike = match is_ascii && (self.are_ascii || name.is_ascii()) {
+                true => name.eq_ignore_ascii_case(wanted),
+                false => folded(name).eq(folded(wanted)),
+            };
+            if is_alike && (name != wanted || found.replace(node).is_some()) {
+                return None;
+            }
+        }
+        found
     }
-    let is_ascii = wanted.is_ascii();
-    let is_alike = |name: &str| match is_ascii && name.is_ascii() {
-        true => name.eq_ignore_ascii_case(wanted),
-        false => folded(name).eq(folded(wanted)),
-    };
-    let mut alike = members.iter().filter(|(name, _)| is_alike(name));
-    let (name, node) = alike.next()?;
-    (name == wanted && alike.next().is_none()).then_some(node)
 }
 
 /// Parses one level. What lies below stays text.
@@ -173,12 +199,13 @@ impl<'a> Visitor<'a> for Level<'a> {
 
     fn visit_map<A: MapAccess<'a>>(self, mut object: A) -> Result<Inner, A::Error> {
         let mut members = Vec::with_capacity(8);
-        while let Some((name, value)) = object.next_entry::<String, &RawValue>()? {
+        while let Some((name, value)) = object.next_entry::<SmolStr, &RawValue>()? {
             if members.len() == limits::ARGUMENT_MEMBERS_MAX {
                 return Ok(Inner::Unreadable);
             }
             members.push((name, self.node(value)));
         }
-        Ok(Inner::Members(members))
+        let are_ascii = members.iter().all(|(name, _)| name.is_ascii());
+        Ok(Inner::Members(Members { all: members, are_ascii }))
     }
 }

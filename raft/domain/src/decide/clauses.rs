@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::decide::calls::Calls;
 use crate::decide::guard::{Facts, Failures, Guard, normalised, sorted};
 use crate::decide::remedy::{grant_of, list, needed_permission, sources, window_text};
 use crate::decide::scan::of_tenant;
@@ -136,7 +137,8 @@ fn of_constraints(constraints: &Constraints, facts: &Facts<'_>) -> Vec<Clause> {
         ),
     ];
     let parts = calls.iter().flat_map(|calls| parts(calls));
-    let calls = parts.filter_map(|(part, text)| Some((part.failures(facts).hardest()?, text)));
+    let calls =
+        parts.filter_map(|(part, text)| Some((Calls::new(Arc::new(part)).failures(facts).hardest()?, text)));
     plain.into_iter().flatten().chain(calls).collect()
 }
 

@@ -64,11 +64,26 @@ pub(super) struct Caller<'p> {
 
 /// One role path with the permission it gives and the conditions that fail.
 pub(super) struct Considered<'p> {
-    pub(super) proof: &'p Arc<RolePath>,
+    grant: &'p CompiledGrant,
+    path: &'p InheritancePath,
     /// `None` if the path is broken, or if it carries no permission that covers the action.
     pub(super) permission: Option<Permission>,
     pub(super) failures: Failures,
     pub(super) waived: bool,
+}
+
+impl Considered<'_> {
+    pub(super) fn proof(&self) -> Arc<RolePath> {
+        self.grant.proof(self.path)
+    }
+
+    /// Refuses for the failure that is hardest to fix, and names a condition on calls that is behind it.
+    fn refusal(&self, facts: &Facts<'_>) -> Refusal {
+        let reason = self.failures.hardest().unwrap_or(Reason::BrokenRule);
+        let of_grant = self.grant.guard.as_ref().and_then(|guard| guard.clause(reason, facts));
+        let clause = of_grant.or_else(|| self.path.clause(reason, facts));
+        Refusal { path: Some(self.proof()), clause, ..reason.into() }
+    }
 }
 
 impl CompiledPolicy {
@@ -101,7 +116,7 @@ impl CompiledPolicy {
         let passed = item.map(|item| caller.pass_restrictions(item, &facts)).transpose()?.unwrap_or_default();
         let called = item.filter(|_| matches!(wanted, Wanted::Execute(_)));
         Ok(Evidence {
-            path: chosen.proof.clone(),
+            path: chosen.proof,
             permission: chosen.permission,
             revision: self.revision(),
             seal_mode: caller.target.seal_mode(item),
@@ -169,8 +184,8 @@ fn check_scope(key: &ApiKey, request: &Request<'_>, facts: &Facts<'_>) -> Result
 }
 
 /// The path that allows the request.
-struct Chosen<'p> {
-    proof: &'p Arc<RolePath>,
+struct Chosen {
+    proof: Arc<RolePath>,
     permission: Permission,
     waived: bool,
 }
@@ -203,49 +218,26 @@ impl<'p> Caller<'p> {
     }
 
     /// Runs step 9.
-    fn choose_path(&self, wanted: Wanted<'_>, facts: &Facts<'_>) -> Result<Chosen<'p>, Refusal> {
-        let mut waived: Option<Chosen<'p>> = None;
-        let mut nearest: Option<(Failures, &Arc<RolePath>)> = None;
-        for considered in self.paths(wanted, facts) {
-            let Considered { proof, permission, failures, waived: by_waiver } = considered;
-            match permission {
-                Some(permission) if failures.is_empty() => {
-                    let chosen = Chosen { proof, permission, waived: by_waiver };
-                    if !by_waiver {
+    fn choose_path(&self, wanted: Wanted<'_>, facts: &Facts<'_>) -> Result<Chosen, Refusal> {
+        let mut waived: Option<Chosen> = None;
+        let mut nearest: Option<Considered<'p>> = None;
+        for mut one in self.paths(wanted, facts) {
+            match one.permission.take() {
+                Some(permission) if one.failures.is_empty() => {
+                    let chosen = Chosen { proof: one.proof(), permission, waived: one.waived };
+                    if !one.waived {
                         return Ok(chosen);
                     }
                     waived.get_or_insert(chosen);
                 }
-                _ if nearest.is_none_or(|(best, _)| failures.rank() < best.rank()) => {
-                    nearest = Some((failures, proof));
+                _ if nearest.as_ref().is_none_or(|best| one.failures.rank() < best.failures.rank()) => {
+                    nearest = Some(one);
                 }
                 _ => {}
             }
         }
-        if let Some(chosen) = waived {
-            return Ok(chosen);
-        }
         let absent = if self.cross_tenant { Reason::CrossTenant } else { Reason::NoPermission };
-        Err(match nearest {
-            Some((failures, path)) => {
-                let reason = failures.hardest().unwrap_or(Reason::BrokenRule);
-                Refusal {
-                    path: Some(path.clone()),
-                    clause: self.clause(path, reason, facts),
-                    ..reason.into()
-                }
-            }
-            None => absent.into(),
-        })
-    }
-
-    /// Names a condition on calls that fails on this path for this reason.
-    fn clause(&self, proof: &Arc<RolePath>, reason: Reason, facts: &Facts<'_>) -> Option<String> {
-        let grants = &self.principal.grants;
-        let grant = grants.get(grants.binary_search_by(|grant| grant.id.cmp(&proof.grant)).ok()?)?;
-        let (path, _) =
-            grant.reach.paths.iter().zip(&grant.proofs).find(|(_, own)| Arc::ptr_eq(own, proof))?;
-        grant.guard.clause(reason, facts).or_else(|| path.clause(reason, facts))
+        waived.ok_or_else(|| nearest.map_or(absent.into(), |nearest| nearest.refusal(facts)))
     }
 
     /// Returns every path that covers the action, and every broken one, in the order of grant and role ids.
@@ -263,9 +255,8 @@ impl<'p> Caller<'p> {
             Some(ways) => ways.next().map(|(_, way)| way),
             None => kept.next(),
         });
-        ways.filter(|(grant, ..)| self.counts(grant)).map(move |(grant, path, proof, permission)| {
-            self.assess(grant, path, proof, permission, facts, demanded)
-        })
+        ways.filter(|(grant, ..)| self.counts(grant))
+            .map(move |(grant, path, permission)| self.assess(grant, path, permission, facts, demanded))
     }
 
     /// Returns `Failures::MFA` if a tenant requires a second factor for this request and it is missing.
@@ -283,18 +274,17 @@ impl<'p> Caller<'p> {
     /// Finds the conditions that keep `path` from allowing the request.
     pub(super) fn assess(
         &self,
-        grant: &CompiledGrant,
-        path: &InheritancePath,
-        proof: &'p Arc<RolePath>,
+        grant: &'p CompiledGrant,
+        path: &'p InheritancePath,
         permission: Option<Permission>,
         facts: &Facts<'_>,
         demanded: Failures,
     ) -> Considered<'p> {
         if path.end.is_none() {
-            return Considered { proof, permission: None, failures: Failures::BROKEN, waived: false };
+            return Considered { grant, path, permission: None, failures: Failures::BROKEN, waived: false };
         }
         let failures = grant.failures(facts).with(path.failures(facts)).with(demanded);
         let (failures, waived) = grant.waive(failures);
-        Considered { proof, permission, failures, waived }
+        Considered { grant, path, permission, failures, waived }
     }
 }

@@ -56,15 +56,15 @@ fn reports(caller: &Caller<'_>, request: &Request<'_>, facts: &Facts<'_>) -> Vec
     let demanded = caller.demanded_factor(wanted, facts);
     let mut considered: Vec<Considered<'_>> = Vec::new();
     for grant in caller.grants() {
-        for (path, proof) in grant.reach.paths.iter().zip(&grant.proofs) {
+        for path in &grant.reach.paths {
             let permission = caller.covering(path, wanted);
-            considered.push(caller.assess(grant, path, proof, permission, facts, demanded));
+            considered.push(caller.assess(grant, path, permission, facts, demanded));
         }
     }
     considered.sort_by_key(|path| (path.permission.is_none(), path.failures.rank()));
     considered.truncate(limits::EXPLAIN_PATHS_MAX);
     let report = |considered: &Considered<'_>| PathReport {
-        path: RolePath::clone(considered.proof),
+        path: Arc::unwrap_or_clone(considered.proof()),
         permission: considered.permission.as_ref().map(|permission| permission.text()),
         failed: considered.failures.reasons().collect(),
     };

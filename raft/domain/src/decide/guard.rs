@@ -1,14 +1,15 @@
 //! Checks constraints, which are prepared once, and returns which of them failed.
 
 use std::net::IpAddr;
-use std::sync::Arc;
 
 use ipnet::{IpNet, Ipv4Net};
 
+use crate::decide::calls::Calls;
+use crate::decide::field_check::Patterns;
 use crate::decide::matched::Matched;
 use crate::decide::{CallContext, Context, Reason};
 use crate::ids::{ProjectId, RecordId};
-use crate::model::{CallConditions, Constraints, Environment, TimeWindow};
+use crate::model::{Constraints, Environment, TimeWindow};
 use crate::time::{TimestampMs, Zones};
 
 /// The minutes of a day. Local clocks show fewer than this.
@@ -37,7 +38,7 @@ pub(super) struct Target<'a> {
 }
 
 /// Those of a call's upstream and of its project.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Environments(u8);
 
 impl Environments {
@@ -46,12 +47,16 @@ impl Environments {
     }
 
     /// An empty list names all.
-    pub(super) fn are_among(self, named: &[Environment]) -> bool {
-        named.is_empty() || self.0 & !Self::of(named.iter().copied()).0 == 0
+    pub(super) fn named(list: &[Environment]) -> Self {
+        Self::of(if list.is_empty() { &Environment::ALL } else { list }.iter().copied())
     }
 
-    pub(super) fn meet(self, named: &[Environment]) -> bool {
-        named.is_empty() || self.0 & Self::of(named.iter().copied()).0 != 0
+    pub(super) fn are_among(self, named: Self) -> bool {
+        self.0 & !named.0 == 0
+    }
+
+    pub(super) fn meet(self, named: Self) -> bool {
+        self.0 & named.0 != 0
     }
 }
 
@@ -177,7 +182,7 @@ pub(super) struct Guard {
     /// Sorted; `None`: any project or none.
     projects: Option<Box<[ProjectId]>>,
     servers: Option<Box<[RecordId]>>,
-    calls: Option<Arc<CallConditions>>,
+    calls: Option<Calls>,
 }
 
 impl Guard {
@@ -186,10 +191,17 @@ impl Guard {
             window: constraints.time_window.clone(),
             networks: constraints.ip_allowlist.as_deref().map(normalised),
             servers: constraints.allowed_servers.as_deref().map(sorted),
-            calls: constraints.calls.clone(),
+            calls: constraints.calls.clone().map(Calls::new),
             mfa: constraints.mfa_required,
             projects: constraints.allowed_projects.as_deref().map(sorted),
         }
+    }
+
+    pub(super) fn sharing(mut self, known: &mut Patterns) -> Self {
+        if let Some(calls) = &mut self.calls {
+            calls.share_patterns(known);
+        }
+        self
     }
 
     pub(super) fn or_mfa(self, mfa: bool) -> Self {

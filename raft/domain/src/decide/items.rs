@@ -23,6 +23,9 @@ pub fn split_item(item: &str) -> Option<(&str, &str)> {
 #[derive(Clone, Debug)]
 struct CompiledUpstream {
     record: Arc<Upstream>,
+    /// Of the record, which a decision need not read.
+    enabled: bool,
+    environment: Environment,
     disabled_tools: Index<String, ()>,
 }
 
@@ -38,6 +41,8 @@ impl Upstreams {
     pub(super) fn new<'s>(tenant: &Tenant, own: impl Iterator<Item = &'s Upstream>) -> Self {
         let compiled = |upstream: &Upstream| CompiledUpstream {
             record: Arc::new(upstream.clone()),
+            enabled: upstream.enabled,
+            environment: upstream.environment,
             disabled_tools: Index::new(upstream.disabled_tools.iter().map(|tool| (tool.clone(), ()))),
         };
         let shared = tenant.shared_upstreams.as_ref();
@@ -63,12 +68,12 @@ impl Upstreams {
         let Some(upstream) = self.find(shared, id) else {
             return Offered::without_upstream(Err(Reason::UpstreamUnknown));
         };
-        let usable = match upstream.record.enabled {
+        let usable = match upstream.enabled {
             false => Err(Reason::UpstreamDisabled),
             true if upstream.disabled_tools.contains(name) => Err(Reason::ToolDisabled),
             true => Ok(()),
         };
-        Offered { usable, environment: upstream.record.environment }
+        Offered { usable, environment: upstream.environment }
     }
 }
 

@@ -1,8 +1,10 @@
 //! The API keys, found by a hash of their ids: the state's map compares a dozen texts that lie all over the memory.
 
+use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
-use imbl::OrdMap;
+use imbl::shared_ptr::DefaultSharedPtr;
+use imbl::{GenericHashMap, OrdMap};
 
 use crate::decide::changes::sides;
 use crate::decide::index::hash;
@@ -15,7 +17,7 @@ pub(super) struct Keys {
     /// The state's own map, shared.
     records: OrdMap<ApiKeyId, Versioned<ApiKey>>,
     /// Of keys with equal hashes at most one is here.
-    by_hash: OrdMap<u64, Arc<ApiKey>>,
+    by_hash: GenericHashMap<u64, Arc<ApiKey>, BuildHasherDefault<DefaultHasher>, DefaultSharedPtr>,
 }
 
 impl Keys {

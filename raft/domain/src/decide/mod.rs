@@ -11,6 +11,7 @@ mod clauses;
 mod compiled;
 mod evaluate;
 mod explain;
+mod field_check;
 mod found;
 mod guard;
 mod hints;

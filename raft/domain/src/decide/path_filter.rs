@@ -13,6 +13,12 @@ const WORD_BITS: usize = u64::BITS as usize;
 const WORDS: usize = limits::ROLE_PATHS_MAX.div_ceil(WORD_BITS);
 
 impl PathSet {
+    pub(super) fn first(count: usize) -> Self {
+        let mut set = Self::default();
+        (0..count).for_each(|path| set.insert(path));
+        set
+    }
+
     fn insert(&mut self, path: usize) {
         if let Some(word) = self.0.get_mut(path / WORD_BITS) {
             *word |= 1 << (path % WORD_BITS);
@@ -129,8 +135,6 @@ mod tests {
 
     #[test]
     fn path_set_holds_every_path() {
-        let mut all = PathSet::default();
-        (0..limits::ROLE_PATHS_MAX).for_each(|path| all.insert(path));
-        assert!(all.eq(0..limits::ROLE_PATHS_MAX));
+        assert!(PathSet::first(limits::ROLE_PATHS_MAX).eq(0..limits::ROLE_PATHS_MAX));
     }
 }

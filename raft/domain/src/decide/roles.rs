@@ -7,6 +7,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::decide::Reason;
+use crate::decide::field_check::Patterns;
 use crate::decide::guard::{Facts, Failures, Guard, sorted};
 use crate::decide::path_filter::{PathFilter, PathSet};
 use crate::decide::permissions::{PermissionSet, Wanted};
@@ -80,12 +81,8 @@ pub(super) struct Reach {
 
 impl Reach {
     /// Returns the positions of the paths that may cover the action, in order, and of broken ones.
-    pub(super) fn candidates(&self, wanted: Wanted<'_>) -> impl Iterator<Item = usize> {
-        let (found, all) = match wanted.item() {
-            Some(item) => (self.filter.select(item), 0),
-            None => (PathSet::default(), self.paths.len()),
-        };
-        found.chain(0..all)
+    pub(super) fn candidates(&self, wanted: Wanted<'_>) -> PathSet {
+        wanted.item().map_or_else(|| PathSet::first(self.paths.len()), |item| self.filter.select(item))
     }
 
     /// Whether the role is reached, for a deny rule: conditions are ignored.
@@ -128,11 +125,12 @@ pub(super) struct RoleCompiler<'s> {
     state: &'s State,
     tenant: &'s TenantId,
     book: RoleBook,
+    patterns: Patterns,
 }
 
 impl<'s> RoleCompiler<'s> {
     pub(super) fn new(state: &'s State, tenant: &'s TenantId, book: RoleBook) -> Self {
-        Self { state, tenant, book }
+        Self { state, tenant, book, patterns: Patterns::new() }
     }
 
     pub(super) fn finish(self) -> RoleBook {
@@ -156,6 +154,7 @@ impl<'s> RoleCompiler<'s> {
             Arc::new(RoleNode {
                 permissions: PermissionSet::new(&role.permissions),
                 guard: Guard::new(&role.constraints)
+                    .sharing(&mut self.patterns)
                     .or_mfa(self.state.policy_asks_second_factor(self.tenant, id)),
                 parents: sorted(&role.inherits_from),
             })

@@ -1,4 +1,4 @@
-//! Rules out most granted roles for an item by two bits, so that a decision reads one or two of a person's grants and
+//! Rules out most granted roles for an item by a few bits, so that a decision reads one or two of a person's grants and
 //! not all. It may let too many through, but never too few.
 
 use crate::decide::index::Hashed;
@@ -7,17 +7,17 @@ use crate::decide::split_item;
 
 const WORDS: usize = 16;
 
-/// A bit for each plain name that a role may cover, and one for each upstream that it has a pattern for.
+/// Three bits for each plain name that a role may cover, and for each upstream that it has a pattern for.
 #[derive(Clone, Debug)]
 pub(super) struct Sieve([u64; WORDS]);
 
-/// The tags of an item's name and of its upstream's.
+/// The places of an item's name and of its upstream's.
 #[derive(Clone, Copy)]
-pub(super) struct Grain([u32; 2]);
+pub(super) struct Grain([(usize, u64); 2]);
 
 impl Grain {
     pub(super) fn of(item: Hashed<'_>) -> Self {
-        Self([item.tag(), upstream_tag(item.text).unwrap_or(0)])
+        Self([item.tag(), upstream_tag(item.text).unwrap_or(0)].map(place))
     }
 }
 
@@ -25,9 +25,10 @@ fn upstream_tag(name: &str) -> Option<u32> {
     split_item(name).map(|(upstream, _)| Hashed::new(upstream).tag())
 }
 
-/// Returns the word and the bit in it.
+/// Returns the word and the bits in it.
 fn place(tag: u32) -> (usize, u64) {
-    ((tag / u64::BITS) as usize % WORDS, 1 << (tag % u64::BITS))
+    let bit = |shift: u32| 1 << ((tag >> shift) % u64::BITS);
+    ((tag >> 18) as usize % WORDS, bit(0) | bit(6) | bit(12))
 }
 
 impl Sieve {
@@ -39,16 +40,14 @@ impl Sieve {
             let Some(set) = end.filter(|set| !set.is_wide()) else { return OPEN };
             let upstreams = set.globs().map(|glob| glob.as_str().split('*').next().and_then(upstream_tag));
             for tag in set.names().map(Some).chain(upstreams) {
-                let Some((at, bit)) = tag.map(place) else { return OPEN };
-                words.get_mut(at).into_iter().for_each(|word| *word |= bit);
+                let Some((at, bits)) = tag.map(place) else { return OPEN };
+                words.get_mut(at).into_iter().for_each(|word| *word |= bits);
             }
         }
         Self(words)
     }
 
     pub(super) fn passes(&self, grain: Grain) -> bool {
-        let [name, upstream] =
-            grain.0.map(place).map(|(at, bit)| self.0.get(at).map_or(bit, |word| word & bit));
-        name | upstream != 0
+        grain.0.iter().any(|&(at, bits)| self.0.get(at).is_none_or(|word| word & bits == bits))
     }
 }

@@ -34,10 +34,11 @@ pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Ve
     };
     let mut found = Vec::new();
     for grant in caller.grants() {
-        for (path, proof) in grant.reach.paths.iter().zip(&grant.proofs) {
+        for path in &grant.reach.paths {
             let role = path.reaches().and_then(|id| role_in(state, request.caller_tenant, id));
             let (failures, _) = grant.waive(grant.failures(&hoped).with(path.failures(&hoped)));
             let Some(role) = role.filter(|_| failures.is_empty()) else { continue };
+            let proof = &grant.proof(path);
             let plain: Arc<[String]> =
                 unmet(state, &strict, &feared, Some(proof)).into_iter().map(|(_, text)| text).collect();
             let of_calls: Arc<[String]> =

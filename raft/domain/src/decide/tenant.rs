@@ -8,7 +8,7 @@ use crate::decide::changes::Changes;
 use crate::decide::guard::{Facts, Failures, Guard, normalised, sorted};
 use crate::decide::index::{Hashed, Index};
 use crate::decide::items::Upstreams;
-use crate::decide::roles::{Reach, RoleBook, RoleCompiler};
+use crate::decide::roles::{InheritancePath, Reach, RoleBook, RoleCompiler};
 use crate::decide::scan::of_tenant;
 use crate::decide::tool_rules::ToolRules;
 use crate::ids::{GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
@@ -81,9 +81,8 @@ pub(super) struct CompiledGrant {
     /// Only for service accounts, whatever the record says.
     pub(super) waives_mfa: bool,
     pub(super) reach: Arc<Reach>,
-    /// The evidence for each path of `reach.paths`, at the same position.
-    pub(super) proofs: Box<[Arc<RolePath>]>,
-    pub(super) guard: Guard,
+    /// `None` for most grants, which keeps them small.
+    pub(super) guard: Option<Box<Guard>>,
     /// Sorted; empty: every project.
     projects: Box<[ProjectId]>,
     starts_at: Option<TimestampMs>,
@@ -93,19 +92,22 @@ pub(super) struct CompiledGrant {
 
 impl CompiledGrant {
     fn new(id: &GrantId, grant: &Grant, kind: PrincipalKind, reach: Arc<Reach>) -> Self {
-        let proof = |roles: &[RoleId]| Arc::new(RolePath { grant: id.clone(), roles: roles.to_vec() });
         Self {
             id: id.clone(),
             role: grant.role.clone(),
             waives_mfa: grant.waive_mfa && kind == PrincipalKind::Service,
-            proofs: reach.paths.iter().map(|path| proof(&path.roles)).collect(),
             reach,
-            guard: Guard::new(&grant.conditions),
+            guard: Some(Guard::new(&grant.conditions)).filter(|guard| !guard.is_open()).map(Box::new),
             projects: sorted(&grant.projects),
             starts_at: grant.starts_at,
             expires_at: grant.expires_at,
             approves: grant.approves.clone().map(Box::new),
         }
+    }
+
+    /// Names this grant and one of its paths as evidence.
+    pub(super) fn proof(&self, path: &InheritancePath) -> Arc<RolePath> {
+        Arc::new(RolePath { grant: self.id.clone(), roles: path.roles.to_vec() })
     }
 
     pub(super) fn is_in_force(&self, facts: &Facts<'_>) -> bool {
@@ -116,7 +118,8 @@ impl CompiledGrant {
     pub(super) fn failures(&self, facts: &Facts<'_>) -> Failures {
         let project = !self.projects.is_empty() && !facts.is_for(&self.projects);
         self.guard
-            .failures(facts)
+            .as_ref()
+            .map_or(Failures::NONE, |guard| guard.failures(facts))
             .with(Failures::when(project, Failures::PROJECT))
             .with(Failures::when(!facts.now.is_between(self.starts_at, None), Failures::NOT_STARTED))
             .with(Failures::when(facts.expired(self.expires_at), Failures::EXPIRED))

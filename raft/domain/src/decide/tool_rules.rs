@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::apply::Mask;
-use crate::decide::calls::Applies;
+use crate::decide::calls::{Applies, Calls};
 use crate::decide::evaluate::{Caller, Refusal};
 use crate::decide::guard::{Facts, Failures, sorted};
 use crate::decide::index::Hashed;
@@ -13,37 +13,44 @@ use crate::decide::scan::of_tenant;
 use crate::decide::{Action, CompiledPolicy, Decision, Reason, Request};
 use crate::ids::{RoleId, RuleId, TenantId};
 use crate::limits;
-use crate::model::{Approvers, CallConditions, DenyRule, DenySubject, Permission, ToolRestriction};
+use crate::model::{Approvers, DenyRule, DenySubject, Permission, ToolRestriction};
 use crate::state::State;
 
 /// One tenant's rules, by the items that they match.
 #[derive(Clone, Debug)]
 pub(super) struct ToolRules {
-    denies: Rules<DenyRule>,
+    denies: Rules<Deny>,
     restrictions: Rules<Restriction>,
-    observed_denies: Rules<DenyRule>,
+    observed_denies: Rules<Deny>,
     observed_restrictions: Rules<Restriction>,
     /// Each with its `except_roles`, sorted.
     masks: Rules<(Arc<Mask>, Box<[RoleId]>)>,
 }
 
 #[derive(Clone, Debug)]
+struct Deny {
+    record: DenyRule,
+    when: Option<Calls>,
+}
+
+#[derive(Clone, Debug)]
 struct Restriction {
     /// Sorted; `None`: everyone.
     roles: Option<Box<[RoleId]>>,
-    when: Option<Arc<CallConditions>>,
+    when: Option<Calls>,
     asks_for_approval: bool,
 }
 
 impl ToolRules {
     pub(super) fn of(state: &State, tenant: &TenantId) -> Self {
+        let deny = |rule: &DenyRule| Deny { record: rule.clone(), when: rule.when.clone().map(Calls::new) };
         let denies = |observe: bool| {
             let all = of_tenant(&state.denies, tenant).filter(|(_, rule)| rule.observe == observe);
-            Rules::new(all.map(|(id, rule)| (id.clone(), rule.tools.clone(), rule.clone())))
+            Rules::new(all.map(|(id, rule)| (id.clone(), rule.tools.clone(), deny(rule))))
         };
         let compiled = |rule: &ToolRestriction| Restriction {
             roles: (!rule.everyone).then(|| sorted(&rule.allowed_roles)),
-            when: rule.when.clone(),
+            when: rule.when.clone().map(Calls::new),
             asks_for_approval: rule.require_approval,
         };
         let restrictions = |observe: bool| {
@@ -78,7 +85,7 @@ pub(super) struct Passed {
 type Why = (Reason, Option<String>);
 
 /// Errors: that cannot be told.
-fn applies(when: Option<&CallConditions>, facts: &Facts<'_>) -> Result<bool, Why> {
+fn applies(when: Option<&Calls>, facts: &Facts<'_>) -> Result<bool, Why> {
     let Some(when) = when else { return Ok(true) };
     match when.applies(facts) {
         Applies::Yes => Ok(true),
@@ -106,14 +113,14 @@ impl Caller<'_> {
 
     /// For an operator in another tenant only a deny for everyone applies: principals and roles in its rules are that
     /// tenant's own.
-    fn pass_deny(&self, rule: &DenyRule, request: &Request<'_>, facts: &Facts<'_>) -> Result<(), Why> {
-        let is_meant = rule.is_in_force(facts.now)
-            && match &rule.subject {
+    fn pass_deny(&self, rule: &Deny, request: &Request<'_>, facts: &Facts<'_>) -> Result<(), Why> {
+        let is_meant = rule.record.is_in_force(facts.now)
+            && match &rule.record.subject {
                 DenySubject::Everyone => true,
                 DenySubject::Principal(id) => !self.cross_tenant && id == request.principal,
                 DenySubject::Role(role) => self.is_member(role, facts),
             };
-        if is_meant && applies(rule.when.as_deref(), facts)? {
+        if is_meant && applies(rule.when.as_ref(), facts)? {
             Err((Reason::ExplicitDeny, None))
         } else {
             Ok(())
@@ -149,7 +156,7 @@ impl Caller<'_> {
         facts: &Facts<'_>,
         passed: &mut Passed,
     ) -> Result<(), Why> {
-        if !applies(rule.when.as_deref(), facts)? {
+        if !applies(rule.when.as_ref(), facts)? {
             return Ok(());
         }
         if let Some(roles) = &rule.roles {

@@ -16,7 +16,7 @@ pub enum GlobError {
 
 /// A tool name, in which each `*` stands for any run of characters. Matched against exposed names (`upstream__tool`).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Glob(std::sync::Arc<str>);
+pub struct Glob(smol_str::SmolStr);
 
 impl Glob {
     pub fn new(text: impl AsRef<str>) -> Result<Self, GlobError> {
