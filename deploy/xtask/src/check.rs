@@ -3,14 +3,23 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
+use clap::Args;
 
 use crate::run::{Cmd, say};
 use crate::{house, workspace};
 
+#[derive(Args)]
+pub struct CheckArgs {
+    /// Also builds the documentation of the code, to find broken links in comments. From nothing that takes minutes,
+    /// because cargo checks the dependencies again without the features of tests.
+    #[arg(long)]
+    docs: bool,
+}
+
 /// Runs every check, even after one has failed, so that one run shows all problems.
-pub fn check() -> Result<ExitCode> {
+pub fn check(args: &CheckArgs) -> Result<ExitCode> {
     let cargo = workspace::cargo();
-    let checks: [(&str, Cmd); 3] = [
+    let mut checks = vec![
         ("formatting", Cmd::new(&cargo).args(["fmt", "--all", "--", "--check"])),
         (
             "clippy",
@@ -27,13 +36,12 @@ pub fn check() -> Result<ExitCode> {
                 "warnings",
             ]),
         ),
-        (
-            "documentation",
-            Cmd::new(&cargo)
-                .args(["doc", "--workspace", "--no-deps", "--quiet"])
-                .env("RUSTDOCFLAGS", "-D warnings"),
-        ),
     ];
+    if args.docs {
+        let doc = Cmd::new(&cargo).args(["doc", "--workspace", "--no-deps", "--quiet"]);
+        checks.push(("documentation", doc.env("RUSTDOCFLAGS", "-D warnings")));
+    }
+    let names: Vec<&str> = checks.iter().map(|(name, _)| *name).collect();
     let mut failed = Vec::new();
     for (name, cmd) in checks {
         if !cmd.status()?.success() {
@@ -53,7 +61,7 @@ pub fn check() -> Result<ExitCode> {
             failed.join(", ")
         );
     }
-    say("check: formatting, clippy, documentation and house rules are in order");
+    say(&format!("check: {} and house rules are in order", names.join(", ")));
     Ok(ExitCode::SUCCESS)
 }
 

@@ -36,8 +36,8 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Task {
-    /// Checks formatting, clippy, documentation and the house rules; writes nothing.
-    Check,
+    /// Checks formatting, clippy and the house rules; writes nothing.
+    Check(check::CheckArgs),
     /// Formats the code and applies what clippy can fix by itself.
     Fix,
     /// Finds or installs the peers, builds, and runs the tests; no root needed.
@@ -54,7 +54,7 @@ enum Task {
 
 fn main() -> ExitCode {
     let result = match Cli::parse().task {
-        Task::Check => check::check(),
+        Task::Check(args) => check::check(&args),
         Task::Fix => check::fix(),
         Task::Test(args) => suite::test(&args),
         Task::Bench(args) => bench::bench(&args),
