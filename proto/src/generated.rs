@@ -1,4 +1,4 @@
-//! The code that `build.rs` generates from `proto/`. The modules are nested like the protobuf packages, because the
+//! The code that `build/main.rs` generates from `proto/`. The modules are nested like the protobuf packages, because the
 //! generated code refers to itself by such paths.
 #![allow(
     clippy::all,

@@ -6,6 +6,7 @@
 
 pub mod codec;
 mod generated;
+pub mod grpc;
 pub mod image;
 mod redacted;
 

@@ -52,14 +52,16 @@ impl Core {
         method: &'static str,
         request: Request<T>,
     ) -> Result<(Call, T), AdminError> {
-        let call = self.authenticate(method, &request).await?;
-        Ok((call, request.into_inner()))
+        let (metadata, extensions, message) = request.into_parts();
+        let call = self.authenticate(method, &Request::from_parts(metadata, extensions, ())).await?;
+        Ok((call, message))
     }
 
-    pub(crate) async fn authenticate<T>(
+    /// Authenticates a request by its head. This is not generic, so that it is compiled once and not per method.
+    pub(crate) async fn authenticate(
         &self,
         method: &'static str,
-        request: &Request<T>,
+        request: &Request<()>,
     ) -> Result<Call, AdminError> {
         let given = request.extensions().get::<SourceAddress>().map(|source| source.0);
         let ip = given.or_else(|| request.remote_addr().map(|address| address.ip()));

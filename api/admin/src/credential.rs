@@ -34,7 +34,7 @@ impl Credentials {
 
     /// Returns the caller of `request`.
     /// Errors: `NoCredentials`, or `Unauthenticated` with the reason.
-    pub(crate) async fn check<T>(&self, ports: &Ports, request: &Request<T>) -> Result<Identity, AdminError> {
+    pub(crate) async fn check(&self, ports: &Ports, request: &Request<()>) -> Result<Identity, AdminError> {
         let presented = bearer(request.metadata())?;
         let certificate = request.extensions().get::<ClientIdentity>();
         let Some(presented) = presented else {

@@ -37,7 +37,6 @@ impl DecisionsService {
     }
 }
 
-#[tonic::async_trait]
 impl Decisions for DecisionsService {
     async fn check(&self, request: Request<pb::CheckRequest>) -> Result<Response<pb::CheckResponse>, Status> {
         let (call, message) = self.0.open("Decisions/Check", request).await?;

@@ -2,25 +2,8 @@
 
 use std::sync::Arc;
 
-use only1mcp_proto::DESCRIPTORS;
-use only1mcp_proto::admin::approvals_server::ApprovalsServer;
-use only1mcp_proto::admin::audit_server::AuditServer;
-use only1mcp_proto::admin::backups_server::BackupsServer;
-use only1mcp_proto::admin::budgets_server::BudgetsServer;
-use only1mcp_proto::admin::cluster_server::ClusterServer;
-use only1mcp_proto::admin::costs_server::CostsServer;
-use only1mcp_proto::admin::decisions_server::DecisionsServer;
-use only1mcp_proto::admin::policy_server::PolicyServer;
-use only1mcp_proto::admin::prices_server::PricesServer;
-use only1mcp_proto::admin::principals_server::PrincipalsServer;
-use only1mcp_proto::admin::records_server::RecordsServer;
-use only1mcp_proto::admin::roles_server::RolesServer;
-use only1mcp_proto::admin::sinks_server::SinksServer;
-use only1mcp_proto::admin::subjects_server::SubjectsServer;
-use only1mcp_proto::admin::tenants_server::TenantsServer;
-use only1mcp_proto::admin::upstreams_server::UpstreamsServer;
-use only1mcp_proto::admin::webhooks_server::WebhooksServer;
 use only1mcp_proto::envoy::authorization_server::AuthorizationServer;
+use only1mcp_proto::{DESCRIPTORS, admin as pb};
 use tonic::service::Routes;
 use tonic_health::pb::health_server::HealthServer;
 
@@ -90,30 +73,31 @@ pub fn routes(ports: Ports) -> Result<Routes, tonic_reflection::server::Error> {
     let reflection_v1alpha = Guarded { core: core.clone(), method, inner: reflection().build_v1alpha()? };
     let health = HealthService::new(core.ports.host.clone(), &SERVICES);
     let outside = Arc::new(Outside::new(core.clone()));
-    let authzen = Routes::default().into_axum_router().merge(crate::authzen::router(outside.clone()));
-    Ok(Routes::from(authzen)
+    let servers = [
+        pb::cluster_server::server(ClusterService(core.clone())),
+        pb::tenants_server::server(TenantsService(core.clone())),
+        pb::principals_server::server(PrincipalsService(core.clone())),
+        pb::roles_server::server(RolesService(core.clone())),
+        pb::records_server::server(RecordsService(core.clone())).max_decoding_message_size(REQUEST_BYTES_MAX),
+        pb::decisions_server::server(DecisionsService(core.clone())),
+        pb::approvals_server::server(ApprovalsService(core.clone())),
+        pb::policy_server::server(PolicyService(core.clone())).max_decoding_message_size(REQUEST_BYTES_MAX),
+        pb::upstreams_server::server(UpstreamsService(core.clone())),
+        pb::budgets_server::server(BudgetsService(core.clone())),
+        pb::webhooks_server::server(WebhooksService(core.clone())),
+        pb::sinks_server::server(SinksService::new(core.clone())),
+        pb::prices_server::server(PricesService(core.clone())),
+        pb::costs_server::server(CostsService(core.clone())),
+        pb::audit_server::server(AuditService(core.clone())),
+        pb::subjects_server::server(SubjectsService(core.clone())),
+        pb::backups_server::server(BackupsService(core)),
+    ];
+    let mut router = Routes::default().into_axum_router().merge(crate::authzen::router(outside.clone()));
+    for server in servers {
+        router = router.route_service(&format!("/{}/{{*rest}}", server.name()), server);
+    }
+    Ok(Routes::from(router)
         .add_service(AuthorizationServer::new(EnvoyService(outside)))
-        .add_service(ClusterServer::new(ClusterService(core.clone())))
-        .add_service(TenantsServer::new(TenantsService(core.clone())))
-        .add_service(PrincipalsServer::new(PrincipalsService(core.clone())))
-        .add_service(RolesServer::new(RolesService(core.clone())))
-        .add_service(
-            RecordsServer::new(RecordsService(core.clone())).max_decoding_message_size(REQUEST_BYTES_MAX),
-        )
-        .add_service(DecisionsServer::new(DecisionsService(core.clone())))
-        .add_service(ApprovalsServer::new(ApprovalsService(core.clone())))
-        .add_service(
-            PolicyServer::new(PolicyService(core.clone())).max_decoding_message_size(REQUEST_BYTES_MAX),
-        )
-        .add_service(UpstreamsServer::new(UpstreamsService(core.clone())))
-        .add_service(BudgetsServer::new(BudgetsService(core.clone())))
-        .add_service(WebhooksServer::new(WebhooksService(core.clone())))
-        .add_service(SinksServer::new(SinksService::new(core.clone())))
-        .add_service(PricesServer::new(PricesService(core.clone())))
-        .add_service(CostsServer::new(CostsService(core.clone())))
-        .add_service(AuditServer::new(AuditService(core.clone())))
-        .add_service(SubjectsServer::new(SubjectsService(core.clone())))
-        .add_service(BackupsServer::new(BackupsService(core)))
         .add_service(HealthServer::new(health))
         .add_service(reflection_v1)
         .add_service(reflection_v1alpha)

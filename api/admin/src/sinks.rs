@@ -50,7 +50,6 @@ impl SinksService {
     }
 }
 
-#[tonic::async_trait]
 impl Sinks for SinksService {
     async fn list_sinks(
         &self,

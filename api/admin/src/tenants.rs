@@ -57,7 +57,6 @@ pub(crate) fn with_defaults(mut tenant: m::Tenant) -> m::Tenant {
     tenant
 }
 
-#[tonic::async_trait]
 impl Tenants for TenantsService {
     async fn create_tenant(
         &self,

@@ -106,7 +106,6 @@ impl UpstreamsService {
     }
 }
 
-#[tonic::async_trait]
 impl Upstreams for UpstreamsService {
     async fn put_upstream(
         &self,

@@ -1,13 +1,14 @@
 //! The path of an administrative write from request to result. A write is identified by its `command_id`, takes effect
 //! once, and is never reported as failed if it may have been committed. INVARIANT: P8
 
+use futures_util::future::BoxFuture;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, TenantId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use prost::Message;
+use prost::Message as _;
 use sha3::{Digest as _, Sha3_256};
 
 use crate::authority::Need;
@@ -17,15 +18,17 @@ use crate::error::{self, AdminError};
 use crate::ports::{Committed, Consistency, View, WriteFailure};
 
 /// A request that changes something.
-pub(crate) trait Write: Message + Clone + Default {
+pub(crate) trait Write: Sync {
     /// Whether the request supports `if_revision`.
-    const CONDITIONAL: bool;
+    fn is_conditional(&self) -> bool;
 
     fn options(&self) -> Option<&pb::WriteOptions>;
-    fn set_options(&mut self, options: Option<pb::WriteOptions>);
+
+    /// Encodes the request with `options` in place of its own.
+    fn encode_with(&self, options: Option<pb::WriteOptions>) -> Vec<u8>;
 
     /// Returns the id of the secret that the answer shows once, if it shows one.
-    fn secret_id(_command: CommandId) -> Option<ApiKeyId> {
+    fn secret_id(&self, _command: CommandId) -> Option<ApiKeyId> {
         None
     }
 }
@@ -33,17 +36,21 @@ pub(crate) trait Write: Message + Clone + Default {
 macro_rules! writes {
     ($($message:ident $conditional:literal $($secret:ident)?;)*) => {$(
         impl Write for pb::$message {
-            const CONDITIONAL: bool = $conditional;
+            fn is_conditional(&self) -> bool {
+                $conditional
+            }
 
             fn options(&self) -> Option<&pb::WriteOptions> {
                 self.options.as_ref()
             }
 
-            fn set_options(&mut self, options: Option<pb::WriteOptions>) {
-                self.options = options;
+            fn encode_with(&self, options: Option<pb::WriteOptions>) -> Vec<u8> {
+                let mut request = self.clone();
+                request.options = options;
+                request.encode_to_vec()
             }
 
-            $(fn secret_id(command: CommandId) -> Option<ApiKeyId> {
+            $(fn secret_id(&self, command: CommandId) -> Option<ApiKeyId> {
                 Some(secret::$secret(derive_secret_id(command)))
             })?
         }
@@ -144,31 +151,48 @@ pub(crate) enum Route {
     PromoteNode,
 }
 
+/// Builds a write's command from the newest state.
+type Build<'a> = Box<dyn FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send + 'a>;
+
+type WriteResult = Result<Option<pb::WriteResult>, AdminError>;
+
 impl Core {
     /// Authorizes the call in `tenant`, builds the command from the newest state, proposes it, and waits for all nodes
     /// if the request asks for that.
-    pub(crate) async fn write<M: Write>(
-        &self,
-        call: &Call,
-        message: &M,
+    pub(crate) fn write<'a>(
+        &'a self,
+        call: &'a Call,
+        message: &'a dyn Write,
         tenant: TenantId,
-        build: impl FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send,
-    ) -> Result<Option<pb::WriteResult>, AdminError> {
-        self.write_by(Route::Propose, call, message, tenant, build).await
+        build: impl FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send + 'a,
+    ) -> BoxFuture<'a, WriteResult> {
+        self.write_by(Route::Propose, call, message, tenant, build)
     }
 
-    pub(crate) async fn write_by<M: Write>(
+    pub(crate) fn write_by<'a>(
+        &'a self,
+        route: Route,
+        call: &'a Call,
+        message: &'a dyn Write,
+        tenant: TenantId,
+        build: impl FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send + 'a,
+    ) -> BoxFuture<'a, WriteResult> {
+        Box::pin(self.run_write(route, call, message, tenant, Box::new(build)))
+    }
+
+    /// Takes trait objects, so that it is compiled once and not per method.
+    async fn run_write(
         &self,
         route: Route,
         call: &Call,
-        message: &M,
+        message: &dyn Write,
         tenant: TenantId,
-        build: impl FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send,
-    ) -> Result<Option<pb::WriteResult>, AdminError> {
+        build: Build<'_>,
+    ) -> WriteResult {
         // The newest state is needed so that a grant that another node has just confirmed already counts.
         let view = self.ports.cluster.consistent(Consistency::Linearizable, call.deadline).await?;
         let draft = self.draft(call, message, &view)?;
-        if let Some(log_index) = self.earlier_outcome::<M>(call, &draft, &view, &tenant)? {
+        if let Some(log_index) = self.earlier_outcome(call, message, &draft, &view, &tenant)? {
             return self.finish(call, &draft, log_index).await;
         }
         if !matches!(self.need(call)?, Need::OfCommand(_)) {
@@ -210,9 +234,9 @@ impl Core {
         }
     }
 
-    pub(crate) fn draft<M: Write>(&self, call: &Call, message: &M, view: &View) -> Result<Draft, AdminError> {
+    pub(crate) fn draft(&self, call: &Call, message: &dyn Write, view: &View) -> Result<Draft, AdminError> {
         let options = message.options().cloned().unwrap_or_default();
-        if options.if_revision.is_some() && !M::CONDITIONAL {
+        if options.if_revision.is_some() && !message.is_conditional() {
             return Err(AdminError::invalid("options.if_revision", "means nothing for this write"));
         }
         let command_id = match <[u8; 16]>::try_from(options.command_id.as_ref()) {
@@ -232,9 +256,10 @@ impl Core {
     /// Returns the log index of an earlier attempt with the same `command_id` and digest, or its rejection as an error.
     /// The digest covers the caller, so nobody else learns the outcome. The same id with another digest is left to
     /// `apply`, which rejects it.
-    pub(crate) fn earlier_outcome<M: Write>(
+    pub(crate) fn earlier_outcome(
         &self,
         call: &Call,
+        message: &dyn Write,
         draft: &Draft,
         view: &View,
         tenant: &TenantId,
@@ -245,18 +270,13 @@ impl Core {
         };
         self.authorize_need(call, view, &call.identity.tenant, &Need::Authenticated)?;
         seen.outcome.clone().map_err(|refused| AdminError::refused(refused, tenant))?;
-        match M::secret_id(draft.command_id) {
+        match message.secret_id(draft.command_id) {
             Some(id) => Err(Rejection::SecretNotRecoverable { id: id.to_string() }.into()),
             None => Ok(Some(seen.log_index)),
         }
     }
 
-    pub(crate) async fn finish(
-        &self,
-        call: &Call,
-        draft: &Draft,
-        log_index: u64,
-    ) -> Result<Option<pb::WriteResult>, AdminError> {
+    pub(crate) async fn finish(&self, call: &Call, draft: &Draft, log_index: u64) -> WriteResult {
         use pb::write_result::Wait;
         let wait = if !draft.wait {
             Wait::NotAsked
@@ -272,15 +292,14 @@ impl Core {
 
 /// Returns a digest of the caller, the method and the request's fields. Generated values and the option to wait are not
 /// part of it.
-fn request_digest<M: Write>(call: &Call, message: &M, if_revision: Option<u64>) -> Digest {
-    let mut request = message.clone();
-    request.set_options(if_revision.map(|r| pb::WriteOptions { if_revision: Some(r), ..Default::default() }));
+fn request_digest(call: &Call, message: &dyn Write, if_revision: Option<u64>) -> Digest {
+    let options = if_revision.map(|r| pb::WriteOptions { if_revision: Some(r), ..Default::default() });
     let mut hasher = Sha3_256::new();
     for part in [call.method, call.identity.tenant.as_str(), call.identity.principal.as_str()] {
         hasher.update([0]);
         hasher.update(part.as_bytes());
     }
     hasher.update([0]);
-    hasher.update(request.encode_to_vec());
+    hasher.update(message.encode_with(options));
     Digest(hasher.finalize().into())
 }

@@ -34,6 +34,7 @@ mod gen_webhook;
 mod golden;
 mod golden_file;
 mod invalid_input;
+mod model;
 mod random;
 mod released;
 mod round_trip;

@@ -11,7 +11,6 @@ use crate::core::Core;
 
 pub(crate) struct ApprovalsService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Approvals for ApprovalsService {
     async fn list_approvals(
         &self,

@@ -12,7 +12,6 @@ use crate::core::Core;
 
 pub(crate) struct AuditService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Audit for AuditService {
     type ExportAuditStream = ReceiverStream<Result<pb::ExportAuditResponse, Status>>;
     type WatchAuditStream = ReceiverStream<Result<pb::WatchAuditResponse, Status>>;

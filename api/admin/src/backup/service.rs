@@ -12,7 +12,6 @@ use crate::core::Core;
 
 pub(crate) struct BackupsService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Backups for BackupsService {
     type CreateBackupStream = ReceiverStream<Result<pb::CreateBackupResponse, Status>>;
     type ReadSegmentStream = ReceiverStream<Result<pb::ReadSegmentResponse, Status>>;

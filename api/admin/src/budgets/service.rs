@@ -11,7 +11,6 @@ use crate::core::Core;
 
 pub(crate) struct BudgetsService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Budgets for BudgetsService {
     async fn put_budget(
         &self,

@@ -35,7 +35,6 @@ impl ClusterService {
     }
 }
 
-#[tonic::async_trait]
 impl Cluster for ClusterService {
     type WatchConfigurationStream = ReceiverStream<Result<pb::WatchConfigurationResponse, Status>>;
 

@@ -12,7 +12,6 @@ use crate::core::Core;
 
 pub(crate) struct CostsService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Costs for CostsService {
     type ExportCostsStream = ReceiverStream<Result<pb::ExportCostsResponse, Status>>;
 

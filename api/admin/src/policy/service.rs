@@ -18,7 +18,6 @@ use crate::records::applied_to_copy;
 
 pub(crate) struct PolicyService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Policy for PolicyService {
     type RehearsePolicyStream = ReceiverStream<Result<pb::RehearsePolicyResponse, Status>>;
     type SumObservedStream = ReceiverStream<Result<pb::SumObservedResponse, Status>>;

@@ -11,7 +11,6 @@ use crate::core::Core;
 
 pub(crate) struct PricesService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Prices for PricesService {
     async fn put_price(
         &self,

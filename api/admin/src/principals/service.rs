@@ -39,7 +39,6 @@ pub(crate) fn from_wire(call: &Call, principal: Option<m::Principal>) -> Result<
     wire::record("principal", principal)
 }
 
-#[tonic::async_trait]
 impl Principals for PrincipalsService {
     async fn create_principal(
         &self,

@@ -61,9 +61,7 @@ pub(super) async fn apply(
     core.authorize(&call, &view, &call.identity.tenant)?;
     check_size(&message)?;
     let draft = core.draft(&call, &message, &view)?;
-    if let Some(log_index) =
-        core.earlier_outcome::<pb::ApplyRequest>(&call, &draft, &view, &call.identity.tenant)?
-    {
+    if let Some(log_index) = core.earlier_outcome(&call, &message, &draft, &view, &call.identity.tenant)? {
         let result = core.finish(&call, &draft, log_index).await?;
         return Ok(pb::ApplyResponse { result, ..Default::default() });
     }

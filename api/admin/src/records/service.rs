@@ -14,7 +14,6 @@ use crate::wire;
 
 pub(crate) struct RecordsService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Records for RecordsService {
     type WatchRecordsStream = ReceiverStream<Result<pb::WatchRecordsResponse, Status>>;
 

@@ -11,7 +11,6 @@ use crate::core::Core;
 
 pub(crate) struct RolesService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Roles for RolesService {
     async fn put_role(
         &self,

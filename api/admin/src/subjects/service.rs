@@ -14,7 +14,6 @@ use crate::wire;
 
 pub(crate) struct SubjectsService(pub(crate) Arc<Core>);
 
-#[tonic::async_trait]
 impl Subjects for SubjectsService {
     async fn get_subject(
         &self,

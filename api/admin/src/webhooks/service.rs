@@ -32,7 +32,6 @@ impl WebhooksService {
     }
 }
 
-#[tonic::async_trait]
 impl Webhooks for WebhooksService {
     async fn put_webhook(
         &self,

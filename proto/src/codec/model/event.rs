@@ -180,16 +180,3 @@ impl TryFrom<model::SealedEvent> for SealedEvent {
         })
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn event_kinds_carry_the_domains_numbers() {
-        for kind in EventKind::ALL {
-            let wire = model::EventKind::from(*kind);
-            assert_eq!(u32::try_from(i32::from(wire)).unwrap(), kind.number(), "{kind:?}");
-        }
-    }
-}

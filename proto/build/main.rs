@@ -1,4 +1,7 @@
 //! Compiles the `.proto` files with protox, so that a build needs no `protoc`.
+
+mod services;
+
 use std::path::PathBuf;
 
 use prost::Message as _;
@@ -62,9 +65,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     files.sort();
     let set = protox::compile(&files, [&root])?;
     std::fs::write(out.join("descriptors.bin"), set.encode_to_vec())?;
-    tonic_prost_build::configure()
-        .bytes(".")
-        .btree_map(".")
+    let services = services::Services { tonic: tonic_prost_build::configure().service_generator() };
+    prost_build::Config::new()
+        .service_generator(Box::new(services))
+        .bytes(["."])
+        .btree_map(["."])
         .boxed(".only1mcp.log.v1.Record.kind.admission")
         .boxed(".only1mcp.log.v1.Record.kind.refusal")
         .boxed(".only1mcp.log.v1.Provision.what.user")

@@ -1,0 +1,142 @@
+//! A gRPC server for one admin service: a table from paths to handlers of encoded messages.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use futures_util::stream::{self, BoxStream};
+use futures_util::{Stream, StreamExt as _};
+use tonic::body::Body;
+use tonic::codegen::StdError;
+use tonic::server::{Grpc, ServerStreamingService};
+use tonic::{Request, Response, Status};
+use tower_service::Service;
+
+use super::codec::BytesCodec;
+use super::method::{Method, Pending};
+
+/// The encoded responses to one request. On the wire, a unary response is a stream of one message.
+type Responses = BoxStream<'static, Result<Vec<u8>, Status>>;
+
+/// A method of the service type `S`.
+type Call<S, Q, R> = for<'a> fn(&'a S, Request<Q>) -> Pending<'a, R>;
+
+#[derive(Clone)]
+struct Handler(Arc<dyn Fn(Request<Bytes>) -> Pending<'static, Responses> + Send + Sync>);
+
+impl ServerStreamingService<Bytes> for Handler {
+    type Response = Vec<u8>;
+    type ResponseStream = Responses;
+    type Future = Pending<'static, Responses>;
+
+    fn call(&mut self, request: Request<Bytes>) -> Self::Future {
+        (self.0)(request)
+    }
+}
+
+/// Serves the requests below `/NAME/`, where `NAME` is [`Server::name`].
+#[derive(Clone)]
+pub struct Server {
+    name: &'static str,
+    handlers: Arc<BTreeMap<&'static str, Handler>>,
+    request_bytes_max: Option<usize>,
+}
+
+impl Server {
+    pub(crate) fn new(name: &'static str) -> Self {
+        Self { name, handlers: Arc::default(), request_bytes_max: None }
+    }
+
+    /// The service's full name, such as `only1mcp.admin.v1.Tenants`.
+    pub fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// Limits the size of a request. Units: bytes. The default is 4 MiB.
+    pub fn max_decoding_message_size(self, limit: usize) -> Self {
+        Self { request_bytes_max: Some(limit), ..self }
+    }
+
+    pub(crate) fn add_unary<S: Send + Sync + 'static, Q: Send, R>(
+        &mut self,
+        method: &'static Method<Q, R>,
+        service: &Arc<S>,
+        call: Call<S, Q, R>,
+    ) {
+        self.add(method, service, call, |method, message| single((method.encode_response)(&message)));
+    }
+
+    pub(crate) fn add_streaming<S: Send + Sync + 'static, Q: Send, R, M>(
+        &mut self,
+        method: &'static Method<Q, R>,
+        service: &Arc<S>,
+        call: Call<S, Q, M>,
+    ) where
+        M: Stream<Item = Result<R, Status>> + Send + 'static,
+    {
+        self.add(method, service, call, |method, messages| {
+            messages.map(|message| Ok((method.encode_response)(&message?))).boxed()
+        });
+    }
+
+    fn add<S: Send + Sync + 'static, Q: Send, R, M: 'static>(
+        &mut self,
+        method: &'static Method<Q, R>,
+        service: &Arc<S>,
+        call: Call<S, Q, M>,
+        encode: fn(&'static Method<Q, R>, M) -> Responses,
+    ) {
+        let service = service.clone();
+        let handler = Handler(Arc::new(move |request| {
+            let service = service.clone();
+            Box::pin(async move {
+                let (metadata, extensions, message) = request.into_parts();
+                let request = Request::from_parts(metadata, extensions, (method.decode_request)(message)?);
+                let (metadata, message, extensions) = call(&service, request).await?.into_parts();
+                Ok(Response::from_parts(metadata, encode(method, message), extensions))
+            })
+        }));
+        Arc::make_mut(&mut self.handlers).insert(method.path, handler);
+    }
+
+    fn serve(
+        &self,
+        request: http::Request<Body>,
+    ) -> BoxFuture<'static, Result<http::Response<Body>, Infallible>> {
+        let handler = self.handlers.get(request.uri().path()).cloned();
+        let mut grpc = Grpc::new(BytesCodec::RAW);
+        if let Some(limit) = self.request_bytes_max {
+            grpc = grpc.max_decoding_message_size(limit);
+        }
+        Box::pin(async move {
+            Ok(match handler {
+                Some(handler) => grpc.server_streaming(handler, request).await,
+                None => Status::unimplemented("").into_http(),
+            })
+        })
+    }
+}
+
+fn single(message: Vec<u8>) -> Responses {
+    stream::iter([Ok(message)]).boxed()
+}
+
+impl<B> Service<http::Request<B>> for Server
+where
+    B: http_body::Body<Data = Bytes, Error: Into<StdError>> + Send + 'static,
+{
+    type Response = http::Response<Body>;
+    type Error = Infallible;
+    type Future = BoxFuture<'static, Result<Self::Response, Infallible>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: http::Request<B>) -> Self::Future {
+        self.serve(request.map(Body::new))
+    }
+}
