@@ -78,8 +78,8 @@ impl Gateway {
     }
 
     /// Answers a request that another node forwarded because this one is its session's home.
-    pub async fn handle_forwarded(&self, request: Forwarded) -> ForwardedAnswer {
-        handle_forwarded(self.inner.clone(), request).await
+    pub fn handle_forwarded(&self, request: Forwarded) -> BoxFuture<'static, ForwardedAnswer> {
+        Box::pin(handle_forwarded(self.inner.clone(), request))
     }
 
     /// Returns the last known health of every upstream that this node has used, ordered by owner and id.
@@ -98,8 +98,8 @@ impl Gateway {
 
     /// Connects once to `upstream`, whose secrets must be filled in, and lists its tools. The result also counts
     /// towards the upstream's health.
-    pub async fn probe(&self, upstream: Upstream, until: Instant) -> Probe {
-        probe(&self.inner, upstream, until).await
+    pub fn probe(&self, upstream: Upstream, until: Instant) -> BoxFuture<'_, Probe> {
+        Box::pin(probe(&self.inner, upstream, until))
     }
 
     /// Returns the counts of calls by tenant, upstream and tool.

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures_util::future::BoxFuture;
 use only1mcp_cluster::{MembershipError, ReadError};
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::NodeId;
@@ -129,7 +130,12 @@ impl Handle {
         self.change(Change::TransferTo(to), deadline).await
     }
 
-    async fn change(&self, change: Change, deadline: Instant) -> Result<(), MembershipError> {
+    /// Boxed, so that it is compiled here and not again in the caller's crate.
+    fn change(&self, change: Change, deadline: Instant) -> BoxFuture<'_, Result<(), MembershipError>> {
+        Box::pin(self.change_at_leader(change, deadline))
+    }
+
+    async fn change_at_leader(&self, change: Change, deadline: Instant) -> Result<(), MembershipError> {
         let mut last_unknown = None;
         loop {
             if let Some(detail) = self.stopped_because() {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use only1mcp_domain::apply::{change_statement, statement};
 use only1mcp_domain::audit::OriginStatement;
 use only1mcp_domain::command::{Command, Entry, Origin, RecordChange, Signed};
@@ -53,8 +54,10 @@ impl Handle {
     /// ([`Handle::wait_applied`]).
     /// Errors: `ProposeError`, which says whether the entry may be committed nevertheless.
     // INVARIANT: P8
-    pub async fn propose(&self, entry: Entry, deadline: Instant) -> Result<Committed, ProposeError> {
-        self.propose_bytes(self.signed(entry, codec::encode_entry).into(), deadline).await
+    pub fn propose(&self, entry: Entry, deadline: Instant) -> BoxFuture<'_, Result<Committed, ProposeError>> {
+        Box::pin(
+            async move { self.propose_bytes(self.signed(entry, codec::encode_entry).into(), deadline).await },
+        )
     }
 
     /// Proposes an entry of activity. Its records are `records`, which are encoded already.

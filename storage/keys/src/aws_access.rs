@@ -14,6 +14,7 @@ use aws_smithy_http_client::Builder;
 use aws_smithy_http_client::tls::Provider;
 use aws_smithy_http_client::tls::rustls_provider::CryptoMode;
 use aws_types::service_config::ServiceConfigKey;
+use futures_util::future::BoxFuture;
 use zeroize::Zeroizing;
 
 use crate::provider::KeyError;
@@ -102,12 +103,15 @@ impl fmt::Debug for AwsAccess {
 
 impl AwsAccess {
     /// Reads the environment and the profile. Credentials are not requested yet.
-    pub async fn find() -> Self {
+    pub fn find() -> BoxFuture<'static, Self> {
         use aws_config::meta::region::ProvideRegion as _;
-        let region = ProfileFileRegionProvider::new().region().await;
-        let config =
-            loader(http(), region.clone().unwrap_or(Region::from_static(DEFAULT_REGION))).load().await;
-        Self { config, region: region.map(|region| region.to_string()) }
+        // Boxed, so that the SDK's loader is compiled here and not again in the caller's crate.
+        Box::pin(async {
+            let region = ProfileFileRegionProvider::new().region().await;
+            let config =
+                loader(http(), region.clone().unwrap_or(Region::from_static(DEFAULT_REGION))).load().await;
+            Self { config, region: region.map(|region| region.to_string()) }
+        })
     }
 
     /// Returns the region of the profile.

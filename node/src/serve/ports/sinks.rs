@@ -41,8 +41,7 @@ impl NodePort for SinksNode {
 
     fn aws_credentials(&self) -> BoxFuture<'_, Result<Credentials, String>> {
         Box::pin(async {
-            let found =
-                Box::pin(AwsAccess::find()).await.credentials().await.map_err(|error| error.to_string())?;
+            let found = AwsAccess::find().await.credentials().await.map_err(|error| error.to_string())?;
             Ok(Credentials::new(
                 found.access_key_id,
                 &*found.secret_access_key,

@@ -84,7 +84,10 @@ impl State {
                 let Self(state, tenant) = self;
                 let found = T::Key::of_tenant(T::records(state), tenant);
                 let own = found.filter(|(_, record)| record.value.tenant() == tenant);
-                own.map(|(key, record)| (key.name(), any(record))).collect()
+                // `collect` would compile a sort for every kind.
+                let mut records = NamedRecords::new();
+                records.extend(own.map(|(key, record)| (key.name(), any(record))));
+                records
             }
         }
         visit_kind(kind, List(self, tenant))
