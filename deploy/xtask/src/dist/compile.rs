@@ -10,18 +10,31 @@ use super::release::Release;
 use crate::run::{Cmd, say};
 use crate::workspace;
 
+/// The cargo profile of packages, in the workspace's `Cargo.toml`.
+const PROFILE: &str = "dist";
+
 /// Returns the path of the binary.
 pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
-    // A folder of its own: other flags would make `cargo build --release` and this rebuild each other's work.
+    // A directory of its own, because `target/dist`, which cargo would choose, holds the packages.
     let target = crates.target.join("dist-build");
     let maps = path_maps(release, crates, &target)?;
     let flags =
         |name: &str| maps.iter().map(|(from, to)| format!("{name}={}={to}", from.display())).collect();
     let (rust, c): (Vec<String>, Vec<String>) = (flags("--remap-path-prefix"), flags("-ffile-prefix-map"));
     let c: Vec<String> = c.iter().map(|flag| format!("'{}'", flag.replace('\'', r"'\''"))).collect();
-    say("building the release binary, which takes ten minutes or more the first time");
+    say("building the binary with link-time optimization, which takes longer than a release build");
     Cmd::new(workspace::cargo())
-        .args(["build", "--release", "--locked", "--package", PRODUCT, "--bin", PRODUCT, "--target-dir"])
+        .args([
+            "build",
+            "--profile",
+            PROFILE,
+            "--locked",
+            "--package",
+            PRODUCT,
+            "--bin",
+            PRODUCT,
+            "--target-dir",
+        ])
         .args([&target])
         .env("CARGO_ENCODED_RUSTFLAGS", rust.join("\x1f"))
         .env("CARGO_INCREMENTAL", "0")
@@ -30,7 +43,7 @@ pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
         // mimalloc prints when it was compiled. Not the commit's time: cargo would keep the objects of an earlier commit.
         .env("SOURCE_DATE_EPOCH", "0")
         .must()?;
-    Ok(target.join("release").join(PRODUCT))
+    Ok(target.join(PROFILE).join(PRODUCT))
 }
 
 /// Returns the folders whose paths compilers write into the binary, each with the name that it gets. The last match wins.
