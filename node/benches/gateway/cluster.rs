@@ -20,6 +20,7 @@ pub struct Cluster {
     /// Clients with an MCP session each, spread over the nodes. They are reused, because a principal may have few
     /// sessions.
     pub targets: Vec<Target>,
+    program: String,
     process: Guard,
 }
 
@@ -66,7 +67,9 @@ impl Cluster {
                 .stdout(file.try_clone().unwrap())
                 .stderr(file),
         );
-        let mut cluster = Self { about: Value::Null, addresses: Vec::new(), targets: Vec::new(), process };
+        let program = program.to_owned();
+        let mut cluster =
+            Self { about: Value::Null, addresses: Vec::new(), targets: Vec::new(), program, process };
         let until = tokio::time::Instant::now() + READY;
         while cluster.about.is_null() {
             let output = || std::fs::read_to_string(&log).unwrap_or_default();
@@ -93,16 +96,15 @@ impl Cluster {
     /// Starts the only node again, without `dev`, and with more settings under `http`.
     #[allow(dead_code, reason = "not every benchmark asks")]
     pub async fn restart_with(mut self, http: &[(&str, usize)]) -> Self {
+        let config = self.first_config();
         drop(self.process);
-        let config =
-            Path::new(self.about["ca"].as_str().unwrap()).parent().unwrap().with_file_name("node-1.yaml");
         let mut settings: Value = serde_norway::from_slice(&std::fs::read(&config).unwrap()).unwrap();
         for (name, value) in http {
             settings["http"][name] = (*value).into();
         }
         std::fs::write(&config, settings.to_string()).unwrap();
         self.process = Guard::start(
-            Command::new(BINARY)
+            Command::new(&self.program)
                 .args(["serve", "--config"])
                 .arg(config)
                 .stdout(Stdio::null())
@@ -118,9 +120,14 @@ impl Cluster {
         self
     }
 
+    /// Returns the path of the first node's configuration.
+    pub fn first_config(&self) -> PathBuf {
+        Path::new(self.about["ca"].as_str().unwrap()).parent().unwrap().with_file_name("node-1.yaml")
+    }
+
     pub fn ctl(&self, args: &[&str]) {
         let text = |value: &Value| value.as_str().unwrap().to_owned();
-        let output = Command::new(BINARY)
+        let output = Command::new(&self.program)
             .arg("ctl")
             .args(args)
             .env("ONLY1MCP_ENDPOINT", text(&self.about["nodes"][0]["admin_url"]))
@@ -135,7 +142,7 @@ impl Cluster {
     /// Runs a command of the product other than `ctl`.
     #[allow(dead_code, reason = "not every benchmark has one")]
     pub fn run_command(&self, args: &[&str]) {
-        let output = Command::new(BINARY).args(args).stdin(Stdio::null()).output().unwrap();
+        let output = Command::new(&self.program).args(args).stdin(Stdio::null()).output().unwrap();
         assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
     }
 
@@ -188,7 +195,8 @@ impl Cluster {
         let mut targets = Vec::new();
         for address in self.addresses.iter().cycle().take(count) {
             let key = Some(key.to_owned());
-            let mut target = Target { address: *address, tool: "bench__echo", key, session: None };
+            let mut target =
+                Target { address: *address, path: "/mcp", tool: "bench__echo", key, session: None };
             target.session = Client::connect(target.clone()).await.initialize().await.unwrap();
             targets.push(target);
         }

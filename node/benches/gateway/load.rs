@@ -24,11 +24,14 @@ const TEXT: &str = "The quick brown fox jumps over the lazy dog, again and again
 
 /// In place of a tool: the client lists them.
 pub const LIST: &str = "tools/list";
+/// In place of a tool: the client pings the gateway.
+pub const PING: &str = "ping";
 
 /// The server, tool and identity for a client's calls.
 #[derive(Clone)]
 pub struct Target {
     pub address: SocketAddr,
+    pub path: &'static str,
     pub tool: &'static str,
     pub key: Option<String>,
     pub session: Option<String>,
@@ -69,7 +72,7 @@ impl Client {
     }
 
     pub async fn post(&mut self, body: String) -> Result<(u16, HeaderMap, Bytes), String> {
-        let mut request = Request::post("/mcp")
+        let mut request = Request::post(self.target.path)
             .header("host", self.target.address.to_string())
             .header("content-type", "application/json")
             .header("accept", "application/json, text/event-stream");
@@ -110,11 +113,12 @@ impl Client {
     pub async fn call(&mut self) -> Result<(), String> {
         let (id, tool) = (self.next_id, self.target.tool);
         self.next_id += 1;
-        if tool == LIST {
+        if tool == LIST || tool == PING {
             let (_, _, body) =
-                self.post(json!({"jsonrpc": "2.0", "id": id, "method": LIST}).to_string()).await?;
+                self.post(json!({"jsonrpc": "2.0", "id": id, "method": tool}).to_string()).await?;
             // An upstream that fails is named after the list.
-            return if body.ends_with(b"}]}}") {
+            let ending = if tool == LIST { "}]}}" } else { r#""result":{}}"# };
+            return if body.ends_with(ending.as_bytes()) {
                 Ok(())
             } else {
                 Err(String::from_utf8_lossy(&body).into_owned())

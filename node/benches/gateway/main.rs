@@ -114,7 +114,8 @@ impl Run {
 
     async fn measure(&mut self, folder: &Path) {
         let (echo, most) = (echo::start().await, self.clients().into_iter().max().unwrap());
-        let plain = |address| vec![Target { address, tool: "echo", key: None, session: None }; most];
+        let plain =
+            |address| vec![Target { address, path: "/mcp", tool: "echo", key: None, session: None }; most];
         self.add_rows("direct", &plain(echo), &[], None).await;
         let nginx = Nginx::start(folder, echo).await;
         self.add_rows("nginx", &plain(nginx.address), &[nginx.pid()], None).await;

@@ -26,6 +26,7 @@ pub async fn measure(folder: &Path, echo: SocketAddr, nginx: &Nginx, idle: usize
         eprintln!("{name} …");
         let plain = Target {
             address: nginx.address,
+            path: "/mcp",
             tool: targets[0].tool.trim_start_matches("bench__"),
             key: None,
             session: None,

@@ -1,0 +1,164 @@
+//! Compares builds of `only1mcp` on the work whose speed depends on the cargo profile: requests with an API key and with
+//! a login token, and backups.
+//!
+//! `cargo xtask bench builds -- --programs FILE,FILE`. Each build runs one node, and the builds take turns, so that a
+//! busy machine disturbs them alike.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::disallowed_types,
+    dead_code,
+    unused_imports,
+    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
+)]
+
+#[path = "../gateway/cluster.rs"]
+mod cluster;
+#[path = "../common/mod.rs"]
+mod common;
+#[path = "../gateway/echo.rs"]
+mod echo;
+#[path = "../gateway/load.rs"]
+mod load;
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use futures_util::future::join_all;
+use serde_json::Value;
+use tempfile::TempDir;
+use tokio::task::block_in_place;
+
+use cluster::{BINARY, Cluster, Protection};
+use common::{Args, Table, temp_folder};
+use load::{Client, PING, Target};
+
+const FLAGS: [(&str, &str, &str); 2] = [
+    ("--programs", "LIST", "absolute paths of the builds; ratios are relative to the first (this build)"),
+    ("--calls", "N", "the calls in the audit trail that is backed up (40000)"),
+];
+const CLIENTS: usize = 8;
+const ROUNDS: usize = 5;
+const BACKUP: &str = "backup, ms per MB";
+
+/// One build, running.
+struct Build {
+    cluster: Cluster,
+    /// The rows that measure requests: each name with its clients.
+    workloads: Vec<(String, Vec<Target>)>,
+    dir: TempDir,
+}
+
+#[tokio::main]
+async fn main() {
+    let args = Args::parse("bench builds: CPU time per request and backup time of several builds", &FLAGS);
+    tokio::select! {
+        () = compare(&args) => {}
+        () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
+    }
+}
+
+async fn compare(args: &Args) {
+    let programs: Vec<&str> = args.own.get("--programs").map_or(BINARY, String::as_str).split(',').collect();
+    let calls = args.own.get("--calls").map_or(Ok(40_000), |text| text.parse());
+    let calls = calls.unwrap_or_else(|_| panic!("--calls takes a number"));
+    let (upstream, mut builds) = (echo::start().await, Vec::new());
+    for program in &programs {
+        eprintln!("{program}: making {calls} calls to back up …");
+        builds.push(Build::start(program, upstream, calls).await);
+    }
+    let mut table = Table::new(&[&["median of five rounds"], programs.as_slice()].concat());
+    let sizes = programs.iter().map(|program| vec![megabytes(Path::new(program))]);
+    table.row(row("binary, MB", sizes.collect()));
+    // Backups come first, while the audit trails have the same length.
+    table.row(measure(BACKUP, &builds, async |build| block_in_place(|| build.backup_ms_per_mb())).await);
+    for (index, (name, _)) in builds[0].workloads.iter().enumerate() {
+        table.row(measure(name, &builds, async |build| build.cpu_us_per_request(index, args).await).await);
+    }
+    table.print();
+}
+
+async fn measure(name: &str, builds: &[Build], sample: impl AsyncFn(&Build) -> f64) -> Vec<String> {
+    eprintln!("{name} …");
+    let mut samples = vec![Vec::new(); builds.len()];
+    for _ in 0..ROUNDS {
+        for (build, samples) in builds.iter().zip(&mut samples) {
+            samples.push(sample(build).await);
+        }
+    }
+    row(name, samples)
+}
+
+/// Formats the median of each build's samples, with its ratio to the first build's.
+fn row(name: &str, samples: Vec<Vec<f64>>) -> Vec<String> {
+    let median = |mut samples: Vec<f64>| {
+        samples.sort_by(f64::total_cmp);
+        samples[samples.len() / 2]
+    };
+    let medians: Vec<f64> = samples.into_iter().map(median).collect();
+    let cells = medians.iter().map(|value| format!("{value:.1} ({:.2})", value / medians[0]));
+    std::iter::once(name.to_owned()).chain(cells).collect()
+}
+
+/// Returns the size of a file, or of everything in a directory.
+fn megabytes(path: &Path) -> f64 {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.map(|entry| megabytes(&entry.unwrap().path())).sum(),
+        Err(_) => path.metadata().unwrap().len() as f64 / 1e6,
+    }
+}
+
+impl Build {
+    async fn start(program: &str, upstream: SocketAddr, calls: usize) -> Self {
+        let dir = temp_folder();
+        let cluster = Cluster::start_with(program, dir.path(), 1, upstream, CLIENTS, Protection::All).await;
+        cluster.set_limits();
+        join_all(cluster.targets.iter().map(|target| async move {
+            let mut client = Client::connect(target.clone()).await;
+            for _ in 0..calls / CLIENTS {
+                client.call().await.unwrap();
+            }
+        }))
+        .await;
+        let with_key = Target { path: "/t/acme/mcp", session: None, ..cluster.targets[0].clone() };
+        let with_token = Target { key: Some(login_token(&with_key).await), ..with_key.clone() };
+        let mut workloads = Vec::new();
+        for (credential, mut target) in [("API key", with_key), ("login token", with_token)] {
+            target.session = Client::connect(target.clone()).await.initialize().await.unwrap();
+            for (request, tool) in [("ping", PING), ("call", target.tool)] {
+                let clients = vec![Target { tool, ..target.clone() }; CLIENTS];
+                workloads.push((format!("{request} with {credential}, CPU µs"), clients));
+            }
+        }
+        Self { cluster, workloads, dir }
+    }
+
+    async fn cpu_us_per_request(&self, workload: usize, args: &Args) -> f64 {
+        let sample = load::run(&self.workloads[workload].1, args, &self.cluster.pids()).await;
+        assert_eq!(sample.first_failure, None);
+        sample.cpu.as_secs_f64() * 1e6 / sample.latencies.count() as f64
+    }
+
+    /// Makes a full, encrypted backup with the build's own `ctl`.
+    fn backup_ms_per_mb(&self) -> f64 {
+        let to = tempfile::tempdir_in(self.dir.path()).unwrap();
+        let keys: PathBuf = self.cluster.first_config();
+        let [to_arg, keys_arg] = [to.path(), &keys].map(|path| path.to_str().unwrap());
+        let began = Instant::now();
+        self.cluster.ctl(&["backup", "create", "--to", to_arg, "--keys", keys_arg, "--timeout", "2m"]);
+        began.elapsed().as_secs_f64() * 1e3 / megabytes(to.path())
+    }
+}
+
+/// Exchanges the target's API key for an access token, with the client credentials grant.
+async fn login_token(target: &Target) -> String {
+    let key = target.key.as_deref().unwrap();
+    let form = format!("grant_type=client_credentials&client_id=bench&client_secret={key}");
+    let endpoint = Target { path: "/t/acme/token", key: None, ..target.clone() };
+    let (_, _, body) = Client::connect(endpoint).await.post(form).await.unwrap();
+    let response: Value = serde_json::from_slice(&body).unwrap();
+    response["access_token"].as_str().unwrap_or_else(|| panic!("no token: {response}")).to_owned()
+}
