@@ -15,11 +15,11 @@ fn log_acknowledging_before_sync_is_caught() {
 }
 
 #[test]
-fn journal_acknowledging_before_sync_is_caught() {
+fn extended_journal_acknowledging_before_sync_is_caught() {
     must_be_caught("journal-before-sync", 12);
 }
 
 #[test]
-fn journal_dropping_records_is_caught() {
+fn extended_journal_dropping_records_is_caught() {
     must_be_caught("journal-drops", 6);
 }

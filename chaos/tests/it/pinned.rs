@@ -3,7 +3,7 @@
 /// A restarted voter does not remember its promise to the leader. If it voted at once, another node could be elected
 /// while the old leader still reads from its lease.
 #[test]
-fn restarted_voter_breaks_no_lease() {
+fn extended_restarted_voter_breaks_no_lease() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario vote-gate");
 }
 
@@ -18,20 +18,20 @@ fn without_the_vote_gate_leases_break() {
 
 /// Clocks run at different rates, so only 70 % of a lease's length is used.
 #[test]
-fn fast_clocks_break_no_lease() {
+fn extended_fast_clocks_break_no_lease() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario lease-drift");
 }
 
 /// Distant voters lose a region, and later are cut off from another. The others continue, and nothing is lost.
 #[test]
-fn cluster_survives_the_loss_of_a_region() {
+fn extended_cluster_survives_the_loss_of_a_region() {
     crate::must_hold("--reproduce 2 --scenario regions");
 }
 
 /// A bit flips in the log, the vote, the journal, a row and a segment. It is noticed, and nothing acknowledged is lost:
 /// the node is replaced, rebuilds its rows, or fetches the segment again.
 #[test]
-fn rot_of_every_kind_is_noticed_and_loses_nothing() {
+fn extended_rot_of_every_kind_is_noticed_and_loses_nothing() {
     let output = crate::fuzz("--seeds 5 --jobs 1 --scenario rot");
     let text = crate::text(&output);
     assert!(output.status.success(), "{text}");
@@ -46,7 +46,7 @@ fn rot_of_every_kind_is_noticed_and_loses_nothing() {
 /// A late answer describes the state at the time of the request. A node that treats it as newer decides on state older
 /// than its bound.
 #[test]
-fn late_answer_does_not_make_a_node_fresh() {
+fn extended_late_answer_does_not_make_a_node_fresh() {
     crate::must_hold("--seeds 1 --jobs 1 --scenario staleness");
 }
 
@@ -58,7 +58,7 @@ fn node_cut_off_refuses_whatever_its_clocks_do() {
 
 /// A suspended host's monotonic clock stands still, and the others elect a leader meanwhile.
 #[test]
-fn suspended_leader_breaks_no_lease() {
+fn extended_suspended_leader_breaks_no_lease() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario lease-sleep");
 }
 
@@ -75,6 +75,6 @@ fn leases_break_with_full_length_or_uncounted_sleep() {
 
 /// The only member's log stands for its journal, until a second node comes and after it has gone.
 #[test]
-fn a_node_alone_records_and_charges_every_call_once() {
+fn extended_a_node_alone_records_and_charges_every_call_once() {
     crate::must_hold("--seeds 3 --jobs 1 --scenario alone");
 }

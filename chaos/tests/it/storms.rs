@@ -59,59 +59,65 @@ fn storms(from: u64) {
     assert!(missed.is_empty(), "no world met {missed:?}:\n{}", texts.join("\n"));
 }
 
+/// The default tier's sample of the seeds below.
 #[test]
-fn seeds_1_to_5_hold() {
+fn first_two_seeds_hold() {
+    crate::must_hold("--seeds 2 --jobs 1");
+}
+
+#[test]
+fn extended_seeds_1_to_5_hold() {
     storms(1);
 }
 
 #[test]
-fn seeds_6_to_10_hold() {
+fn extended_seeds_6_to_10_hold() {
     storms(6);
 }
 
 #[test]
-fn seeds_11_to_15_hold() {
+fn extended_seeds_11_to_15_hold() {
     storms(11);
 }
 
 #[test]
-fn seeds_16_to_20_hold() {
+fn extended_seeds_16_to_20_hold() {
     storms(16);
 }
 
 #[test]
-fn seeds_21_to_25_hold() {
+fn extended_seeds_21_to_25_hold() {
     storms(21);
 }
 
 #[test]
-fn seeds_26_to_30_hold() {
+fn extended_seeds_26_to_30_hold() {
     storms(26);
 }
 
 #[test]
-fn seeds_31_to_35_hold() {
+fn extended_seeds_31_to_35_hold() {
     storms(31);
 }
 
 #[test]
-fn seeds_36_to_40_hold() {
+fn extended_seeds_36_to_40_hold() {
     storms(36);
 }
 
 #[test]
-fn seeds_41_to_45_hold() {
+fn extended_seeds_41_to_45_hold() {
     storms(41);
 }
 
 #[test]
-fn seeds_46_to_50_hold() {
+fn extended_seeds_46_to_50_hold() {
     storms(46);
 }
 
 /// Otherwise no failure could be reproduced.
 #[test]
-fn same_seed_prints_the_same_bytes() {
+fn extended_same_seed_prints_the_same_bytes() {
     let [first, second] = [fuzz("--reproduce 1"), fuzz("--reproduce 1")];
     assert!(first.status.success(), "{}", text(&first));
     assert!(first.stdout.len() > 10_000, "the trace is too short");

@@ -9,8 +9,8 @@ use crate::peers;
 use crate::run::{self, Cmd, say};
 use crate::workspace::{self, Target};
 
-/// Cargo features that only a benchmark needs. They add a crate to compare with, or make private items visible.
-const FEATURES: [(&str, &str); 2] = [("decide", "bench-peers"), ("purse", "bench-purse")];
+/// Cargo features that only a benchmark needs. They add a crate to compare with.
+const FEATURES: [(&str, &str); 1] = [("decide", "bench-peers")];
 
 /// Benchmarks whose peer is in a package outside the workspace, because of its dependencies. It runs after the
 /// benchmark.

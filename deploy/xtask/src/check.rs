@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 
 use crate::run::{Cmd, say};
-use crate::{house, workspace};
+use crate::{house, scripts, workspace};
 
 #[derive(Args)]
 pub struct CheckArgs {
@@ -14,34 +14,23 @@ pub struct CheckArgs {
     /// because cargo checks the dependencies again without the features of tests.
     #[arg(long)]
     docs: bool,
+    /// Leaves out clippy. CI uses clippy as the compiler of its build instead.
+    #[arg(long)]
+    no_clippy: bool,
 }
 
 /// Runs every check, even after one has failed, so that one run shows all problems.
 pub fn check(args: &CheckArgs) -> Result<ExitCode> {
     let cargo = workspace::cargo();
-    let mut checks = vec![
-        ("formatting", Cmd::new(&cargo).args(["fmt", "--all", "--", "--check"])),
-        (
-            "clippy",
-            Cmd::new(&cargo).args([
-                "clippy",
-                "--workspace",
-                "--all-targets",
-                // No other target compiles this benchmark.
-                "--features",
-                "only1mcp-enforcer/bench-purse",
-                "--quiet",
-                "--",
-                "-D",
-                "warnings",
-            ]),
-        ),
-    ];
-    if args.docs {
-        let doc = Cmd::new(&cargo).args(["doc", "--workspace", "--no-deps", "--quiet"]);
-        checks.push(("documentation", doc.env("RUSTDOCFLAGS", "-D warnings")));
+    let mut checks = vec![("formatting", Cmd::new(&cargo).args(["fmt", "--all", "--", "--check"]))];
+    if !args.no_clippy {
+        let clippy = ["clippy", "--workspace", "--all-targets", "--quiet", "--", "-D", "warnings"];
+        checks.push(("clippy", Cmd::new(&cargo).args(clippy)));
     }
-    let names: Vec<&str> = checks.iter().map(|(name, _)| *name).collect();
+    checks.extend(scripts::checks()?);
+    checks.extend(args.docs.then(|| ("documentation", documentation())));
+    let mut names: Vec<&str> = checks.iter().map(|(name, _)| *name).collect();
+    names.dedup();
     let mut failed = Vec::new();
     for (name, cmd) in checks {
         if !cmd.status()?.success() {
@@ -63,6 +52,12 @@ pub fn check(args: &CheckArgs) -> Result<ExitCode> {
     }
     say(&format!("check: {} and house rules are in order", names.join(", ")));
     Ok(ExitCode::SUCCESS)
+}
+
+/// Returns the command that fails on a broken link in a doc comment.
+pub fn documentation() -> Cmd {
+    let doc = ["doc", "--workspace", "--no-deps", "--quiet"];
+    Cmd::new(workspace::cargo()).args(doc).env("RUSTDOCFLAGS", "-D warnings")
 }
 
 /// Lets clippy and rustfmt repair what they can, clippy first because its repairs need formatting.

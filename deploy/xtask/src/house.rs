@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
-use crate::run::Cmd;
+use crate::workspace;
 
 /// The most lines that a file may have. A longer one has more than one subject and must be split.
 const FILE_LINES_MAX: usize = 700;
@@ -21,14 +21,13 @@ const ANY_LENGTH: [&str; 4] = ["Cargo.lock", "LICENSE", "package-lock.json", "ku
 
 /// Returns one sentence for each broken rule. Files that git ignores are not checked.
 pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
-    let listed = Cmd::new("git").args(["ls-files", "--cached", "--others", "--exclude-standard"]).read()?;
+    let files = workspace::files()?;
     let mut broken = Vec::new();
     let mut top_level = BTreeSet::new();
-    for name in listed.lines() {
+    for name in files.iter().map(String::as_str) {
         top_level.insert(name.split_once('/').map_or((name, false), |(top, _)| (top, true)));
         let path = root.join(name);
-        // A file that was deleted but not yet committed is still listed.
-        if !path.is_file() || ANY_LENGTH.iter().any(|end| path.ends_with(end)) {
+        if ANY_LENGTH.iter().any(|end| path.ends_with(end)) {
             continue;
         }
         let bytes = std::fs::read(&path).with_context(|| format!("cannot read {name}"))?;

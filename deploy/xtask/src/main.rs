@@ -13,6 +13,7 @@ mod measurement;
 mod membership;
 mod peers;
 mod run;
+mod scripts;
 mod soak;
 mod suite;
 #[cfg(test)]
@@ -36,11 +37,11 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Task {
-    /// Checks formatting, clippy and the house rules; writes nothing.
+    /// Checks formatting, clippy, the scripts' linters and the repository's layout; changes no source file.
     Check(check::CheckArgs),
     /// Formats the code and applies what clippy can fix by itself.
     Fix,
-    /// Finds or installs the peers, builds, and runs the tests; no root needed.
+    /// Finds or installs the peers, builds, and runs the default tests; `--all` runs every tier.
     Test(suite::TestArgs),
     /// Runs one benchmark in release mode, or lists them.
     Bench(bench::BenchArgs),

@@ -1,6 +1,7 @@
 //! Runs other programs. Prints most commands before they start, and names the command in errors.
 
 use std::ffi::OsStr;
+use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, ExitStatus, Stdio};
 use std::{env, fmt};
@@ -64,6 +65,20 @@ impl Cmd {
     pub fn status(mut self) -> Result<ExitStatus> {
         say(&format!("$ {self}"));
         self.inner.status().with_context(|| format!("cannot start `{self}`"))
+    }
+
+    /// As `status`, and also passes each line of the standard output to `observe`.
+    pub fn status_with_lines(mut self, mut observe: impl FnMut(&str)) -> Result<ExitStatus> {
+        say(&format!("$ {self}"));
+        let spawned = self.inner.stdout(Stdio::piped()).spawn();
+        let mut child = spawned.with_context(|| format!("cannot start `{self}`"))?;
+        let stdout = child.stdout.take().context("the command has no standard output")?;
+        for line in BufReader::new(stdout).split(b'\n') {
+            let line = String::from_utf8_lossy(&line?).into_owned();
+            println!("{line}");
+            observe(&line);
+        }
+        Ok(child.wait()?)
     }
 
     /// Runs the command with xtask's own output streams.

@@ -32,6 +32,15 @@ pub fn product_binary() -> Result<PathBuf> {
     Ok(profile.with_file_name("debug").join(format!("only1mcp{}", env::consts::EXE_SUFFIX)))
 }
 
+/// Lists the checkout's files that git does not ignore, relative to its root.
+pub fn files() -> Result<Vec<String>> {
+    let root = root()?;
+    let flags = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
+    let listed = run::Cmd::new("git").args(flags).read()?;
+    // A file that was deleted but not yet committed is still listed.
+    Ok(listed.split('\0').filter(|name| root.join(name).is_file()).map(str::to_owned).collect())
+}
+
 /// One buildable target of a package of this workspace.
 pub struct Target {
     pub package: String,

@@ -1,4 +1,4 @@
-//! Exposes the purse to `benches/purse.rs`. Compiled only for that benchmark.
+//! Exposes the purse to `benches/purse.rs`. Nothing else uses this module.
 
 use std::sync::Arc;
 use std::time::Duration;

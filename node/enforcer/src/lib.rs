@@ -11,7 +11,7 @@ mod approvals;
 mod audit_reads;
 mod authenticate;
 mod batcher;
-#[cfg(feature = "bench-purse")]
+#[doc(hidden)]
 pub mod bench;
 mod call;
 mod deliver;

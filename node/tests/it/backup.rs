@@ -156,7 +156,7 @@ async fn destroyed_cluster_is_restored_from_its_backup() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn last_of_three_nodes_recovers_the_cluster() {
+async fn extended_last_of_three_nodes_recovers_the_cluster() {
     let mut cluster = Cluster::start(71).await;
     budget(&cluster).await;
     let load = Load::start(&cluster, &[1, 2, 3], 1).await;

@@ -128,7 +128,7 @@ async fn concurrent_calls_use_exactly_the_call_budget() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn concurrent_priced_calls_use_exactly_the_money_budget() {
+async fn extended_concurrent_priced_calls_use_exactly_the_money_budget() {
     a_crowd_gets_exactly_the_limit(86, &MONEY).await;
 }
 
@@ -211,16 +211,16 @@ async fn faults_soak_follower_death_keeps_the_call_budget_exact() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leader_death_keeps_the_call_budget_exact() {
+async fn extended_leader_death_keeps_the_call_budget_exact() {
     a_node_dies_in_the_middle(82, &CALLS, true, Memory::Kept).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn follower_death_keeps_the_money_budget_exact() {
+async fn extended_follower_death_keeps_the_money_budget_exact() {
     a_node_dies_in_the_middle(87, &MONEY, false, Memory::Kept).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_without_its_journal_has_spent_its_allowance() {
+async fn extended_node_without_its_journal_has_spent_its_allowance() {
     a_node_dies_in_the_middle(83, &CALLS, false, Memory::Lost).await;
 }

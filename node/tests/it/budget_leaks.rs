@@ -9,7 +9,7 @@ use tokio::time::{Duration, sleep};
 use crate::cluster::{BINARY, Cluster, eventually, is_alive};
 use crate::gate::Gate;
 use crate::http;
-use crate::ledger::{account, denials, wait_posted, wait_settled};
+use crate::ledger::{account, denials, lift_quotas, wait_posted, wait_settled};
 use crate::mcp::{Client, Exchange};
 
 const BUDGET: &str = "scarce";
@@ -207,7 +207,11 @@ async fn disconnected_while_waiting(world: &mut World<'_>) {
     world.assert_charged(left).await;
 }
 
-pub async fn each_call_is_charged_once_however_it_ends(cluster: &Cluster, gate: &Gate) {
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_each_call_is_charged_once_however_it_ends() {
+    let (cluster, gate) = (&Cluster::start(85).await, &Gate::start().await);
+    gate.register(cluster, "gate", &[]).await;
+    lift_quotas(cluster).await;
     gate.register(cluster, "brief", &["--call-timeout", "2s"]).await;
     let amount = format!("{LIMIT}calls");
     let set = ["budget", "set", BUDGET, "--amount", &amount, "--per-period", "total", "--tenant", "acme"];

@@ -88,7 +88,7 @@ pub async fn budget_holds_exactly_over_three_nodes(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dead_node_withholds_only_its_allowance_until_restart() {
+async fn extended_dead_node_withholds_only_its_allowance_until_restart() {
     let mut cluster = Cluster::start(31).await;
     budget(&cluster).await;
     let counts = Arc::new(Counts::default());
@@ -164,7 +164,7 @@ fn copy_files(from: &Path, to: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_with_an_old_journal_has_spent_its_allowance() {
+async fn extended_node_with_an_old_journal_has_spent_its_allowance() {
     let mut cluster = Cluster::start(33).await;
     budget(&cluster).await;
     let counts = Arc::new(Counts::default());

@@ -34,7 +34,7 @@ async fn days_left(cluster: &Cluster, asked: usize) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn certificate_expiry_is_announced_and_reported_by_both_sides() {
+async fn extended_certificate_expiry_is_announced_and_reported_by_both_sides() {
     let mut cluster = Cluster::start(119).await;
     assert_eq!(days_left(&cluster, 1).await, 364, "the default of dev");
 

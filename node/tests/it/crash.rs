@@ -34,14 +34,14 @@ async fn leader_death_loses_or_doubles_no_call() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn follower_death_loses_or_doubles_no_call() {
+async fn extended_follower_death_loses_or_doubles_no_call() {
     let mut cluster = Cluster::start(3).await;
     let follower = cluster.leader().await % 3 + 1;
     one_dies(&mut cluster, follower).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn death_of_all_nodes_loses_or_doubles_no_call() {
+async fn extended_death_of_all_nodes_loses_or_doubles_no_call() {
     let mut cluster = Cluster::start(4).await;
     let load = Load::start(&cluster, &[1, 2, 3], 3).await;
     load.more(60).await;

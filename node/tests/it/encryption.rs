@@ -387,7 +387,7 @@ async fn change_times_without_kms(cluster: &Cluster, kms: &Proxy) {
 
 /// A node with AWS KMS waits sealed until KMS answers. Then it runs on without KMS until its next start.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_waits_sealed_for_kms_then_runs_without_it() {
+async fn extended_node_waits_sealed_for_kms_then_runs_without_it() {
     let mut cluster = Cluster::start(92).await;
     let moto = Moto::start().await;
     let kms = Proxy::start(&moto).await;

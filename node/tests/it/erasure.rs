@@ -185,7 +185,7 @@ async fn erased_person_disappears_from_trail_and_backups() {
 /// The recovery key opens the data folder, although it was added after the node's first keys. The generation's key
 /// comes from another member.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn recovered_node_reads_personal_data_again() {
+async fn extended_recovered_node_reads_personal_data_again() {
     let mut cluster = Cluster::start(124).await;
     let ann = person(&cluster, "ann", NAME, MAIL).await;
     call(&cluster, 2, &ann).await;

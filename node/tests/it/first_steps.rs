@@ -306,7 +306,7 @@ impl Drop for Dev {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn interrupted_dev_continues_with_its_cluster() {
+async fn extended_interrupted_dev_continues_with_its_cluster() {
     let mut dev = Dev { folder: tempfile::tempdir().unwrap(), child: None };
     let port = ["--base-port", "27800"];
     let has_key = |dev: &Dev, what: &str| {

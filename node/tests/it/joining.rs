@@ -59,7 +59,7 @@ pub async fn token(cluster: &Cluster) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leader_hands_over_when_it_shuts_down() {
+async fn extended_leader_hands_over_when_it_shuts_down() {
     let mut cluster = Cluster::start(19).await;
     let leader = cluster.leader().await;
     let others: Vec<usize> = (1..=3).filter(|number| *number != leader).collect();
@@ -90,7 +90,7 @@ async fn leader_hands_over_when_it_shuts_down() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn join_token_works_once_and_removed_nodes_stay_out() {
+async fn extended_join_token_works_once_and_removed_nodes_stay_out() {
     let mut cluster = Cluster::start(20).await;
     let first = token(&cluster).await;
     prepare(&cluster, 4, "node-4", "pki", &first).await;

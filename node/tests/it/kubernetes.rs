@@ -20,7 +20,7 @@ async fn the_chart_renders_what_kubernetes_and_the_program_take() {
 }
 
 #[tokio::test]
-async fn a_release_forms_heals_serves_domains_and_is_upgraded_under_calls() {
+async fn extended_a_release_forms_heals_serves_domains_and_is_upgraded_under_calls() {
     play("rehearsal").await;
 }
 

@@ -106,7 +106,7 @@ async fn another_secret_or_list_forms_nothing() {
 
 /// A package's upgrade replaces the file, and leaves the node running.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_whose_program_was_replaced_restarts_with_new_times() {
+async fn extended_node_whose_program_was_replaced_restarts_with_new_times() {
     let mut site = Site::new(14_800, false).await;
     let alone = site.read("node-1.yaml").replace(&format!(", {:?}, {:?}", site.peer(2), site.peer(3)), "");
     std::fs::write(site.path("node-1.yaml"), alone).unwrap();

@@ -76,6 +76,7 @@ mod scrub;
 mod session_quota;
 mod sessions;
 mod shared_clusters;
+mod steps;
 mod tokens;
 mod torn_files;
 mod tour;

@@ -16,7 +16,7 @@ async fn join(cluster: &mut Cluster, number: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn dead_node_is_replaced_and_lost_log_prevents_start() {
+async fn extended_dead_node_is_replaced_and_lost_log_prevents_start() {
     let mut cluster = Cluster::start(110).await;
     let refused = cluster.try_ctl(1, &cluster.root_key(), &["cluster", "replace", "3"]).await;
     assert!(refused.unwrap_err().contains("answers"), "a running node was replaced");
@@ -96,7 +96,7 @@ async fn members_read_consistently_and_leader_follows_its_preference() {
 
 /// The nodes restart one after the other with the new times. Only a restarting node refuses calls.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn election_times_change_while_the_cluster_runs() {
+async fn extended_election_times_change_while_the_cluster_runs() {
     let mut cluster = Cluster::start(113).await;
     let load = Load::start(&cluster, &[1, 2, 3], 1).await;
     load.more(20).await;

@@ -53,7 +53,7 @@ async fn every_alert_fires_and_has_a_runbook() {
 
 /// What is done and expected stands in `peers/monitoring/watched.mjs`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn prometheus_collector_and_doctor_watch_a_cluster_fail() {
+async fn extended_prometheus_collector_and_doctor_watch_a_cluster_fail() {
     let cluster = Cluster::start_at(13_200, &[], &[]).await;
     lift_quotas(&cluster).await;
     let mut command = Command::new(peer("node"));

@@ -71,7 +71,7 @@ fn json_of(file: PathBuf) -> Value {
 }
 
 #[tokio::test]
-async fn packages_are_whole_and_the_image_answers_a_call() {
+async fn extended_packages_are_whole_and_the_image_answers_a_call() {
     let folder = packed("077");
     let dir = folder.path();
     let checked = sh(&dir.join("dist"), "sha256sum --check SHA256SUMS");

@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 
 use crate::cluster::{Cluster, PATIENCE};
+use crate::steps::{Steps, step};
 
 /// The path of the program that starts a peer.
 pub fn peer(name: &str) -> PathBuf {
@@ -45,8 +46,9 @@ pub async fn run(name: &str, args: &[&str]) -> Result<String, String> {
 async fn official_clients_work_through_the_gateway() {
     let upstream = format!("everything={} stdio", peer("mcp-server-everything").display());
     let cluster = Cluster::start_with(16, &["--upstream", &upstream]).await;
-    the_official_python_client_works_through_the_gateway(&cluster).await;
-    the_npm_inspector_works_through_the_gateway(&cluster).await;
+    let mut steps = Steps::default();
+    step!(steps, the_official_python_client_works_through_the_gateway(&cluster));
+    step!(steps, the_npm_inspector_works_through_the_gateway(&cluster));
 }
 
 async fn the_official_python_client_works_through_the_gateway(cluster: &Cluster) {

@@ -99,7 +99,7 @@ pub async fn concurrent_calls_never_exceed_the_tenants_quota(cluster: &Cluster) 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn permits_of_a_killed_node_return_on_restart() {
+async fn extended_permits_of_a_killed_node_return_on_restart() {
     let mut cluster = Cluster::start(35).await;
     allow_ten(&cluster).await;
     let victim = cluster.leader().await % 3 + 1;

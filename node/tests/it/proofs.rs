@@ -254,7 +254,7 @@ cluster.set_settings: cluster settings set --staleness-ms-max 2100
 /// administrative or critical event is signed by the node that proposed it or the command behind it, also during the
 /// recovery of a stopped node.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn old_signing_keys_verify_a_recovered_cluster() {
+async fn extended_old_signing_keys_verify_a_recovered_cluster() {
     let mut cluster = Cluster::start(97).await;
     let file = |cluster: &Cluster, name: &str| cluster.path(name).display().to_string();
     let (keys, first) = (file(&cluster, "keys.json"), file(&cluster, "first.note"));

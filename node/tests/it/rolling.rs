@@ -56,7 +56,7 @@ impl Caller {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sessions_outlive_a_rolling_restart_and_a_killed_home() {
+async fn extended_sessions_outlive_a_rolling_restart_and_a_killed_home() {
     let upstream = format!("local={} demo --stdio", env!("CARGO_BIN_EXE_only1mcp"));
     let mut cluster = Cluster::start_with(17, &["--upstream", &upstream]).await;
     cluster.keep_demo();

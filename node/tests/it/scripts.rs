@@ -1,22 +1,38 @@
 //! Scripts use three nodes, with real clients and receivers. What they do and expect stands in `peers/mcp/` and `peers/sinks/`.
 
 use tokio::process::Command;
+use tokio::time::timeout;
 
-use crate::cluster::{BINARY, Cluster};
+use crate::cluster::{BINARY, Cluster, PATIENCE};
 use crate::ledger::lift_quotas;
 use crate::peers::peer;
+use crate::steps::Steps;
 
-pub async fn run(cluster: &Cluster, folder: &str, scripts: &[&str]) {
+/// Runs scripts of `peers/DIR` in order, each as a step.
+pub async fn run(cluster: &Cluster, dir: &str, scripts: &[&str]) {
+    let mut steps = Steps::default();
     for script in scripts {
-        let mut command = Command::new(peer("node"));
-        command.arg(format!("{}/tests/it/peers/{folder}/{script}.mjs", env!("CARGO_MANIFEST_DIR")));
-        command
-            .arg(peer("node").join("../.."))
-            .arg(BINARY)
-            .arg(cluster.path(""))
-            .arg(cluster.http_port(0).to_string());
-        assert!(command.kill_on_drop(true).status().await.unwrap().success(), "{script}");
+        let script = format!("{dir}/{script}.mjs");
+        steps.run(&script, run_script(cluster, &script)).await;
     }
+}
+
+async fn run_script(cluster: &Cluster, script: &str) {
+    // A file, because a pipe would stay open as long as the nodes that the script has started.
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let mut command = Command::new(peer("node"));
+    command
+        .arg(format!("{}/tests/it/peers/{script}", env!("CARGO_MANIFEST_DIR")))
+        .arg(peer("node").join("../.."))
+        .arg(BINARY)
+        .arg(cluster.path(""))
+        .arg(cluster.http_port(0).to_string())
+        .stdout(log.as_file().try_clone().unwrap())
+        .stderr(log.as_file().try_clone().unwrap());
+    let status = timeout(PATIENCE * 3, command.kill_on_drop(true).status()).await;
+    let output = String::from_utf8_lossy(&std::fs::read(log.path()).unwrap()).into_owned();
+    let status = status.unwrap_or_else(|_| panic!("{script} hangs:\n{output}")).unwrap();
+    assert!(status.success(), "{script} ended with {status}:\n{output}");
 }
 
 async fn start(number: u16) -> Cluster {
@@ -40,12 +56,12 @@ async fn start(number: u16) -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_conformance_suite_passes_on_both_sides() {
+async fn extended_the_conformance_suite_passes_on_both_sides() {
     run(&start(6).await, "mcp", &["conformance_server", "conformance_client"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn catalogue_tokens_eras_and_tasks() {
+async fn catalogue_tokens_and_tasks() {
     let mut cluster = start(7).await;
     let config = std::fs::read_to_string(cluster.path("node-3.yaml")).unwrap();
     let traces = format!("traces: {{ url: '{}/v1/traces', headers_file: collector }}\n", cluster.http_url(4));
@@ -55,12 +71,16 @@ async fn catalogue_tokens_eras_and_tasks() {
     cluster.wait_ended(3).await;
     cluster.restart(3).await;
     // The last one stops a node.
-    run(&cluster, "mcp", &["catalogue", "pins", "openapi", "tokens", "traces", "clients", "eras", "tasks"])
-        .await;
+    run(&cluster, "mcp", &["catalogue", "pins", "openapi", "tokens", "traces", "tasks"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sinks_deliver_the_trail_through_faults() {
+async fn extended_clients_and_protocol_versions() {
+    run(&start(28).await, "mcp", &["clients", "eras"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_sinks_deliver_the_trail_through_faults() {
     run(&start(8).await, "sinks", &["trail"]).await;
 }
 

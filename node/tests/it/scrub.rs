@@ -57,7 +57,7 @@ async fn retention(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damaged_segment_is_refetched_and_damaged_log_stops_node() {
+async fn extended_damaged_segment_is_refetched_and_damaged_log_stops_node() {
     let mut cluster = Cluster::start_in(116, &[], &SMALL_SEGMENTS).await;
     let load = Load::start(&cluster, &[1], 2).await;
     load.more(40).await;

@@ -56,7 +56,7 @@ async fn lent(cluster: &Cluster, asked: usize, node: usize) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn open_sessions_never_exceed_the_tenants_quota() {
+async fn extended_open_sessions_never_exceed_the_tenants_quota() {
     let mut cluster = Cluster::start(101).await;
     let most = format!("max_connections={SESSIONS}");
     cluster.ctl(1, &["tenant", "update", "acme", "--quota", &most, "--wait"]).await;

@@ -4,22 +4,24 @@
 use crate::cluster::{BINARY, Cluster};
 use crate::gate::Gate;
 use crate::ledger::lift_quotas;
+use crate::steps::{Steps, step};
 use crate::{
-    bad_input, budget_leaks, budget_overrun, budget_refusals, budgets, health, joining, permits, quotas,
-    records, sessions, webhooks, withdrawn_calls,
+    bad_input, budget_overrun, budget_refusals, budgets, health, joining, permits, quotas, records, sessions,
+    webhooks, withdrawn_calls,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn requests_sessions_and_keys() {
     let upstream = format!("local={BINARY} demo --stdio");
     let cluster = Cluster::start_with(13, &["--upstream", &upstream]).await;
-    health::metrics_satisfy_promtool_and_count_calls(&cluster).await;
-    bad_input::ended_sessions_leave_no_streams_requests_or_processes(&cluster).await;
-    bad_input::bad_requests_get_a_clear_refusal(&cluster).await;
-    bad_input::expired_revoked_and_out_of_scope_keys_are_refused(&cluster).await;
-    sessions::session_is_usable_only_by_its_owner(&cluster).await;
+    let mut steps = Steps::default();
+    step!(steps, health::metrics_satisfy_promtool_and_count_calls(&cluster));
+    step!(steps, bad_input::ended_sessions_leave_no_streams_requests_or_processes(&cluster));
+    step!(steps, bad_input::bad_requests_get_a_clear_refusal(&cluster));
+    step!(steps, bad_input::expired_revoked_and_out_of_scope_keys_are_refused(&cluster));
+    step!(steps, sessions::session_is_usable_only_by_its_owner(&cluster));
     // The last one, because it replaces the operator's key.
-    joining::a_lost_administrator_key_is_replaced_on_the_host(&cluster).await;
+    step!(steps, joining::a_lost_administrator_key_is_replaced_on_the_host(&cluster));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -27,8 +29,9 @@ async fn permits_and_withdrawn_calls() {
     let cluster = Cluster::start(102).await;
     let gate = Gate::start().await;
     gate.register(&cluster, "gate", &[]).await;
-    withdrawn_calls::cancelled_waiting_call_leaves_the_queue(&cluster, &gate).await;
-    permits::concurrent_calls_never_exceed_the_tenants_quota(&cluster).await;
+    let mut steps = Steps::default();
+    step!(steps, withdrawn_calls::cancelled_waiting_call_leaves_the_queue(&cluster, &gate));
+    step!(steps, permits::concurrent_calls_never_exceed_the_tenants_quota(&cluster));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -40,23 +43,22 @@ async fn budgets_of_calls_and_money() {
     let delete = async |budget| {
         cluster.ctl(1, &["budget", "delete", budget, "--tenant", "acme"]).await;
     };
-    budget_leaks::each_call_is_charged_once_however_it_ends(&cluster, &gate).await;
-    delete("scarce").await;
-    gate.close();
-    budget_refusals::exhausted_budget_is_refused_without_a_proposal(&cluster, &gate).await;
+    let mut steps = Steps::default();
+    step!(steps, budget_refusals::exhausted_budget_is_refused_without_a_proposal(&cluster, &gate));
     delete("daily").await;
-    budgets::budget_holds_exactly_over_three_nodes(&cluster).await;
+    step!(steps, budgets::budget_holds_exactly_over_three_nodes(&cluster));
     delete("hundred").await;
-    budget_overrun::usage_above_the_declared_bound_is_charged_and_reported(&cluster).await;
+    step!(steps, budget_overrun::usage_above_the_declared_bound_is_charged_and_reported(&cluster));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn webhooks_records_costs_and_quotas() {
     let cluster = Cluster::start(94).await;
-    webhooks::webhook_receives_each_level_signed_and_once(&cluster).await;
+    let mut steps = Steps::default();
+    step!(steps, webhooks::webhook_receives_each_level_signed_and_once(&cluster));
     cluster.ctl(1, &["budget", "delete", "twenty", "--tenant", "acme", "--wait"]).await;
-    records::records_are_exported_edited_and_deleted(&cluster).await;
-    quotas::cost_records_carry_the_allowed_tags(&cluster).await;
-    quotas::tenant_quotas_limit_input_storage_and_processes(&cluster).await;
-    records::specification_file_is_applied_and_enforced(&cluster).await;
+    step!(steps, records::records_are_exported_edited_and_deleted(&cluster));
+    step!(steps, quotas::cost_records_carry_the_allowed_tags(&cluster));
+    step!(steps, quotas::tenant_quotas_limit_input_storage_and_processes(&cluster));
+    step!(steps, records::specification_file_is_applied_and_enforced(&cluster));
 }

@@ -11,6 +11,7 @@ use crate::http;
 use crate::logins::people_log_in_with_the_official_client;
 use crate::mcp::Client;
 use crate::peers::{peer, run, succeed};
+use crate::steps::{Steps, step};
 
 const AUDIENCE: &str = "https://mcp.example.com";
 
@@ -70,9 +71,10 @@ async fn tokens_of_a_provider_prove_keys() {
     let cluster = Cluster::start(125).await;
     let back = format!("{}/t/acme/login/company", cluster.http_url(1));
     let provider = Provider::start(32_590, &back).await;
-    workloads_call_tools_with_tokens_of_their_provider(&cluster, &provider).await;
-    person_logs_in_with_the_official_client(&cluster, &provider).await;
-    people_log_in_with_the_official_client(&cluster, &provider).await;
+    let mut steps = Steps::default();
+    step!(steps, workloads_call_tools_with_tokens_of_their_provider(&cluster, &provider));
+    step!(steps, person_logs_in_with_the_official_client(&cluster, &provider));
+    step!(steps, people_log_in_with_the_official_client(&cluster, &provider));
 }
 
 async fn workloads_call_tools_with_tokens_of_their_provider(cluster: &Cluster, provider: &Provider) {

@@ -35,7 +35,7 @@ fn newest(folder: &Path, suffix: &str) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_with_torn_files_logs_them_and_catches_up() {
+async fn extended_node_with_torn_files_logs_them_and_catches_up() {
     let mut cluster = Cluster::start(18).await;
     let victim = cluster.leader().await % 3 + 1;
     let load = Load::start(&cluster, &[1, 2, 3], 2).await;
@@ -74,7 +74,7 @@ fn truncate_synced(path: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn follower_with_a_truncated_log_stops_no_node() {
+async fn extended_follower_with_a_truncated_log_stops_no_node() {
     let mut cluster = Cluster::start(23).await;
     let leader = cluster.leader().await;
     let victim = leader % 3 + 1;

@@ -49,7 +49,7 @@ async fn listen(receiver: &Receiver, folder: &Path) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn webhook_is_delivered_only_to_a_trusted_receiver() {
+async fn extended_webhook_is_delivered_only_to_a_trusted_receiver() {
     let mut cluster = Cluster::start(103).await;
     let folder = cluster.path("hooks");
     authority(&cluster, &folder).await;

@@ -136,7 +136,7 @@ pub async fn webhook_receives_each_level_signed_and_once(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn webhook_levels_survive_receiver_and_node_failures() {
+async fn extended_webhook_levels_survive_receiver_and_node_failures() {
     let mut cluster = Cluster::start(61).await;
     // The port is held and refuses connections: the receiver starts later.
     let held = TcpSocket::new_v4().unwrap();

@@ -14,7 +14,7 @@ const HELM_PYPI: &str = "helm-python-sdk==0.2.2 PyYAML==6.0.5";
 /// Installs `bin/kubernetes-python`, which has Kubernetes' schemas, and `bin/helm`.
 pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
     let (name, package) = ("kubernetes-python", "kubernetes-validate");
-    let python = python::lean_environment(kit, name, PYTHON)?.join("bin/python");
+    let python = python::environment(kit, name, PYTHON)?.join("bin/python");
     kit.starter(name, &python, &[])?;
     let peer = Peer { name, version: python::version(&python, package)?, origin: format!("PyPI, {package}") };
     Ok(vec![peer, helm(kit)?])
@@ -26,7 +26,7 @@ fn helm(kit: &Kit) -> Result<Peer> {
     let (program, origin) = if let Some(found) = conda::find(kit, name, HELM_CONDA)? {
         found
     } else {
-        let dir = python::lean_environment(kit, name, HELM_PYPI)?;
+        let dir = python::environment(kit, name, HELM_PYPI)?;
         let (python, script) = (dir.join("bin/python"), dir.join("helm.py"));
         std::fs::write(&script, include_str!("helm.py")).context("cannot write helm.py")?;
         kit.starter(name, &python, &[&script])?;

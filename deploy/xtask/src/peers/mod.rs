@@ -10,6 +10,7 @@ mod envoy;
 mod identity;
 mod kit;
 mod kubernetes;
+mod linters;
 mod monitoring;
 mod node;
 mod packaging;
@@ -24,6 +25,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow};
 
+pub use self::linters::{JavaScriptLinters, PythonLinters};
 use crate::run::say;
 use crate::workspace;
 

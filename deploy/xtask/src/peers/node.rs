@@ -67,7 +67,7 @@ fn provider(kit: &Kit, node: &Path) -> Result<Peer> {
 }
 
 /// Returns the system's Node.js if it is new enough, or else installs one from the npm registry.
-fn node(kit: &Kit) -> Result<(PathBuf, Peer)> {
+pub fn node(kit: &Kit) -> Result<(PathBuf, Peer)> {
     let system = run::which("node").and_then(|path| version_of(&path).ok().map(|version| (path, version)));
     let (path, version, origin) = match system {
         Some((path, version)) if at_least(&version, NODE_MIN) => {
@@ -98,7 +98,7 @@ fn install_node(kit: &Kit) -> Result<PathBuf> {
     Ok(dir.join("node_modules").join(package).join("bin").join("node"))
 }
 
-fn npm(dir: &Path, specs: &[String], node_bin: Option<&Path>) -> Result<()> {
+pub fn npm(dir: &Path, specs: &[String], node_bin: Option<&Path>) -> Result<()> {
     if run::which("npm").is_none() {
         bail!("npm is not on PATH: install Node.js with npm (Debian: apt-get install nodejs npm)");
     }

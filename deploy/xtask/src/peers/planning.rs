@@ -19,7 +19,7 @@ pub fn ensure_debian(kit: &Kit) -> Result<Vec<Peer>> {
 /// Those from other registries. `bin/hcl-python` is a Python that can import `hcl2`.
 pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
     let name = "hcl-python";
-    let program = python::lean_environment(kit, name, HCL)?.join("bin").join("python");
+    let program = python::environment(kit, name, HCL)?.join("bin").join("python");
     kit.starter(name, &program, &[])?;
     let version = python::version(&program, "python-hcl2")?;
     Ok(vec![Peer { name, version, origin: "PyPI, python-hcl2".to_owned() }])

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 
 use super::Peer;
 use super::kit::Kit;
-use crate::run::{self, Cmd, say};
+use crate::run::{self, Cmd};
 
 /// Versions are pinned, so that tests always run against the same peers.
 const MCP: &str = "mcp==2.3.0 fastmcp-slim[client]==4.2.10";
@@ -59,26 +59,9 @@ pub fn version(python: &std::path::Path, package: &str) -> Result<String> {
         .context("the Python environment in .peers is broken: remove .peers and try again")
 }
 
-/// Creates a virtual environment with the packages that `spec` names, with spaces between them.
-fn environment(kit: &Kit, name: &str, spec: &str) -> Result<PathBuf> {
-    kit.install(name, spec, |dir| {
-        let python = interpreter()?;
-        say(&format!("installing {spec} from PyPI (about half a minute)"));
-        let path = dir.to_string_lossy();
-        Cmd::new(python)
-            .args(["-m", "venv", path.as_ref()])
-            .quiet()
-            .context("cannot make a virtual environment (Debian: apt-get install python3-venv)")?;
-        Cmd::new(dir.join("bin").join("python"))
-            .args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check"])
-            .args(spec.split(' '))
-            .quiet()
-            .context("pip could not install the package: is PyPI reachable?")
-    })
-}
-
-/// As `environment`, but quicker: nothing is compiled, and the machine's pip is used if it can install elsewhere.
-pub fn lean_environment(kit: &Kit, name: &str, spec: &str) -> Result<PathBuf> {
+/// Creates a virtual environment with the packages that `spec` names, with spaces between them. To save time, modules
+/// are compiled only when they are imported, and the machine's pip is used if it can install elsewhere.
+pub fn environment(kit: &Kit, name: &str, spec: &str) -> Result<PathBuf> {
     kit.install(name, spec, |dir| {
         let (python, own) = (interpreter()?, dir.join("bin").join("python"));
         let has_pip = Cmd::new(python)

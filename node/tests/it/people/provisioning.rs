@@ -79,7 +79,7 @@ pub async fn people_come_and_go(office: &mut Office, mut provider: Value) {
 
 /// By itself, because its several hundred requests take a while.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn scim_checker_finds_nothing_wrong() {
+async fn extended_scim_checker_finds_nothing_wrong() {
     let cluster = Cluster::start(106).await;
     let (address, file) = (cluster.http_url(cluster.leader().await), cluster.path("records.json"));
     let records = json!({

@@ -20,7 +20,7 @@ high_availability:
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn haproxy_keeps_sessions_and_passes_over_a_killed_node() {
+async fn extended_haproxy_keeps_sessions_and_passes_over_a_killed_node() {
     let rest = &SPECIFICATION[SPECIFICATION.find("  load_balancing").unwrap()..];
     let rest = rest.replace("interval: 10s", "interval: 5s").replace("timeout: 5s", "timeout: 4s");
     let mut site = Site::start(&(TOPOLOGY.to_owned() + &rest), 12_800).await;

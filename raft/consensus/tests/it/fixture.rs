@@ -8,6 +8,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use only1mcp_consensus::{Consensus, Stores};
 use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{
@@ -97,58 +98,55 @@ pub fn principal(id: &str) -> Command {
 /// Each fixture is opened with its rows and without them. Both must give the state that version had.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stored_data_of_earlier_versions_is_readable() {
-    for version in VERSIONS {
-        let fixture = folder_of(version);
-        let expected = std::fs::read_to_string(fixture.join("state.txt")).unwrap();
-        let expected: Vec<&str> = expected.lines().collect();
-        for with_rows in [true, false] {
-            let folder = tempfile::tempdir().unwrap();
-            copy(&fixture.join("log"), &folder.path().join("log"));
-            copy(&fixture.join("segments"), &folder.path().join("segments"));
-            let engine = SledEngine::open(folder.path().join("state")).unwrap();
-            if with_rows {
-                let rows = std::fs::read_to_string(fixture.join("rows.txt")).unwrap();
-                let rows = rows.lines().map(|line| line.split_once(' ').unwrap());
-                engine.replace_all(Box::new(rows.map(|(key, value)| (unhex(key), unhex(value))))).unwrap();
-            }
-            let stores = Stores {
-                log: Arc::new(
-                    FileRaftLog::open(folder.path().join("log"), RaftLogOptions::default()).unwrap(),
-                ),
-                engine: Arc::new(engine),
-                segments: Arc::new(FileSegments::open(folder.path().join("segments")).unwrap()),
-            };
-            let world = World::new(1).await;
-            let connector = Arc::new(PlainConnector { name: name(1) });
-            let consensus = Consensus::start(world.options(1), stores, connector).await.unwrap();
-            let handle = consensus.handle();
-            let index: u64 = expected[0].parse().unwrap();
-            handle.wait_applied(index, soon()).await.unwrap();
-            assert_eq!(
-                hex(&handle.state_digest().digest.0),
-                expected[1],
-                "{version}, rows kept: {with_rows}"
-            );
-            let dropped: usize = expected.get(3).map_or(0, |dropped| dropped.parse().unwrap());
-            let is_dropped = |event: &SealedEvent| Expired::parse(&event.bytes).is_some();
-            let all = || handle.audit_events(AuditIndex(1), 1_000).unwrap();
-            let as_before = || all().into_iter().filter(is_dropped).count() == dropped;
-            retention::until("the same payloads are dropped", as_before).await;
-            let mut verifier = Verifier::default();
-            for event in all() {
-                match is_dropped(&event) {
-                    true => verifier.push_without_content(event.index, event.digest, event.hash).unwrap(),
-                    false => verifier.push(&event).unwrap(),
-                }
-            }
-            assert_eq!(verifier.head(), handle.state().chain);
-            assert_eq!(hex(&handle.state().chain.hash.0), expected[2]);
-            // The node can go on from there.
-            let read = handle.read_index(soon()).await.unwrap();
-            assert!(read >= index);
-            handle.shutdown().await.unwrap();
+    // Each node waits for its election, so they run concurrently.
+    for with_rows in [true, false] {
+        join_all(VERSIONS.map(|version| open_fixture(version, with_rows))).await;
+    }
+}
+
+async fn open_fixture(version: &str, with_rows: bool) {
+    let fixture = folder_of(version);
+    let expected = std::fs::read_to_string(fixture.join("state.txt")).unwrap();
+    let expected: Vec<&str> = expected.lines().collect();
+    let folder = tempfile::tempdir().unwrap();
+    copy(&fixture.join("log"), &folder.path().join("log"));
+    copy(&fixture.join("segments"), &folder.path().join("segments"));
+    let engine = SledEngine::open(folder.path().join("state")).unwrap();
+    if with_rows {
+        let rows = std::fs::read_to_string(fixture.join("rows.txt")).unwrap();
+        let rows = rows.lines().map(|line| line.split_once(' ').unwrap());
+        engine.replace_all(Box::new(rows.map(|(key, value)| (unhex(key), unhex(value))))).unwrap();
+    }
+    let stores = Stores {
+        log: Arc::new(FileRaftLog::open(folder.path().join("log"), RaftLogOptions::default()).unwrap()),
+        engine: Arc::new(engine),
+        segments: Arc::new(FileSegments::open(folder.path().join("segments")).unwrap()),
+    };
+    let world = World::new(1).await;
+    let connector = Arc::new(PlainConnector { name: name(1) });
+    let consensus = Consensus::start(world.options(1), stores, connector).await.unwrap();
+    let handle = consensus.handle();
+    let index: u64 = expected[0].parse().unwrap();
+    handle.wait_applied(index, soon()).await.unwrap();
+    assert_eq!(hex(&handle.state_digest().digest.0), expected[1], "{version}, rows kept: {with_rows}");
+    let dropped: usize = expected.get(3).map_or(0, |dropped| dropped.parse().unwrap());
+    let is_dropped = |event: &SealedEvent| Expired::parse(&event.bytes).is_some();
+    let all = || handle.audit_events(AuditIndex(1), 1_000).unwrap();
+    let as_before = || all().into_iter().filter(is_dropped).count() == dropped;
+    retention::until("the same payloads are dropped", as_before).await;
+    let mut verifier = Verifier::default();
+    for event in all() {
+        match is_dropped(&event) {
+            true => verifier.push_without_content(event.index, event.digest, event.hash).unwrap(),
+            false => verifier.push(&event).unwrap(),
         }
     }
+    assert_eq!(verifier.head(), handle.state().chain);
+    assert_eq!(hex(&handle.state().chain.hash.0), expected[2]);
+    // The node can go on from there.
+    let read = handle.read_index(soon()).await.unwrap();
+    assert!(read >= index);
+    handle.shutdown().await.unwrap();
 }
 
 /// Adds what feature level 3 introduced: signing keys, generations, and persons whose names are sealed, erased or on

@@ -91,17 +91,17 @@ fn a_million_cases_agree_with_the_oracle_first_quarter() {
 }
 
 #[test]
-fn a_million_cases_agree_with_the_oracle_second_quarter() {
+fn extended_a_million_cases_agree_with_the_oracle_second_quarter() {
     agree(1);
 }
 
 #[test]
-fn a_million_cases_agree_with_the_oracle_third_quarter() {
+fn extended_a_million_cases_agree_with_the_oracle_third_quarter() {
     agree(2);
 }
 
 #[test]
-fn a_million_cases_agree_with_the_oracle_fourth_quarter() {
+fn extended_a_million_cases_agree_with_the_oracle_fourth_quarter() {
     agree(3);
 }
 

@@ -600,39 +600,50 @@ fn completion(call: CallId, charges: Vec<only1mcp_domain::ledger::Charge>) -> Re
     })
 }
 
-proptest! {
-    #![proptest_config(ProptestConfig { max_shrink_iters: 4_000, ..ProptestConfig::with_cases(120) })]
+#[test]
+fn budgets_are_never_overspent_and_never_lost() {
+    check_random_histories(20);
+}
 
-    #[test]
-    fn budgets_are_never_overspent_and_never_lost(ops in prop::collection::vec(op(), 1..160)) {
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
-        runtime.block_on(async {
-            let mut world = World::new();
-            for op in &ops {
-                world.run(op);
-            }
-            world.heal();
-            // Everything that is left can be spent from any node.
-            for account in (0..ACCOUNTS).chain([MINUTE]) {
-                let (key, _) = account_of_bit(account, world.now);
-                for turn in 0..400 {
-                    world.call(turn % NODES, &[account], 1);
-                    world.heal();
-                    world.check();
-                    let state = world.state();
-                    let limit = state.budgets[&(tenant(), budget_id(account))].value.amount;
-                    if state.ledger.accounts.get(&key).is_some_and(|account| account.posted >= limit) {
-                        break;
-                    }
-                }
+#[test]
+fn extended_budgets_are_never_overspent_and_never_lost() {
+    check_random_histories(120);
+}
+
+fn check_random_histories(cases: u32) {
+    let config = ProptestConfig { max_shrink_iters: 4_000, ..ProptestConfig::with_cases(cases) };
+    proptest!(config, |(ops in prop::collection::vec(op(), 1..160))| check_history(&ops));
+}
+
+fn check_history(ops: &[Op]) {
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
+    runtime.block_on(async {
+        let mut world = World::new();
+        for op in ops {
+            world.run(op);
+        }
+        world.heal();
+        // Everything that is left can be spent from any node.
+        for account in (0..ACCOUNTS).chain([MINUTE]) {
+            let (key, _) = account_of_bit(account, world.now);
+            for turn in 0..400 {
+                world.call(turn % NODES, &[account], 1);
+                world.heal();
+                world.check();
                 let state = world.state();
                 let limit = state.budgets[&(tenant(), budget_id(account))].value.amount;
-                let posted = state.ledger.accounts[&key].posted;
-                assert!(posted >= limit, "account {account}: {posted} of {limit} could be spent");
+                if state.ledger.accounts.get(&key).is_some_and(|account| account.posted >= limit) {
+                    break;
+                }
             }
-            world.all_permits_can_be_used();
-        });
-    }
+            let state = world.state();
+            let limit = state.budgets[&(tenant(), budget_id(account))].value.amount;
+            let posted = state.ledger.accounts[&key].posted;
+            assert!(posted >= limit, "account {account}: {posted} of {limit} could be spent");
+        }
+        world.all_permits_can_be_used();
+    });
 }
 
 /// Whatever a call costs in the end, it holds nothing afterwards.

@@ -1,0 +1,96 @@
+//! The flags of `test`, and the order of its steps.
+
+use std::process::ExitCode;
+use std::thread;
+
+use anyhow::{Result, anyhow, bail};
+use clap::Args;
+
+use super::runner::Runner;
+use super::tier::Tier;
+use super::timings;
+use crate::run::{self, Cmd, say};
+use crate::{check, fault_tools, peers, workspace};
+
+#[derive(Args)]
+pub struct TestArgs {
+    /// Runs the default, extended and fault tests, then checks the links in doc comments. Needs root and Linux.
+    #[arg(long, group = "tier")]
+    all: bool,
+    /// Runs only the extended tests: most simulation seeds and oracle cases, Kubernetes, packages, long scenarios.
+    #[arg(long, group = "tier")]
+    extended: bool,
+    /// Runs only the fault tests, which break networks and disks and kill processes. Needs root and Linux.
+    #[arg(long, group = "tier")]
+    faults: bool,
+    /// Passed on to the test runner unchanged: filters, `-p PACKAGE`, `--no-capture`.
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true, conflicts_with = "all")]
+    runner: Vec<String>,
+}
+
+impl TestArgs {
+    fn tiers(&self) -> &'static [Tier] {
+        if self.all {
+            &[Tier::Default, Tier::Extended, Tier::Faults]
+        } else if self.extended {
+            &[Tier::Extended]
+        } else if self.faults {
+            &[Tier::Faults]
+        } else {
+            &[Tier::Default]
+        }
+    }
+}
+
+/// Runs the selected tiers, each of them even if an earlier one failed. Returns the exit code of the first failure.
+pub fn test(args: &TestArgs) -> Result<ExitCode> {
+    let tiers = args.tiers();
+    if tiers.contains(&Tier::Faults) {
+        require_root_on_linux()?;
+        fault_tools::ensure()?;
+    }
+    build_and_install_peers()?;
+    let runner = Runner::detect();
+    let (mut steps, mut durations) = (Vec::new(), Vec::new());
+    for tier in tiers {
+        let (status, timings) = runner.run(*tier, &args.runner)?;
+        steps.push((format!("{} tests", tier.name()), status));
+        durations.extend(timings);
+    }
+    if args.all {
+        steps.push(("links in doc comments".to_owned(), check::documentation().status()?));
+        for (step, status) in &steps {
+            say(&format!("{step}: {}", if status.success() { "passed" } else { "FAILED" }));
+        }
+    }
+    eprint!("{}", timings::slowest(durations));
+    let failure = steps.into_iter().map(|(_, status)| status).find(|status| !status.success());
+    Ok(failure.map_or(ExitCode::SUCCESS, run::code_of))
+}
+
+fn build_and_install_peers() -> Result<()> {
+    // Installing peers mostly waits for the network, so it runs beside the build.
+    let peers = thread::spawn(peers::ensure);
+    // These are the targets that the test runner builds, so nothing is built twice.
+    let built = Cmd::new(workspace::cargo()).args(["build", "--workspace", "--bins", "--tests"]).must();
+    let found = peers.join().map_err(|_| anyhow!("installing the peers ended unexpectedly"))?;
+    built?;
+    say(&format!("peers: {}", peers::summary(&found?)));
+    Ok(())
+}
+
+/// Checks that fault tests can run here.
+/// Errors: the system is not Linux, or the user is not root.
+pub fn require_root_on_linux() -> Result<()> {
+    const OTHERS: &str = "`cargo xtask test` and `cargo xtask test --extended` run all other tests";
+    if !cfg!(target_os = "linux") {
+        bail!("the fault tests need Linux: they create network namespaces and mounts. {OTHERS}");
+    }
+    let uid = Cmd::new("id").args(["-u"]).read()?;
+    if uid != "0" {
+        bail!(
+            "the fault tests need root (this is uid {uid}): they create network namespaces and mounts. {OTHERS}"
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,8 @@
+//! `test`: builds the tests, installs their peers, and runs one or all tiers. Start reading at `command.rs`.
+
+mod command;
+mod runner;
+mod tier;
+mod timings;
+
+pub use command::{TestArgs, require_root_on_linux, test};
