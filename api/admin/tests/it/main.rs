@@ -29,6 +29,7 @@ mod raw;
 mod records;
 mod retention;
 mod samples;
+mod transport;
 mod upstreams;
 mod watch;
 mod webhooks;

@@ -11,7 +11,7 @@ use crate::run::{Cmd, say};
 use crate::workspace;
 
 /// The cargo profile of packages, in the workspace's `Cargo.toml`.
-const PROFILE: &str = "dist";
+pub const PROFILE: &str = "dist";
 
 /// Returns the path of the binary.
 pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {

@@ -8,6 +8,8 @@ mod crates;
 mod deb;
 mod image;
 mod payload;
+#[cfg(test)]
+mod profile_tests;
 mod release;
 pub mod runtime;
 mod sbom;

@@ -1,0 +1,48 @@
+//! What the gRPC server answers before a request reaches its service.
+
+use tonic::Code;
+
+use crate::raw::call;
+use crate::world::World;
+
+const MIB: usize = 1 << 20;
+
+async fn code_of(world: &World, method: &str, message: Vec<u8>) -> Code {
+    call(world, None, &format!("/only1mcp.admin.v1.{method}"), message).await.unwrap_err().code()
+}
+
+/// Returns a valid message of `size` bytes, 3 to 256 MiB. Its only field is unknown to every request.
+fn message_of(size: usize) -> Vec<u8> {
+    // The field's tag and length take seven bytes.
+    let mut message = Vec::new();
+    prost::encoding::bytes::encode(10_000, &vec![0; size - 7], &mut message);
+    assert_eq!(message.len(), size);
+    message
+}
+
+#[tokio::test]
+async fn unknown_methods_and_services_are_unimplemented() {
+    let world = World::new().await;
+    for method in ["Tenants/GetRole", "Tenants/GetTenant/more", "Nothing/GetTenant"] {
+        assert_eq!(code_of(&world, method, Vec::new()).await, Code::Unimplemented, "{method}");
+    }
+}
+
+#[tokio::test]
+async fn malformed_request_is_an_internal_error() {
+    let world = World::new().await;
+    for method in ["Tenants/GetTenant", "Audit/WatchAudit"] {
+        assert_eq!(code_of(&world, method, vec![0xff]).await, Code::Internal, "{method}");
+    }
+}
+
+#[tokio::test]
+async fn request_size_is_limited_per_service() {
+    let world = World::new().await;
+    for (method, limit) in
+        [("Tenants/GetTenant", 4 * MIB), ("Records/Apply", 16 * MIB), ("Policy/TestPolicy", 16 * MIB)]
+    {
+        assert_eq!(code_of(&world, method, message_of(limit)).await, Code::Unauthenticated, "{method}");
+        assert_eq!(code_of(&world, method, message_of(limit + 1)).await, Code::OutOfRange, "{method}");
+    }
+}

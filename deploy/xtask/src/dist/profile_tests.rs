@@ -1,0 +1,54 @@
+//! Tests of the `release` and `dist` profiles, as cargo resolves them for each crate of the binary.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::compile::PROFILE;
+use super::crates::PRODUCT;
+use crate::run::Cmd;
+use crate::workspace::{self, list, text_of};
+
+/// The settings of the binary, and the names of the unoptimized crates that are linked into it.
+fn resolve(profile: &str) -> (Value, Vec<String>) {
+    // The unit graph is unstable, and the only output that shows how overrides are combined. Nothing is built.
+    let args = ["build", "--locked", "-Zunstable-options", "--unit-graph", "-p", PRODUCT, "--bins", "--profile"];
+    let graph = Cmd::new(workspace::cargo()).env("RUSTC_BOOTSTRAP", "1").args(args).args([profile]).read();
+    let graph: Value = serde_json::from_str(&graph.unwrap()).unwrap();
+    let index = |value: &Value| usize::try_from(value.as_u64().unwrap()).unwrap();
+    let root = index(&graph["roots"][0]);
+    let (mut linked, mut pending) = (BTreeMap::new(), vec![root]);
+    while let Some(at) = pending.pop() {
+        let unit = &graph["units"][at];
+        let runs_at_build_time =
+            list(&unit["target"], "kind").any(|kind| kind == "proc-macro" || kind == "custom-build");
+        if !runs_at_build_time && linked.insert(at, unit).is_none() {
+            pending.extend(list(unit, "dependencies").map(|dependency| index(&dependency["index"])));
+        }
+    }
+    assert!(linked.len() > 100, "only {} crates were found", linked.len());
+    let unoptimized = linked.values().filter(|unit| unit["profile"]["opt_level"] == "0");
+    let names = unoptimized.map(|unit| text_of(&unit["target"], "name")).collect();
+    (graph["units"][root]["profile"].clone(), names)
+}
+
+fn is_stripped(binary: &Value) -> bool {
+    binary["strip"]["resolved"]["Named"] == "symbols"
+}
+
+#[test]
+fn release_is_stripped_and_leaves_only_startup_and_kms_code_unoptimized() {
+    let (binary, mut unoptimized) = resolve("release");
+    assert!(is_stripped(&binary), "{binary}");
+    let allowed = ["aws_config", "aws_runtime", "aws_sdk_", "aws_smithy_", "clap_"];
+    unoptimized.retain(|name| !allowed.iter().any(|prefix| name.starts_with(prefix)));
+    assert_eq!(unoptimized, [""; 0]);
+}
+
+#[test]
+fn dist_is_stripped_and_fully_optimized_with_lto() {
+    let (binary, unoptimized) = resolve(PROFILE);
+    assert!(is_stripped(&binary), "{binary}");
+    assert_eq!(binary["lto"], "fat");
+    assert_eq!(unoptimized, [""; 0]);
+}
