@@ -61,8 +61,8 @@ fn storms(from: u64) {
 
 /// The default tier's sample of the seeds below.
 #[test]
-fn first_two_seeds_hold() {
-    crate::must_hold("--seeds 2 --jobs 1");
+fn first_seed_holds() {
+    crate::must_hold("--seeds 1 --jobs 1");
 }
 
 #[test]

@@ -123,7 +123,7 @@ async fn a_crowd_gets_exactly_the_limit(number: u16, limit: &Limit) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn concurrent_calls_use_exactly_the_call_budget() {
+async fn extended_concurrent_calls_use_exactly_the_call_budget() {
     a_crowd_gets_exactly_the_limit(80, &CALLS).await;
 }
 

@@ -25,7 +25,25 @@ struct Company<'c> {
 }
 
 pub async fn people_log_in_with_the_official_client(cluster: &Cluster, provider: &Provider) {
-    let company = Company { cluster, provider };
+    let company = register(cluster, provider).await;
+    company.provider_is_tried().await;
+    company.programs_log_in_with_their_key().await;
+    company.person_administers_after_a_login().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_logins_follow_changes_at_the_provider() {
+    let cluster = Cluster::start(29).await;
+    let provider = Provider::start(22_990, &format!("{}/t/acme/login/company", cluster.http_url(1))).await;
+    let company = register(&cluster, &provider).await;
+    company.groups_give_and_take_roles().await;
+    company.stolen_refresh_token_ends_the_login().await;
+    company.whoever_leaves_the_company_is_out().await;
+    company.expected_person_is_known_by_mail_address().await;
+}
+
+/// Makes `provider` an identity provider of the tenant `acme`.
+async fn register<'c>(cluster: &'c Cluster, provider: &'c Provider) -> Company<'c> {
     let file = cluster.path("providers.yaml").display().to_string();
     let record = format!(
         "providers:\n  - id: company\n    issuer: {}\n    client_id: gateway\n    client_secret: ${{SECRET}}\n    \
@@ -39,14 +57,7 @@ pub async fn people_log_in_with_the_official_client(cluster: &Cluster, provider:
     cluster.try_ctl_in(1, &cluster.root_key(), &apply, &[("SECRET", "secret")]).await.unwrap();
     let shown = cluster.ctl(2, &["get", "provider", "company", "--tenant", "acme"]).await.to_string();
     assert!(shown.contains("client_id") && !shown.contains("secret\""), "{shown}");
-
-    company.provider_is_tried().await;
-    company.programs_log_in_with_their_key().await;
-    company.groups_give_and_take_roles().await;
-    company.stolen_refresh_token_ends_the_login().await;
-    company.whoever_leaves_the_company_is_out().await;
-    company.expected_person_is_known_by_mail_address().await;
-    company.person_administers_after_a_login().await;
+    Company { cluster, provider }
 }
 
 /// What a browser would do at the example company of `dev`: it agrees, chooses Ann, and ends at the program that sent it.

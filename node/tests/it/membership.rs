@@ -66,7 +66,7 @@ async fn cluster_grows_and_shrinks_under_load() {
 
 /// A learner reads at each consistency like the others, and the leader moves to the preferred zone.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_read_consistently_and_leader_follows_its_preference() {
+async fn extended_members_read_consistently_and_leader_follows_its_preference() {
     let mut cluster = Cluster::start(112).await;
     let fresh = token(&cluster).await;
     prepare(&cluster, 4, "node-4", "pki", &fresh).await;

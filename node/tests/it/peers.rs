@@ -43,7 +43,7 @@ pub async fn run(name: &str, args: &[&str]) -> Result<String, String> {
 
 /// One cluster serves both, because starting one takes longer than either does.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn official_clients_work_through_the_gateway() {
+async fn extended_official_clients_work_through_the_gateway() {
     let upstream = format!("everything={} stdio", peer("mcp-server-everything").display());
     let cluster = Cluster::start_with(16, &["--upstream", &upstream]).await;
     let mut steps = Steps::default();

@@ -11,7 +11,7 @@ use crate::tokens::Provider;
 
 /// One cluster and one browser serve all, because starting them takes longest.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn people_log_in_by_saml_and_leave_by_scim() {
+async fn extended_people_log_in_by_saml_and_leave_by_scim() {
     let mut office = Office::start(107).await;
     let (_provider, record) = by_saml(&mut office).await;
     provisioning::people_come_and_go(&mut office, record.clone()).await;
@@ -20,7 +20,7 @@ async fn people_log_in_by_saml_and_leave_by_scim() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn people_log_in_by_ldap_and_oauth_and_agents_by_tokens() {
+async fn extended_people_log_in_by_ldap_and_oauth_and_agents_by_tokens() {
     let mut office = Office::start(108).await;
     Box::pin(by_directory(&mut office)).await;
     let provider =
