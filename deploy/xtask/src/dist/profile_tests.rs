@@ -50,6 +50,6 @@ fn release_is_stripped_and_leaves_only_startup_and_kms_code_unoptimized() {
 fn dist_is_stripped_and_fully_optimized_with_lto() {
     let (binary, unoptimized) = resolve(PROFILE);
     assert!(is_stripped(&binary), "{binary}");
-    assert_eq!(binary["lto"], "fat");
+    assert_eq!(binary["lto"], "thin");
     assert_eq!(unoptimized, [""; 0]);
 }
