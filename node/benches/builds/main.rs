@@ -126,10 +126,13 @@ impl Build {
         let with_key = Target { path: "/t/acme/mcp", session: None, ..cluster.targets[0].clone() };
         let with_token = Target { key: Some(login_token(&with_key).await), ..with_key.clone() };
         let mut workloads = Vec::new();
-        for (credential, mut target) in [("API key", with_key), ("login token", with_token)] {
-            target.session = Client::connect(target.clone()).await.initialize().await.unwrap();
+        for (credential, target) in [("API key", with_key), ("login token", with_token)] {
+            let mut sessions = vec![target.clone(); CLIENTS];
+            for client in &mut sessions {
+                client.session = Client::connect(target.clone()).await.initialize().await.unwrap();
+            }
             for (request, tool) in [("ping", PING), ("call", target.tool)] {
-                let clients = vec![Target { tool, ..target.clone() }; CLIENTS];
+                let clients = sessions.iter().map(|client| Target { tool, ..client.clone() }).collect();
                 workloads.push((format!("{request} with {credential}, CPU µs"), clients));
             }
         }
