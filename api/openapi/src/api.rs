@@ -1,19 +1,22 @@
 //! A document is read once, and only what listing and calling need is kept.
 
-use http::{Method, Request};
+use http::{HeaderName, HeaderValue, Method, Request};
 use serde_json::Value;
+use serde_json::value::RawValue;
 
-use crate::document::{self, at, cut, follow, members, text};
+use crate::argument::Argument;
+use crate::document::{self, Version, at, cut, follow, members, text};
 use crate::errors::{CallError, DocumentError, Reason};
+use crate::headers::Selection;
 use crate::operation::{Operation, Source};
 use crate::path::Template;
 use crate::reserved::Reserved;
-use crate::schema::Schemas;
+use crate::response::{self, Response};
+use crate::servers::Servers;
 use crate::{names, request};
 
 const OPERATIONS_MAX: usize = 5000;
-const SCHEMAS_BYTES_MAX: usize = 16 << 20;
-const LEFT_OUT_MAX: usize = 100;
+const SCHEMAS_BYTES_MAX: usize = 32 << 20;
 const INSTRUCTIONS_BYTES_MAX: usize = 8192;
 const METHODS: [&str; 8] = ["get", "put", "post", "delete", "options", "head", "patch", "trace"];
 
@@ -24,6 +27,7 @@ pub struct Api {
     /// With the paths of operations that are left out: no argument may lead to those either.
     paths: Vec<Template>,
     reserved: Reserved,
+    servers: Servers,
     left_out: Vec<String>,
     instructions: String,
 }
@@ -31,33 +35,29 @@ pub struct Api {
 impl Api {
     /// Reads a document. An operation that cannot be offered is no error: see [`Api::left_out`].
     pub fn read(bytes: &[u8]) -> Result<Api, DocumentError> {
-        let root = document::parse(bytes)?;
+        let (root, version) = document::parse(bytes)?;
         let mut api = Api {
             operations: Vec::new(),
             paths: Vec::new(),
             reserved: Reserved::read(&root),
+            servers: Servers::read(&root),
             left_out: Vec::new(),
             instructions: cut(text(at(&root, "info"), "description"), INSTRUCTIONS_BYTES_MAX).to_owned(),
         };
-        let sources = api.sources(&root)?;
+        let sources = api.sources(&root, version)?;
         let mut spent_bytes = 0;
         for (source, name) in sources.iter().zip(names::of_tools(&sources)) {
-            let mut schemas = Schemas::new(&root);
-            let operation =
-                name.and_then(|name| Operation::read(&root, source, name, &api.reserved, &mut schemas));
             // What was spent in vain counts too, so that this bounds the work as well as the size.
-            spent_bytes += schemas.spent_bytes();
+            let operation = name.and_then(|name| {
+                Operation::read(&root, version, source, name, &api.reserved, &mut spent_bytes)
+            });
             if spent_bytes > SCHEMAS_BYTES_MAX {
-                return Err(DocumentError::TooLarge("16 MiB of input schemas"));
+                return Err(DocumentError::TooLarge("32 MiB of input schemas"));
             }
             match operation {
                 Ok(operation) => api.operations.push(operation),
                 Err(reason) => api.leave_out(source.method.as_str(), source.path, reason),
             }
-        }
-        if api.left_out.len() > LEFT_OUT_MAX {
-            let more = api.left_out.split_off(LEFT_OUT_MAX).len();
-            api.left_out.push(format!("and {more} more"));
         }
         Ok(api)
     }
@@ -67,7 +67,7 @@ impl Api {
         self.operations.iter().map(|operation| operation.tool.clone()).collect()
     }
 
-    /// The first hundred operations that cannot be offered, each with the reason, then a count of the rest.
+    /// Every operation that cannot be offered, with the reason.
     pub fn left_out(&self) -> &[String] {
         &self.left_out
     }
@@ -77,34 +77,55 @@ impl Api {
         &self.instructions
     }
 
-    /// The request of a call, below `base_url` and without credentials. Values are not checked against their schemas.
+    /// The request of a call, below `base_url` and without credentials. `arguments` is JSON text, so that
+    /// numbers keep their digits. Values are not checked against their schemas.
     pub fn request(
         &self,
         base_url: &str,
         tool: &str,
-        arguments: &Value,
+        arguments: &str,
     ) -> Result<Request<Vec<u8>>, CallError> {
-        let operation = self.operations.iter().find(|one| one.name == tool).ok_or(CallError::UnknownTool)?;
-        request::build(operation, &self.paths, &self.reserved, base_url, arguments)
+        let operation = self.operation(tool).ok_or(CallError::UnknownTool)?;
+        let arguments = Argument::parse(arguments).ok_or(CallError::NotAnObject)?;
+        let base = self.servers.base(base_url, &operation.servers)?;
+        request::build(operation, &self.paths, &self.reserved, base, &arguments)
     }
 
-    fn sources<'a>(&mut self, root: &'a Value) -> Result<Vec<Source<'a>>, DocumentError> {
+    /// The MCP `CallToolResult` of a response. `secrets` are the upstream's configured headers, which the result's
+    /// header block never repeats.
+    pub fn result(
+        &self,
+        tool: &str,
+        response: Response<'_>,
+        secrets: &[(HeaderName, HeaderValue)],
+    ) -> Box<RawValue> {
+        let declared = self.operation(tool).map(|operation| &operation.response_headers);
+        response::result(response, &Selection { declared, reserved: &self.reserved, secrets })
+    }
+
+    fn operation(&self, tool: &str) -> Option<&Operation> {
+        self.operations.iter().find(|operation| operation.name == tool)
+    }
+
+    fn sources<'a>(&mut self, root: &'a Value, version: Version) -> Result<Vec<Source<'a>>, DocumentError> {
         let mut sources = Vec::new();
         let paths = members(at(root, "paths")).filter(|(path, _)| !path.starts_with("x-"));
         for (index, (path, item)) in paths.enumerate() {
-            self.paths.extend(Template::read(path));
-            match follow(root, item) {
-                Ok(item) => sources.extend(
-                    members(item).filter(|(key, _)| METHODS.contains(&key.as_str())).filter_map(
-                        |(key, operation)| {
-                            let method = key.to_ascii_uppercase().parse::<Method>().ok()?;
-                            Some(Source { method, path, item, operation })
-                        },
-                    ),
-                ),
-                Err(reason) => self.leave_out("all of", path, reason),
+            let item = follow(root, item).unwrap_or_else(|reason| {
+                self.leave_out("all of", path, reason);
+                &Value::Null
+            });
+            let mut template = Template::read(path).ok();
+            template.iter_mut().for_each(|template| template.apply_flags(root, item));
+            for (key, operation) in operations(item, version).take(OPERATIONS_MAX + 1) {
+                template.iter_mut().for_each(|template| template.apply_flags(root, operation));
+                match cut(key, 64).to_ascii_uppercase().parse::<Method>() {
+                    Ok(method) => sources.push(Source { method, path, item, operation }),
+                    Err(_) => self.leave_out("one of", path, "its method is not valid"),
+                }
             }
-            if index >= OPERATIONS_MAX || sources.len() > OPERATIONS_MAX {
+            self.paths.extend(template);
+            if index >= OPERATIONS_MAX || sources.len() + self.left_out.len() > OPERATIONS_MAX {
                 return Err(DocumentError::TooLarge("5000 paths or operations"));
             }
         }
@@ -114,4 +135,12 @@ impl Api {
     fn leave_out(&mut self, method: &str, path: &str, reason: Reason) {
         self.left_out.push(format!("{method} {}: {reason}", cut(path, 200).escape_debug()));
     }
+}
+
+/// The operations of a path item, by method.
+fn operations(item: &Value, version: Version) -> impl Iterator<Item = (&String, &Value)> {
+    let is_extended = version == Version::OpenApi32;
+    let additional = if is_extended { at(item, "additionalOperations") } else { &Value::Null };
+    let is_method = move |key: &str| METHODS.contains(&key) || (is_extended && key == "query");
+    members(item).filter(move |(key, _)| is_method(key)).chain(members(additional))
 }

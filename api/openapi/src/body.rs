@@ -1,47 +1,65 @@
-//! An operation may take many media types and a tool has one `body`: the one that JSON says best is chosen.
+//! An operation may take many media types and a tool has one `body`: the type that is closest to JSON is chosen.
 
 use std::collections::BTreeMap;
 
 use http::HeaderValue;
 use serde_json::{Value, json};
 
-use crate::document::{at, cut, members, text};
+use crate::argument::Argument;
+use crate::document::{at, follow, members, text};
 use crate::errors::Reason;
-use crate::reserved::overrides_method;
+use crate::file::{self, File, is_file};
+use crate::media::{FORM, MULTIPART, OCTET_STREAM, essence, is_binary, is_json, is_text};
+use crate::multipart::Multipart;
+use crate::reserved::{OVERRIDES_METHOD, overrides_method};
 use crate::schema::Schemas;
 use crate::style::{Style, field};
 
 #[derive(Debug)]
 pub(crate) struct Body {
-    pub content_type: HeaderValue,
     pub required: bool,
+    content_type: HeaderValue,
     kind: Kind,
     styles: BTreeMap<String, Style>,
+    multipart: Multipart,
 }
 
-/// The best comes first.
+/// In order of preference.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Json,
     Form,
     Text,
+    Multipart,
+    /// An unknown media type whose schema is a plain string.
+    OtherText,
+    Binary,
 }
 
 impl Body {
     /// The body and its schema, if the operation takes one.
-    pub fn read<'a>(declared: &'a Value, schemas: &mut Schemas<'a>) -> Result<Option<(Self, Value)>, Reason> {
+    pub fn read<'a>(
+        root: &'a Value,
+        declared: &'a Value,
+        schemas: &mut Schemas<'a>,
+    ) -> Result<Option<(Self, Value)>, Reason> {
         let content = at(declared, "content");
         if members(content).next().is_none() {
             return Ok(None);
         }
         members(content).try_for_each(|(media, _)| schemas.spend(media.len()))?;
+        let resolved = |value| follow(root, value).unwrap_or(value);
         let (kind, media, content) = members(content)
-            .filter_map(|(media, content)| Some((kind(&essence(media))?, media, content)))
+            .map(|(media, content)| (media, resolved(content)))
+            .filter_map(|(media, content)| {
+                Some((kind(&essence(media), resolved(at(content, "schema")))?, media, content))
+            })
             .min_by_key(|(kind, media, _)| (*kind, essence(media) != "application/json"))
-            .ok_or("its body is not JSON, a URL-encoded form or text")?;
+            .ok_or("its body is multipart, but not multipart/form-data")?;
         let media = match (media.contains('*'), kind) {
             (false, _) => media,
-            (true, Kind::Text) => "text/plain",
+            (true, Kind::Text | Kind::OtherText) => "text/plain",
+            (true, Kind::Binary) => OCTET_STREAM,
             (true, _) => "application/json",
         };
         let mut styles = BTreeMap::new();
@@ -49,7 +67,13 @@ impl Body {
             schemas.spend(name.len())?;
             styles.insert(name.clone(), Style::read(encoding, true)?);
         }
+        let mut multipart = Multipart::default();
+        if kind == Kind::Multipart {
+            multipart = Multipart::read(content, schemas)?;
+            schemas.accept_files();
+        }
         let schema = match at(content, "schema") {
+            schema if kind == Kind::Binary => file::schema(resolved(schema)),
             schema if kind == Kind::Text && text(schema, "type") != "string" => {
                 json!({"type": "string", "contentMediaType": media})
             }
@@ -57,48 +81,63 @@ impl Body {
         };
         let content_type = media.parse().map_err(|_| "its body's media type is not valid")?;
         let required = at(declared, "required") == true;
-        Ok(Some((Self { content_type, required, kind, styles }, schema)))
+        Ok(Some((Self { content_type, required, kind, styles, multipart }, schema)))
     }
 
-    pub fn write(&self, value: &Value) -> Result<Vec<u8>, Reason> {
-        const OVERRIDE: Reason = "leave out the field that overrides the method";
-        match self.kind {
-            Kind::Json if value.get("_method").is_some() => Err(OVERRIDE),
-            Kind::Json => Ok(value.to_string().into()),
-            Kind::Text => value.as_str().map(Vec::from).ok_or("give a string"),
-            Kind::Form => {
-                let mut pairs = Vec::new();
-                for (key, value) in value.as_object().ok_or("give an object")? {
-                    let usual = if value.is_object() { Style::Json } else { Style::Exploded };
-                    self.styles.get(key).unwrap_or(&usual).pairs(key, value, &mut pairs)?;
-                }
-                if pairs.iter().any(|(key, _)| overrides_method(key)) {
-                    return Err(OVERRIDE);
-                }
-                Ok(pairs.iter().map(field).collect::<Vec<_>>().join("&").into())
-            }
+    /// The `Content-Type` and the body.
+    pub fn write(&self, value: &Argument) -> Result<(HeaderValue, Vec<u8>), Reason> {
+        let bytes = match self.kind {
+            Kind::Json if value.get("_method").is_some() => return Err(OVERRIDES_METHOD),
+            Kind::Json => value.to_string().into(),
+            Kind::Text | Kind::OtherText => value.as_str().ok_or("give a string")?.into(),
+            Kind::Form => self.form(value)?.into(),
+            Kind::Multipart => return self.multipart.write(value),
+            Kind::Binary => return self.binary(value),
+        };
+        Ok((self.content_type.clone(), bytes))
+    }
+
+    fn form(&self, value: &Argument) -> Result<String, Reason> {
+        let mut pairs = Vec::new();
+        for (key, value) in value.members().ok_or("give an object")? {
+            let default = if value.members().is_some() { Style::Json } else { Style::Exploded };
+            self.styles.get(key).unwrap_or(&default).pairs(key, value, &mut pairs)?;
         }
+        if pairs.iter().any(|(key, _)| overrides_method(key)) {
+            return Err(OVERRIDES_METHOD);
+        }
+        Ok(pairs.iter().map(field).collect::<Vec<_>>().join("&"))
+    }
+
+    fn binary(&self, value: &Argument) -> Result<(HeaderValue, Vec<u8>), Reason> {
+        let file = File::read(value)?;
+        let content_type = file.content_type.unwrap_or_else(|| self.content_type.clone());
+        // A server would parse such a body into fields, and one of them could override the method.
+        let media = String::from_utf8_lossy(content_type.as_bytes()).to_ascii_lowercase();
+        if media.contains(FORM) || media.contains("multipart/") {
+            return Err("give a `content_type` that is not a form");
+        }
+        let parsed = media.contains("json").then(|| Argument::parse(str::from_utf8(&file.bytes).ok()?));
+        if parsed.flatten().is_some_and(|json| json.get("_method").is_some()) {
+            return Err(OVERRIDES_METHOD);
+        }
+        Ok((content_type, file.bytes))
     }
 }
 
-fn kind(media: &str) -> Option<Kind> {
-    match media {
-        "application/x-www-form-urlencoded" => Some(Kind::Form),
-        _ if is_json(media) || media == "*/*" => Some(Kind::Json),
-        _ => is_text(media).then_some(Kind::Text),
-    }
-}
-
-/// A media type in lower case and without its parameters.
-pub(crate) fn essence(media: &str) -> String {
-    cut(media, 255).split(';').next().unwrap_or_default().trim().to_ascii_lowercase()
-}
-
-pub(crate) fn is_json(media: &str) -> bool {
-    media.ends_with("/json") || media.ends_with("+json")
-}
-
-pub(crate) fn is_text(media: &str) -> bool {
-    media.starts_with("text/")
-        || ["/xml", "+xml", "yaml", "ndjson", "/graphql"].iter().any(|end| media.ends_with(end))
+fn kind(media: &str, schema: &Value) -> Option<Kind> {
+    // With `format: byte` the server expects the base64 text itself.
+    let is_encoded =
+        matches!(text(schema, "format"), "byte" | "base64") || schema.get("contentEncoding").is_some();
+    let is_string = text(schema, "type") == "string" && !is_file(schema);
+    Some(match media {
+        FORM => Kind::Form,
+        MULTIPART => Kind::Multipart,
+        "*/*" if is_file(schema) => Kind::Binary,
+        _ if media.starts_with("multipart/") => return None,
+        _ if is_json(media) || media == "*/*" => Kind::Json,
+        _ if is_text(media) => Kind::Text,
+        _ if is_string && (is_encoded || !is_binary(media)) => Kind::OtherText,
+        _ => Kind::Binary,
+    })
 }

@@ -4,54 +4,47 @@ use serde_json::Value;
 
 use crate::errors::{DocumentError, Reason};
 use crate::style::decode;
+use crate::yaml;
 
 /// The longest document that is read.
-pub const DOCUMENT_BYTES_MAX: usize = 16 << 20;
+pub const DOCUMENT_BYTES_MAX: usize = 32 << 20;
+pub(crate) const DESCRIPTION_BYTES_MAX: usize = 4096;
 const HOPS_MAX: usize = 16;
 const REFERENCE_BYTES_MAX: usize = 1024;
 
-pub(crate) fn parse(bytes: &[u8]) -> Result<Value, DocumentError> {
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Version {
+    Swagger2,
+    /// 3.0 and 3.1.
+    OpenApi3,
+    OpenApi32,
+}
+
+pub(crate) fn parse(bytes: &[u8]) -> Result<(Value, Version), DocumentError> {
     if bytes.len() > DOCUMENT_BYTES_MAX {
-        return Err(DocumentError::TooLarge("16 MiB"));
+        return Err(DocumentError::TooLarge("32 MiB"));
     }
     let text = only1mcp_text::decode(bytes).map_err(unreadable)?;
-    let root = if text.trim_start().starts_with(['{', '[']) {
-        serde_json::from_str(&text).map_err(unreadable)?
-    } else {
-        let mut root = serde_norway::from_str(&text).map_err(unreadable)?;
-        merge(&mut root);
-        root
+    let root = match only1mcp_text::looks_like_json(&text).then(|| serde_json::from_str(&text)) {
+        Some(Ok(root)) => root,
+        // YAML's flow style can begin like JSON.
+        Some(Err(error)) => yaml::parse(&text).map_err(|_| unreadable(error))?,
+        None => yaml::parse(&text).map_err(unreadable)?,
     };
     // Without quotes, 3.1 is a number.
-    let version = at(&root, "openapi").to_string();
+    let key = if root.get("openapi").is_some() { "openapi" } else { "swagger" };
+    let version = at(&root, key).to_string();
     let mut numbers = version.trim_matches('"').split('.');
-    match (numbers.next(), numbers.next()) {
-        (Some("3"), Some("0" | "1")) => Ok(root),
-        _ if root.get("swagger").is_some() => Err(DocumentError::Swagger),
+    match (key, numbers.next(), numbers.next()) {
+        ("openapi", Some("3"), Some("0" | "1")) => Ok((root, Version::OpenApi3)),
+        ("openapi", Some("3"), Some("2")) => Ok((root, Version::OpenApi32)),
+        ("swagger", Some("2"), Some("0") | None) => Ok((root, Version::Swagger2)),
         _ => Err(DocumentError::Version),
     }
 }
 
 fn unreadable(error: impl ToString) -> DocumentError {
     DocumentError::Unreadable(cut(&error.to_string(), 512).to_owned())
-}
-
-/// Applies YAML's `<<` keys. The parser has bounded the depth.
-fn merge(value: &mut Value) {
-    match value {
-        Value::Array(items) => items.iter_mut().for_each(merge),
-        Value::Object(map) => {
-            map.values_mut().for_each(merge);
-            let sources = match map.shift_remove("<<") {
-                Some(Value::Array(sources)) => sources,
-                source => Vec::from_iter(source),
-            };
-            for (key, value) in sources.iter().flat_map(members) {
-                map.entry(key).or_insert_with(|| value.clone());
-            }
-        }
-        _ => {}
-    }
 }
 
 /// What a `$ref` points at.

@@ -7,11 +7,7 @@ pub enum DocumentError {
     TooLarge(&'static str),
     #[error("the OpenAPI document cannot be read ({0}): give it as valid JSON or YAML")]
     Unreadable(String),
-    #[error("the document is Swagger 2.0: convert it to OpenAPI 3.0 or 3.1")]
-    Swagger,
-    #[error(
-        "the document does not say `openapi: 3.0.x` or `3.1.x`: give an OpenAPI document of one of these versions"
-    )]
+    #[error("the document does not say `openapi: 3.0`, `3.1`, `3.2` or `swagger: 2.0`: give one that does")]
     Version,
 }
 
@@ -30,6 +26,8 @@ pub enum CallError {
     Argument { name: String, advice: &'static str },
     #[error("the arguments lead to the path of another operation: call its tool, or give other values")]
     OtherPath,
+    #[error("this operation is served at {0}: ask an operator to add the API with that URL too")]
+    OtherServer(String),
     #[error("the arguments make the URL too long: shorten them")]
     TooLong,
     #[error("the upstream's URL cannot be used: set one that begins with http:// or https:// and a host")]

@@ -1,21 +1,33 @@
 //! An HTTP API as MCP tools, from its OpenAPI document: the tools, the request of a call, the result of a response.
-//! It opens no socket or file, reads no clock and never sees a credential. Start at `api.rs`.
-//! Source: OpenAPI 3.0 and 3.1.
+//! It opens no socket or file, reads no clock and adds no credential. Start at `api.rs`.
+//! Source: Swagger 2.0, and OpenAPI 3.0 to 3.2.
 
 mod api;
+mod argument;
 mod body;
+mod content;
 mod document;
 mod errors;
+mod file;
+mod headers;
+mod lenient_yaml;
+mod media;
+mod multipart;
 mod names;
 mod operation;
+mod parameter;
 mod path;
 mod request;
 mod reserved;
 mod response;
+mod routing;
 mod schema;
+mod servers;
 mod style;
+mod swagger;
+mod yaml;
 
 pub use api::Api;
 pub use document::DOCUMENT_BYTES_MAX;
 pub use errors::{CallError, DocumentError};
-pub use response::result;
+pub use response::Response;

@@ -7,6 +7,18 @@ use crate::errors::Reason;
 use crate::operation::Source;
 
 const NAME_BYTES_MAX: usize = 64;
+const SYMBOLS: [(&str, &str); 10] = [
+    ("[]", "list"),
+    ("$", "dollar"),
+    ("@", "at"),
+    ("~", "like"),
+    ("*", "star"),
+    ("^", "caret"),
+    ("+", "plus"),
+    ("=", "eq"),
+    ("#", "number"),
+    ("%", "percent"),
+];
 
 /// A name for each source. All that want the same name, or too long a one, get a mark of their method and path.
 pub(crate) fn of_tools(sources: &[Source<'_>]) -> Vec<Result<String, Reason>> {
@@ -23,8 +35,54 @@ pub(crate) fn of_tools(sources: &[Source<'_>]) -> Vec<Result<String, Reason>> {
     names.into_iter().map(unique).collect()
 }
 
-/// A name for an argument, in the characters that model providers accept.
-pub(crate) fn of_argument(name: &str, place: &str, taken: impl Fn(&str) -> bool) -> String {
+/// A name for each `(place, name)`, in the characters that model providers accept, and maybe an alias.
+///
+/// Every parameter answers to its basic name. Where that drops something meaningful, as the `<` of `Date<`, a
+/// descriptive name is listed instead, and the basic name is the alias.
+pub(crate) fn of_arguments(parameters: &[(&str, &str)], has_body: bool) -> Vec<(String, Option<String>)> {
+    let mut taken = BTreeSet::from_iter(has_body.then(|| "body".to_owned()));
+    let mut basic_names = Vec::new();
+    for (place, name) in parameters {
+        let basic = basic(name, place, |name| taken.contains(name));
+        taken.insert(basic.clone());
+        basic_names.push(basic);
+    }
+    let stems: Vec<String> = parameters.iter().map(|(_, name)| plain(name, "_-.")).collect();
+    let choose = |((place, name), basic): (&(&str, &str), String)| {
+        let stem = plain(name, "_-.");
+        let collides = parameters.iter().zip(&stems).any(|((other_place, other), other_stem)| {
+            other_place == place
+                && cut(other_stem, NAME_BYTES_MAX) == cut(&stem, NAME_BYTES_MAX)
+                && other != name
+        });
+        let spelled = descriptive(name, collides);
+        let is_better = (spelled != stem || collides) && (1..=NAME_BYTES_MAX).contains(&spelled.len());
+        if is_better && taken.insert(spelled.clone()) { (spelled, Some(basic)) } else { (basic, None) }
+    };
+    parameters.iter().zip(basic_names).map(choose).collect()
+}
+
+/// Spells out comparisons, and if the name `collides` with another, all that may tell the two apart.
+fn descriptive(name: &str, collides: bool) -> String {
+    let mut name = cut(name, 256).to_owned();
+    let is_time =
+        ["date", "time"].iter().any(|word| name.to_lowercase().replace("update", "").contains(word));
+    let (less, greater) = if is_time { ("before", "after") } else { ("lt", "gt") };
+    let comparisons =
+        [("<=", "lte"), (">=", "gte"), ("!=", "not"), ("<", less), (">", greater), ("!", "not")];
+    for (symbol, word) in comparisons.iter().chain(SYMBOLS.iter().filter(|_| collides)) {
+        name = name.replace(symbol, &format!(" {word} "));
+    }
+    let name = plain(&name, "_-.");
+    if !collides || name.len() <= NAME_BYTES_MAX {
+        return name;
+    }
+    // Long names that collide differ at the end.
+    let tail = name.get(name.len() - NAME_BYTES_MAX / 2..).unwrap_or_default();
+    format!("{}_{tail}", cut(&name, NAME_BYTES_MAX / 2 - 1))
+}
+
+fn basic(name: &str, place: &str, taken: impl Fn(&str) -> bool) -> String {
     let name = plain(name, "_-.");
     let stem = format!("{place}_{}", cut(&name, NAME_BYTES_MAX - 11));
     [cut(&name, NAME_BYTES_MAX).to_owned(), stem.clone()]

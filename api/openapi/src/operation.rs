@@ -1,19 +1,18 @@
 //! A tool and the plan of its request are made together, so that what is offered is what can be sent.
 
-use http::{HeaderName, Method};
+use std::collections::BTreeSet;
+
+use http::Method;
 use serde_json::{Map, Value, json};
 
 use crate::body::Body;
-use crate::document::{at, cut, follow, items, members, text};
+use crate::document::{DESCRIPTION_BYTES_MAX, Version, at, cut, follow, text};
 use crate::errors::Reason;
-use crate::names;
+use crate::parameter::{self, Parameter, described};
 use crate::path::Template;
 use crate::reserved::Reserved;
 use crate::schema::Schemas;
-use crate::style::Style;
-
-const PARAMETERS_MAX: usize = 256;
-const DESCRIPTION_BYTES_MAX: usize = 4096;
+use crate::{headers, servers, swagger};
 
 /// An operation as the document has it.
 pub(crate) struct Source<'a> {
@@ -31,67 +30,60 @@ pub(crate) struct Operation {
     pub path: Template,
     pub parameters: Vec<Parameter>,
     pub body: Option<Body>,
-}
-
-#[derive(Debug)]
-pub(crate) struct Parameter {
-    pub argument: String,
-    pub name: String,
-    pub place: Place,
-    pub style: Style,
-    pub required: bool,
-}
-
-#[derive(Debug, PartialEq)]
-pub(crate) enum Place {
-    Path,
-    Query,
-    Header(HeaderName),
+    pub response_headers: BTreeSet<String>,
+    pub servers: Vec<String>,
 }
 
 impl Operation {
-    pub fn read<'a>(
-        root: &'a Value,
-        source: &Source<'a>,
+    /// Adds what was examined or copied to `spent_bytes`, also on error.
+    pub fn read(
+        root: &Value,
+        version: Version,
+        source: &Source<'_>,
         name: String,
         reserved: &Reserved,
-        schemas: &mut Schemas<'a>,
+        spent_bytes: &mut usize,
     ) -> Result<Self, Reason> {
-        if source.method == Method::TRACE {
-            return Err("TRACE would show the gateway's credentials to the caller");
+        if matches!(source.method, Method::TRACE | Method::CONNECT) {
+            return Err("TRACE and CONNECT would expose the gateway's credentials or network to the caller");
         }
         if !source.operation.is_object() || source.operation.get("$ref").is_some() {
             return Err("it is not an operation written in place");
         }
-        let path = Template::read(source.path)?;
+        let mut budget = Schemas::new(root);
+        let response_headers = headers::declared(root, source.operation, &mut budget);
+        let converted = (version == Version::Swagger2).then(|| swagger::convert(root, source, &mut budget));
+        *spent_bytes += budget.spent_bytes();
+        let (response_headers, converted) = (response_headers?, converted.transpose()?);
+        let (item, operation) =
+            converted.as_ref().map_or((source.item, source.operation), |converted| (&Value::Null, converted));
+        let source = Source { method: source.method.clone(), path: source.path, item, operation };
+        let mut schemas = Schemas::new(root);
+        let operation = Self::plan(root, &source, name, response_headers, reserved, &mut schemas);
+        *spent_bytes += schemas.spent_bytes();
+        operation
+    }
+
+    fn plan<'a>(
+        root: &'a Value,
+        source: &Source<'a>,
+        name: String,
+        response_headers: BTreeSet<String>,
+        reserved: &Reserved,
+        schemas: &mut Schemas<'a>,
+    ) -> Result<Self, Reason> {
+        let mut path = Template::read(source.path)?;
+        path.apply_flags(root, source.item);
+        path.apply_flags(root, source.operation);
         let declared_body = match source.method {
             Method::GET | Method::HEAD => &Value::Null,
             _ => follow(root, at(source.operation, "requestBody"))?,
         };
-        let (body, body_schema) = Body::read(declared_body, schemas)?.unzip();
-        let (mut parameters, mut properties) = (Vec::new(), Map::new());
-        for (within, name, declared) in declared(root, source, &path, schemas)? {
-            let place = match within {
-                "path" if path.variables().any(|variable| variable == name) => Place::Path,
-                "query" if !reserved.query(name) => Place::Query,
-                "header" if !reserved.header(name) => {
-                    Place::Header(name.parse().map_err(|_| "a header's name is not valid")?)
-                }
-                "path" | "query" | "header" | "cookie" => continue,
-                _ => return Err("a parameter is not in the path, the query, a header or a cookie"),
-            };
-            let taken = |name: &str| properties.contains_key(name) || (name == "body" && body.is_some());
-            let argument = names::of_argument(name, within, taken);
-            let holder = members(at(declared, "content")).next().map_or(declared, |(_, content)| content);
-            let schema =
-                holder.get("schema").map_or(Ok(json!({"type": "string"})), |one| schemas.convert(one, 0))?;
-            properties.insert(argument.clone(), described(schema, declared, schemas)?);
-            let style = Style::read(declared, place == Place::Query)?;
-            let required = place == Place::Path || at(declared, "required") == true;
-            parameters.push(Parameter { argument, name: name.to_owned(), place, style, required });
-        }
+        let (body, body_schema) = Body::read(root, declared_body, schemas)?.unzip();
+        let (parameters, mut properties) =
+            parameter::read(root, source, &path, body.is_some(), reserved, schemas)?;
         if let Some(schema) = body_schema {
-            properties.insert("body".into(), described(schema, declared_body, schemas)?);
+            properties.insert("body".into(), described(schema, declared_body, schemas)?.into());
         }
         let required = parameters.iter().filter(|one| one.required).map(|one| one.argument.as_str());
         let required = required.chain(body.iter().filter(|body| body.required).map(|_| "body"));
@@ -111,49 +103,10 @@ impl Operation {
             path,
             parameters,
             body,
+            response_headers,
+            servers: servers::of_operation(source),
         })
     }
-}
-
-/// Place, name and declaration of each parameter: the path's variables, declared or not, then the path item's, then
-/// the operation's. A later one replaces an earlier one.
-fn declared<'a: 'b, 'b>(
-    root: &'a Value,
-    source: &Source<'a>,
-    path: &'b Template,
-    schemas: &mut Schemas<'a>,
-) -> Result<Vec<(&'b str, &'b str, &'a Value)>, Reason> {
-    let written =
-        [source.item, source.operation].into_iter().flat_map(|owner| items(at(owner, "parameters")));
-    let written = written.map(|one| follow(root, one).map(|one| (text(one, "in"), text(one, "name"), one)));
-    let mut all: Vec<(&str, &str, &Value)> = Vec::new();
-    for parameter in path.variables().map(|name| Ok(("path", name, &Value::Null))).chain(written) {
-        let (place, name, declared) = parameter?;
-        schemas.spend(place.len() + name.len())?;
-        let same = |other: &str| other == name || (place == "header" && other.eq_ignore_ascii_case(name));
-        match all.iter_mut().find(|(within, other, _)| *within == place && same(other)) {
-            Some(earlier) => *earlier = (place, name, declared),
-            None => all.push((place, name, declared)),
-        }
-        if all.len() > PARAMETERS_MAX {
-            return Err("it has more than 256 parameters");
-        }
-    }
-    Ok(all)
-}
-
-fn described(schema: Value, declared: &Value, schemas: &mut Schemas<'_>) -> Result<Value, Reason> {
-    // MCP wants an object for each property, where JSON Schema allows a boolean too.
-    let mut schema = match schema {
-        Value::Object(schema) => schema,
-        boolean => Map::from_iter([("allOf".to_owned(), json!([boolean]))]),
-    };
-    let description = cut(text(declared, "description"), DESCRIPTION_BYTES_MAX);
-    if !description.is_empty() {
-        schemas.spend(description.len())?;
-        schema.insert("description".into(), description.into());
-    }
-    Ok(schema.into())
 }
 
 fn tool(source: &Source<'_>, name: &str, input: &Map<String, Value>) -> Value {

@@ -2,15 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use http::header::{ACCEPT, CONTENT_LENGTH, CONTENT_TYPE};
-use http::{HeaderValue, Method, Request, Uri};
-use serde_json::Value;
+use http::header::{ACCEPT, ACCEPT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
+use http::{HeaderValue, Method, Request};
 
-use crate::document::{at, cut, members};
+use crate::argument::Argument;
+use crate::document::cut;
 use crate::errors::{CallError, Reason};
-use crate::operation::{Operation, Parameter, Place};
-use crate::path::{Template, stays};
+use crate::operation::Operation;
+use crate::parameter::{Parameter, Place};
+use crate::path::{Template, query_key};
 use crate::reserved::{Reserved, among, fold};
+use crate::routing::{self, stays};
+use crate::servers::Base;
 use crate::style::{decode, escape, field};
 
 const URL_BYTES_MAX: usize = 16 << 10;
@@ -19,34 +22,32 @@ pub(crate) fn build(
     operation: &Operation,
     paths: &[Template],
     reserved: &Reserved,
-    base_url: &str,
-    arguments: &Value,
+    Base { url: base, mut query }: Base,
+    arguments: &Argument,
 ) -> Result<Request<Vec<u8>>, CallError> {
     check_names(operation, arguments)?;
-    let (base, mut query) = split(base_url).ok_or(CallError::BaseUrl)?;
-    let fixed: BTreeSet<_> =
-        query.iter().filter_map(|one| one.split('=').next()).map(|key| fold(&decode(key))).collect();
+    let base_fields = query.len();
+    let mut fixed: BTreeSet<_> = query.iter().map(|field| fold(&query_key(field))).collect();
+    query.extend(operation.path.query.iter().filter(|field| !among(&fixed, &query_key(field))).cloned());
+    fixed.extend(operation.path.query.iter().map(|field| fold(&query_key(field))));
     let mut request = with_body(operation, arguments)?;
     let mut variables = BTreeMap::new();
-    for Parameter { argument, name, place, style, required } in &operation.parameters {
+    for parameter in &operation.parameters {
+        let Parameter { argument, name, place, style, .. } = parameter;
         let refuse = |advice| refused(argument, advice);
-        // Models write null for what they mean to leave out.
-        let value = at(arguments, argument);
+        // The base URL's value stands, whatever the call says.
+        if *place == Place::Query && among(&fixed, name) {
+            continue;
+        }
+        let Some(value) = given(parameter, arguments)? else { continue };
         match place {
-            // The base URL's value stands, whatever the call says.
-            Place::Query if among(&fixed, name) => {}
-            _ if value.is_null() && *required => return Err(CallError::Missing(argument.clone())),
-            _ if value.is_null() => {}
             Place::Path => {
                 let text = style.joined(value, escape);
                 if text.len() > URL_BYTES_MAX {
                     return Err(CallError::TooLong);
                 }
-                // Twice, for a proxy and a server that each decode.
-                if !stays(&decode(&decode(&text))) {
-                    return Err(refuse("give one path segment: not empty, `.` or `..`, and without slashes"));
-                }
-                variables.insert(name.as_str(), text);
+                variables
+                    .insert(name.as_str(), path_value(text, operation.path.is_multi(name)).map_err(refuse)?);
             }
             Place::Query => {
                 let mut pairs = Vec::new();
@@ -61,52 +62,79 @@ pub(crate) fn build(
                 query.extend(pairs.iter().map(field));
             }
             Place::Header(header) => {
-                let text = style
-                    .joined(value, str::to_owned)
-                    .parse()
-                    .map_err(|_| refuse("give one line of text"))?;
-                request.headers_mut().insert(header, text);
+                let text = style.joined(value, str::to_owned).parse();
+                request.headers_mut().insert(header, text.map_err(|_| refuse("give one line of text"))?);
             }
         }
     }
-    let mark = if query.is_empty() { "" } else { "?" };
-    let url = format!("{base}{}{mark}{}", operation.path.fill(&variables, paths)?, query.join("&"));
+    let segments = operation.path.fill(&variables);
+    let separator = if query.is_empty() { "" } else { "?" };
+    let url = format!("{base}/{}{separator}{}", segments.join("/"), query.join("&"));
     if url.len() > URL_BYTES_MAX {
         return Err(CallError::TooLong);
     }
+    routing::check(&operation.path, &segments, query.get(base_fields..).unwrap_or_default(), paths)?;
     *request.uri_mut() = url.parse().map_err(|_| CallError::BaseUrl)?;
     Ok(request)
 }
 
-fn check_names(operation: &Operation, arguments: &Value) -> Result<(), CallError> {
-    if !arguments.is_object() && !arguments.is_null() {
-        return Err(CallError::NotAnObject);
+fn given<'a>(parameter: &Parameter, arguments: &'a Argument) -> Result<Option<&'a Argument>, CallError> {
+    let by_alias = parameter.alias.as_ref().and_then(|alias| arguments.get(alias));
+    match (arguments.get(&parameter.argument), by_alias) {
+        (Some(_), Some(_)) => Err(refused(&parameter.argument, "give it under this name only")),
+        (None, None) if parameter.required => Err(CallError::Missing(parameter.argument.clone())),
+        (value, by_alias) => Ok(value.or(by_alias)),
     }
-    let known = at(at(&operation.tool, "inputSchema"), "properties");
-    match members(arguments).find(|(name, _)| known.get(name).is_none()) {
+}
+
+/// Checks an encoded value, and restores its slashes if the variable spans segments.
+fn path_value(encoded: String, is_multi: bool) -> Result<String, Reason> {
+    // Twice, for a proxy and a server that each decode.
+    let decoded = decode(&decode(&encoded));
+    let mut segments = decoded.split('/').filter(|segment| !segment.is_empty()).peekable();
+    if segments.peek().is_none() || !segments.all(stays) {
+        return Err("give a value that is not empty and has no backslash and no segment `.` or `..`");
+    }
+    if !is_multi {
+        return Ok(encoded);
+    }
+    if decoded.starts_with('/') || decoded.contains("//") {
+        return Err("give a relative path without empty segments");
+    }
+    Ok(encoded.replace("%2F", "/"))
+}
+
+fn check_names(operation: &Operation, arguments: &Argument) -> Result<(), CallError> {
+    let members = match arguments {
+        Argument::Null => &[],
+        other => other.members().ok_or(CallError::NotAnObject)?,
+    };
+    let is_known = |name: &String| {
+        (name == "body" && operation.body.is_some())
+            || operation
+                .parameters
+                .iter()
+                .any(|one| one.argument == *name || one.alias.as_ref() == Some(name))
+    };
+    match members.iter().find(|(name, _)| !is_known(name)) {
         Some((name, _)) => Err(CallError::UnknownArgument(cut(name, 128).to_owned())),
         None => Ok(()),
     }
 }
 
-/// The URL up to the end of its path, and the fields of its query.
-fn split(base_url: &str) -> Option<(String, Vec<String>)> {
-    let url: Uri = base_url.parse().ok()?;
-    let scheme = url.scheme_str().filter(|scheme| matches!(*scheme, "http" | "https"))?;
-    let query = url.query().unwrap_or_default().split_terminator('&').map(str::to_owned).collect();
-    Some((format!("{scheme}://{}{}", url.authority()?, url.path().trim_end_matches('/')), query))
-}
-
-fn with_body(operation: &Operation, arguments: &Value) -> Result<Request<Vec<u8>>, CallError> {
+fn with_body(operation: &Operation, arguments: &Argument) -> Result<Request<Vec<u8>>, CallError> {
     let mut request = Request::new(Vec::new());
     *request.method_mut() = operation.method.clone();
     request.headers_mut().insert(ACCEPT, HeaderValue::from_static("application/json, */*;q=0.8"));
-    match (&operation.body, at(arguments, "body")) {
-        (Some(body), Value::Null) if body.required => return Err(CallError::Missing("body".into())),
-        (None, _) | (_, Value::Null) => {}
-        (Some(body), value) => {
-            *request.body_mut() = body.write(value).map_err(|advice| refused("body", advice))?;
-            request.headers_mut().insert(CONTENT_TYPE, body.content_type.clone());
+    // Without this header a server may choose any coding.
+    request.headers_mut().insert(ACCEPT_ENCODING, HeaderValue::from_static("identity"));
+    match (&operation.body, arguments.get("body")) {
+        (Some(body), None) if body.required => return Err(CallError::Missing("body".into())),
+        (None, _) | (_, None) => {}
+        (Some(body), Some(value)) => {
+            let (content_type, bytes) = body.write(value).map_err(|advice| refused("body", advice))?;
+            *request.body_mut() = bytes;
+            request.headers_mut().insert(CONTENT_TYPE, content_type);
         }
     }
     // Some servers answer 411 without it.

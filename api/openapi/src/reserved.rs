@@ -10,6 +10,7 @@ const HEADERS: &str = "accept accept-encoding authorization connection content-e
     cookie expect forwarded host http2-settings keep-alive te trailer transfer-encoding upgrade via x-host \
     x-method-override x-real-ip x-rewrite-url";
 const HEADER_PREFIXES: [&str; 4] = ["proxy-", "x-forwarded-", "x-http-method", "x-original-"];
+pub(crate) const OVERRIDES_METHOD: &str = "leave out the field that overrides the method";
 const METHOD_FIELDS: [&str; 4] = ["-method", "-httpmethod", "$httpmethod", "x-http-method-override"];
 
 /// The names of a document's security schemes.
@@ -22,7 +23,8 @@ pub(crate) struct Reserved {
 impl Reserved {
     pub fn read(root: &Value) -> Self {
         let mut reserved = Self::default();
-        let schemes = members(at(at(root, "components"), "securitySchemes"));
+        let schemes = members(at(at(root, "components"), "securitySchemes"))
+            .chain(members(at(root, "securityDefinitions")));
         for scheme in schemes.filter_map(|(_, scheme)| follow(root, scheme).ok()) {
             match (text(scheme, "in"), text(scheme, "type")) {
                 ("header", _) => reserved.headers.insert(fold(text(scheme, "name"))),
@@ -42,8 +44,16 @@ impl Reserved {
             || HEADER_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
     }
 
+    pub fn is_credential_header(&self, name: &str) -> bool {
+        self.headers.contains(&fold(name))
+    }
+
+    pub fn is_credential_query(&self, name: &str) -> bool {
+        among(&self.query, name)
+    }
+
     pub fn query(&self, name: &str) -> bool {
-        overrides_method(name) || among(&self.query, name)
+        overrides_method(name) || self.is_credential_query(name)
     }
 }
 

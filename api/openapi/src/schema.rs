@@ -6,9 +6,10 @@ use serde_json::{Map, Value, json};
 
 use crate::document::{at, follow, items, members, target};
 use crate::errors::Reason;
+use crate::file::{self, is_file};
 use crate::names::plain;
 
-const SCHEMA_BYTES_MAX: usize = 256 << 10;
+const SCHEMA_BYTES_MAX: usize = 1 << 20;
 const DEPTH_MAX: usize = 32;
 const TYPES: [&str; 7] = ["string", "integer", "number", "boolean", "object", "array", "null"];
 
@@ -18,11 +19,21 @@ pub(crate) struct Schemas<'a> {
     names: BTreeMap<&'a str, String>,
     waiting: Vec<(String, &'a Value)>,
     spent_bytes: usize,
+    accepts_files: bool,
 }
 
 impl<'a> Schemas<'a> {
     pub fn new(root: &'a Value) -> Self {
-        Self { root, names: BTreeMap::new(), waiting: Vec::new(), spent_bytes: 0 }
+        Self { root, names: BTreeMap::new(), waiting: Vec::new(), spent_bytes: 0, accepts_files: false }
+    }
+
+    /// From now on, a schema of raw bytes becomes that of a file argument.
+    pub fn accept_files(&mut self) {
+        self.accepts_files = true;
+    }
+
+    pub fn target(&self, reference: &str) -> Result<&'a Value, Reason> {
+        target(self.root, reference)
     }
 
     pub fn spent_bytes(&self) -> usize {
@@ -33,7 +44,7 @@ impl<'a> Schemas<'a> {
     pub fn spend(&mut self, bytes: usize) -> Result<(), Reason> {
         self.spent_bytes += bytes + 3;
         if self.spent_bytes > SCHEMA_BYTES_MAX {
-            Err("its input schema is larger than 256 KiB")
+            Err("its input schema is larger than 1 MiB")
         } else {
             Ok(())
         }
@@ -56,6 +67,11 @@ impl<'a> Schemas<'a> {
         if schema.is_boolean() {
             return Ok(schema.clone());
         }
+        if self.accepts_files && is_file(schema) {
+            let file = file::schema(schema);
+            self.spend(file.to_string().len())?;
+            return Ok(file);
+        }
         let mut out = Map::new();
         for (key, value) in members(schema) {
             self.spend(key.len())?;
@@ -71,7 +87,8 @@ impl<'a> Schemas<'a> {
         if out.contains_key("required") || out.contains_key("allOf") {
             release(&mut out, &self.read_only(schema)?);
         }
-        Ok(if at(schema, "nullable") == true { nullable(out) } else { out.into() })
+        let is_swagger_nullable = self.root.get("swagger").is_some() && at(schema, "x-nullable") == true;
+        Ok(if at(schema, "nullable") == true || is_swagger_nullable { nullable(out) } else { out.into() })
     }
 
     /// Only known keywords of the right shape are kept: one bad schema can make a client refuse the whole list.
@@ -121,8 +138,9 @@ impl<'a> Schemas<'a> {
         let count = self.names.len();
         let name = self.names.entry(reference).or_insert_with(|| {
             // A name that is kept has no colon, so the two kinds never meet.
-            let kept =
-                reference.strip_prefix("#/components/schemas/").filter(|name| plain(name, "_-.") == *name);
+            let prefix =
+                if self.root.get("openapi").is_some() { "#/components/schemas/" } else { "#/definitions/" };
+            let kept = reference.strip_prefix(prefix).filter(|name| plain(name, "_-.") == *name);
             let name = kept.map_or_else(|| format!("schema:{count}"), str::to_owned);
             self.waiting.push((name.clone(), schema));
             name

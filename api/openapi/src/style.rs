@@ -2,12 +2,14 @@
 
 use serde_json::Value;
 
-use crate::body::{essence, is_json};
+use crate::argument::Argument;
 use crate::document::{at, members, text};
 use crate::errors::Reason;
+use crate::media::{essence, is_json};
 
 /// A key is repeated for every item below it, so a long one would multiply the size of a call.
 const KEY_BYTES_MAX: usize = 256;
+const FIELDS_MAX: usize = 100_000;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Style {
@@ -28,8 +30,9 @@ impl Style {
         let (between, explode) = match (text(declared, "style"), form) {
             ("" | "simple", false) => (",", false),
             ("" | "form", true) => (",", true),
-            ("spaceDelimited", true) => ("%20", false),
-            ("pipeDelimited", true) => ("%7C", false),
+            ("spaceDelimited", _) => (" ", false),
+            ("pipeDelimited", _) => ("|", false),
+            ("tabDelimited", _) => ("\t", false),
             ("deepObject", true) => return Ok(Self::Deep),
             _ => return Err("a parameter has a style that is not supported there, such as matrix or label"),
         };
@@ -41,55 +44,67 @@ impl Style {
     }
 
     /// The value as one piece of text.
-    pub fn joined(self, value: &Value, escape: fn(&str) -> String) -> String {
+    pub fn joined(self, value: &Argument, escape: fn(&str) -> String) -> String {
         let (within, between) = match self {
             Self::Json => return escape(&value.to_string()),
             Self::Joined(between) => (between, between),
             Self::Exploded | Self::Deep => ("=", ","),
         };
-        let one = |value| escape(&scalar(value));
+        let delimiter = |text: &str| if matches!(text, "," | "=") { text.to_owned() } else { escape(text) };
+        let (within, between) = (delimiter(within), delimiter(between));
+        let one = |value: &Argument| escape(&value.to_text());
         let parts = match value {
-            Value::Array(items) => items.iter().map(one).collect(),
-            Value::Object(map) => map.iter().map(|(key, value)| escape(key) + within + &one(value)).collect(),
+            Argument::Array(items) => items.iter().map(one).collect(),
+            Argument::Object(map) => {
+                map.iter().map(|(key, value)| escape(key) + &within + &one(value)).collect()
+            }
             value => vec![one(value)],
         };
-        parts.join(between)
+        parts.join(&between)
     }
 
     /// Adds the value's fields: keys as they are, values encoded.
-    pub fn pairs(self, key: &str, value: &Value, out: &mut Vec<(String, String)>) -> Result<(), Reason> {
-        if key.len() > KEY_BYTES_MAX {
-            return Err("use keys of at most 256 bytes");
-        }
+    pub fn pairs(self, key: &str, value: &Argument, out: &mut Vec<(String, String)>) -> Result<(), Reason> {
+        check_field(key, 0)?;
         match (self, value) {
-            (_, Value::Null) => {}
-            (Self::Exploded, Value::Array(items)) => {
-                out.extend(items.iter().map(|item| (key.to_owned(), escape(&scalar(item)))))
+            (_, Argument::Null) => {}
+            (Self::Exploded, Argument::Array(items)) => {
+                for item in items {
+                    check_field(key, out.len())?;
+                    out.push((key.to_owned(), escape(&item.to_text())));
+                }
             }
-            (Self::Exploded, Value::Object(map)) => {
+            (Self::Exploded, Argument::Object(map)) => {
                 for (key, value) in map {
-                    let style = if value.is_object() { Self::Deep } else { self };
+                    let style = if value.members().is_some() { Self::Deep } else { self };
                     style.pairs(key, value, out)?;
                 }
             }
-            (Self::Deep, Value::Array(items)) => {
+            (Self::Deep, Argument::Array(items)) => {
                 for (index, item) in items.iter().enumerate() {
                     self.pairs(&format!("{key}[{index}]"), item, out)?;
                 }
             }
-            (Self::Deep, Value::Object(map)) => {
+            (Self::Deep, Argument::Object(map)) => {
                 for (inner, value) in map {
                     self.pairs(&format!("{key}[{inner}]"), value, out)?;
                 }
             }
-            _ => out.push((key.to_owned(), self.joined(value, escape))),
+            _ => {
+                check_field(key, out.len())?;
+                out.push((key.to_owned(), self.joined(value, escape)));
+            }
         }
         Ok(())
     }
 }
 
-fn scalar(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+/// Checks that a field with this key may be added to `count` others.
+pub(crate) fn check_field(key: &str, count: usize) -> Result<(), Reason> {
+    if key.len() > KEY_BYTES_MAX {
+        return Err("use keys of at most 256 bytes");
+    }
+    if count >= FIELDS_MAX { Err("send at most 100,000 fields") } else { Ok(()) }
 }
 
 pub(crate) fn field((key, value): &(String, String)) -> String {

@@ -3,10 +3,10 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use http::header::{CONTENT_TYPE, USER_AGENT};
+use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue, Request, StatusCode};
-use only1mcp_openapi::{Api, DOCUMENT_BYTES_MAX, result};
-use serde_json::{Value, json};
+use only1mcp_openapi::{Api, DOCUMENT_BYTES_MAX, Response};
+use serde_json::json;
 use tokio::time::{Duration, Instant};
 
 use crate::json::{Line, Message, RawObject, raw, tool_text};
@@ -107,14 +107,10 @@ impl ApiLink {
         headers: HeaderMap,
     ) -> Result<Message, UpstreamError> {
         let (wire, tool) = (&self.0, params.text("name").unwrap_or_default());
-        let arguments = serde_json::from_str::<Value>(params.source("arguments").unwrap_or("{}"))
-            .map_err(|error| error.to_string());
-        let built = arguments.and_then(|given| {
-            api.request(&wire.uri.to_string(), &tool, &given).map_err(|error| error.to_string())
-        });
+        let built = api.request(&wire.uri.to_string(), &tool, params.source("arguments").unwrap_or("{}"));
         let mut request = match built {
             Ok(request) => request.map(Line::from),
-            Err(why) => return Ok(Message::with_result(tool_text(&why, true))),
+            Err(why) => return Ok(Message::with_result(tool_text(&why.to_string(), true))),
         };
         request.headers_mut().insert(USER_AGENT, HeaderValue::from_static("only1mcp"));
         request.headers_mut().extend(headers);
@@ -125,16 +121,9 @@ impl ApiLink {
         if status == StatusCode::UNAUTHORIZED {
             return Err(status_error(&response));
         }
-        let kind = response
-            .headers()
-            .get(CONTENT_TYPE)
-            .and_then(|kind| kind.to_str().ok())
-            .unwrap_or_default()
-            .to_owned();
-        Ok(Message::with_result(raw(&result(
-            status,
-            &kind,
-            &whole_body(response, wire.message_bytes_max).await?,
-        ))))
+        let (headers, body_bytes_max) = (response.headers().clone(), wire.message_bytes_max);
+        let body = whole_body(response, body_bytes_max).await?;
+        let response = Response { status, headers: &headers, body: &body, body_bytes_max };
+        Ok(Message::with_result(api.result(&tool, response, &wire.secrets)))
     }
 }

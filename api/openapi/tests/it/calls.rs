@@ -1,4 +1,4 @@
-//! What a call sends, what it cannot send, and what comes back.
+//! What a call sends, and what it cannot send.
 
 use super::*;
 
@@ -26,13 +26,13 @@ fn a_path_stays_its_own() {
     let get = json!({"get": {}});
     let api = read(json!({"/u/{id}": get, "/u/me/": get, "/u/{id}:wipe": get}), json!({})).unwrap();
     let call = |id| url(&api, "get_u_id", json!({"id": id}));
-    for id in ["", " ", ".", "..", "..;", "%2e%2e", "a/b", "a\\b", "me", "ME", "me;a", "1:wipe"] {
+    for id in ["", " ", ".", "..", "..;", "%2e%2e", "a\\b", "me", "ME", "me;a", "1:wipe"] {
         assert!(call(id).is_err(), "{id}");
     }
     assert_eq!(call("a?#").unwrap(), "http://api.test/v1/u/a%3F%23?v=2");
     assert_eq!(url(&api, "get_u_me", Value::Null).unwrap(), "http://api.test/v1/u/me/?v=2");
     assert!(url(&api, "get_u_id_wipe", json!({"id": 1})).is_ok());
-    for path in ["a", "//a", "/../a", "/%2E%2e", "/a?b", "/a#b", "/{a", "/a%2Fb"] {
+    for path in ["a", "//a", "/../a", "/%2E%2e", "/{a", "/a%2Fb"] {
         assert_eq!(read(json!({path: get}), json!({})).unwrap().left_out().len(), 1, "{path}");
     }
 }
@@ -53,7 +53,8 @@ fn what_the_gateway_sets_is_no_argument() {
         assert!(url(&with("query", "q"), "post_a", json!({"q": {key: 1}})).is_err());
     }
     assert!(url(&with("query", "v"), "post_a", json!({"v": 3})).unwrap().ends_with("?v=2"));
-    let header = |value| with("header", "h").request("http://api.test", "post_a", &json!({"h": value}));
+    let header =
+        |value| with("header", "h").request("http://api.test", "post_a", &json!({"h": value}).to_string());
     assert_eq!(header(json!(["a b", 1])).unwrap().headers()["h"], "a b,1");
     assert!(header(json!("a\r\nb")).is_err());
 }
@@ -66,7 +67,7 @@ fn bodies_are_written() {
         ("text/plain", json!("a"), "a"),
     ] {
         let api = one(json!({"requestBody": {"required": true, "content": {"image/png": {}, media: {}}}}));
-        let request = api.request("http://api.test", "post_a", &json!({"body": body})).unwrap();
+        let request = api.request("http://api.test", "post_a", &json!({"body": body}).to_string()).unwrap();
         assert_eq!(request.body(), sent.as_bytes());
         assert_eq!(request.headers()["content-type"], media);
         assert!(url(&api, "post_a", json!({"body": {"_method": "DELETE"}})).is_err());
@@ -76,15 +77,23 @@ fn bodies_are_written() {
 }
 
 #[test]
-fn responses_become_results() {
-    let result =
-        |status: u16, media, body: &[u8]| only1mcp_openapi::result(status.try_into().unwrap(), media, body);
-    assert_eq!(result(200, "Application/JSON; charset=utf-8", b"{}")["structuredContent"], json!({}));
-    assert!(result(200, "application/json", b"[]").get("structuredContent").is_none());
-    assert_eq!(result(204, "", b"")["content"][0]["text"], "HTTP 204 No Content");
-    assert_eq!(result(404, "", b"no")["content"][0]["text"], "HTTP 404 Not Found\nno");
-    assert_eq!(result(302, "", b"")["isError"], true);
-    for (media, kind) in [("image/png", "image"), ("audio/wav", "audio"), ("", "resource")] {
-        assert_eq!(result(200, media, b"\xff")["content"][0]["type"], kind);
-    }
+fn numbers_keep_their_digits() {
+    let mut operation = taking(json!({}));
+    operation["parameters"] = json!([{"in": "query", "name": "q"}]);
+    let arguments = r#"{"q": 123456789012345678901234567890, "body": {"a": 1, "b": [0.10000000000000000001], "a": "\"é"}}"#;
+    let request = one(operation).request("http://api.test", "post_a", arguments).unwrap();
+    assert_eq!(request.uri().query(), Some("q=123456789012345678901234567890"));
+    assert_eq!(request.body(), r#"{"a":"\"é","b":[0.10000000000000000001]}"#.as_bytes());
+}
+
+#[test]
+fn an_operation_of_another_server_says_so() {
+    let paths = json!({"/a": {"post": {"servers": [{"url": "http://upload.test/"}]}}});
+    let document = json!({"openapi": "3.0.0", "servers": [{"url": "http://api.test"}], "paths": paths});
+    let api = Api::read(document.to_string().as_bytes()).unwrap();
+    let host =
+        |base| api.request(base, "post_a", "{}").map(|request| request.uri().host().unwrap().to_owned());
+    assert_eq!(host("http://api.test/"), Err(CallError::OtherServer("http://upload.test".into())));
+    assert_eq!(host("http://upload.test").unwrap(), "upload.test");
+    assert_eq!(host("http://proxy.test").unwrap(), "proxy.test");
 }

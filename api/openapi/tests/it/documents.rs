@@ -10,7 +10,7 @@ fn yaml_is_read_as_windows_writes_it() {
     assert_eq!(tools[0]["description"], "S");
     assert_eq!(tools[0]["annotations"]["readOnlyHint"], true);
     assert!(tools[0]["annotations"]["only1mcp/operation"].as_str().unwrap().starts_with("GET /"));
-    assert_eq!(Api::read(b"swagger: '2.0'").unwrap_err(), DocumentError::Swagger);
+    assert_eq!(Api::read(b"swagger: '1.2'").unwrap_err(), DocumentError::Version);
     assert_eq!(Api::read(b"<html>").unwrap_err(), DocumentError::Version);
 }
 
@@ -41,4 +41,39 @@ fn schemas_stand_alone() {
     assert_eq!(a["properties"]["next"]["$ref"], "#/$defs/A");
     assert_eq!(a["properties"]["size"], json!({"type": ["number", "null"], "exclusiveMinimum": 1}));
     assert!(one(taking(json!({"$ref": "other.yaml#/A"}))).left_out()[0].contains("bundle"));
+}
+
+#[test]
+fn symbols_in_argument_names_are_spelled_out() {
+    // The name in the document, the listed argument, and the basic name that is accepted too.
+    let names = [
+        ("Date", "Date", "Date"),
+        ("Date<", "Date_before", "query_Date"),
+        ("Date>", "Date_after", "query_Date_2"),
+        ("size>=", "size_gte", "size"),
+        ("size<", "size_lt", "query_size"),
+        ("ids", "ids", "ids"),
+        ("ids[]", "ids_list", "query_ids"),
+        ("tags[]", "tags", "tags"),
+        ("$top", "top", "top"),
+    ];
+    let api = one(json!({"parameters": names.map(|(name, ..)| json!({"in": "query", "name": name}))}));
+    let tools = api.tools();
+    let listed = tools[0]["inputSchema"]["properties"].as_object().unwrap();
+    assert!(listed.keys().eq(names.map(|(_, argument, _)| argument)), "{listed:?}");
+    for (_, argument, basic) in names {
+        let sent = url(&api, "post_a", json!({argument: 1})).unwrap();
+        assert_eq!(url(&api, "post_a", json!({basic: 1})).unwrap(), sent);
+    }
+    assert!(url(&api, "post_a", json!({"Date_after": 1})).unwrap().ends_with("&Date%3E=1"));
+    assert!(url(&api, "post_a", json!({"Date_after": 1, "query_Date_2": 2})).is_err());
+}
+
+#[test]
+fn openapi_3_2_adds_methods() {
+    let item = json!({"query": {}, "additionalOperations": {"COPY": {}, "CONNECT": {}}});
+    let api = Api::read(json!({"openapi": "3.2.0", "paths": {"/a": item}}).to_string().as_bytes()).unwrap();
+    assert_eq!(api.request("http://api.test", "query_a", "{}").unwrap().method(), "QUERY");
+    assert_eq!(api.request("http://api.test", "copy_a", "{}").unwrap().method(), "COPY");
+    assert!(api.left_out()[0].starts_with("CONNECT /a: "));
 }

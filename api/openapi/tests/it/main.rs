@@ -1,9 +1,14 @@
 //! Tests of documents, calls and results through the public interface. Nothing is sent.
 #![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "tests may fail loudly")]
 
+mod bodies;
 mod bounds;
 mod calls;
 mod documents;
+mod paths;
+mod responses;
+mod swagger;
+mod yaml;
 
 use only1mcp_openapi::{Api, CallError, DocumentError};
 use serde_json::{Value, json};
@@ -23,6 +28,11 @@ fn taking(schema: Value) -> Value {
     json!({"requestBody": {"required": true, "content": {"application/json": {"schema": schema}}}})
 }
 
+#[track_caller]
+fn edge(most: usize, fits: impl Fn(usize) -> bool) {
+    assert_eq!((fits(most), fits(most + 1)), (true, false));
+}
+
 fn url(api: &Api, tool: &str, arguments: Value) -> Result<String, CallError> {
-    Ok(api.request("http://api.test/v1/?v=2", tool, &arguments)?.uri().to_string())
+    Ok(api.request("http://api.test/v1/?v=2", tool, &arguments.to_string())?.uri().to_string())
 }
