@@ -22,6 +22,8 @@ pub(crate) struct Body {
     kind: Kind,
     styles: BTreeMap<String, Style>,
     multipart: Multipart,
+    /// The fields of a JSON or form body that has a multipart alternative for files.
+    own_fields: Multipart,
 }
 
 /// In order of preference.
@@ -49,6 +51,7 @@ impl Body {
         }
         members(content).try_for_each(|(media, _)| schemas.spend(media.len()))?;
         let resolved = |value| follow(root, value).unwrap_or(value);
+        let alternative = members(content).find(|(media, _)| essence(media) == MULTIPART);
         let (kind, media, content) = members(content)
             .map(|(media, content)| (media, resolved(content)))
             .filter_map(|(media, content)| {
@@ -72,21 +75,34 @@ impl Body {
             multipart = Multipart::read(content, schemas)?;
             schemas.accept_files();
         }
-        let schema = match at(content, "schema") {
+        let mut schema = match at(content, "schema") {
             schema if kind == Kind::Binary => file::schema(resolved(schema)),
             schema if kind == Kind::Text && text(schema, "type") != "string" => {
                 json!({"type": "string", "contentMediaType": media})
             }
             schema => schemas.convert(schema, 0)?,
         };
+        let mut own_fields = Multipart::default();
+        if let (Kind::Json | Kind::Form, Some((_, alternative))) = (kind, alternative)
+            && let Some(with_files) =
+                Multipart::read(resolved(alternative), schemas).ok().filter(Multipart::has_files)
+        {
+            (multipart, own_fields) = (with_files, Multipart::read(content, schemas)?);
+            schemas.accept_files();
+            let upload = schemas.convert(at(resolved(alternative), "schema"), 0)?;
+            if upload != schema {
+                schema = json!({"anyOf": [schema, upload]});
+            }
+        }
         let content_type = media.parse().map_err(|_| "its body's media type is not valid")?;
         let required = at(declared, "required") == true;
-        Ok(Some((Self { content_type, required, kind, styles, multipart }, schema)))
+        Ok(Some((Self { content_type, required, kind, styles, multipart, own_fields }, schema)))
     }
 
     /// The `Content-Type` and the body.
     pub fn write(&self, value: &Argument) -> Result<(HeaderValue, Vec<u8>), Reason> {
         let bytes = match self.kind {
+            _ if self.multipart.is_needed_for(value, &self.own_fields) => return self.multipart.write(value),
             Kind::Json if value.get("_method").is_some() => return Err(OVERRIDES_METHOD),
             Kind::Json => value.to_string().into(),
             Kind::Text | Kind::OtherText => value.as_str().ok_or("give a string")?.into(),

@@ -55,6 +55,22 @@ impl Multipart {
         Ok(Self(fields))
     }
 
+    pub fn has_files(&self) -> bool {
+        self.0.values().any(|field| field.is_file)
+    }
+
+    /// Whether the value holds a file that a body with the fields of `other` cannot carry.
+    pub fn is_needed_for(&self, value: &Argument, other: &Multipart) -> bool {
+        let holds_file = |name: &str, value: &Argument| match value {
+            Argument::String(_) => !other.0.contains_key(name),
+            _ => value.get("base64").or(value.get("text")).is_some(),
+        };
+        self.0.iter().filter(|(_, field)| field.is_file).any(|(name, _)| match value.get(name) {
+            Some(Argument::Array(items)) => items.iter().any(|item| holds_file(name, item)),
+            one => one.is_some_and(|one| holds_file(name, one)),
+        })
+    }
+
     /// The `Content-Type` and the body.
     pub fn write(&self, value: &Argument) -> Result<(HeaderValue, Vec<u8>), Reason> {
         let (mut parts, undeclared) = (Vec::new(), Field::default());

@@ -90,3 +90,21 @@ fn other_bodies_are_sent_as_their_type_says() {
         assert!(send(octets, binary.clone(), json!({"text": text, "content_type": media})).is_err());
     }
 }
+
+#[test]
+fn a_file_selects_the_multipart_alternative() {
+    let file = json!({"format": "binary"});
+    let json = json!({"schema": {"properties": {"image": {"type": "string"}}}});
+    let multipart = json!({"schema": {"properties": {"image": file, "mask": file}}});
+    let api = one(
+        json!({"requestBody": {"content": {"multipart/form-data": multipart, "application/json": json}}}),
+    );
+    for (body, media) in [
+        (json!({"image": "name"}), "application/json"),
+        (json!({"image": [{"base64": "AP8="}]}), "multipart/form-data"),
+        (json!({"mask": "AP8="}), "multipart/form-data"),
+    ] {
+        let request = api.request("http://api.test", "post_a", &json!({"body": body}).to_string()).unwrap();
+        assert!(request.headers()["content-type"].to_str().unwrap().starts_with(media), "{body}");
+    }
+}
