@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::encryption::decrypt_children;
 use crate::error::{SamlError, refused};
+use crate::key::ServiceKey;
 use crate::service::is_name;
 use crate::xml::{Node, at};
 
@@ -11,8 +13,9 @@ const TRANSIENT: &str = "urn:oasis:names:tc:SAML:2.0:nameid-format:transient";
 /// What the provider has signed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Assertion {
+    /// Empty if the assertion has no `NameID`.
     pub name_id: String,
-    /// Whether `name_id` is another at each login, so that nobody can be known again by it.
+    /// Whether `name_id` is missing or changes with each login, so that it cannot identify a person.
     pub is_transient: bool,
     /// By `Name`, and by `FriendlyName` where that is no attribute's `Name`. Empty values are left out.
     pub attributes: BTreeMap<String, Vec<String>>,
@@ -21,9 +24,18 @@ pub struct Assertion {
 }
 
 impl Assertion {
-    pub(crate) fn read(assertion: &Node) -> Result<Self, SamlError> {
+    pub(crate) fn read(mut assertion: Node, key: Option<&ServiceKey>) -> Result<Self, SamlError> {
+        for child in &mut assertion.children {
+            match child.local_name.as_str() {
+                "Subject" => decrypt_children(child, "EncryptedID", "NameID", key)?,
+                "AttributeStatement" => decrypt_children(child, "EncryptedAttribute", "Attribute", key)?,
+                _ => {}
+            }
+        }
+        let assertion = &assertion;
         let name = match at(assertion, &["Subject", "NameID"]).as_slice() {
-            [name] if is_name(&name.text) => *name,
+            [] => None,
+            [name] if is_name(&name.text) && name.children.is_empty() => Some(*name),
             _ => return Err(refused("the assertion has no usable NameID")),
         };
         if at(assertion, &["AuthnStatement"]).is_empty() {
@@ -33,8 +45,8 @@ impl Assertion {
         let mut attributes = attributes_by(assertion, "FriendlyName");
         attributes.extend(attributes_by(assertion, "Name"));
         Ok(Self {
-            name_id: name.text.clone(),
-            is_transient: name.attr("Format") == Some(TRANSIENT),
+            name_id: name.map(|name| name.text.clone()).unwrap_or_default(),
+            is_transient: name.is_none_or(|name| name.attr("Format") == Some(TRANSIENT)),
             attributes,
             context: contexts.first().map(|context| context.text.trim().to_owned()).unwrap_or_default(),
         })

@@ -1,20 +1,36 @@
-//! The gateway's side of a login by SAML 2.0: a request that goes out by redirect, and a response that is posted back.
+//! The service provider's side of SAML 2.0 single sign-on: metadata, login requests, and response verification.
 //!
-//! It has no state, no clock and no I/O, and takes no response that it did not ask for. The caller makes up the id of a
-//! request and lets it be used once: that is what stops replays. Start reading at [`IdentityProvider::verify`].
+//! It has no state, no clock and no I/O. The caller prevents replays: it lets each request ID be answered once, and
+//! accepts each ID of an unsolicited assertion once. Start reading at [`IdentityProvider::verify`].
 //! Source: OASIS, "Profiles for SAML 2.0", section 4.1.
 
 mod assertion;
+mod certificate;
+mod cipher;
+mod conditions;
+mod encryption;
+mod envelope;
 mod error;
+mod key;
+mod namespaces;
+mod problems;
 mod provider;
 mod request;
 mod response;
 mod service;
 mod shape;
+mod signature;
+mod status;
+mod time;
 mod xml;
 
 pub use assertion::Assertion;
+pub use envelope::RESPONSE_BYTES_MAX;
 pub use error::SamlError;
-pub use provider::IdentityProvider;
-pub use response::RESPONSE_BYTES_MAX;
+pub use key::ServiceKey;
+pub use problems::Problems;
+pub use provider::{IdentityProvider, reduce_metadata};
+pub use request::LoginRequest;
+pub use response::{UNSOLICITED_AGE_MS_MAX, Unsolicited};
 pub use service::Service;
+pub use status::Status;

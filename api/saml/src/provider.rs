@@ -2,37 +2,57 @@
 //! it is not looked at.
 
 use jiff::Timestamp;
-use saml_rs::binding::{base64_encode, xml_escape};
-use saml_rs::{EntityId, IdpDescriptor, MetadataTrustPolicy};
-use url::{Host, Url};
-use x509_parser::public_key::PublicKey;
+use saml_rs::binding::xml_escape;
+use url::Url;
 
+use crate::certificate::Certificate;
 use crate::error::{SamlError, unusable};
-use crate::service::{is_name, web_address};
+use crate::namespaces::PROTOCOL;
+use crate::service::{POST, REDIRECT, is_name, web_address};
+use crate::time;
 use crate::xml::{self, Node, at};
 
-const REDIRECT: &str = "urn:oasis:names:tc:SAML:2.0:bindings:HTTP-Redirect";
-/// Each is tried on every response.
+/// Each is tried on an invalid response.
 const CERTIFICATES_MAX: usize = 16;
-const MODULUS_BYTES_MIN: usize = 2048 / 8;
 
 /// A company's provider, as its metadata describes it.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IdentityProvider {
-    pub(crate) descriptor: IdpDescriptor,
+    entity_id: String,
+    /// `REDIRECT` or `POST`.
+    pub(crate) binding: &'static str,
     /// As the metadata spells it, for providers that compare `Destination` by the letter.
     pub(crate) destination: String,
     pub(crate) sign_on: Url,
-    certificates: Vec<Certificate>,
-    valid_until: Option<Timestamp>,
-    wants_signed_requests: bool,
+    pub(crate) certificates: Vec<Certificate>,
+    pub(crate) valid_until: Option<Timestamp>,
+    pub(crate) wants_signed_requests: bool,
 }
 
-#[derive(Debug, Clone)]
-struct Certificate {
-    der: Vec<u8>,
-    from: Timestamp,
-    until: Timestamp,
+/// Returns metadata with only what a login needs. It parses to the same provider, and reduces to itself.
+pub fn reduce_metadata(metadata_xml: &str) -> Result<String, SamlError> {
+    let IdentityProvider {
+        entity_id,
+        binding,
+        destination,
+        sign_on: _,
+        certificates,
+        valid_until,
+        wants_signed_requests,
+    } = IdentityProvider::parse(metadata_xml)?;
+    let valid_until = valid_until.map(|until| format!(" validUntil=\"{until}\"")).unwrap_or_default();
+    let key = |certificate: &Certificate| {
+        format!("<KeyDescriptor use=\"signing\">{}</KeyDescriptor>", certificate.key_info())
+    };
+    Ok(format!(
+        "<EntityDescriptor xmlns=\"urn:oasis:names:tc:SAML:2.0:metadata\" entityID=\"{}\"{valid_until}>\
+         <IDPSSODescriptor protocolSupportEnumeration=\"{PROTOCOL}\" \
+         WantAuthnRequestsSigned=\"{wants_signed_requests}\">\
+         {}<SingleSignOnService Binding=\"{binding}\" Location=\"{}\"/></IDPSSODescriptor></EntityDescriptor>",
+        xml_escape(&entity_id),
+        certificates.iter().map(key).collect::<String>(),
+        xml_escape(&destination),
+    ))
 }
 
 impl IdentityProvider {
@@ -45,78 +65,67 @@ impl IdentityProvider {
             .attr("entityID")
             .filter(|id| is_name(id))
             .ok_or_else(|| unusable("its metadata has no entity id"))?;
-        let destination = at(role, &["SingleSignOnService"])
-            .into_iter()
-            .find(|service| service.attr("Binding") == Some(REDIRECT))
-            .and_then(|service| service.attr("Location"))
-            .ok_or_else(|| unusable("its metadata has no sign-on address with the binding HTTP-Redirect"))?;
-        let certificates = certificates(role)?;
+        let (binding, destination, sign_on) = sign_on(role)?;
         Ok(Self {
-            sign_on: web_address(destination)
-                .ok_or_else(|| unusable("its sign-on address is no web address"))?,
-            descriptor: descriptor(id, destination, &certificates).map_err(unusable)?,
+            entity_id: id.to_owned(),
+            binding,
             destination: destination.to_owned(),
-            certificates,
+            sign_on,
+            certificates: certificates(role)?,
             valid_until: [&root, entity, role]
                 .iter()
-                .filter_map(|node| node.attr("validUntil")?.parse().ok())
+                .filter_map(|node| time::parse_ms(node.attr("validUntil")?)?.try_into().ok())
+                .filter_map(|ms| Timestamp::from_millisecond(ms).ok())
                 .min(),
-            wants_signed_requests: matches!(role.attr("WantAuthnRequestsSigned"), Some("true" | "1")),
+            wants_signed_requests: matches!(
+                role.attr("WantAuthnRequestsSigned").map(str::trim),
+                Some("true" | "1")
+            ),
         })
     }
 
     /// The issuer of its assertions.
     pub fn entity_id(&self) -> &str {
-        self.descriptor.entity_id().as_str()
+        &self.entity_id
     }
-
-    /// What an administrator should look at. None of it makes `verify` refuse: a certificate only carries a key here.
-    pub fn problems(&self, now_ms: u64) -> Vec<String> {
-        let now = instant(now_ms).unwrap_or(Timestamp::MAX);
-        let mut found = Vec::new();
-        for Certificate { from, until, .. } in &self.certificates {
-            if now > *until {
-                found.push(format!("a signing certificate expired at {until}"));
-            } else if now < *from {
-                found.push(format!("a signing certificate is not valid before {from}"));
-            }
-        }
-        if let Some(until) = self.valid_until.filter(|until| now >= *until) {
-            found.push(format!("its metadata was valid until {until}"));
-        }
-        if self.wants_signed_requests {
-            found.push(
-                "it wants signed requests, and ours are not: see that it takes them from this service"
-                    .to_owned(),
-            );
-        }
-        let is_local = match self.sign_on.host() {
-            Some(Host::Ipv4(address)) => address.is_loopback(),
-            Some(Host::Ipv6(address)) => address.is_loopback(),
-            host => host == Some(Host::Domain("localhost")),
-        };
-        if self.sign_on.scheme() != "https" && !is_local {
-            found.push("its sign-on address is not https, so passwords travel in the clear".to_owned());
-        }
-        found
-    }
-}
-
-pub(crate) fn instant(ms: u64) -> Result<Timestamp, SamlError> {
-    let instant = i64::try_from(ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    instant.ok_or_else(|| unusable("this node's clock is out of range"))
 }
 
 /// Returns the entity and its role as a provider.
 fn only_provider(root: &Node) -> Result<(&Node, &Node), SamlError> {
-    let mut found = xml::anywhere(root, "EntityDescriptor")
+    let mut found: Vec<_> = xml::anywhere(root, "EntityDescriptor")
         .into_iter()
-        .flat_map(|entity| at(entity, &["IDPSSODescriptor"]).into_iter().map(move |role| (entity, role)));
-    match (found.next(), found.next()) {
-        (Some(only), None) => Ok(only),
-        (Some(_), Some(_)) => Err(unusable("its metadata describes several identity providers")),
-        (None, _) => Err(unusable("its metadata describes no identity provider")),
+        .flat_map(|entity| at(entity, &["IDPSSODescriptor"]).into_iter().map(move |role| (entity, role)))
+        .collect();
+    if found.len() > 1 {
+        // SAML 1.1 can have a role of its own.
+        found.retain(|(_, role)| {
+            role.attr("protocolSupportEnumeration").is_none_or(|all| all.contains(PROTOCOL))
+        });
     }
+    match found.as_slice() {
+        [only] => Ok(*only),
+        [] => Err(unusable("its metadata describes no identity provider")),
+        _ => Err(unusable("its metadata describes several identity providers")),
+    }
+}
+
+/// Returns binding, location and parsed location of the first usable endpoint. A redirect is preferred to a form.
+fn sign_on(role: &Node) -> Result<(&'static str, &str, Url), SamlError> {
+    let mut endpoints = Vec::new();
+    for binding in [REDIRECT, POST] {
+        let services = at(role, &["SingleSignOnService"]).into_iter();
+        let matching = services.filter(|service| service.attr("Binding").map(str::trim) == Some(binding));
+        endpoints.extend(matching.filter_map(|service| Some((binding, service.attr("Location")?.trim()))));
+    }
+    if endpoints.is_empty() {
+        return Err(unusable(
+            "its metadata has no sign-on address with the binding HTTP-Redirect or HTTP-POST",
+        ));
+    }
+    endpoints
+        .into_iter()
+        .find_map(|(binding, location)| Some((binding, location, web_address(location)?)))
+        .ok_or_else(|| unusable("its sign-on address is no web address"))
 }
 
 /// The certificates whose keys may sign assertions. A key without `use` is for everything.
@@ -125,50 +134,15 @@ fn certificates(role: &Node) -> Result<Vec<Certificate>, SamlError> {
         .into_iter()
         .filter(|key| matches!(key.attr("use"), None | Some("signing")))
         // What follows the first is the chain of its authorities.
-        .filter_map(|key| certificate(&at(key, &["KeyInfo", "X509Data", "X509Certificate"]).first()?.text))
+        .filter_map(|key| xml::decoded(&at(key, &["KeyInfo", "X509Data", "X509Certificate"]).first()?.text))
+        .filter_map(|der| Certificate::parse(&der))
         .collect();
     match found.len() {
-        0 => Err(unusable("its metadata has no signing certificate with an RSA key of 2048 bits or more")),
+        0 => Err(unusable(
+            "its metadata has no signing certificate with an RSA key of 2048 bits or more, or an ECDSA key on P-256, \
+             P-384 or P-521",
+        )),
         1..=CERTIFICATES_MAX => Ok(found),
         _ => Err(unusable(format!("its metadata has more than {CERTIFICATES_MAX} signing certificates"))),
     }
-}
-
-fn certificate(base64: &str) -> Option<Certificate> {
-    let der = xml::decoded(base64)?;
-    let (_, read) = x509_parser::parse_x509_certificate(&der).ok()?;
-    let Ok(PublicKey::RSA(key)) = read.public_key().parsed() else { return None };
-    let is_strong = key.modulus.len() >= MODULUS_BYTES_MIN;
-    let from = Timestamp::from_second(read.validity().not_before.timestamp()).ok()?;
-    // The date that stands for "never" is a day later than the last `Timestamp`.
-    let until = Timestamp::from_second(read.validity().not_after.timestamp()).unwrap_or(Timestamp::MAX);
-    is_strong.then(|| Certificate { der: der.clone(), from, until })
-}
-
-/// Tells the library of these keys alone. From the whole document it would take those of the entity's other roles too.
-fn descriptor(
-    id: &str,
-    sign_on: &str,
-    certificates: &[Certificate],
-) -> Result<IdpDescriptor, saml_rs::SamlError> {
-    let key = |certificate: &Certificate| {
-        format!(
-            r#"<KeyDescriptor use="signing"><KeyInfo xmlns="http://www.w3.org/2000/09/xmldsig#">
-            <X509Data><X509Certificate>{}</X509Certificate></X509Data></KeyInfo></KeyDescriptor>"#,
-            base64_encode(&certificate.der)
-        )
-    };
-    let xml = format!(
-        r#"<EntityDescriptor xmlns="urn:oasis:names:tc:SAML:2.0:metadata" entityID="{}">
-        <IDPSSODescriptor protocolSupportEnumeration="urn:oasis:names:tc:SAML:2.0:protocol">{}
-        <SingleSignOnService Binding="{REDIRECT}" Location="{}"/></IDPSSODescriptor></EntityDescriptor>"#,
-        xml_escape(id),
-        certificates.iter().map(key).collect::<String>(),
-        xml_escape(sign_on)
-    );
-    IdpDescriptor::from_metadata_xml_for(
-        EntityId::try_new(id)?,
-        &xml,
-        MetadataTrustPolicy::UnsignedForCompatibility,
-    )
 }

@@ -1,14 +1,13 @@
-//! The gateway as a provider knows it, and how strictly it judges.
+//! The gateway as a provider knows it.
 
 use saml_rs::binding::xml_escape;
-use saml_rs::{
-    AcsEndpoint, AudienceValidationPolicy, EntityId, Saml, Sp, SpConfig, SpValidationPolicy,
-    XmlSignatureProfile,
-};
 use url::Url;
 
+use crate::cipher::advertised_algorithms;
 use crate::error::{SamlError, unusable};
+use crate::key::ServiceKey;
 
+pub(crate) const REDIRECT: &str = "urn:oasis:names:tc:SAML:2.0:bindings:HTTP-Redirect";
 pub(crate) const POST: &str = "urn:oasis:names:tc:SAML:2.0:bindings:HTTP-POST";
 /// Source: SAML 2.0 Core, section 8.3.6.
 const NAME_BYTES_MAX: usize = 1024;
@@ -20,17 +19,20 @@ pub struct Service<'a> {
     pub entity_id: &'a str,
     /// Where browsers post responses.
     pub consumer_url: &'a str,
+    /// Decrypts assertions and signs requests.
+    pub key: Option<&'a ServiceKey>,
 }
 
 impl Service<'_> {
-    /// The document that an administrator gives to the provider. It has no key, so providers do not encrypt.
+    /// The document that an administrator gives to the provider. Without a key, providers do not encrypt.
     pub fn metadata(&self) -> Result<String, SamlError> {
         self.check()?;
         let (id, consumer) = (xml_escape(self.entity_id), xml_escape(self.consumer_url));
+        let keys = self.key.map(key_descriptors).unwrap_or_default();
         Ok(format!(
             r#"<EntityDescriptor xmlns="urn:oasis:names:tc:SAML:2.0:metadata" entityID="{id}">
   <SPSSODescriptor protocolSupportEnumeration="urn:oasis:names:tc:SAML:2.0:protocol"
-      AuthnRequestsSigned="false" WantAssertionsSigned="true">
+      AuthnRequestsSigned="false" WantAssertionsSigned="true">{keys}
     <NameIDFormat>urn:oasis:names:tc:SAML:2.0:nameid-format:persistent</NameIDFormat>
     <AssertionConsumerService index="0" Binding="{POST}" Location="{consumer}"/>
   </SPSSODescriptor>
@@ -49,16 +51,18 @@ impl Service<'_> {
             .map(drop)
             .ok_or_else(|| unusable("the consumer's address is no web address"))
     }
+}
 
-    pub(crate) fn verifier(&self) -> Result<Saml<Sp>, saml_rs::SamlError> {
-        let policy = SpValidationPolicy {
-            xml_signatures: XmlSignatureProfile::StrictRsaSha2,
-            audience: AudienceValidationPolicy::Validate,
-            ..SpValidationPolicy::recommended()
-        };
-        let config = SpConfig::builder(EntityId::try_new(self.entity_id)?);
-        Saml::sp(config.acs_endpoint(AcsEndpoint::post(self.consumer_url)?).validation(policy).build()?)
-    }
+fn key_descriptors(key: &ServiceKey) -> String {
+    let info = key.certificate.key_info();
+    let method = |algorithm| format!("\n      <EncryptionMethod Algorithm=\"{algorithm}\"/>");
+    let methods: String = advertised_algorithms().map(method).collect();
+    format!(
+        r#"
+    <KeyDescriptor use="signing">{info}</KeyDescriptor>
+    <KeyDescriptor use="encryption">{info}{methods}
+    </KeyDescriptor>"#
+    )
 }
 
 pub(crate) fn is_name(text: &str) -> bool {

@@ -24,6 +24,14 @@ pub(crate) fn at<'n>(node: &'n Node, path: &[&str]) -> Vec<&'n Node> {
     })
 }
 
+/// The element that a path of children leads to, if there is exactly one.
+pub(crate) fn only<'n>(node: &'n Node, path: &[&str]) -> Option<&'n Node> {
+    match at(node, path).as_slice() {
+        [only] => Some(only),
+        _ => None,
+    }
+}
+
 /// The elements of this name at any depth, `node` included.
 pub(crate) fn anywhere<'n>(node: &'n Node, name: &str) -> Vec<&'n Node> {
     let below = node.children.iter().flat_map(|child| anywhere(child, name));

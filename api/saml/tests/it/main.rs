@@ -1,4 +1,4 @@
-//! Tests with pysaml2 as the provider.
+//! Tests with pysaml2 and xmlsec1 as the provider.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -7,9 +7,14 @@
     reason = "tests may fail loudly"
 )]
 
+mod conditions;
+mod encryption;
 mod metadata;
 mod peer;
+mod requests;
 mod responses;
+mod signatures;
+mod xmlsec;
 
 /// One provider serves all, because starting it takes longer than they do.
 #[test]

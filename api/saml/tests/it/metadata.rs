@@ -1,8 +1,8 @@
 //! Metadata in the shapes that providers give it, written here around the peer's real key.
 
-use only1mcp_saml::{IdentityProvider, SamlError, Service};
+use only1mcp_saml::{IdentityProvider, Problems, SamlError, Service};
 
-use crate::peer::{Peer, REQUEST, SERVICE, assert_refused, element, encoded};
+use crate::peer::{Peer, REQUEST, SERVICE, assert_refused, element, encoded, redirect};
 
 const SIGNING: &str = "use='signing'";
 const DAY_MS: u64 = 86_400_000;
@@ -61,34 +61,37 @@ pub fn faults_are_named(peer: &Peer) {
         (format!("<EntitiesDescriptor>{good}{good}</EntitiesDescriptor>"), "several"),
         (entity(&key(SIGNING, "AAAA"), &one), "no signing certificate"),
         (entity(&one.repeat(17), ""), "more than 16"),
-        (good.replace("HTTP-Redirect", "SOAP"), "HTTP-Redirect"),
+        (good.replace("bindings:HTTP", "bindings:SOAP"), "HTTP-Redirect or HTTP-POST"),
         (good.replace("Location='https", "Location='javascript"), "no web address"),
     ] {
         let error = IdentityProvider::parse(&metadata).unwrap_err();
         assert!(matches!(&error, SamlError::Unusable(why) if why.contains(words)), "{words}: {error}");
     }
-    assert_eq!(peer.provider.problems(peer.now_ms), [""; 0]);
+    assert_eq!(peer.provider.problems(&SERVICE, peer.now_ms), Problems::default());
     let with = |more: &str| good.replace("<IDPSSODescriptor", &format!("<IDPSSODescriptor {more}"));
     for (metadata, now_ms, words) in [
         (good.clone(), peer.now_ms + 400 * DAY_MS, "expired"),
         (good.clone(), peer.now_ms - 2 * DAY_MS, "not valid before"),
         (with("validUntil='2020-01-01T00:00:00.000Z'"), peer.now_ms, "valid until 2020"),
-        (with("WantAuthnRequestsSigned='true'"), peer.now_ms, "signed requests"),
         (good.replace("https:", "http:"), peer.now_ms, "not https"),
     ] {
-        let problems = IdentityProvider::parse(&metadata).unwrap().problems(now_ms);
-        assert!(problems.len() == 1 && problems[0].contains(words), "{words}: {problems:?}");
+        let Problems { errors, warnings } =
+            IdentityProvider::parse(&metadata).unwrap().problems(&SERVICE, now_ms);
+        assert!(
+            errors.is_empty() && warnings.len() == 1 && warnings[0].contains(words),
+            "{words}: {warnings:?}"
+        );
     }
 }
 
 pub fn requests_keep_the_query_and_check_their_parts(peer: &Peer) {
     let provider = IdentityProvider::parse(&entity(&key(SIGNING, &peer.stranger), "")).unwrap();
     let _: &(dyn Send + Sync) = &provider;
-    let address = provider.login_address(&SERVICE, REQUEST, "x&y", 0).unwrap();
+    let address = redirect(provider.login_request(&SERVICE, REQUEST, "x&y", 0));
     assert!(address.starts_with("https://idp.acme.example/sso?a=1&b=2&SAMLRequest="), "{address}");
     assert!(address.ends_with("&RelayState=x%26y"), "{address}");
     for id in ["", "1st", "_\"", &"a".repeat(257)] {
-        provider.login_address(&SERVICE, id, "", 0).unwrap_err();
+        provider.login_request(&SERVICE, id, "", 0).unwrap_err();
     }
     Service { consumer_url: "/back", ..SERVICE }.metadata().unwrap_err();
 }

@@ -5,11 +5,14 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use base64::Engine as _;
-use only1mcp_saml::{Assertion, IdentityProvider, SamlError, Service};
+use only1mcp_saml::{Assertion, IdentityProvider, LoginRequest, SamlError, Service};
 use serde_json::{Value, json};
 
-pub const SERVICE: Service<'_> =
-    Service { entity_id: "https://gateway.example/saml?a&b", consumer_url: "https://gateway.example/back" };
+pub const SERVICE: Service<'_> = Service {
+    entity_id: "https://gateway.example/saml?a&b",
+    consumer_url: "https://gateway.example/back",
+    key: None,
+};
 pub const REQUEST: &str = "_request-1";
 
 pub struct Peer {
@@ -31,9 +34,10 @@ impl Peer {
         let kit =
             std::env::var_os("ONLY1MCP_PEERS").map_or_else(|| package.join("../../.peers"), PathBuf::from);
         let folder = tempfile::tempdir().unwrap();
+        let metadata = Service { key: crate::xmlsec::service().key, ..SERVICE }.metadata().unwrap();
         let mut child = Command::new(kit.join("bin/identity-python"))
             .arg(package.join("tests/it/provider.py"))
-            .args(["pipe", folder.path().to_str().unwrap(), &SERVICE.metadata().unwrap()])
+            .args(["pipe", folder.path().to_str().unwrap(), &metadata])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -50,7 +54,8 @@ impl Peer {
 
     /// Returns the XML of a response. `how` has `login`, or arguments of pysaml2's `create_authn_response`.
     pub fn respond(&mut self, mut how: Value) -> String {
-        how["address"] = self.provider.login_address(&SERVICE, REQUEST, "state", self.now_ms).unwrap().into();
+        how["address"] =
+            redirect(self.provider.login_request(&SERVICE, REQUEST, "state", self.now_ms)).into();
         writeln!(self.child.stdin.as_mut().unwrap(), "{how}").unwrap();
         serde_json::from_str(&self.lines.next().expect("the provider has ended").unwrap()).unwrap()
     }
@@ -72,7 +77,12 @@ impl Drop for Peer {
     }
 }
 
-pub fn encoded(xml: &str) -> String {
+pub fn redirect(request: Result<LoginRequest, SamlError>) -> String {
+    let Ok(LoginRequest::Redirect(url)) = request else { panic!("no redirect: {request:?}") };
+    url
+}
+
+pub fn encoded(xml: impl AsRef<[u8]>) -> String {
     base64::engine::general_purpose::STANDARD.encode(xml)
 }
 

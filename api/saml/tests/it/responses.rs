@@ -1,6 +1,6 @@
 //! Which responses log somebody in, and the reason given for each that does not.
 
-use only1mcp_saml::RESPONSE_BYTES_MAX;
+use only1mcp_saml::{RESPONSE_BYTES_MAX, SamlError};
 use saml_rs::xml::dom;
 use serde_json::json;
 
@@ -37,10 +37,18 @@ pub fn what_the_provider_does_wrong_is_named(peer: &mut Peer) {
         (json!({ "encrypt_assertion": true }), "switch encryption off"),
         (json!({ "issuer": "https://other.example" }), "another issuer"),
         (json!({ "authn": null }), "anybody logged in"),
-        (json!({ "login": "denied" }), "RequestDenied"),
     ] {
         assert_refused(peer.log_in(how), words);
     }
+    let Err(SamlError::Denied(status)) = peer.log_in(json!({ "login": "denied" })) else {
+        panic!("not denied")
+    };
+    assert_eq!((&*status.codes[1], &*status.message), ("RequestDenied", "alice may not"));
+    // pysaml2 finds the key in the service's metadata, and can only encrypt with Triple DES.
+    let xml = peer.respond(json!({ "encrypt_assertion": true, "encrypt_cert_assertion": null }));
+    let keyed = only1mcp_saml::Service { key: crate::xmlsec::service().key, ..SERVICE };
+    assert!(xml.contains("tripledes-cbc"));
+    assert_refused(peer.provider.verify(&keyed, &encoded(xml), REQUEST, peer.now_ms), "choose AES");
     let other = only1mcp_saml::Service { entity_id: "https://other.example", ..SERVICE };
     assert_refused(peer.provider.verify(&other, &encoded(&peer.good), REQUEST, peer.now_ms), "audience");
 }
