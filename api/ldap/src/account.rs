@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use jiff::civil::{DateTime, datetime};
 
+use crate::dn::Dn;
 use crate::entry::Entry;
 use crate::error::{LdapError, unusable};
 
@@ -13,8 +14,12 @@ const UUID: &str = "entryUUID";
 pub(crate) const CONTROL: &str = "userAccountControl";
 const EXPIRES: &str = "accountExpires";
 const LOCKED: &str = "pwdAccountLockedTime";
+/// True for a disabled account in 389 Directory Server and FreeIPA.
+const INACTIVE: &str = "nsAccountLock";
+/// True for a disabled account in AD LDS.
+const DISABLED: &str = "msDS-UserAccountDisabled";
 /// Read of everybody. A server ignores those that it does not know.
-pub(crate) const ATTRIBUTES: [&str; 5] = [GUID, UUID, CONTROL, EXPIRES, LOCKED];
+pub(crate) const ATTRIBUTES: [&str; 7] = [GUID, UUID, CONTROL, EXPIRES, LOCKED, INACTIVE, DISABLED];
 const DISABLED_BIT: i64 = 2;
 /// Other times mean a lock after wrong passwords, which any stranger can bring about.
 const LOCKED_FOR_GOOD: &str = "000001010000";
@@ -27,19 +32,32 @@ const TICKS_PER_SECOND: i64 = 10_000_000;
 pub struct Account {
     /// `objectGUID` or `entryUUID` as text, or else the DN. A name can pass to somebody else: compare this.
     pub id: String,
-    /// Under the names that were asked for. Those without a value in text are left out.
+    /// Under the names that were asked for. Binary values are in hexadecimal; missing attributes are left out.
     pub attributes: BTreeMap<String, Vec<String>>,
     /// The `cn` and the DN of each group, nested ones included, sorted.
     pub groups: Vec<String>,
 }
 
 impl Account {
+    /// Whether `group` is the `cn` or the DN of one of the groups. ASCII case is ignored, and in a DN also other case,
+    /// spacing and the style of escapes.
+    pub fn is_member_of(&self, group: &str) -> bool {
+        let dn = group.contains('=').then(|| Dn::normalized(group));
+        self.groups.iter().any(|own| {
+            own.eq_ignore_ascii_case(group) || dn.as_ref().is_some_and(|dn| *dn == Dn::normalized(own))
+        })
+    }
+
     pub(crate) fn of(person: &Entry, asked: &[&str], groups: Vec<String>) -> Self {
         let values = |name: &str| -> Vec<String> {
-            if name.eq_ignore_ascii_case(GUID) {
-                return guid(person).into_iter().collect();
+            if let Some(guid) = guid(person).filter(|_| name.eq_ignore_ascii_case(GUID)) {
+                return vec![guid];
             }
-            person.texts(name).into_iter().map(str::to_owned).collect()
+            let texts = person.texts(name);
+            if texts.is_empty() {
+                return person.values(name).iter().map(|value| hex(value)).collect();
+            }
+            texts.into_iter().map(str::to_owned).collect()
         };
         let attributes = asked.iter().map(|name| ((*name).to_owned(), values(name)));
         Self {
@@ -50,14 +68,20 @@ impl Account {
     }
 }
 
+/// Stored subjects depend on this. Adding `nsUniqueId` or `ipaUniqueID` would turn people who are known by their DN
+/// into strangers; an administrator can map the subject to one of those instead.
 pub(crate) fn lasting_id(person: &Entry) -> Option<String> {
-    guid(person).or_else(|| person.text(UUID).map(str::to_ascii_lowercase))
+    let uuid = || person.exact_values(UUID)?.iter().find_map(|value| str::from_utf8(value).ok());
+    guid(person).or_else(|| uuid().map(str::to_ascii_lowercase))
 }
 
 /// Whether the account is disabled, or has expired by the server's own clock.
 pub(crate) fn is_gone(person: &Entry, root: &Entry) -> Result<bool, LdapError> {
     let number = |name| person.text(name).and_then(|text| text.parse::<i64>().ok());
-    if number(CONTROL).is_some_and(|flags| flags & DISABLED_BIT != 0)
+    let is_set = |name| person.text(name).is_some_and(|flag| flag.eq_ignore_ascii_case("true"));
+    if is_set(INACTIVE)
+        || is_set(DISABLED)
+        || number(CONTROL).is_some_and(|flags| flags & DISABLED_BIT != 0)
         || person.text(LOCKED).is_some_and(|time| time.starts_with(LOCKED_FOR_GOOD))
     {
         return Ok(true);
@@ -73,7 +97,11 @@ pub(crate) fn is_gone(person: &Entry, root: &Entry) -> Result<bool, LdapError> {
 /// As Windows shows it: the first three parts are stored with the lowest byte first.
 fn guid(person: &Entry) -> Option<String> {
     let [a, b, c, d, e, f, g, h, i, j, rest @ ..] =
-        <[u8; 16]>::try_from(person.values(GUID).first()?.as_slice()).ok()?;
+        <[u8; 16]>::try_from(person.exact_values(GUID)?.first()?.as_slice()).ok()?;
     let parts: [&[u8]; 5] = [&[d, c, b, a], &[f, e], &[h, g], &[i, j], &rest];
-    Some(parts.map(|part| part.iter().map(|byte| format!("{byte:02x}")).collect::<String>()).join("-"))
+    Some(parts.map(hex).join("-"))
+}
+
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

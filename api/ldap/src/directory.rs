@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::account::{self, Account};
+use crate::bind::DISABLED;
 use crate::connection::Connection;
 use crate::entry::Entry;
 use crate::error::{LdapError, unusable};
@@ -18,6 +19,7 @@ const PASSWORD_BYTES_MAX: usize = 1024;
 /// Filters are parsed by recursion, so their parts are bounded too.
 const FILTER_BYTES_MAX: usize = 4096;
 const FILTER_PARTS_MAX: usize = 64;
+const UID: &str = "uid";
 const ROOT_ATTRIBUTES: [&str; 3] = ["supportedCapabilities", "defaultNamingContext", "currentTime"];
 
 /// Where a directory is, and how people and groups are found in it.
@@ -80,31 +82,42 @@ impl Directory<'_> {
         let mut wanted = [self.attributes.as_slice(), &account::ATTRIBUTES].concat();
         wanted.extend(filter::name_attribute(self.search_filter));
         wanted.extend(matches!(way, Way::MemberOf { .. }).then_some(MEMBER_OF));
-        let found = connection
+        wanted.extend(self.uses_member_uid().then_some(UID));
+        let mut found = connection
             .search(self.search_base, &filter::filled(self.search_filter, name, ""), &wanted, 2)
             .await?;
-        let person = match found.as_slice() {
-            [_, _, ..] => return Err(LdapError::Refused("the name fits more than one account".to_owned())),
-            [person] if !account::is_gone(person, root)? => person,
-            _ => {
-                // As many round trips as for a wrong password, so that their number does not tell who exists.
-                self.bind(connection).await?;
-                return Err(LdapError::Unknown);
-            }
+        if found.len() > 1 {
+            return Err(LdapError::Refused("the name fits more than one account".to_owned()));
+        }
+        let Some(mut person) = found.pop() else {
+            // As many round trips as for a wrong password, so that their number does not tell who exists.
+            self.bind(connection).await?;
+            return Err(LdapError::Unknown);
         };
         if let Some(password) = password {
-            if !connection.bind(&person.dn, password).await? {
-                return Err(LdapError::Unknown);
-            }
+            connection.bind(&person.dn, password).await?;
             self.bind(connection).await?;
         }
-        if person.is_cut() {
-            return Err(LdapError::Refused(
-                "the account has more groups or values than the directory sends".to_owned(),
-            ));
+        match (account::is_gone(&person, root), password) {
+            (Ok(true), None) => return Err(LdapError::Unknown),
+            (Ok(true), Some(_)) => return Err(LdapError::Refused(DISABLED.to_owned())),
+            (Err(error), None) => return Err(error),
+            // The server's time is not needed after a bind, for which the server checks the expiry itself.
+            (Ok(false), _) | (Err(_), Some(_)) => {}
         }
-        let groups = way.groups(connection, person, self.stored_name(person, name)).await?;
-        Ok(Account::of(person, &self.attributes, groups))
+        connection.complete(&mut person).await?;
+        let mut names = vec![self.stored_name(&person, name)];
+        if self.uses_member_uid() {
+            // `memberUid` holds a `uid`, also where people log in with another attribute.
+            names.extend(person.texts(UID));
+            names.dedup();
+        }
+        let groups = way.groups(connection, &person, &names).await?;
+        Ok(Account::of(&person, &self.attributes, groups))
+    }
+
+    fn uses_member_uid(&self) -> bool {
+        self.group_search_filter.to_ascii_lowercase().contains("memberuid={username}")
     }
 
     /// The name as the directory spells it: `uid` ignores case and `memberUid` does not, and nobody shall choose the
@@ -119,15 +132,21 @@ impl Directory<'_> {
     pub(crate) async fn connect(&self) -> Result<(Connection, Entry), LdapError> {
         let mut connection = Connection::open(self.server, self.authority).await?;
         self.bind(&mut connection).await?;
-        let root = connection.read("", &ROOT_ATTRIBUTES).await?.unwrap_or_default();
+        let root = connection.root(&ROOT_ATTRIBUTES).await?;
         Ok((connection, root))
     }
 
     async fn bind(&self, connection: &mut Connection) -> Result<(), LdapError> {
-        let is_taken = connection.bind(self.bind_dn, self.bind_password).await?;
-        is_taken
-            .then_some(())
-            .ok_or_else(|| unusable("it does not take the bind account's name and password"))
+        let rejected = "it does not take the bind account's name and password";
+        connection.bind(self.bind_dn, self.bind_password).await.map_err(|error| match error {
+            LdapError::Unknown if self.bind_dn.is_empty() => {
+                unusable("it allows no anonymous bind; configure a bind account")
+            }
+            LdapError::Unknown => unusable(rejected),
+            LdapError::Locked => unusable(format!("{rejected}: the account is locked")),
+            LdapError::Refused(why) => unusable(format!("{rejected}: {why}")),
+            LdapError::Unusable(_) => error,
+        })
     }
 
     /// What is wrong with the settings, whatever the server says.

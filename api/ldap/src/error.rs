@@ -6,6 +6,10 @@ pub enum LdapError {
     /// No such person, a wrong password, or an account that is disabled. Strangers must not learn which.
     #[error("the name or the password is wrong")]
     Unknown,
+    /// The account is locked. Directories report this for any password, so only the audit trail may say so. The
+    /// message is that of `Unknown`.
+    #[error("the name or the password is wrong")]
+    Locked,
     /// The directory answers, and the answer cannot be taken.
     #[error("the login is refused: {0}")]
     Refused(String),
@@ -21,9 +25,32 @@ pub(crate) fn unusable(why: impl ToString) -> LdapError {
 /// Words a failure of the library. A server's own text is left out, because it can name people.
 pub(crate) fn broken(error: ldap3::LdapError) -> LdapError {
     unusable(match error {
-        ldap3::LdapError::LdapResult { result } => format!("it answers with result code {}", result.rc),
+        ldap3::LdapError::LdapResult { result } => {
+            format!("it answers with result code {}{}", result.rc, meaning(result.rc))
+        }
         ldap3::LdapError::Io { source } => format!("the connection fails ({source})"),
         ldap3::LdapError::DNSName { .. } => "its host is neither a name nor an IPv4 address".to_owned(),
         _ => "the connection breaks off".to_owned(),
     })
+}
+
+/// Source: RFC 4511, appendix A.
+fn meaning(result_code: u32) -> &'static str {
+    match result_code {
+        1 => " (operations error; Active Directory returns it for a search without a bind account)",
+        2 => " (protocol error)",
+        3 => " (time limit exceeded)",
+        7 => " (authentication method not supported)",
+        8 => " (stronger authentication required)",
+        10 => " (referral to another server)",
+        11 => " (administrative limit exceeded)",
+        13 => " (confidentiality required)",
+        34 => " (invalid DN syntax)",
+        48 => " (inappropriate authentication)",
+        50 => " (insufficient access rights)",
+        51 => " (busy)",
+        52 => " (unavailable)",
+        53 => " (unwilling to perform)",
+        _ => "",
+    }
 }

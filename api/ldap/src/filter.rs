@@ -12,6 +12,14 @@ pub(crate) fn filled(template: &str, username: &str, dn: &str) -> String {
     with(template, &ldap_escape(username), &ldap_escape(dn))
 }
 
+/// Combines filters with OR. A single one stays as it is, since hosted directories support only simple filters.
+pub(crate) fn any_of(filters: &[String]) -> String {
+    match filters {
+        [only] => only.clone(),
+        _ => format!("(|{})", filters.concat()),
+    }
+}
+
 /// The filter that matches for any name.
 pub(crate) fn for_anybody(template: &str) -> String {
     with(&template.replace(IN_CHAIN, "(member=*)"), "*", "*")

@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use crate::connection::Connection;
+use crate::dn::{Dn, common_name};
 use crate::entry::Entry;
 use crate::{Directory, LdapError, filter};
 
 pub(crate) const MEMBER_OF: &str = "memberOf";
 /// Source: MS-ADTS, LDAP_CAP_ACTIVE_DIRECTORY_OID.
 const ACTIVE_DIRECTORY: &str = "1.2.840.113556.1.4.800";
-const GROUPS_MAX: usize = 1000;
+/// Active Directory allows about 1,000 security groups, and distribution groups come on top.
+const GROUPS_MAX: usize = 5000;
 /// The person's own groups are the first level.
 const LEVELS_MAX: usize = 16;
 /// Members that one search asks about.
@@ -59,18 +61,20 @@ impl<'a> Way<'a> {
         &self,
         connection: &mut Connection,
         person: &Entry,
-        name: &str,
+        usernames: &[&str],
     ) -> Result<Vec<String>, LdapError> {
         let (mut seen, mut names) = (Seen::default(), BTreeSet::new());
-        let mut level = self.above(connection, std::slice::from_ref(person), name, &mut seen).await?;
+        let mut level = self.above(connection, std::slice::from_ref(person), usernames, &mut seen).await?;
         for _ in 0..LEVELS_MAX {
             for group in &level {
                 names.insert(group.dn.clone());
-                names.extend(group.text("cn").or_else(|| plain_cn(&group.dn)).map(str::to_owned));
+                names.extend(group.text("cn").map(str::to_owned).or_else(|| common_name(&group.dn)));
+                // With several values, the one that names the entry need not come first.
+                names.extend(common_name(&group.dn).filter(|_| group.values("cn").len() > 1));
             }
             level = match self {
                 Self::Search { repeats: false, .. } => Vec::new(),
-                _ => self.above(connection, &level, name, &mut seen).await?,
+                _ => self.above(connection, &level, usernames, &mut seen).await?,
             };
             if level.is_empty() {
                 return Ok(names.into_iter().collect());
@@ -84,18 +88,18 @@ impl<'a> Way<'a> {
         &self,
         connection: &mut Connection,
         members: &[Entry],
-        name: &str,
+        usernames: &[&str],
         seen: &mut Seen,
     ) -> Result<Vec<Entry>, LdapError> {
         let mut found = Vec::new();
         match self {
             Self::Search { base, template, .. } => {
                 for batch in members.chunks(BATCH) {
-                    let any: String =
-                        batch.iter().map(|member| filter::filled(template, name, &member.dn)).collect();
-                    for group in
-                        connection.search(base, &format!("(|{any})"), &["cn"], GROUPS_MAX + 1).await?
-                    {
+                    let filters = |member: &Entry| -> Vec<String> {
+                        usernames.iter().map(|name| filter::filled(template, name, &member.dn)).collect()
+                    };
+                    let any = filter::any_of(&batch.iter().flat_map(filters).collect::<Vec<_>>());
+                    for group in connection.search(base, &any, &["cn"], GROUPS_MAX + 1).await? {
                         if seen.is_new(&group.dn)? {
                             found.push(group);
                         }
@@ -104,11 +108,13 @@ impl<'a> Way<'a> {
             }
             Self::MemberOf { base } => {
                 let named: Vec<&str> = members.iter().flat_map(|member| member.texts(MEMBER_OF)).collect();
+                let base = Dn::normalized(base);
                 for dn in named {
-                    if parts(dn).ends_with(&parts(base)) && seen.is_new(dn)? {
+                    if Dn::normalized(dn).is_within(&base) && seen.is_new(dn)? {
                         // A group that the bind account cannot read is the person's all the same.
                         let mut group = connection.read(dn, &["cn", MEMBER_OF]).await?.unwrap_or_default();
                         dn.clone_into(&mut group.dn);
+                        connection.complete(&mut group).await?;
                         found.push(group);
                     }
                 }
@@ -130,16 +136,4 @@ impl Seen {
         }
         Ok(is_new)
     }
-}
-
-/// The parts of a DN, for comparing. An escaped comma parts nothing.
-fn parts(dn: &str) -> Vec<String> {
-    let dn = dn.to_lowercase().replace(r"\\", r"\5c").replace(r"\,", r"\2c");
-    dn.split_terminator(',').map(|part| part.trim().to_owned()).collect()
-}
-
-/// The `cn` that a DN begins with, unless it is written with escapes.
-fn plain_cn(dn: &str) -> Option<&str> {
-    let (attribute, value) = dn.split(',').next()?.split_once('=')?;
-    (attribute.eq_ignore_ascii_case("cn") && !value.contains(['\\', '+'])).then_some(value)
 }

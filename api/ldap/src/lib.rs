@@ -5,8 +5,10 @@
 //! Source: RFC 4511, RFC 4513 and RFC 2696; MS-ADTS for Active Directory.
 
 mod account;
+mod bind;
 mod connection;
 mod directory;
+mod dn;
 mod entry;
 mod error;
 mod filter;
@@ -17,3 +19,4 @@ mod tls;
 pub use account::Account;
 pub use directory::Directory;
 pub use error::LdapError;
+pub use problems::Problems;

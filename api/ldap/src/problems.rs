@@ -8,42 +8,59 @@ use crate::error::{LdapError, unusable};
 use crate::groups::{MEMBER_OF, Way, is_active_directory};
 use crate::{Directory, account, filter};
 
+/// What an administrator should look at, each in a sentence.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Problems {
+    /// Logins fail, or nobody gets a group.
+    pub errors: Vec<String>,
+    /// Logins work.
+    pub warnings: Vec<String>,
+}
+
 impl Directory<'_> {
-    /// What an administrator has to put right. Empty if nothing was found.
-    pub async fn problems(&self) -> Vec<String> {
+    /// Connects as the bind account, and reads one person and one group.
+    pub async fn problems(&self) -> Problems {
         let faults = self.faults();
         if !faults.is_empty() {
-            return faults.into_iter().map(str::to_owned).collect();
+            return Problems {
+                errors: faults.into_iter().map(str::to_owned).collect(),
+                warnings: Vec::new(),
+            };
         }
-        let found = in_time(Box::pin(self.try_out())).await.unwrap_or_else(|error| vec![error]);
-        let reason = |error| match error {
-            LdapError::Refused(why) | LdapError::Unusable(why) => why,
-            LdapError::Unknown => LdapError::Unknown.to_string(),
-        };
-        found.into_iter().map(reason).collect()
+        let found = in_time(Box::pin(self.try_out())).await;
+        found.unwrap_or_else(|error| Problems { errors: vec![reason(error)], warnings: Vec::new() })
     }
 
-    async fn try_out(&self) -> Result<Vec<LdapError>, LdapError> {
+    async fn try_out(&self) -> Result<Problems, LdapError> {
         let (mut connection, root) = self.connect().await?;
-        let people = self.try_people(&mut connection, &root).await;
-        let groups = self.try_groups(&mut connection, &root).await;
+        let mut problems = Problems::default();
+        match self.try_people(&mut connection, &root).await {
+            Ok(warnings) => problems.warnings = warnings,
+            Err(error) => problems.errors.push(reason(error)),
+        }
+        problems.errors.extend(self.try_groups(&mut connection, &root).await.err().map(reason));
         connection.close().await;
-        Ok(people.err().into_iter().chain(groups.err()).collect())
+        Ok(problems)
     }
 
-    async fn try_people(&self, connection: &mut Connection, root: &Entry) -> Result<(), LdapError> {
+    /// Returns warnings.
+    async fn try_people(&self, connection: &mut Connection, root: &Entry) -> Result<Vec<String>, LdapError> {
         let anybody = filter::for_anybody(self.search_filter);
-        let why = match sample(connection, self.search_base, &anybody, &account::ATTRIBUTES).await? {
-            None => "the bind account finds nobody with search_filter below search_base",
-            Some(person) if account::lasting_id(&person).is_none() => {
-                "the bind account reads neither objectGUID nor entryUUID, so people are known by their DN alone"
-            }
-            Some(person) if is_active_directory(root) && person.text(account::CONTROL).is_none() => {
-                "the bind account cannot read userAccountControl, so it does not see who is disabled"
-            }
-            Some(_) => return Ok(()),
-        };
-        Err(unusable(why))
+        let person = sample(connection, self.search_base, &anybody, &account::ATTRIBUTES)
+            .await?
+            .ok_or_else(|| unusable("the bind account finds nobody with search_filter below search_base"))?;
+        let warnings = [
+            (
+                account::lasting_id(&person).is_none(),
+                "the bind account reads neither objectGUID nor entryUUID, so people are known by their DN alone \
+                 unless the subject is mapped to an attribute such as nsUniqueId or ipaUniqueID",
+            ),
+            (
+                is_active_directory(root) && person.text(account::CONTROL).is_none(),
+                "the bind account cannot read userAccountControl, so it does not see who is disabled",
+            ),
+        ];
+        Ok(warnings.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()).collect())
     }
 
     async fn try_groups(&self, connection: &mut Connection, root: &Entry) -> Result<(), LdapError> {
@@ -63,6 +80,13 @@ impl Directory<'_> {
         };
         let found = sample(connection, base, &any, &[attribute]).await?;
         found.filter(|entry| entry.text(attribute).is_some()).map(drop).ok_or_else(|| unusable(why))
+    }
+}
+
+fn reason(error: LdapError) -> String {
+    match error {
+        LdapError::Refused(why) | LdapError::Unusable(why) => why,
+        LdapError::Unknown | LdapError::Locked => error.to_string(),
     }
 }
 

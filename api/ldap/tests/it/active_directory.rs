@@ -2,7 +2,7 @@
 
 use only1mcp_ldap::LdapError;
 
-use crate::settings::{assert_problem, directory};
+use crate::settings::directory;
 use crate::slapd::{Slapd, person};
 
 #[path = "../../src/filter.rs"]
@@ -26,7 +26,7 @@ async fn guids_and_disabled_and_expired_accounts_are_read() {
     let more = format!("{schema}rootDSE \"{}\"\ndatabase mdb", root.path().display());
     let slapd = Slapd::start_with(|text| text.replace("database mdb", &more)).await;
     let (directory, alice) = (directory(&slapd), person("alice"));
-    assert_problem(&directory, "userAccountControl").await;
+    assert!(directory.problems().await.warnings[0].contains("userAccountControl"));
     assert!(directory.find("alice").await.unwrap().groups.is_empty(), "it was not asked by the chain rule");
 
     // The first is valid UTF-8.

@@ -1,6 +1,6 @@
 //! All groups or a refusal, on both sides of each limit.
 
-use only1mcp_ldap::{Directory, LdapError};
+use only1mcp_ldap::{Directory, LdapError, Problems};
 
 use crate::settings::directory;
 use crate::slapd::{GROUP_SEARCH_FILTER, PEOPLE, Slapd, group, person};
@@ -22,7 +22,7 @@ async fn nesting_is_followed_through_cycles_up_to_a_depth() {
     let ways = [GROUP_SEARCH_FILTER, ""]
         .map(|group_search_filter| Directory { group_search_filter, ..directory(&slapd) });
     for directory in &ways {
-        assert_eq!(directory.problems().await, [""; 0]);
+        assert_eq!(directory.problems().await, Problems::default());
         assert_eq!(directory.find("alice").await.unwrap().groups[2..], ["engineering", "staff"]);
         assert_eq!(directory.find("bob").await.unwrap().groups.len(), 2 * 16);
     }
@@ -33,15 +33,15 @@ async fn nesting_is_followed_through_cycles_up_to_a_depth() {
 }
 
 #[tokio::test]
-async fn pages_bring_more_than_the_size_limit_up_to_ours() {
+async fn extended_pages_bring_more_than_the_size_limit_up_to_ours() {
     let slapd = Slapd::start_with(|text| text.replace("overlay memberof", "")).await;
-    for number in 0..1000 {
+    for number in 0..5000 {
         slapd.add_group(&number.to_string(), &person("bob")).await;
     }
-    assert_eq!(directory(&slapd).problems().await, [""; 0]);
-    assert_eq!(directory(&slapd).find("bob").await.unwrap().groups.len(), 2 * 1000);
+    assert_eq!(directory(&slapd).problems().await, Problems::default());
+    assert_eq!(directory(&slapd).find("bob").await.unwrap().groups.len(), 2 * 5000);
     slapd.add_group("one more", &group("999")).await;
-    assert_refused(&directory(&slapd), "bob", "1000 groups").await;
+    assert_refused(&directory(&slapd), "bob", "5000 groups").await;
 }
 
 #[tokio::test]
@@ -59,4 +59,6 @@ async fn groups_by_name_do_not_depend_on_how_it_is_typed() {
     slapd.add(&group("unix"), "posixGroup", &[("gidNumber", "7"), ("memberUid", "bob")]).await;
     let directory = Directory { group_search_filter: "(memberUid={username})", ..directory(&slapd) };
     assert_eq!(directory.find("BOB").await.unwrap().groups, [&*group("unix"), "unix"]);
+    let by_mail = Directory { search_filter: "(mail={username})", ..directory };
+    assert!(by_mail.find("bob@acme.example").await.unwrap().is_member_of("unix"));
 }

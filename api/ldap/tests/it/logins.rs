@@ -1,6 +1,6 @@
 //! Who is let in, and who counts as gone.
 
-use only1mcp_ldap::{Directory, LdapError};
+use only1mcp_ldap::{Directory, LdapError, Problems};
 
 use crate::settings::directory;
 use crate::slapd::{PASSWORD, PEOPLE, Slapd, group, person};
@@ -18,7 +18,7 @@ async fn people_log_in_over_both_kinds_of_tls() {
         .await;
     for server in [&slapd.ldaps, &slapd.ldap] {
         let directory = Directory { server, ..directory(&slapd) };
-        assert_eq!(sendable(directory.problems()).await, [""; 0]);
+        assert_eq!(sendable(directory.problems()).await, Problems::default());
         let alice = sendable(directory.log_in("alice", PASSWORD)).await.unwrap();
         assert_eq!(alice.id.split('-').map(str::len).collect::<Vec<_>>(), [8, 4, 4, 4, 12]);
         assert_eq!(alice.attributes, [("MAIL".to_owned(), vec!["alice@acme.example".to_owned()])].into());

@@ -8,7 +8,9 @@
 )]
 
 mod active_directory;
+mod dialects;
 mod groups;
 mod logins;
+mod scripted;
 mod settings;
 mod slapd;

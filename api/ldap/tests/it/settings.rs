@@ -20,7 +20,7 @@ pub fn directory(slapd: &Slapd) -> Directory<'_> {
 
 pub async fn assert_problem(directory: &Directory<'_>, words: &str) {
     let problems = directory.problems().await;
-    assert!(problems.iter().any(|problem| problem.contains(words)), "{words}: {problems:?}");
+    assert!(problems.errors.iter().any(|problem| problem.contains(words)), "{words}: {problems:?}");
     assert!(!format!("{problems:?} {directory:?}").contains(slapd::BIND_PASSWORD));
 }
 
@@ -62,7 +62,7 @@ async fn hidden_memberships_are_noticed() {
     };
     let slapd = Slapd::start_with(hide).await;
     assert_problem(&directory(&slapd), "no group").await;
-    assert_problem(&directory(&slapd), "DN alone").await;
+    assert!(directory(&slapd).problems().await.warnings[0].contains("DN alone"));
     assert_problem(&Directory { group_search_filter: "", ..directory(&slapd) }, "memberOf").await;
     assert_eq!(directory(&slapd).find("bob").await.unwrap().id, slapd::person("bob"));
 }

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::Duration;
 
+use ldap3::controls::RawControl;
 use ldap3::{Ldap, LdapConnAsync, Mod, dn_escape};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 
@@ -151,7 +152,9 @@ impl Slapd {
 
     pub async fn set(&self, dn: &str, attribute: &str, values: &[impl AsRef<[u8]>]) {
         let change = Mod::Replace(attribute.as_bytes(), values.iter().map(AsRef::as_ref).collect());
-        self.admin.clone().modify(dn, vec![change]).await.unwrap().success().unwrap();
+        // The "relax rules" control permits writing operational attributes.
+        let relax = RawControl { ctype: "1.3.6.1.4.1.4203.666.5.12".to_owned(), crit: false, val: None };
+        self.admin.clone().with_controls(relax).modify(dn, vec![change]).await.unwrap().success().unwrap();
     }
 }
 
