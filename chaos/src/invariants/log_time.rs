@@ -68,6 +68,7 @@ mod tests {
             key_hash_key: form.key_hash_key,
             session_key: form.session_key,
             next_node: NodeId(4),
+            former_nodes: Default::default(),
             epoch: 1,
         };
         state.cluster = Some(cluster);

@@ -173,6 +173,7 @@ mod tests {
             key_hash_key: Secret32([1; 32]),
             session_key: Secret32([2; 32]),
             next_node: NodeId(2),
+            former_nodes: Default::default(),
             epoch: 1,
         };
         for (reported, is_ok) in [(None, false), (Some(1), false), (Some(2), true)] {

@@ -1,6 +1,7 @@
 //! Arguments for conditions on calls, which roles, grants, tenants, denies and restrictions share, and how they are printed.
 
 use clap::Args;
+use only1mcp_domain::model::prefix_warning;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
@@ -21,17 +22,22 @@ pub(super) struct CallArgs {
     /// Only tools that say so of themselves: readOnlyHint, destructiveHint or openWorldHint, as readOnlyHint=true.
     #[arg(long, value_name = "HINT=BOOL", value_parser = annotation)]
     if_annotation: Vec<(&'static str, bool)>,
-    /// Only with such an argument, as "[TOOLS] POINTER [not] TEST VALUE". A call that lacks the field is refused. May be
-    /// repeated; all must hold.
+    /// Only with such an argument, as "[TOOLS] POINTER [every|any] [if-absent=match|no_match] [not] TEST VALUE". A call
+    /// that lacks the field is refused, unless if-absent is given. May be repeated; all must hold.
     ///
-    /// Examples: "/env equals staging", "/env in dev,test", "files__* /path prefix /srv/", "/amount range 0..500",
-    /// "/ids length ..10", "/branch not pattern main|release-.*". A pattern must match the whole text.
+    /// Examples: "/env equals staging", "/env in dev,test", "files__* /paths/* within /srv", "/amount range 0..500",
+    /// "/url host example.com,*.example.com", "/force if-absent=no_match equals true", "/id prefix eu-", "/ids length ..10",
+    /// "/branch not pattern main|release-.*". A pattern must match the whole text.
     #[arg(long, value_name = "CONDITION", value_parser = argument)]
     if_argument: Vec<m::ArgumentCondition>,
 }
 
 impl CallArgs {
     pub(super) fn message(&self) -> Option<Box<m::CallConditions>> {
+        let prefixes = self.if_argument.iter().filter(|one| one.within.is_none() && one.hosts.is_empty());
+        for warning in prefixes.filter_map(|one| prefix_warning(&one.pointer, one.prefix.as_ref()?)) {
+            eprintln!("warning: {warning}");
+        }
         let hint =
             |name| self.if_annotation.iter().rfind(|(named, _)| *named == name).map(|(_, value)| *value);
         let [read_only, destructive, open_world] = HINTS.map(hint);
@@ -56,7 +62,7 @@ fn annotation(text: &str) -> Result<(&'static str, bool), String> {
 }
 
 fn argument(text: &str) -> Result<m::ArgumentCondition, String> {
-    const FORM: &str = "write \"[TOOLS] POINTER [not] TEST VALUE\", as \"/path prefix /srv/\"";
+    const FORM: &str = "write \"[TOOLS] POINTER [not] TEST VALUE\", as \"/path within /srv\"";
     fn word(text: &str) -> Result<(&str, &str), String> {
         text.trim_start().split_once(' ').ok_or_else(|| FORM.to_owned())
     }
@@ -66,12 +72,24 @@ fn argument(text: &str) -> Result<m::ArgumentCondition, String> {
         word(text).map(|(tools, rest)| (Some(tools), rest))?
     };
     let (pointer, rest) = word(rest).ok().filter(|(pointer, _)| pointer.starts_with('/')).ok_or(FORM)?;
+    let (elements, rest) = match word(rest)? {
+        (quantifier @ ("every" | "any"), rest) => (Some(quantifier.to_owned()), rest),
+        _ => (None, rest),
+    };
+    let (if_absent, rest) = match word(rest)? {
+        (option, rest) if let Some(result) = option.strip_prefix("if-absent=") => {
+            (Some(result.to_owned()), rest)
+        }
+        _ => (None, rest),
+    };
     let negated = rest.trim_start().strip_prefix("not ");
     let (test, value) = word(negated.unwrap_or(rest))?;
     let mut condition = m::ArgumentCondition {
         tools: tools.map(str::to_owned),
         pointer: pointer.to_owned(),
         not: negated.is_some(),
+        elements,
+        if_absent,
         ..Default::default()
     };
     let ends = || {
@@ -85,13 +103,19 @@ fn argument(text: &str) -> Result<m::ArgumentCondition, String> {
         "equals" => condition.equals = Some(value.to_owned()),
         "in" => condition.one_of = value.split(',').map(|one| one.trim().to_owned()).collect(),
         "prefix" => condition.prefix = Some(value.to_owned()),
+        "within" => condition.within = Some(value.to_owned()),
+        "host" | "hosts" => condition.hosts = value.split(',').map(|one| one.trim().to_owned()).collect(),
         "pattern" => condition.pattern = Some(value.to_owned()),
         "range" => [condition.min, condition.max] = ends()?,
         "length" => {
             let [from, to] = ends()?;
             (condition.length_min, condition.length_max) = (length(from)?, length(to)?);
         }
-        _ => return Err(format!("{test:?} is none of equals, in, prefix, range, length, pattern")),
+        _ => {
+            return Err(format!(
+                "{test:?} is none of equals, in, prefix, within, host, range, length, pattern"
+            ));
+        }
     }
     Ok(condition)
 }
@@ -105,13 +129,17 @@ fn argument_text(one: &m::ArgumentCondition) -> String {
         one.equals.as_ref().map(|value| format!("equals {value}")),
         (!one.one_of.is_empty()).then(|| format!("in {}", one.one_of.join(","))),
         one.prefix.as_ref().map(|prefix| format!("prefix {prefix}")),
+        one.within.as_ref().map(|directory| format!("within {directory}")),
+        (!one.hosts.is_empty()).then(|| format!("host {}", one.hosts.join(","))),
         between("range", one.min.as_ref(), one.max.as_ref()),
         between("length", one.length_min, one.length_max),
         one.pattern.as_ref().map(|pattern| format!("pattern {pattern}")),
     ];
     let tools = one.tools.as_ref().map(|tools| format!("{tools} ")).unwrap_or_default();
     let tests = tests.into_iter().flatten().collect::<Vec<_>>().join(" and ");
-    format!("{tools}{} {}{tests}", one.pointer, if one.not { "not " } else { "" })
+    let if_absent = one.if_absent.as_ref().map(|result| format!("if-absent={result}"));
+    let words = [one.elements.clone(), if_absent, one.not.then(|| "not".to_owned()), Some(tests)];
+    format!("{tools}{} {}", one.pointer, words.into_iter().flatten().collect::<Vec<_>>().join(" "))
 }
 
 /// Returns a line for each condition, in the words of the options.

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use only1mcp_cluster::{Receipt, Refused, Used};
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
 use only1mcp_domain::apply::Mask;
+use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CallId, Digest};
 use only1mcp_domain::limits;
@@ -28,6 +29,7 @@ pub struct Admitted {
     held: Mutex<Held>,
     metering: Option<Arc<Metering>>,
     masks: Vec<Arc<Mask>>,
+    digest_key: Option<DigestKey>,
     taken_out: OnceLock<Vec<(String, u64)>>,
     progress: watch::Receiver<Progress>,
     started: Instant,
@@ -43,6 +45,7 @@ impl Admitted {
         admission: Admission,
         mut held: Held,
         masks: Vec<Arc<Mask>>,
+        digest_key: Option<DigestKey>,
         progress: watch::Receiver<Progress>,
     ) -> Self {
         held.keep_until_completion();
@@ -54,6 +57,7 @@ impl Admitted {
             held,
             metering,
             masks,
+            digest_key,
             taken_out: OnceLock::new(),
             progress,
             started: Instant::now(),
@@ -203,7 +207,10 @@ impl Admitted {
             call: self.admission.call,
             tenant: self.admission.tenant.clone(),
             outcome,
-            result_digest,
+            result_digest: self
+                .digest_key
+                .as_ref()
+                .map_or(result_digest, |key| key.keyed(Digested::Result, result_digest)),
             result_bytes,
             duration_ms: u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX),
             observed_at: TimestampMs(self.enforcer.parts.clock.now_ms()),

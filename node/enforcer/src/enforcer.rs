@@ -192,6 +192,7 @@ impl Enforcer {
         if route.key() != facts.route_key(upstream, item) {
             return Err(self.refuse(facts, kind, item, Reason::BrokenRule, None));
         }
+        let (argument_digest, digest_key) = self.keyed_digest(facts, item, argument_digest);
         let call = Call { id: CallId(self.random()), facts, kind, item, upstream, route, argument_digest };
         let (held, evidence, approvals) = match self.allow(&call, deadline).await {
             Ok(allowed) => allowed,
@@ -202,7 +203,8 @@ impl Enforcer {
         let Ok(mut progress) = self.intake.submit_and_follow(record, true) else {
             return Err(self.refuse(facts, kind, item, Reason::Overloaded, None));
         };
-        let admitted = Admitted::new(self.clone(), admission, held, evidence.masks, progress.clone());
+        let admitted =
+            Admitted::new(self.clone(), admission, held, evidence.masks, digest_key, progress.clone());
         match progress.wait_for(|p| !matches!(p, Progress::Queued)).await {
             Ok(reached) if !matches!(*reached, Progress::Failed) => {}
             _ => return Err(self.refuse(facts, kind, item, Reason::AuditUnavailable, None)),

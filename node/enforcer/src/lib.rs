@@ -15,6 +15,7 @@ mod batcher;
 pub mod bench;
 mod call;
 mod deliver;
+mod digests;
 mod enforcer;
 mod fallback;
 mod freshness;

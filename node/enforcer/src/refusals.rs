@@ -37,6 +37,7 @@ type LoginPlace = Option<(TenantId, RecordId)>;
 struct Failed {
     count: u64,
     sources: BTreeMap<IpAddr, u64>,
+    causes: Vec<String>,
     first_at: TimestampMs,
     last_at: TimestampMs,
 }
@@ -84,6 +85,16 @@ impl Fold {
 
     /// Counts a failed authentication, which never becomes an event of its own.
     pub(crate) fn unauthenticated(&self, at: LoginPlace, source: Option<IpAddr>, now: TimestampMs) {
+        self.login_failed(at, source, None, now);
+    }
+
+    pub(crate) fn login_failed(
+        &self,
+        at: LoginPlace,
+        source: Option<IpAddr>,
+        cause: Option<String>,
+        now: TimestampMs,
+    ) {
         let mut second = self.second.lock().unwrap_or_else(PoisonError::into_inner);
         let has_room =
             second.unauthenticated.len() < PROVIDERS_MAX || second.unauthenticated.contains_key(&at);
@@ -92,6 +103,11 @@ impl Fold {
             failed.first_at = now;
         }
         failed.last_at = now;
+        // Failures that name no provider go to the trail of `system`, where a tenant's causes do not belong.
+        let is_new = |cause: &String| has_room && !failed.causes.contains(cause);
+        failed
+            .causes
+            .extend(cause.filter(is_new).filter(|_| failed.causes.len() < Unauthenticated::CAUSES_MAX));
         failed.count = failed.count.saturating_add(1);
         if let Some(source) = source
             && (failed.sources.len() < SOURCES_MAX || failed.sources.contains_key(&source))
@@ -115,6 +131,7 @@ impl Fold {
                 provider,
                 count: failed.count,
                 sources,
+                causes: failed.causes,
                 first_at: failed.first_at,
                 last_at: failed.last_at,
             }));

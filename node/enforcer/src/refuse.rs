@@ -8,7 +8,7 @@ use only1mcp_domain::activity::{ItemKind, Refusal, trail};
 use only1mcp_domain::apply::Provider;
 use only1mcp_domain::decide::{Denial, Reason};
 use only1mcp_domain::ids::DecisionId;
-use only1mcp_domain::limits::FEATURE_LEVEL_PEOPLE;
+use only1mcp_domain::limits::{EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE};
 
 use crate::batcher::Progress;
 use crate::call::{CallFacts, NotAdmitted};
@@ -135,11 +135,31 @@ impl Enforcer {
         self.fold.unauthenticated(None, source, self.now());
     }
 
-    /// Counts a failed login of which nobody knows whose it was.
-    pub fn login_failed(&self, provider: &Provider, source: Option<IpAddr>) {
-        let is_named = self.view().state.feature_level() >= FEATURE_LEVEL_PEOPLE;
-        let at = is_named.then(|| (provider.tenant.clone(), provider.id.clone()));
+    /// Counts a failed login of which nobody knows whose it was. `cause` may be empty.
+    pub fn login_failed(&self, provider: &Provider, source: Option<IpAddr>, cause: &str) {
+        let level = self.view().state.feature_level();
+        let at = (level >= FEATURE_LEVEL_PEOPLE).then(|| (provider.tenant.clone(), provider.id.clone()));
+        let cause = (level >= FEATURE_LEVEL_INTEROP && !cause.is_empty()).then(|| without_addresses(cause));
         self.metrics.unauthenticated();
-        self.fold.unauthenticated(at, source, self.now());
+        self.fold.login_failed(at, source, cause, self.now());
+    }
+}
+
+/// Providers quote the person's mail address in their errors, and nothing could erase it from the trail.
+fn without_addresses(text: &str) -> String {
+    let words = text.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
+    let words = words.map(|word| if word.contains('@') || word.contains("%40") { "[address]" } else { word });
+    let mut text = words.collect::<Vec<_>>().join(" ");
+    truncate(&mut text, EVENT_TEXT_BYTES_MAX);
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn causes_lose_addresses_and_control_characters() {
+        let cause = super::without_addresses("AADSTS50020: User 'ann@example.com'\r\nis\u{1b}unknown");
+        assert_eq!(cause, "AADSTS50020: User [address] is unknown");
+        assert!(super::without_addresses(&"ä".repeat(600)).len() <= super::EVENT_TEXT_BYTES_MAX);
     }
 }

@@ -368,6 +368,7 @@ impl From<&Unauthenticated> for log::Unauthenticated {
             tenant: failures.provider.as_ref().map(|(tenant, _)| tenant.to_wire()),
             provider: failures.provider.as_ref().map(|(_, id)| id.to_wire()),
             count: failures.count,
+            causes: failures.causes.clone(),
             sources: sources
                 .map(|(ip, count)| log::UnauthenticatedSource { ip: ip.to_string(), count: *count })
                 .collect(),
@@ -387,6 +388,7 @@ impl TryFrom<log::Unauthenticated> for Unauthenticated {
         Ok(Self {
             provider: tenant.zip(optional_text("Unauthenticated.provider", wire.provider.as_deref())?),
             count: wire.count,
+            causes: wire.causes,
             sources: wire.sources.into_iter().map(source).collect::<Result<_, DecodeError>>()?,
             first_at: TimestampMs(wire.first_at_ms),
             last_at: TimestampMs(wire.last_at_ms),

@@ -74,14 +74,14 @@ plain_records! {
         known_people_only, enabled, session_ms, idle_ms, r#type, preset, attribute_mapping, projects,
         mail_is_verified, mfa_contexts, scim_principal, metadata_url, metadata, entity_id, authorize_url, token_url,
         userinfo_url, server, certificate_authority, bind_dn, bind_password, search_base, search_filter,
-        group_search_base, group_search_filter, audience
+        group_search_base, group_search_filter, audience, service_key, idp_initiated
     }
     Link in { tenant, id, provider, principal } {}
     LoginPolicy in { tenant, id } {
         jwt_secret, access_token_ms, refresh_token_ms, session_ms, idle_ms, administrator_idle_ms, mfa_roles,
         mfa_methods, backup_codes, colour, client_documents
     }
-    Sender in { tenant, id } { url, certificate_authority, user, password, from }
+    Sender in { tenant, id } { url, certificate_authority, user, password, from, token_url, client_id, scope }
     Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets
     ScimUser in { tenant, id, provider } { names, groups, active, deleted } + profile
     ScimGroup in { tenant, id, provider } { name, external_id, created_at_ms, updated_at_ms }
@@ -94,7 +94,7 @@ plain_records! {
         ocsf_version, personal, from_start, index, header, acknowledge, query_url, query_secret, bytes_max,
         files_max, table, retention_days, endpoint, region, node_identity, gather_ms, lock, encryption,
         kms_key, infrequent_after_days, glacier_after_days, replicated, account, to, project, fields,
-        closing_fields
+        closing_fields, framing, roles, external_id
     }
     Alert in { tenant, id } {
         watch, enabled, sinks, tenants, filter, group_by, threshold, window_ms, severity, title, text,
@@ -117,10 +117,14 @@ impl model::PlainRecord {
                 vec![
                     (&mut of.client_secret, vec![issuer, &of.token_url, &of.client_id]),
                     (&mut of.bind_password, vec![&of.server, &of.bind_dn, &of.certificate_authority]),
+                    (&mut of.service_key, Vec::new()),
                 ]
             }
             Some(Kind::Sender(of)) => {
-                vec![(&mut of.password, vec![&of.url, &of.user, &of.certificate_authority])]
+                vec![(
+                    &mut of.password,
+                    vec![&of.url, &of.user, &of.certificate_authority, &of.token_url, &of.client_id],
+                )]
             }
             Some(Kind::Sink(of)) => {
                 let place =

@@ -162,6 +162,7 @@ impl Gen {
             Record::SessionOpened(self.session_event()),
             Record::SessionClosed(self.session_event()),
             Record::Unauthenticated(Unauthenticated {
+                causes: Vec::new(),
                 provider: None,
                 count: self.number(),
                 sources: self.list(|g| (g.ip(), g.number())),

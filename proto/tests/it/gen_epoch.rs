@@ -34,6 +34,7 @@ impl Gen {
             key_hash_key: g.secret(),
             session_key: g.secret(),
             next_node: g.node_id(),
+            former_nodes: Default::default(),
             epoch: g.number().saturating_add(2),
         })]
     }

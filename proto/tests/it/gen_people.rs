@@ -46,6 +46,7 @@ impl Gen {
             invitation: g.option(|g| (g.key_id(), g.digest())),
         };
         let failed = Unauthenticated {
+            causes: Vec::new(),
             provider: Some((g.tenant_id(), g.record_id())),
             count: g.number(),
             sources: Vec::new(),
@@ -119,6 +120,9 @@ impl Gen {
                 user: g.text(),
                 password: HIDDEN.to_owned(),
                 from: g.text(),
+                token_url: String::new(),
+                client_id: String::new(),
+                scope: String::new(),
             }
             .into(),
             ScimUser {

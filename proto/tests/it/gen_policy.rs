@@ -159,6 +159,7 @@ impl Gen {
             length_max: g.option(Gen::number),
             pattern: g.option(Gen::text).map(Pattern::new),
             not: g.flag(),
+            ..ArgumentCondition::default()
         };
         CallConditions {
             upstreams: self.list(Gen::upstream_id),

@@ -50,6 +50,7 @@ impl Gen {
                 key_hash_key: self.secret(),
                 session_key: self.secret(),
                 next_node: self.node_id(),
+                former_nodes: Default::default(),
                 epoch: 1,
             }),
             RowValue::Head(HeadRow {

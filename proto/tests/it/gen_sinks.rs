@@ -87,6 +87,9 @@ impl Gen {
             project: g.text(),
             fields: [(g.text(), g.text())].into(),
             closing_fields: [(g.text(), g.text())].into(),
+            framing: String::new(),
+            roles: Default::default(),
+            external_id: String::new(),
         };
         let alert = Alert {
             tenant: g.tenant_id(),

@@ -6,6 +6,7 @@ use std::pin::Pin;
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Caller;
+use only1mcp_domain::audit::DigestKey;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
@@ -77,6 +78,11 @@ pub trait PersonalPort: Send + Sync + 'static {
 
     /// Opens a sealed part with the keys of `state`. Data that is erased there does not open.
     fn open(&self, state: &State, part: SlotPart, slot: &Slot) -> Opened;
+
+    /// Returns the key for the digests of a person's calls; `None` if the person has none, or this node cannot open it.
+    fn digest_key(&self, _state: &State, _tenant: &TenantId, _principal: &PrincipalId) -> Option<DigestKey> {
+        None
+    }
 
     /// Returns the upstream with readable secrets, or `None` if this node cannot open them.
     fn upstream(&self, state: &State, record: &Upstream) -> Option<Upstream>;

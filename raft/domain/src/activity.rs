@@ -114,7 +114,7 @@ pub struct Admission {
     /// Exposed name, `upstream__tool`.
     pub item: String,
     pub upstream: UpstreamId,
-    /// SHA3-256 of the arguments as the caller sent them.
+    /// SHA3-256 of the arguments as the caller sent them. From level 18 on it is keyed, see [`crate::audit::DigestKey`].
     pub argument_digest: Digest,
     pub decision: DecisionId,
     pub grant: GrantId,
@@ -223,7 +223,7 @@ pub struct Completion {
     /// The tenant whose item was called, as in the admission.
     pub tenant: TenantId,
     pub outcome: CallOutcome,
-    /// SHA3-256 of the result as the upstream sent it; zero if there was none.
+    /// The digest of the result as the upstream sent it, keyed like that of the arguments; zero if there was none.
     pub result_digest: Digest,
     pub result_bytes: u64,
     pub duration_ms: u64,
@@ -305,12 +305,15 @@ pub struct Unauthenticated {
     pub count: u64,
     /// At most [`Unauthenticated::SOURCES_MAX`] sources. Failures from others are included in `count` only.
     pub sources: Vec<(IpAddr, u64)>,
+    /// The first [`Unauthenticated::CAUSES_MAX`] distinct reasons of failed logins. Feature level 18.
+    pub causes: Vec<String>,
     pub first_at: TimestampMs,
     pub last_at: TimestampMs,
 }
 
 impl Unauthenticated {
     pub const SOURCES_MAX: usize = 16;
+    pub const CAUSES_MAX: usize = 4;
 }
 
 /// Returns the tenant whose audit trail records what `caller` did, or tried, in `tenant`. Actions of operators are

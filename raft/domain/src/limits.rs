@@ -74,7 +74,7 @@ pub const TOKEN_CLAIMS_MAX: usize = 16;
 /// Public keys of a token's issuer, as a JWK set, in bytes.
 pub const ISSUER_KEYS_BYTES_MAX: usize = 16 << 10;
 /// A token of another issuer, in bytes.
-pub const TOKEN_BYTES_MAX: usize = 8 << 10;
+pub const TOKEN_BYTES_MAX: usize = 32 << 10;
 /// Principals of one tenant.
 pub const PRINCIPALS_PER_TENANT_MAX: usize = 100_000;
 /// Tenants of one cluster.
@@ -244,7 +244,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this program supports.
-pub const FEATURE_LEVEL_MAX: u32 = 17;
+pub const FEATURE_LEVEL_MAX: u32 = 18;
 /// The feature level from which on nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which on the number of persons is limited, and members report when a destroyed generation key
@@ -302,6 +302,9 @@ pub const FEATURE_LEVEL_SINKS: u32 = 15;
 pub const FEATURE_LEVEL_LISTED: u32 = 16;
 /// The level from which on there are conditions on calls, masks and approvals, and earlier policy is kept.
 pub const FEATURE_LEVEL_POLICY: u32 = 17;
+/// The level from which on digests of arguments and results are keyed, conditions can test directories and hosts, and
+/// providers, upstreams, sinks and senders have the settings that third-party software needs.
+pub const FEATURE_LEVEL_INTEROP: u32 = 18;
 /// The feature level from which an adopted key table never returns the key of an erased person.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

@@ -308,6 +308,7 @@ pub struct MetaRow {
     pub session_key: Secret32,
     pub next_node: NodeId,
     pub epoch: u64,
+    pub former_nodes: std::collections::BTreeMap<String, NodeId>,
 }
 
 /// The head of the chain, log time and revisions. It is written with every entry.

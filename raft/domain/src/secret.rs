@@ -35,6 +35,18 @@ fn id(letter: char, random: [u8; 8]) -> ApiKeyId {
     ApiKeyId::new(text).unwrap_or_else(|_| unreachable!("a letter and hexadecimal digits are an id"))
 }
 
+/// Whether the text is the id of an API key, or the beginning of one.
+pub fn looks_like_key_id(text: &str) -> bool {
+    text.len() <= ID_CHARS
+        && text.strip_prefix('k').is_some_and(|hex| hex.bytes().all(|b| b.is_ascii_hexdigit()))
+}
+
+/// Returns the id in a pasted key, also in one that is cut off or stands in a header. Other text is returned as it is.
+pub fn without_secret(text: &str) -> &str {
+    let id = text.split_once(KEY_PREFIX).and_then(|(_, rest)| rest.split('_').next());
+    id.filter(|id| looks_like_key_id(id)).unwrap_or(text)
+}
+
 /// The text of an API key, to be shown once.
 pub fn format_key(id: &ApiKeyId, secret: &[u8; 32]) -> String {
     format!("{KEY_PREFIX}{id}_{}", base64url(secret))

@@ -146,4 +146,6 @@ pub struct Cluster {
     /// The epoch: 1 when the cluster is formed, and one more after each restore from a backup and each recovery without
     /// a majority. A node that knows a greater epoch knows that this state is outdated.
     pub epoch: u64,
+    /// The names of the nodes before the last restore, with their last ids. Feature level 18.
+    pub former_nodes: std::collections::BTreeMap<String, NodeId>,
 }

@@ -36,6 +36,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             }
             Record::Unauthenticated(u) => {
                 u.sources.len() * 64
+                    + u.causes.iter().map(|cause| cause.len() + 8).sum::<usize>()
                     + u.provider.as_ref().map_or(0, |(tenant, id)| tenant.as_str().len() + id.as_str().len())
             }
             Record::NodeNotice { detail, .. } => detail.len(),

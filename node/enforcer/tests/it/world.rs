@@ -366,6 +366,7 @@ fn first_state() -> State {
             key_hash_key: Secret32([1; 32]),
             session_key: Secret32([2; 32]),
             next_node: NodeId(9),
+            former_nodes: Default::default(),
             epoch: 1,
         }),
         log_time: NOW,

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::model::{Approvers, ArgumentCondition, CallConditions, Environment, Pattern};
+use only1mcp_domain::model::{
+    Approvers, ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier,
+};
 
 use crate::codec::parts::{Decoded, Text, optional_text, text_list, write_list, write_text};
 use crate::model;
@@ -12,6 +14,26 @@ impl Text for Environment {
     fn read(text: &str) -> Result<Self, String> {
         let named = if text.is_empty() { Some(Self::Production) } else { Self::named(text) };
         named.ok_or_else(|| "is none of development, staging, production".to_owned())
+    }
+
+    fn to_wire(&self) -> String {
+        self.name().to_owned()
+    }
+}
+
+impl Text for Quantifier {
+    fn read(text: &str) -> Result<Self, String> {
+        Self::parse(text).ok_or_else(|| "is neither every nor any".to_owned())
+    }
+
+    fn to_wire(&self) -> String {
+        self.name().to_owned()
+    }
+}
+
+impl Text for IfAbsent {
+    fn read(text: &str) -> Result<Self, String> {
+        Self::parse(text).ok_or_else(|| "is neither match nor no_match".to_owned())
     }
 
     fn to_wire(&self) -> String {
@@ -32,6 +54,10 @@ pub(crate) fn write_conditions(conditions: Option<&CallConditions>) -> Option<Bo
         length_max: one.length_max,
         pattern: one.pattern.as_ref().map(|pattern| pattern.as_str().to_owned()),
         not: one.not,
+        within: one.within.clone(),
+        hosts: one.hosts.clone(),
+        elements: write_text(one.elements.as_ref()),
+        if_absent: write_text(one.if_absent.as_ref()),
     };
     let conditions = conditions?;
     Some(Box::new(model::CallConditions {
@@ -61,6 +87,10 @@ pub(crate) fn read_conditions(
             length_max: one.length_max,
             pattern: one.pattern.map(Pattern::new),
             not: one.not,
+            within: one.within,
+            hosts: one.hosts,
+            elements: optional_text("ArgumentCondition.elements", one.elements.as_deref())?,
+            if_absent: optional_text("ArgumentCondition.if_absent", one.if_absent.as_deref())?,
         })
     };
     let Some(wire) = wire else { return Ok(None) };

@@ -477,6 +477,9 @@ async fn add_people(world: &mut World) {
             user: text("gateway"),
             password: text("secret"),
             from: text("mcp@example.com"),
+            token_url: String::new(),
+            client_id: String::new(),
+            scope: String::new(),
         }
         .into(),
     ];

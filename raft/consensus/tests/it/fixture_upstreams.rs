@@ -30,6 +30,7 @@ pub async fn add(world: &mut World) {
             silence_timeout_ms: 1_000,
             oauth: Some(Box::new(oauth)),
             openapi: "https://browser.example.com/openapi.json".to_owned(),
+            ..Handling::default()
         },
         created_at: TimestampMs(START_MS),
         updated_at: TimestampMs(START_MS),

@@ -4,7 +4,7 @@ use crate::apply::json::Object;
 use crate::apply::kinds::{principal, role};
 use crate::apply::records::{TEXT_OVERHEAD_BYTES, sum, texts};
 use crate::apply::validate::{Check, distinct, ensure, filled, list, list_of, text};
-use crate::decide::number;
+use crate::decide::{Directory, HostPattern, number};
 use crate::ids::{RoleId, TenantId};
 use crate::limits;
 use crate::model::{Approvers, ArgumentCondition, CallConditions, Glob, Pattern, PrincipalKind};
@@ -30,6 +30,8 @@ fn check_argument(one: &ArgumentCondition) -> Check {
         tools: one.tools.clone(),
         pointer: one.pointer.clone(),
         not: one.not,
+        elements: one.elements,
+        if_absent: one.if_absent,
         ..Default::default()
     };
     ensure(
@@ -39,6 +41,15 @@ fn check_argument(one: &ArgumentCondition) -> Check {
     )?;
     list("arguments.one_of", one.one_of.len())?;
     values(one).try_for_each(|value| text("arguments", value, limits::CONDITION_TEXT_BYTES_MAX))?;
+    let is_directory = one.within.iter().all(|directory| Directory::new(directory).is_some());
+    ensure(is_directory, "arguments.within", "is not a directory: write /srv/data, C:\\data or docs/public")?;
+    list("arguments.hosts", one.hosts.len())?;
+    ensure(
+        one.hosts.iter().all(|host| HostPattern::new(host).is_some()),
+        "arguments.hosts",
+        "has an entry that is not a host: write example.com, *.example.com, 192.0.2.7 or 10.0.0.0/8",
+    )?;
+    ensure(one.elements.is_none() || one.has_wildcard(), "arguments.elements", "needs `*` in the pointer")?;
     let is_number = |bound: &String| number(bound).is_some();
     ensure(
         one.min.iter().chain(&one.max).all(is_number),
@@ -48,8 +59,11 @@ fn check_argument(one: &ArgumentCondition) -> Check {
 }
 
 fn values(one: &ArgumentCondition) -> impl Iterator<Item = &str> {
-    let own = [&one.equals, &one.prefix, &one.min, &one.max].into_iter().flatten();
-    own.chain(&one.one_of).map(String::as_str).chain(one.pattern.as_ref().map(Pattern::as_str))
+    let own = [&one.equals, &one.prefix, &one.min, &one.max, &one.within].into_iter().flatten();
+    own.chain(&one.one_of)
+        .chain(&one.hosts)
+        .map(String::as_str)
+        .chain(one.pattern.as_ref().map(Pattern::as_str))
 }
 
 /// Source: RFC 6901.
@@ -102,6 +116,10 @@ fn describe_argument(one: &ArgumentCondition) -> String {
         .optional_number("length_max", one.length_max)
         .optional("pattern", one.pattern.as_ref().map(Pattern::as_str))
         .set_flag("not", one.not)
+        .optional("within", one.within.as_ref())
+        .some_texts("hosts", &one.hosts)
+        .optional("elements", one.elements.map(|quantifier| quantifier.name()))
+        .optional("if_absent", one.if_absent.map(|result| result.name()))
         .finish()
 }
 

@@ -45,6 +45,7 @@ pub(super) fn form(change: &mut Change<'_>, form: &FormCluster) -> Result<Report
         key_hash_key: form.key_hash_key.clone(),
         session_key: form.session_key.clone(),
         next_node: NodeId(FIRST_NODE.0 + 1),
+        former_nodes: Default::default(),
         epoch: 1,
     });
     change.put(system_tenant(change.entry.observed_at));

@@ -84,6 +84,7 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
         if none_left {
             return Err(Rejection::LastAdministrator {});
         }
+        administrators::keep_one_key(change)?;
         if guarded {
             administrators::keep_one_at_work(change, &TenantId::system())?;
         }

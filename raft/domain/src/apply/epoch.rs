@@ -18,6 +18,8 @@ use crate::state::Cluster;
 /// How many accounts one event names. Further ones are in the cost records, and only counted in the event.
 const ACCOUNTS_NAMED_MAX: usize = 64;
 
+const FORMER_NODES_MAX: usize = 128;
+
 /// Returns the id of the first node of a cluster that is restored from a backup of this one. It is above all ids that
 /// the old cluster may have given since the backup.
 pub fn first_node_of_next_epoch(cluster: &Cluster) -> NodeId {
@@ -47,6 +49,11 @@ fn begin_restored(
     let id = first_node_of_next_epoch(&cluster);
     let (old_id, old_epoch) = (cluster.id, cluster.epoch);
     let lost = remove_members(change, None, ForfeitReason::UnattributedRestart);
+    let is_remembered = change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP;
+    // The newest ones, so that the row stays small. Of equal names the last id counts.
+    let nodes = change.state.nodes.values().skip(change.state.nodes.len().saturating_sub(FORMER_NODES_MAX));
+    let former_nodes =
+        nodes.filter(|_| is_remembered).map(|node| (node.value.name.clone(), node.value.id)).collect();
     let known: Vec<NodeId> = change.state.nodes.keys().copied().collect();
     known.into_iter().for_each(|old| change.forget_node(old));
     let node = member::record(change, id, NodeRole::Voter, &restored.node);
@@ -58,6 +65,7 @@ fn begin_restored(
         session_key: restored.session_key.clone(),
         next_node: NodeId(id.0.saturating_add(1)),
         epoch,
+        former_nodes,
         ..cluster
     });
     subject::forget_old_cluster(change);

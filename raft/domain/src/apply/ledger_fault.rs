@@ -171,6 +171,7 @@ mod tests {
             key_hash_key: Secret32([0; 32]),
             session_key: Secret32([0; 32]),
             next_node: NodeId(2),
+            former_nodes: Default::default(),
             epoch: 1,
         });
         let budget = Budget {

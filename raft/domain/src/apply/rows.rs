@@ -251,6 +251,7 @@ pub(super) fn meta_row(cluster: &Cluster) -> MetaRow {
         key_hash_key: cluster.key_hash_key.clone(),
         session_key: cluster.session_key.clone(),
         next_node: cluster.next_node,
+        former_nodes: cluster.former_nodes.clone(),
         epoch: cluster.epoch,
     }
 }
@@ -262,6 +263,7 @@ fn cluster(row: MetaRow) -> Cluster {
         key_hash_key: row.key_hash_key,
         session_key: row.session_key,
         next_node: row.next_node,
+        former_nodes: row.former_nodes.clone(),
         epoch: row.epoch,
     }
 }

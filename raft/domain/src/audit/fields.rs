@@ -123,7 +123,13 @@ impl FieldFilter {
 
 /// A misspelled kind would match nothing, and nobody would notice.
 fn pattern(field: &str, text: &str) -> Result<Glob, String> {
-    let glob = Glob::new(text)
+    // Events name a key as `key:ID`.
+    let is_key_id =
+        field == "via" && text.len() > 8 && crate::secret::looks_like_key_id(text.trim_end_matches('*'));
+    let glob = is_key_id
+        .then(|| Glob::new(format!("key:{text}")).ok())
+        .flatten()
+        .map_or_else(|| Glob::new(text), Ok)
         .map_err(|_| format!("has a pattern for {field} that is empty, too long, or no plain text"))?;
     let values: Vec<&str> = match field {
         "kind" => EventKind::ALL.iter().map(|kind| kind.name()).collect(),

@@ -2,6 +2,7 @@
 
 mod canonical;
 mod chain;
+mod digest_key;
 mod event;
 mod fields;
 pub mod merkle;
@@ -13,6 +14,7 @@ mod statement;
 
 pub use canonical::{CanonicalError, decode, encode};
 pub use chain::{ChainFault, ChainHead, SealedEvent, Verifier, event_digest, link};
+pub use digest_key::{DigestKey, Digested};
 pub use event::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 pub use fields::{FIELDS, FieldFilter, PERSONAL_FIELDS, is_field};
 pub use retention::{

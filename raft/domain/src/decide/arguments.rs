@@ -67,23 +67,66 @@ pub(super) enum Field<'a> {
     List(usize),
 }
 
+/// Why a pointer selects no value.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum NoValue {
+    /// The field or one of its parents is missing or null.
+    Absent,
+    /// It is an object, there twice (also in another case), below a scalar, beyond a bound, or a number that has no exact
+    /// decimal form.
+    Unreadable,
+}
+
+pub(super) type Selected<'a> = Result<Field<'a>, NoValue>;
+
 impl<'a> Arguments<'a> {
     pub fn new(text: &'a str) -> Self {
         let text = text.trim_matches([' ', '\t', '\r', '\n']);
         Self { text, root: Node::at(0..text.len()) }
     }
 
-    /// Returns `None` for a field that is absent, null, an object, there twice (also in another case), or a number that
-    /// has no exact decimal form.
-    pub(super) fn field(&self, pointer: &Pointer) -> Option<Field<'_>> {
-        let mut node = &self.root;
-        for step in std::iter::once(&pointer.first).chain(&pointer.deeper) {
-            node = match self.inner(node) {
-                Inner::Members(members) => members.get(step)?,
-                Inner::Elements(elements, _) => elements.get(position(step)?)?,
-                Inner::Unescaped(_) | Inner::Unreadable => return None,
-            };
+    /// Calls `visit` for each value that the pointer selects: once, unless it has a `*`.
+    pub(super) fn select(&self, pointer: &Pointer, visit: &mut impl FnMut(Selected<'_>)) {
+        self.descend(&self.root, (&pointer.first, &pointer.deeper), visit);
+    }
+
+    fn descend(
+        &self,
+        node: &Node,
+        (step, rest): (&SmolStr, &[SmolStr]),
+        visit: &mut impl FnMut(Selected<'_>),
+    ) {
+        if self.is_null(node) {
+            return visit(Err(NoValue::Absent));
         }
+        let mut enter = |child: Result<&Node, NoValue>| match (child, rest.split_first()) {
+            (Ok(child), Some(next)) => self.descend(child, next, visit),
+            (Ok(child), None) if self.is_null(child) => visit(Err(NoValue::Absent)),
+            (Ok(child), None) => visit(self.field(child).ok_or(NoValue::Unreadable)),
+            (Err(why), _) => visit(Err(why)),
+        };
+        match (self.inner(node), step == "*") {
+            (Inner::Members(members), true) => members.all.iter().for_each(|(_, child)| enter(Ok(child))),
+            (Inner::Members(members), false) => enter(members.get(step)),
+            (Inner::Elements(elements, count), true) if elements.len() == *count => {
+                elements.iter().for_each(|child| enter(Ok(child)));
+            }
+            (Inner::Elements(elements, count), false) => enter(match position(step) {
+                Some(index) if index >= *count => Err(NoValue::Absent),
+                index => index.and_then(|index| elements.get(index)).ok_or(NoValue::Unreadable),
+            }),
+            (Inner::Elements(..) | Inner::Unescaped(_) | Inner::Unreadable, _) => {
+                enter(Err(NoValue::Unreadable))
+            }
+        }
+    }
+
+    /// A call without arguments has empty text.
+    fn is_null(&self, node: &Node) -> bool {
+        matches!(self.text.get(node.place.clone()), Some("" | "null"))
+    }
+
+    fn field<'n>(&'n self, node: &'n Node) -> Option<Field<'n>> {
         let text = self.text.get(node.place.clone())?;
         match text.as_bytes().first()? {
             // The level above has checked it.
@@ -144,7 +187,7 @@ fn position(step: &str) -> Option<usize> {
 
 impl Members {
     /// Some readers take the first of two equal names, some the last, and Go's ignores case.
-    fn get(&self, wanted: &SmolStr) -> Option<&Node> {
+    fn get(&self, wanted: &SmolStr) -> Result<&Node, NoValue> {
         fn folded(name: &str) -> impl Iterator<Item = char> {
             name.chars().flat_map(char::to_uppercase).flat_map(char::to_lowercase)
         }
@@ -156,10 +199,10 @@ impl Members {
                 false => folded(name).eq(folded(wanted)),
             };
             if is_alike && (name != wanted || found.replace(node).is_some()) {
-                return None;
+                return Err(NoValue::Unreadable);
             }
         }
-        found
+        found.ok_or(NoValue::Absent)
     }
 }
 

@@ -4,11 +4,12 @@
 use std::sync::Arc;
 
 use crate::activity::Admission;
+use crate::decide::clauses::when_text;
 use crate::decide::field_check::{FieldCheck, Patterns};
 use crate::decide::guard::{Environments, Facts, Failures, Target};
 use crate::decide::{Hints, Reason, split_item, upstream_in};
 use crate::ids::{RecordId, UpstreamId};
-use crate::model::CallConditions;
+use crate::model::{CallConditions, Quantifier};
 use crate::state::State;
 
 /// Whether a rule applies to a call.
@@ -59,7 +60,8 @@ impl Calls {
             .with(Failures::when(!self.has_server(facts).unwrap_or(hopes), Failures::SERVER))
             .with(Failures::when(!is_placed, Failures::ENVIRONMENT))
             .with(Failures::when(!self.has_hints(facts.call.hints).unwrap_or(hopes), Failures::ANNOTATION));
-        self.concerning(target).fold(failed, |failed, one| failed.with(one.failures(facts, target)))
+        let arguments = self.concerning(target).map(|one| one.failures(facts, target, Quantifier::Every));
+        arguments.fold(failed, Failures::with)
     }
 
     pub(super) fn applies(&self, facts: &Facts<'_>) -> Applies {
@@ -78,7 +80,9 @@ impl Calls {
             let is_feared = fears && !target.is_listed;
             return if is_feared { Applies::Unreadable(Reason::ArgumentMissing) } else { Applies::No };
         }
-        let failed = arguments.fold(Failures::NONE, |failed, one| failed.with(one.failures(facts, target)));
+        let failed = arguments
+            .map(|one| one.failures(facts, target, Quantifier::Any))
+            .fold(Failures::NONE, Failures::with);
         match failed.hardest() {
             None => Applies::Yes,
             Some(Reason::ArgumentNotAllowed) => Applies::No,
@@ -86,15 +90,28 @@ impl Calls {
         }
     }
 
+    /// Names the conditions that make a rule apply.
+    pub(super) fn applying_clause(&self, facts: &Facts<'_>) -> Option<String> {
+        Some(format!("the rule applies when {}", when_text(&self.written, facts.target.as_ref()?.item)))
+    }
+
     /// Names in words a condition that fails for this reason.
     pub(super) fn clause(&self, reason: Reason, facts: &Facts<'_>) -> Option<String> {
         let target = facts.target.as_ref()?;
         if let Reason::ArgumentNotAllowed | Reason::ArgumentMissing = reason {
             let fails = |one: &FieldCheck| {
-                one.concerns(target) && one.failures(facts, target).hardest() == Some(reason)
+                one.concerns(target)
+                    && one.failures(facts, target, Quantifier::Every).hardest() == Some(reason)
             };
             let one = self.written.arguments.get(self.arguments.iter().position(fails)?)?;
             return Some(match reason {
+                Reason::ArgumentMissing if one.within.is_some() || !one.hosts.is_empty() => {
+                    let what = if one.within.is_some() { "path" } else { "URL" };
+                    format!(
+                        "{} is missing or not an unambiguous {what}, so it is not known whether {one}",
+                        one.pointer
+                    )
+                }
                 Reason::ArgumentMissing => {
                     format!("{} is missing, of another type, there twice or too long", one.pointer)
                 }

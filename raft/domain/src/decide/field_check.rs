@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 use rust_decimal::Decimal;
 use smol_str::SmolStr;
 
-use crate::decide::arguments::{Field, Pointer, number};
+use crate::decide::arguments::{Field, NoValue, Pointer, Selected, number};
+use crate::decide::directory::Directory;
 use crate::decide::guard::{Facts, Failures, Target};
-use crate::model::{ArgumentCondition, Glob, Pattern};
+use crate::decide::url_host::{HostPattern, host_of};
+use crate::model::{ArgumentCondition, Glob, IfAbsent, Pattern, Quantifier};
 
 /// Patterns by their text, so that one which many roles have is compiled and kept once.
 pub(super) type Patterns = BTreeMap<String, Pattern>;
@@ -20,6 +22,8 @@ pub(super) struct FieldCheck {
     pointer: Option<Pointer>,
     tests: Box<[Test]>,
     not: bool,
+    elements: Option<Quantifier>,
+    if_absent: Option<IfAbsent>,
 }
 
 #[derive(Clone, Debug)]
@@ -27,6 +31,10 @@ enum Test {
     Equals(SmolStr),
     OneOf(Box<[SmolStr]>),
     Prefix(SmolStr),
+    /// `None` if it is no directory.
+    Within(Option<Box<Directory>>),
+    /// `None` if one is no host.
+    Hosts(Option<Box<[HostPattern]>>),
     /// `None` if the bound is no number.
     Min(Option<Decimal>),
     Max(Option<Decimal>),
@@ -48,11 +56,18 @@ impl FieldCheck {
             length_max,
             pattern,
             not,
+            within,
+            hosts,
+            elements,
+            if_absent,
         } = condition;
         let tests = [
             equals.as_ref().map(|value| Test::Equals(value.into())),
             (!one_of.is_empty()).then(|| Test::OneOf(one_of.iter().map(SmolStr::from).collect())),
             prefix.as_ref().map(|prefix| Test::Prefix(prefix.into())),
+            within.as_deref().map(|directory| Test::Within(Directory::new(directory).map(Box::new))),
+            (!hosts.is_empty())
+                .then(|| Test::Hosts(hosts.iter().map(|host| HostPattern::new(host)).collect())),
             min.as_deref().map(|min| Test::Min(number(min))),
             max.as_deref().map(|max| Test::Max(number(max))),
             length_min
@@ -61,7 +76,14 @@ impl FieldCheck {
             pattern.clone().map(Test::Pattern),
         ];
         let tests = tests.into_iter().flatten().collect();
-        Self { tools: tools.clone(), pointer: Pointer::new(pointer), tests, not: *not }
+        Self {
+            tools: tools.clone(),
+            pointer: Pointer::new(pointer),
+            tests,
+            not: *not,
+            elements: *elements,
+            if_absent: *if_absent,
+        }
     }
 
     /// Takes its pattern from `known`, or adds it there.
@@ -75,17 +97,35 @@ impl FieldCheck {
         self.tools.as_ref().is_none_or(|tools| tools.matches(target.item))
     }
 
-    pub(super) fn failures(&self, facts: &Facts<'_>, target: &Target<'_>) -> Failures {
+    /// `default` applies to a `*` for which the condition does not say how many values must match.
+    pub(super) fn failures(&self, facts: &Facts<'_>, target: &Target<'_>, default: Quantifier) -> Failures {
         let Some(arguments) = facts.call.arguments else {
             return Failures::when(!facts.call.lenient && !target.is_listed, Failures::ARGUMENT_MISSING);
         };
-        let Some(field) = self.pointer.as_ref().and_then(|pointer| arguments.field(pointer)) else {
-            return Failures::ARGUMENT_MISSING;
+        let Some(pointer) = &self.pointer else { return Failures::ARGUMENT_MISSING };
+        // Every value is tested, so that an unreadable one is found whatever the others say.
+        let (mut every, mut any, mut errors) = (true, false, Failures::NONE);
+        arguments.select(pointer, &mut |selected| match self.matches(selected, facts) {
+            Ok(matches) => (every, any) = (every && matches, any || matches),
+            Err(error) => errors = errors.with(error),
+        });
+        let holds = match self.elements.unwrap_or(default) {
+            Quantifier::Every => every,
+            Quantifier::Any => any,
         };
-        // Every test runs, so that a field of the wrong type is found whatever the others say.
-        match self.tests.iter().try_fold(true, |all, test| Ok(test.holds(field, facts)? && all)) {
-            Ok(holds) => Failures::when(holds == self.not, Failures::ARGUMENT),
-            Err(failed) => failed,
+        if errors.is_empty() { Failures::when(!holds, Failures::ARGUMENT) } else { errors }
+    }
+
+    fn matches(&self, selected: Selected<'_>, facts: &Facts<'_>) -> Result<bool, Failures> {
+        match (selected, self.if_absent) {
+            // Every test runs, so that a field of the wrong type is found whatever the others say.
+            (Ok(field), _) => {
+                let holds =
+                    self.tests.iter().try_fold(true, |all, test| Ok(test.holds(field, facts)? && all));
+                holds.map(|holds| holds != self.not)
+            }
+            (Err(NoValue::Absent), Some(result)) => Ok(result == IfAbsent::Match),
+            (Err(NoValue::Absent), None) | (Err(NoValue::Unreadable), _) => Err(Failures::ARGUMENT_MISSING),
         }
     }
 }
@@ -100,6 +140,13 @@ impl Test {
             Self::Equals(wanted) => is_among(field, std::slice::from_ref(wanted)).ok_or(unreadable),
             Self::OneOf(values) => is_among(field, values).ok_or(unreadable),
             Self::Prefix(prefix) => Ok(text()?.starts_with(prefix.as_str())),
+            Self::Within(directory) => {
+                directory.as_ref().ok_or(Failures::BROKEN)?.contains(text()?).ok_or(unreadable)
+            }
+            Self::Hosts(patterns) => {
+                let host = host_of(text()?).ok_or(unreadable)?;
+                Ok(patterns.as_ref().ok_or(Failures::BROKEN)?.iter().any(|pattern| pattern.matches(&host)))
+            }
             Self::Min(min) => Ok(value()? >= min.ok_or(Failures::BROKEN)?),
             Self::Max(max) => Ok(value()? <= max.ok_or(Failures::BROKEN)?),
             Self::Length(min, max) => {

@@ -78,7 +78,7 @@ pub(super) struct Passed {
     /// The restrictions with a `when` that apply.
     pub(super) conditional: Vec<RuleId>,
     /// The lowest of those that ask for an approval which the call lacks.
-    unapproved: Option<RuleId>,
+    unapproved: Option<(RuleId, Why)>,
 }
 
 /// A reason, and the condition behind it in words.
@@ -92,6 +92,10 @@ fn applies(when: Option<&Calls>, facts: &Facts<'_>) -> Result<bool, Why> {
         Applies::No => Ok(false),
         Applies::Unreadable(reason) => Err((reason, when.clause(reason, facts))),
     }
+}
+
+fn because(reason: Reason, when: Option<&Calls>, facts: &Facts<'_>) -> Why {
+    (reason, when.and_then(|when| when.applying_clause(facts)))
 }
 
 fn refuse_by(found: Option<(&RuleId, Why)>) -> Result<(), Refusal> {
@@ -121,7 +125,7 @@ impl Caller<'_> {
                 DenySubject::Role(role) => self.is_member(role, facts),
             };
         if is_meant && applies(rule.when.as_ref(), facts)? {
-            Err((Reason::ExplicitDeny, None))
+            Err(because(Reason::ExplicitDeny, rule.when.as_ref(), facts))
         } else {
             Ok(())
         }
@@ -146,7 +150,7 @@ impl Caller<'_> {
             return Err(Reason::BrokenRule.into());
         }
         passed.conditional.sort_unstable();
-        refuse_by(passed.unapproved.as_ref().map(|rule| (rule, (Reason::ApprovalRequired, None))))?;
+        refuse_by(passed.unapproved.as_ref().map(|(rule, why)| (rule, why.clone())))?;
         Ok(passed)
     }
 
@@ -160,12 +164,15 @@ impl Caller<'_> {
             return Ok(());
         }
         if let Some(roles) = &rule.roles {
-            passed.by_waiver |= self.membership(roles, facts).ok_or((Reason::ToolRestricted, None))?;
+            passed.by_waiver |= self
+                .membership(roles, facts)
+                .ok_or_else(|| because(Reason::ToolRestricted, rule.when.as_ref(), facts))?;
         }
         passed.conditional.extend(rule.when.as_ref().map(|_| id.clone()));
-        let is_lowest = passed.unapproved.as_ref().is_none_or(|other| id < other);
+        let is_lowest = passed.unapproved.as_ref().is_none_or(|(other, _)| id < other);
         if rule.asks_for_approval && is_lowest && self.lacks_approval(id, facts) {
-            passed.unapproved = Some(id.clone());
+            passed.unapproved =
+                Some((id.clone(), because(Reason::ApprovalRequired, rule.when.as_ref(), facts)));
         }
         Ok(())
     }

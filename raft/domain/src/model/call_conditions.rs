@@ -6,7 +6,7 @@ use regex_lite::{Regex, RegexBuilder};
 
 use crate::ids::{RecordId, UpstreamId};
 use crate::limits;
-use crate::model::Glob;
+use crate::model::{Glob, named};
 
 /// What an upstream or a project is for. What says nothing is in production.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -53,6 +53,11 @@ impl CallConditions {
         (self != Self::default()).then(|| Arc::new(self))
     }
 
+    /// The lowest feature level that supports them.
+    pub fn since_level(&self) -> u32 {
+        self.arguments.iter().map(ArgumentCondition::since_level).fold(limits::FEATURE_LEVEL_POLICY, u32::max)
+    }
+
     pub fn asks_for_hints(&self) -> bool {
         self.read_only.is_some() || self.destructive.is_some() || self.open_world.is_some()
     }
@@ -68,6 +73,7 @@ impl CallConditions {
 pub struct ArgumentCondition {
     /// The items that it concerns; `None`: all.
     pub tools: Option<Glob>,
+    /// A step `*` selects all elements of a list or members of an object.
     /// Source: RFC 6901.
     pub pointer: String,
     /// Compared with a string as text, with a number by value, and with a boolean as `true` or `false`.
@@ -84,6 +90,61 @@ pub struct ArgumentCondition {
     pub pattern: Option<Pattern>,
     /// Holds where the tests do not. A field that cannot be read refuses all the same.
     pub not: bool,
+    /// A directory that contains the path, once `.` and `..` are resolved. This field and those below need level 18.
+    pub within: Option<String>,
+    /// The URL's host is one of these: names, `*.domain`, IP addresses or CIDR ranges.
+    pub hosts: Vec<String>,
+    /// How many of the values that `*` selects must match. `None` is the strict choice: every one to allow a call, and
+    /// any one for a rule to apply.
+    pub elements: Option<Quantifier>,
+    /// The result for a field that is absent or null. `None`: the call is refused.
+    pub if_absent: Option<IfAbsent>,
+}
+
+named! {
+    Quantifier {
+        Every = "every",
+        Any = "any",
+    }
+}
+
+named! {
+    IfAbsent {
+        Match = "match",
+        NoMatch = "no_match",
+    }
+}
+
+impl ArgumentCondition {
+    pub fn has_wildcard(&self) -> bool {
+        self.pointer.split('/').any(|step| step == "*")
+    }
+
+    /// The lowest feature level that supports it.
+    pub fn since_level(&self) -> u32 {
+        let has_location = self.within.is_some() || !self.hosts.is_empty();
+        if has_location || self.elements.is_some() || self.if_absent.is_some() {
+            limits::FEATURE_LEVEL_INTEROP
+        } else {
+            limits::FEATURE_LEVEL_POLICY
+        }
+    }
+}
+
+/// Explains why `prefix` is unsafe here, if the prefix or the field looks like a path or a URL.
+pub fn prefix_warning(pointer: &str, prefix: &str) -> Option<String> {
+    let field = pointer.trim_end_matches("/*").rsplit('/').next().unwrap_or_default().to_lowercase();
+    let is_path_field =
+        ["path", "paths", "dir", "directory", "folder"].iter().any(|end| field.ends_with(end));
+    let is_path = prefix.starts_with(['/', '~']) || prefix.starts_with("./") || prefix.contains('\\');
+    match prefix.split_once("://") {
+        Some((scheme, rest)) if scheme != "file" => (!rest.is_empty() && !rest.contains('/')).then(|| {
+            format!("`prefix` on {pointer} also matches {prefix}.other.example: use `hosts` to test a URL's host")
+        }),
+        scheme => (scheme.is_some() || is_path || is_path_field || prefix.get(1..3) == Some(":/")).then(|| {
+            format!("`prefix` on {pointer} compares text, so `..` can leave {prefix}: use `within` to test a directory")
+        }),
+    }
 }
 
 impl std::fmt::Display for ArgumentCondition {
@@ -93,6 +154,8 @@ impl std::fmt::Display for ArgumentCondition {
             self.equals.as_ref().map(|value| format!("is {value:?}")),
             (!self.one_of.is_empty()).then(|| format!("is one of {:?}", self.one_of)),
             self.prefix.as_ref().map(|prefix| format!("starts with {prefix:?}")),
+            self.within.as_ref().map(|directory| format!("is inside {directory:?}")),
+            (!self.hosts.is_empty()).then(|| format!("has the host {}", self.hosts.join(" or "))),
             self.min.as_ref().map(|min| format!("is at least {min}")),
             self.max.as_ref().map(|max| format!("is at most {max}")),
             self.length_min.map(|min| format!("has a length of at least {min}")),
@@ -100,11 +163,15 @@ impl std::fmt::Display for ArgumentCondition {
             self.pattern.as_ref().map(|pattern| format!("matches {:?}", pattern.as_str())),
         ];
         let tests = tests.into_iter().flatten().collect::<Vec<_>>().join(" and ");
-        if self.not {
-            write!(f, "not ({} {tests})", self.pointer)
-        } else {
-            write!(f, "{} {tests}", self.pointer)
+        if let Some(quantifier) = self.elements {
+            write!(f, "for {} element, ", quantifier.name())?;
         }
+        if self.not {
+            write!(f, "not ({} {tests})", self.pointer)?;
+        } else {
+            write!(f, "{} {tests}", self.pointer)?;
+        }
+        if self.if_absent == Some(IfAbsent::Match) { f.write_str(" or is absent") } else { Ok(()) }
     }
 }
 

@@ -31,7 +31,9 @@ pub use approval::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, Approvers, StandingApproval, Wanted,
 };
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
-pub use call_conditions::{ArgumentCondition, CallConditions, Environment, Pattern};
+pub use call_conditions::{
+    ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,
+};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use duty::{Duty, DutyId};
 pub use grant::Grant;

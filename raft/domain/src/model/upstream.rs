@@ -49,6 +49,10 @@ pub struct Handling {
     pub oauth: Option<Box<OAuth>>,
     /// The OpenAPI document whose operations are its tools, or the address of that; empty for an MCP server.
     pub openapi: String,
+    /// Request headers of the caller that are passed on with its calls. This field and the next need feature level 18.
+    pub forward_headers: Vec<String>,
+    /// The header in which calls carry a signed JWT that identifies the caller; empty for none.
+    pub identity_header: String,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,6 +81,11 @@ pub struct Upstream {
 }
 
 impl Handling {
+    /// Whether calls carry headers that depend on the caller.
+    pub fn has_caller_headers(&self) -> bool {
+        !self.forward_headers.is_empty() || !self.identity_header.is_empty()
+    }
+
     pub fn openapi_url(&self) -> Option<&str> {
         ["https://", "http://"].iter().any(|scheme| self.openapi.starts_with(scheme)).then_some(&self.openapi)
     }

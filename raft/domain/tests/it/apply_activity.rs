@@ -114,6 +114,7 @@ fn a_batch_that_breaks_a_bound_changes_nothing() {
     for bad in [
         Record::AuditRead(Box::new(zero_count)),
         Record::Unauthenticated(Unauthenticated {
+            causes: Vec::new(),
             provider: None,
             count: 99,
             sources,
@@ -176,6 +177,7 @@ fn each_record_becomes_its_kind_of_event() {
         ..refusal.clone()
     };
     let failures = Unauthenticated {
+        causes: Vec::new(),
         provider: None,
         count: 7,
         sources: vec![("::1".parse().unwrap(), 4), ("203.0.113.9".parse().unwrap(), 3)],

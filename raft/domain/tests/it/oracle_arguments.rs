@@ -38,6 +38,7 @@ pub fn check(condition: &ArgumentCondition, arguments: &Value) -> Result<(), Rea
         length_max,
         pattern,
         not,
+        ..
     } = condition;
     let field = arguments.pointer(pointer).unwrap_or(&Value::Null);
     let (text, value) = (field.as_str(), field.as_f64());

@@ -6,6 +6,7 @@ mod alert;
 pub(in crate::apply) mod api_key;
 mod approval;
 mod budget;
+mod caller_headers;
 mod catalogue;
 mod credential;
 mod deny;

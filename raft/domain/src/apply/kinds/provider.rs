@@ -87,6 +87,11 @@ pub struct Provider {
     pub group_search_filter: String,
     /// Tokens: what their `aud` must name.
     pub audience: String,
+    /// SAML: an RSA private key and its certificate in PEM, for encrypted assertions and signed requests. Never shown.
+    /// This field and the next need feature level 18.
+    pub service_key: String,
+    /// SAML: accept logins that start at the provider.
+    pub idp_initiated: bool,
 }
 
 impl fmt::Debug for Provider {
@@ -140,6 +145,8 @@ impl Provider {
             group_search_base: String::new(),
             group_search_filter: String::new(),
             audience: String::new(),
+            service_key: String::new(),
+            idp_initiated: false,
         }
     }
 
@@ -197,6 +204,9 @@ impl Kind for Provider {
     }
 
     fn since_level(&self) -> u32 {
+        if !self.service_key.is_empty() || self.idp_initiated {
+            return limits::FEATURE_LEVEL_INTEROP;
+        }
         if self.newer_fields().is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_PEOPLE }
     }
 

@@ -24,6 +24,12 @@ pub struct Sender {
     /// Secret.
     pub password: String,
     pub from: String,
+    /// Mail: the OAuth token endpoint, for XOAUTH2 with client credentials. `password` is then the client secret. This
+    /// field and those below need feature level 18.
+    pub token_url: String,
+    pub client_id: String,
+    /// Empty: that of Exchange Online.
+    pub scope: String,
 }
 
 impl fmt::Debug for Sender {
@@ -35,6 +41,21 @@ impl fmt::Debug for Sender {
 impl Sender {
     pub const MAIL: &'static str = "mail";
     pub const SMS: &'static str = "sms";
+
+    /// The OAuth settings that are set.
+    fn oauth_fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
+        let all = [("token_url", &*self.token_url), ("client_id", &self.client_id), ("scope", &self.scope)];
+        all.into_iter().filter(|(_, value)| !value.is_empty())
+    }
+
+    fn check_oauth(&self) -> Check {
+        let Some((name, _)) = self.oauth_fields().next() else { return Ok(()) };
+        ensure(self.id.as_str() == Self::MAIL, name, "applies to mail only")?;
+        safe_url("token_url", &self.token_url)?;
+        filled("client_id", &self.client_id, limits::LABEL_BYTES_MAX)?;
+        text("scope", &self.scope, limits::LABEL_BYTES_MAX)?;
+        ensure(!self.user.is_empty(), "user", "is empty: give the mailbox to send from")
+    }
 }
 
 impl State {
@@ -60,13 +81,23 @@ impl Kind for Sender {
     }
 
     fn size_bytes(&self) -> usize {
-        let Self { tenant, id, url, certificate_authority, user, password, from } = self;
-        texts([tenant.as_str(), id.as_str(), url, certificate_authority, user, password, from])
+        let Self { tenant, id, url, certificate_authority, user, password, from, .. } = self;
+        let oauth = self.oauth_fields().map(|(_, value)| value);
+        texts(
+            [tenant.as_str(), id.as_str(), url, certificate_authority, user, password, from]
+                .into_iter()
+                .chain(oauth),
+        )
+    }
+
+    fn since_level(&self) -> u32 {
+        if self.oauth_fields().next().is_some() { limits::FEATURE_LEVEL_INTEROP } else { Self::SINCE_LEVEL }
     }
 
     fn describe(&self, _level: u32) -> String {
         let object = Object::new().text("id", &self.id).text("url", &self.url);
-        object.text("user", &self.user).text("from", &self.from).bounded()
+        let object = object.text("user", &self.user).text("from", &self.from);
+        self.oauth_fields().fold(object, |object, (name, value)| object.text(name, value)).bounded()
     }
 
     fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {
@@ -74,6 +105,7 @@ impl Kind for Sender {
         text("user", &self.user, limits::LABEL_BYTES_MAX)?;
         text("password", &self.password, limits::URL_BYTES_MAX)?;
         document("certificate_authority", &self.certificate_authority)?;
+        self.check_oauth()?;
         match self.id.as_str() {
             Self::MAIL => server("url", &self.url, "smtp"),
             Self::SMS => {

@@ -93,6 +93,12 @@ pub struct Sink {
     pub fields: BTreeMap<String, String>,
     /// Those that are set when it is closed.
     pub closing_fields: BTreeMap<String, String>,
+    /// How syslog messages are delimited on a stream: `newline` or `octet_counting`. Empty: the latter. This field and
+    /// those below need feature level 18.
+    pub framing: String,
+    /// The IAM role to assume for each OCSF class that is written to Security Lake.
+    pub roles: BTreeMap<String, String>,
+    pub external_id: String,
 }
 
 impl fmt::Debug for Sink {
@@ -102,6 +108,9 @@ impl fmt::Debug for Sink {
 }
 
 impl Sink {
+    pub const NEWLINE: &'static str = "newline";
+    pub const OCTET_COUNTING: &'static str = "octet_counting";
+
     /// An enabled sink of which nothing else is said yet.
     pub fn new(tenant: TenantId, id: RecordId, kind: SinkType) -> Self {
         Self {
@@ -144,6 +153,9 @@ impl Sink {
             project: String::new(),
             fields: BTreeMap::new(),
             closing_fields: BTreeMap::new(),
+            framing: String::new(),
+            roles: BTreeMap::new(),
+            external_id: String::new(),
         }
     }
 
@@ -165,6 +177,11 @@ impl Kind for Sink {
 
     fn tenant(&self) -> &TenantId {
         &self.tenant
+    }
+
+    fn since_level(&self) -> u32 {
+        let is_older = self.framing.is_empty() && self.roles.is_empty() && self.external_id.is_empty();
+        if is_older { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_INTEROP }
     }
 
     fn size_bytes(&self) -> usize {
@@ -198,8 +215,8 @@ impl Kind for Sink {
         Required::within(&self.tenant, Self::PERMISSION)
     }
 
-    fn check(&self, _state: &State, old: Option<&Self>, (): &()) -> Check {
-        checks::all(self, old)
+    fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
+        checks::all(self, old, state.feature_level())
     }
 
     fn after_put(

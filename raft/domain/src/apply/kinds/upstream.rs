@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
-use crate::apply::kinds::{tool_pin, upstream_login, upstream_oauth};
+use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth};
 use crate::apply::records::{Kind, Must, fits_row, sum, texts};
 use crate::apply::validate::{
     Check, description, distinct, document, ensure, filled, invalid, list, list_of, url,
@@ -54,6 +54,8 @@ impl Kind for Upstream {
             texts(&self.disabled_tools),
             self.handling.oauth.as_deref().map_or(0, upstream_oauth::size_bytes),
             self.handling.openapi.len(),
+            texts(&self.handling.forward_headers),
+            self.handling.identity_header.len(),
         ])
     }
 
@@ -87,7 +89,7 @@ impl Kind for Upstream {
         if self.handling == Handling::default() {
             return described.bounded();
         }
-        let Handling { stateful, warm, silence_timeout_ms, ref oauth, ref openapi } = self.handling;
+        let Handling { stateful, warm, silence_timeout_ms, ref oauth, ref openapi, .. } = self.handling;
         let mut described = described
             .flag("stateful", stateful)
             .flag("warm", warm)
@@ -98,10 +100,17 @@ impl Kind for Upstream {
         if !openapi.is_empty() {
             described = described.text("openapi", self.handling.redacted_openapi());
         }
-        described.bounded()
+        let identity_header = Some(&self.handling.identity_header).filter(|name| !name.is_empty());
+        described
+            .some_texts("forward_headers", &self.handling.forward_headers)
+            .optional("identity_header", identity_header)
+            .bounded()
     }
 
     fn since_level(&self) -> u32 {
+        if self.handling.has_caller_headers() {
+            return limits::FEATURE_LEVEL_INTEROP;
+        }
         if self.environment != Environment::Production {
             return limits::FEATURE_LEVEL_POLICY;
         }
@@ -279,6 +288,7 @@ fn check_fields(upstream: &Upstream, level: u32) -> Check {
         .handling
         .openapi_url()
         .map_or_else(|| document("openapi", openapi), |address| url("openapi", address))?;
+    caller_headers::check(upstream)?;
     fits_row(upstream)
 }
 

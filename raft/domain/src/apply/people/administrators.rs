@@ -1,4 +1,4 @@
-//! Refuses a change after which every administrator of a tenant is asked a second factor that none can show.
+//! Refuses a change that locks all administrators out: by a second factor that none can show, or by ending their last key.
 
 use std::collections::BTreeSet;
 
@@ -7,10 +7,12 @@ use crate::apply::holdings::{Holdings, grants, reachable_roles, role};
 use crate::apply::kinds::{LoginPolicy, Protocol, Provider};
 use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, ensure};
-use crate::command::{Changes, RecordWrite};
+use crate::command::{Changes, Command, RecordWrite, Via};
 use crate::ids::{PrincipalId, RoleId, TenantId};
+use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Grant, Permission};
+use crate::model::{ApiKey, Grant, Permission};
+use crate::outcome::Rejection;
 use crate::state::State;
 
 /// Checks `system`, and the tenants whose ways of logging in the changes concern.
@@ -40,6 +42,41 @@ pub(in crate::apply) fn keep_one_at_work(change: &Change<'_>, tenant: &TenantId)
          administrator log in with one (apply the providers without `required_for_roles`, then open \
          /t/TENANT/account), or give a service account a key and `ctl grant create --role admin --waive-mfa`",
     )
+}
+
+/// Checks a command that has been run. An actor with a client certificate needs no key.
+pub(in crate::apply) fn keep_one_key(change: &Change<'_>) -> Check {
+    let ends_system_key = match &change.entry.command {
+        Command::RevokeApiKey { tenant, .. } => tenant.is_system(),
+        Command::Change(changes) => changes.list.iter().any(|one| {
+            matches!(&one.write, RecordWrite::Delete { kind, tenant, .. } if kind == ApiKey::NAME && tenant.is_system())
+        }),
+        _ => false,
+    };
+    let is_guarded = ends_system_key
+        && change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP
+        && change.actor().via != Via::ClientCertificate;
+    if is_guarded && !can_one_authenticate(change.state) && can_one_authenticate(change.judged_by()) {
+        return Err(Rejection::LastAdministrator {});
+    }
+    Ok(())
+}
+
+/// Whether an administrator of `system` has a key that can administer, or can log in.
+fn can_one_authenticate(state: &State) -> bool {
+    let (system, now) = (TenantId::system(), state.log_time);
+    let administers = |key: &ApiKey| {
+        key.check(now).is_ok() && key.tools.is_empty() && key.run_as.is_none() && key.login.is_none()
+    };
+    of_tenant(&state.principals, &system).filter(|one| one.enabled).any(|one| {
+        let has_password = || !state.credential(&system, &one.id).names.is_empty();
+        let logs_in_at = |provider: &Provider| {
+            state.came_by(provider, &one.id) || (provider.protocol() == Protocol::Password && has_password())
+        };
+        Holdings::of(state, &system, &one.id, now).has(&Permission::GlobalAdmin)
+            && (state.keys_of(&system, &one.id).any(administers)
+                || state.browser_providers(&system).any(logs_in_at))
+    })
 }
 
 fn has_one_at_work(state: &State, tenant: &TenantId) -> bool {

@@ -97,6 +97,13 @@ pub(in crate::apply) trait Kind:
         Self::SINCE_LEVEL
     }
 
+    /// [`Kind::since_level`], raised by conditions that were added after conditions as such.
+    fn required_level(&self) -> u32 {
+        let of_conditions = self.call_conditions().map(CallConditions::since_level);
+        let of_conditions = of_conditions.filter(|level| *level > crate::limits::FEATURE_LEVEL_POLICY);
+        self.since_level().max(of_conditions.unwrap_or(0))
+    }
+
     /// Its conditions on calls, which the mechanism checks and counts.
     fn call_conditions(&self) -> Option<&CallConditions> {
         None

@@ -141,7 +141,7 @@ impl AnyRecord {
             type Output = u32;
 
             fn visit<T: Kind>(self, record: &T) -> u32 {
-                record.since_level()
+                record.required_level()
             }
         }
         self.visit(Since)

@@ -34,8 +34,8 @@ pub(in crate::apply) fn put<T: Kind>(
     how: How,
     options: &T::Options,
 ) -> Result<Report, Rejection> {
-    let supported = change.state.feature_level() >= record.since_level();
-    ensure(supported, T::NAME, &format!("needs feature level {}", record.since_level()))?;
+    let supported = change.state.feature_level() >= record.required_level();
+    ensure(supported, T::NAME, &format!("needs feature level {}", record.required_level()))?;
     let key = record.key();
     record.check_place(change.state, options)?;
     T::check_key(&key)?;

@@ -78,7 +78,7 @@ impl Provider {
         }
     }
 
-    /// The fields of feature level 11 that are set.
+    /// The fields of feature level 11 and later that are set.
     pub(super) fn newer_fields(&self) -> Vec<Field> {
         const ANY: &[Protocol] = Protocol::ALL;
         const COMPANY: &[Protocol] = &[OpenId, OAuth, Saml, Ldap, Tokens];
@@ -108,6 +108,8 @@ impl Provider {
             ("group_search_base", &[Ldap], one(&self.group_search_base)),
             ("group_search_filter", &[Ldap], one(&self.group_search_filter)),
             ("audience", &[Tokens], one(&self.audience)),
+            ("service_key", &[Saml], one(&self.service_key)),
+            ("idp_initiated", &[Saml], one(if self.idp_initiated { "true" } else { "" })),
         ];
         fields.retain(|(_, _, values)| !values.is_empty());
         fields
@@ -120,7 +122,7 @@ impl Provider {
     pub(super) fn describe_newer(&self, object: Object) -> Object {
         use sha3::{Digest as _, Sha3_256};
         self.newer_fields().into_iter().fold(object, |object, (name, _, values)| match name {
-            "bind_password" => object,
+            "bind_password" | "service_key" => object,
             "metadata" | "certificate_authority" => object
                 .text(name, format!("sha3:{}", crate::ids::Digest(Sha3_256::digest(values.concat()).into()))),
             "attribute_mapping" | "projects" | "mfa_contexts" => object.texts(name, values),
@@ -188,7 +190,7 @@ impl Provider {
             ensure(types.contains(&protocol), name, &foreign)?;
             list(name, values.len())?;
             values.iter().try_for_each(|value| match name {
-                "metadata" | "certificate_authority" => document(name, value),
+                "metadata" | "certificate_authority" | "service_key" => document(name, value),
                 _ => text(name, value, limits::URL_BYTES_MAX),
             })?;
         }

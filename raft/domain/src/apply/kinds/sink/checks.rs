@@ -12,12 +12,17 @@ use crate::limits;
 
 const RECIPIENTS_MAX: usize = 16;
 
-pub(super) fn all(sink: &Sink, old: Option<&Sink>) -> Check {
+pub(super) fn all(sink: &Sink, old: Option<&Sink>, level: u32) -> Check {
+    let takes_token = sink.kind() == ServiceNow && level >= limits::FEATURE_LEVEL_INTEROP;
+    let takes_names = !sink.kind().takes_trail() && level >= limits::FEATURE_LEVEL_INTEROP;
     let types: Vec<&str> = SinkType::ALL.iter().map(|kind| kind.name()).collect();
     ensure(types.contains(&sink.r#type.as_str()), "type", &format!("is none of {}", types.join(", ")))?;
     word("id", sink.id.as_str(), "-_")?;
     for (name, types, values) in sink.fields_set() {
-        ensure(types.contains(&sink.kind()), name, &format!("means nothing for the type {}", sink.r#type))?;
+        let is_known = types.contains(&sink.kind())
+            || (takes_token && name == "header")
+            || (takes_names && name == "personal");
+        ensure(is_known, name, &format!("means nothing for the type {}", sink.r#type))?;
         list(name, values.len())?;
         values.iter().try_for_each(|value| match name {
             "certificate_authority" => document(name, value),
@@ -34,8 +39,11 @@ pub(super) fn all(sink: &Sink, old: Option<&Sink>) -> Check {
     one_of("ocsf_version", &sink.ocsf_version, &["1.1.0", "1.3.0", "1.8.0"])?;
     one_of("personal", &sink.personal, &["omit", "pseudonym", "clear"])?;
     within("retention_days", sink.retention_days.into(), 1..=limits::RETENTION_DAYS_MAX.into())?;
+    one_of("framing", &sink.framing, &[Sink::NEWLINE, Sink::OCTET_COUNTING])?;
+    ensure(sink.framing.is_empty() || !sink.url.starts_with("udp:"), "framing", "does not apply to UDP")?;
+    roles(sink)?;
     place(sink)?;
-    if sink.enabled { credentials(sink, old) } else { Ok(()) }
+    if sink.enabled { credentials(sink, old, takes_token) } else { Ok(()) }
 }
 
 /// Checks which events a sink or an alert of `owner` asks for. INVARIANT: P7
@@ -95,8 +103,21 @@ fn place(sink: &Sink) -> Check {
     }
 }
 
-fn credentials(sink: &Sink, old: Option<&Sink>) -> Check {
-    let needs_user = matches!(sink.kind(), Postgres | S3 | ServiceNow) && !sink.node_identity;
+fn roles(sink: &Sink) -> Check {
+    ensure(sink.roles.is_empty() || sink.form() == "parquet", "roles", "needs `form: parquet`")?;
+    let is_role = |(class, role): (&String, &String)| {
+        class.parse::<u16>().is_ok() && role.starts_with("arn:") && role.contains(":role/")
+    };
+    ensure(
+        sink.roles.iter().all(is_role),
+        "roles",
+        "is not a mapping such as 6003: arn:aws:iam::ACCOUNT:role/NAME",
+    )?;
+    ensure(sink.external_id.is_empty() || !sink.roles.is_empty(), "external_id", "needs `roles`")
+}
+
+fn credentials(sink: &Sink, old: Option<&Sink>, takes_token: bool) -> Check {
+    let needs_user = matches!(sink.kind(), Postgres | S3 | ServiceNow) && !sink.node_identity && !takes_token;
     let advice =
         if sink.kind() == S3 { "is empty: give an access key, or `node_identity: true`" } else { "is empty" };
     ensure(!needs_user || !sink.user.is_empty(), "user", advice)?;

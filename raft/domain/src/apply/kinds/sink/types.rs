@@ -124,6 +124,9 @@ impl Sink {
             ("project", &[Jira], one(&self.project)),
             ("fields", &[Jira, ServiceNow], pairs(&self.fields)),
             ("closing_fields", &[Jira, ServiceNow], pairs(&self.closing_fields)),
+            ("framing", &[Syslog], one(&self.framing)),
+            ("roles", &[S3], pairs(&self.roles)),
+            ("external_id", &[S3], one(&self.external_id)),
         ];
         fields.retain(|(_, _, values)| !values.is_empty());
         fields

@@ -1,0 +1,179 @@
+//! Tests whether a path is inside a directory, by its text alone. Symbolic links are the server's concern.
+
+use std::borrow::Cow;
+
+/// The directory of a `within` condition.
+#[derive(Clone, Debug)]
+pub struct Directory {
+    /// The normalized directory under each syntax that a server may apply.
+    readings: Vec<(Syntax, Path)>,
+}
+
+/// Servers disagree on how to read a path.
+#[derive(Clone, Copy, Debug)]
+struct Syntax {
+    /// Backslashes separate, case is ignored, and so are spaces and dots at the end of a name.
+    windows: bool,
+    percent_encoded: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+struct Path {
+    root: Root,
+    names: Vec<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Root {
+    Relative,
+    Slash,
+    Drive(char),
+    Unc,
+}
+
+/// Longer paths are not read. Units: bytes.
+const PATH_BYTES_MAX: usize = 32 << 10;
+
+impl Directory {
+    /// Returns `None` for an empty text, or one that starts with `~` or leaves its start by `..`.
+    pub fn new(text: &str) -> Option<Self> {
+        let as_windows = Path::read(text, Syntax { windows: true, percent_encoded: false })?;
+        let is_windows = matches!(as_windows.root, Root::Drive(_) | Root::Unc);
+        let syntaxes = [(true, false), (true, true), (false, false), (false, true)];
+        let syntaxes = syntaxes.map(|(windows, percent_encoded)| Syntax { windows, percent_encoded });
+        let readings = syntaxes.into_iter().filter(|syntax| syntax.windows || !is_windows);
+        let readings = readings.map(|syntax| Some((syntax, Path::read(text, syntax)?)));
+        Some(Self { readings: readings.collect::<Option<_>>()? })
+    }
+
+    /// The directory contains itself. Returns `None` if the answer depends on the server: its working directory, its home
+    /// directory or its syntax.
+    pub fn contains(&self, path: &str) -> Option<bool> {
+        let mut answers = self.readings.iter().map(|(syntax, directory)| {
+            let path = Path::read(path, *syntax)?;
+            match (directory.root, path.root) {
+                (one, other) if one == other => Some(path.names.starts_with(&directory.names)),
+                (Root::Drive(_), Root::Drive(_)) => Some(false),
+                _ => None,
+            }
+        });
+        let first = answers.next()??;
+        answers.all(|answer| answer == Some(first)).then_some(first)
+    }
+}
+
+impl Path {
+    fn read(text: &str, syntax: Syntax) -> Option<Self> {
+        (text.len() <= PATH_BYTES_MAX).then_some(())?;
+        let mut text = if syntax.percent_encoded { percent_decoded(text) } else { Cow::Borrowed(text) };
+        let is_unc = syntax.windows && text.starts_with(r"\\");
+        if syntax.windows {
+            text = text.replace('\\', "/").to_lowercase().into();
+        }
+        // Servers trim white space, expand `~`, and end a path at a NUL.
+        if text.is_empty()
+            || text.starts_with('~')
+            || text.starts_with(char::is_whitespace)
+            || text.contains('\0')
+        {
+            return None;
+        }
+        let text = text.strip_prefix("file://").filter(|rest| rest.starts_with('/')).unwrap_or(&text);
+        let (root, rest) = match text.split_once(":/") {
+            Some((letter, rest)) if syntax.windows && letter.len() == 1 => {
+                (Root::Drive(letter.chars().next()?), rest)
+            }
+            _ if is_unc => (Root::Unc, text),
+            _ if text.starts_with('/') => (Root::Slash, text),
+            _ => (Root::Relative, text),
+        };
+        let mut names = Vec::new();
+        for name in rest.split('/') {
+            match if syntax.windows { name.trim_end() } else { name } {
+                "" | "." => {}
+                ".." if names.pop().is_none() && root == Root::Relative => return None,
+                ".." => {}
+                name if syntax.windows => names.push(name.trim_end_matches(['.', ' ']).to_owned()),
+                name => names.push(name.to_owned()),
+            }
+        }
+        Some(Self { root, names })
+    }
+}
+
+fn percent_decoded(text: &str) -> Cow<'_, str> {
+    let mut parts = text.split('%');
+    let Some(first) = parts.next().filter(|first| first.len() < text.len()) else { return text.into() };
+    let mut bytes = first.as_bytes().to_vec();
+    for part in parts {
+        let escape =
+            part.split_at_checked(2).filter(|(digits, _)| digits.bytes().all(|b| b.is_ascii_hexdigit()));
+        let escape = escape.and_then(|(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest)));
+        let (byte, rest) = escape.unwrap_or((b'%', part));
+        bytes.push(byte);
+        bytes.extend_from_slice(rest.as_bytes());
+    }
+    String::from_utf8_lossy(&bytes).into_owned().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn assert_all(directory: &str, paths: &[&str], expected: Option<bool>) {
+        for path in paths {
+            assert_eq!(Directory::new(directory).unwrap().contains(path), expected, "{path} in {directory}");
+        }
+    }
+
+    #[test]
+    fn paths_are_normalized() {
+        let inside = [
+            "/srv/open",
+            "/srv/open/Übersicht 2026.txt",
+            "/srv//open/./a",
+            "/srv/x/../open/100%",
+            "/../srv/open/a",
+        ];
+        assert_all("/srv/open/", &inside, Some(true));
+        assert_all("/srv/open", &["file:///srv/open/a%20b", "/srv/open/a..b", r"/srv/open/a\b"], Some(true));
+        assert_all("/srv/open/", &["/srv/open/../other/b", "/srv/opened", "/srv/open/..", "/"], Some(false));
+        assert_all("/", &["/etc/../.."], Some(true));
+    }
+
+    #[test]
+    fn paths_that_servers_read_differently_are_ambiguous() {
+        let ambiguous = [
+            "open/a",
+            "~/a",
+            "",
+            " /srv/open/a",
+            "/srv/OPEN/a",
+            "/srv/open./a",
+            "/srv/open/%2e%2e/other",
+            r"/srv/open/..\other",
+            "/srv/open/.. /other",
+            "/srv/other\0/../open/a",
+        ];
+        assert_all("/srv/open", &ambiguous, None);
+    }
+
+    #[test]
+    fn relative_and_windows_directories() {
+        assert_all("docs/public", &["docs/public/a.md", "./docs/public"], Some(true));
+        assert_all("docs/public", &["docs/public/../a.md"], Some(false));
+        assert_all("docs/public", &["/docs/public/a", "../x/docs/public/a"], None);
+        assert_all(r"C:\Data", &[r"c:\data\a", "C:/Data/b/../a"], Some(true));
+        assert_all(r"C:\Data", &[r"C:\Data\..\Windows", r"D:\Data\a"], Some(false));
+        assert_all(r"C:\Data", &[r"\\?\C:\Data\a", r"\Data\a", "C:Data"], None);
+        assert!(["", "~/a", "../a"].into_iter().all(|text| Directory::new(text).is_none()));
+    }
+
+    #[test]
+    fn length_is_bounded_on_both_sides() {
+        let path = |bytes: usize| format!("/a/{}", "b".repeat(bytes - 3));
+        assert_all("/a", &[&path(PATH_BYTES_MAX)], Some(true));
+        assert_all("/a", &[&path(PATH_BYTES_MAX + 1)], None);
+    }
+}
