@@ -1,13 +1,14 @@
 //! Asks an LDAP directory who somebody is.
 
 use only1mcp_domain::apply::Provider;
-use only1mcp_ldap::{Directory, LdapError};
+use only1mcp_ldap::{AMBIGUOUS_NAME, Directory, LdapError};
 use serde_json::{Map, Value};
 use tokio::sync::Semaphore;
 
+use crate::error::ProviderError;
 use crate::person::{self, Person};
 use crate::preset;
-use crate::providers::ProviderError;
+use crate::providers::Pending;
 
 /// Passwords that a node tries at once. Anybody can have one tried.
 const ATTEMPTS_MAX: usize = 32;
@@ -43,7 +44,16 @@ pub(crate) fn of(provider: &Provider) -> Directory<'_> {
 
 impl Directories {
     /// Returns the person of that name; `None` if there is none, it is disabled, or the password is not its own.
-    pub async fn ask(
+    pub fn ask<'a>(
+        &'a self,
+        provider: &'a Provider,
+        name: &'a str,
+        password: Option<&'a str>,
+    ) -> Pending<'a, Option<Person>> {
+        Box::pin(self.look_up(provider, name, password))
+    }
+
+    async fn look_up(
         &self,
         provider: &Provider,
         name: &str,
@@ -61,15 +71,21 @@ impl Directories {
         let account = match found {
             Ok(account) => account,
             Err(LdapError::Unknown) => return Ok(None),
+            Err(error @ LdapError::Locked) => {
+                let cause = "the directory has locked the account".to_owned();
+                return Err(ProviderError::Denied { message: error.to_string(), cause });
+            }
+            Err(LdapError::Refused(cause)) if cause == AMBIGUOUS_NAME => {
+                return Err(ProviderError::Denied { message: LdapError::Unknown.to_string(), cause });
+            }
             Err(LdapError::Refused(why)) => return Err(ProviderError::Refused(why)),
             Err(LdapError::Unusable(why)) => return Err(ProviderError::Unusable(why)),
         };
-        // Directories know no case in names.
         let named = provider.roles.keys().chain(provider.projects.keys());
-        let groups = named.filter(|named| account.groups.iter().any(|own| own.eq_ignore_ascii_case(named)));
+        let groups: Value = named.filter(|named| account.is_member_of(named)).cloned().collect();
         let told = account.attributes.into_iter().filter(|(_, values)| !values.is_empty());
         let mut claims: Map<String, Value> = told.map(|(name, values)| (name, values.into())).collect();
-        claims.insert("groups".to_owned(), groups.cloned().collect());
+        claims.insert("groups".to_owned(), groups);
         claims.insert("sub".to_owned(), account.id.into());
         Ok(Some(Person { refresh_token: Some(name.to_owned()), ..person::read(provider, &claims)? }))
     }

@@ -6,9 +6,10 @@ use http::header::{ACCEPT, AUTHORIZATION, USER_AGENT};
 use only1mcp_domain::apply::Protocol;
 use serde_json::Value;
 
+use crate::error::ProviderError;
 use crate::oauth::OAuth;
 use crate::person::{Person, mapped_attributes};
-use crate::providers::{ProviderError, Ties};
+use crate::providers::Ties;
 
 const ISSUER: &str = "https://github.com";
 const API: &str = "https://api.github.com";
@@ -41,8 +42,9 @@ impl GitHub<'_> {
     }
 
     pub(crate) async fn person(&self, code: &str, ties: &Ties) -> Result<Person, ProviderError> {
+        let token_url = format!("{ISSUER}/login/oauth/access_token");
         let token =
-            &self.0.exchange(&format!("{ISSUER}/login/oauth/access_token"), code, ties).await?.access_token;
+            &self.0.token_endpoint(&token_url).exchange(code, ties).await?.access_token.unwrap_or_default();
         let user = self.get("/user", token).await?;
         let text = |name: &str| user.get(name).and_then(Value::as_str).map(str::to_owned);
         // Names can be given to somebody else, the number cannot.
@@ -142,7 +144,12 @@ mod tests {
     async fn ask(answers: BTreeMap<&'static str, Value>) -> Result<Person, ProviderError> {
         let provider = provider();
         let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(Described(answers)) });
-        let ties = Ties { state: "s".to_owned(), nonce: String::new(), verifier: "v".repeat(43) };
+        let ties = Ties {
+            without_optional_scopes: false,
+            state: "s".to_owned(),
+            nonce: String::new(),
+            verifier: "v".repeat(43),
+        };
         let address = github.login_address(&ties);
         assert!(
             address.contains("scope=read%3Auser+user%3Aemail+read%3Aorg") && address.contains("state=s"),
@@ -178,7 +185,12 @@ mod tests {
         let mut answers = answers();
         answers.remove("/user/emails");
         let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(Described(answers)) });
-        let ties = Ties { state: String::new(), nonce: String::new(), verifier: String::new() };
+        let ties = Ties {
+            without_optional_scopes: false,
+            state: String::new(),
+            nonce: String::new(),
+            verifier: String::new(),
+        };
         let person = github.person("code", &ties).await.unwrap();
         assert_eq!((person.email, person.groups.len()), (None, 2));
     }

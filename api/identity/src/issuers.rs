@@ -6,9 +6,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use arc_swap::ArcSwapOption;
 use futures_util::future::BoxFuture;
-use http::header::ACCEPT;
+use http::header::{ACCEPT, USER_AGENT};
 use http::{Request, Response};
-use serde::Deserialize;
+use serde_json::{Map, Value};
 use tokio::time::{Duration, Instant};
 
 use crate::keys::KeySet;
@@ -37,8 +37,9 @@ pub(crate) async fn get(fetch: &dyn Fetch, request: Request<Vec<u8>>) -> Result<
     if status.is_success() { Ok(answer.into_body()) } else { Err(format!("HTTP status {}", status.as_u16())) }
 }
 
-async fn document(fetch: &dyn Fetch, url: &str) -> Result<Vec<u8>, String> {
-    let request = Request::get(url).header(ACCEPT, "application/json").body(Vec::new());
+pub(crate) async fn document(fetch: &dyn Fetch, url: &str) -> Result<Vec<u8>, String> {
+    let request =
+        Request::get(url).header(ACCEPT, "application/json").header(USER_AGENT, "only1mcp").body(Vec::new());
     get(fetch, request.map_err(|error| error.to_string())?).await
 }
 
@@ -60,12 +61,6 @@ type Attempt = tokio::sync::OwnedMutexGuard<Option<(Instant, String)>>;
 struct Found {
     keys: Arc<KeySet>,
     at: Instant,
-}
-
-#[derive(Deserialize)]
-struct Configuration {
-    issuer: String,
-    jwks_uri: String,
 }
 
 impl Issuers {
@@ -137,16 +132,30 @@ impl Issuer {
     }
 }
 
-async fn fetch_keys(fetch: &dyn Fetch, issuer: &str) -> Result<KeySet, String> {
+/// Compares issuer URLs. Some end in a slash, which administrators often leave out or add.
+pub fn same_issuer(one: &str, other: &str) -> bool {
+    one.strip_suffix('/').unwrap_or(one) == other.strip_suffix('/').unwrap_or(other)
+}
+
+/// Fetches the OpenID configuration of an issuer, and checks that it is that issuer's.
+pub(crate) async fn configuration(fetch: &dyn Fetch, issuer: &str) -> Result<Map<String, Value>, String> {
     let address = format!("{}/.well-known/openid-configuration", issuer.trim_end_matches('/'));
-    let told = document(fetch, &address).await?;
-    let told: Configuration =
-        serde_json::from_slice(&told).map_err(|_| "its OpenID configuration cannot be read".to_owned())?;
-    if told.issuer != issuer {
-        return Err(format!("its OpenID configuration is that of {:?}", told.issuer));
+    let text = document(fetch, &address).await.map_err(|why| format!("{address}: {why}"))?;
+    let configuration: Map<String, Value> =
+        serde_json::from_slice(&text).map_err(|_| "its OpenID configuration cannot be read".to_owned())?;
+    let named = configuration.get("issuer").and_then(Value::as_str).unwrap_or_default();
+    if !same_issuer(named, issuer) {
+        return Err(format!("its OpenID configuration is that of {named:?}"));
     }
-    if issuer.starts_with("https://") && !told.jwks_uri.starts_with("https://") {
+    Ok(configuration)
+}
+
+async fn fetch_keys(fetch: &dyn Fetch, issuer: &str) -> Result<KeySet, String> {
+    let configuration = configuration(fetch, issuer).await?;
+    let url = configuration.get("jwks_uri").and_then(Value::as_str);
+    let url = url.ok_or_else(|| "its OpenID configuration has no jwks_uri".to_owned())?;
+    if issuer.starts_with("https://") && !url.starts_with("https://") {
         return Err("its keys are not at an https address".to_owned());
     }
-    KeySet::parse(&document(fetch, &told.jwks_uri).await?)
+    KeySet::parse(&document(fetch, url).await?)
 }

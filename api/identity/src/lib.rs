@@ -6,7 +6,10 @@
 //! here.
 
 mod directory;
+mod discovery;
+mod error;
 mod github;
+mod id_token;
 mod issuers;
 mod keys;
 mod oauth;
@@ -21,6 +24,7 @@ mod signing;
 #[cfg(test)]
 mod tests;
 mod token;
+mod token_endpoint;
 mod trial;
 
 use std::collections::BTreeMap;
@@ -33,18 +37,19 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 
-pub use self::issuers::Fetch;
+pub use self::error::{ProviderError, reported};
 use self::issuers::Issuers;
+pub use self::issuers::{Fetch, same_issuer};
 use self::keys::KeySet;
 pub use self::own::{ADMINISTRATION, Access, OwnTokens};
 pub use self::person::{Person, mapped_attributes};
-pub use self::providers::{ProviderError, Providers, Ties, UNFINISHED, Voucher};
+pub use self::providers::{LoginRequest, Providers, Ties, UNFINISHED, Voucher};
 pub use self::recent::Recent;
-pub use self::saml::service_metadata;
+pub use self::saml::{check_service_key, reduce_metadata, service_metadata};
 pub use self::signing::check_jwt_secret;
 use self::token::Claims;
-pub use self::token::{Token, TokenError};
-pub use self::trial::try_provider;
+pub use self::token::{LoggedOut, Token, TokenError};
+pub use self::trial::{Diagnosis, try_provider};
 
 /// Checks the keys of an issuer that somebody gives instead of letting nodes fetch them.
 /// Errors: what is wrong with them, as text for the caller.
@@ -96,11 +101,11 @@ impl Tokens {
         token: &Token<'_>,
         now: TimestampMs,
     ) -> Result<Person, TokenError> {
-        if *token.issuer() != provider.issuer {
+        if !same_issuer(token.issuer(), &provider.issuer) {
             return Err(TokenError::Untrusted);
         }
         let claims = token.verify(&*self.issuers.keys(&provider.issuer, token.key_id()).await?, now)?;
-        if !claims.names("aud", &provider.audience) {
+        if !claims.is_access_token_for(&provider.audience) {
             return Err(TokenError::Audience);
         }
         claims.person(provider).map_err(|_| TokenError::Claim("sub".to_owned()))
@@ -143,12 +148,12 @@ impl Tokens {
         provider: &Provider,
         token: &Token<'_>,
         now: TimestampMs,
-    ) -> Result<String, TokenError> {
-        if *token.issuer() != provider.realm() {
+    ) -> Result<LoggedOut, TokenError> {
+        if !same_issuer(token.issuer(), &provider.realm()) {
             return Err(TokenError::Untrusted);
         }
         let keys = self.issuers.keys(token.issuer(), token.key_id()).await?;
-        token.verify(&keys, now)?.logged_out(&provider.client_id)
+        token.verify_signature(&keys)?.logged_out(&provider.client_id, now)
     }
 
     /// Returns for whom a provider vouches towards a client. `issuer` is the server that the assertion must be for.
@@ -159,7 +164,7 @@ impl Tokens {
         issuer: &str,
         now: TimestampMs,
     ) -> Result<Vouched, TokenError> {
-        if *token.issuer() != provider.realm() || !token.is_of_type("oauth-id-jag+jwt") {
+        if !same_issuer(token.issuer(), &provider.realm()) || !token.is_of_type("oauth-id-jag+jwt") {
             return Err(TokenError::Untrusted);
         }
         let keys = self.issuers.keys(token.issuer(), token.key_id()).await?;

@@ -6,8 +6,8 @@ use std::fmt;
 use only1mcp_domain::apply::{Preset, Protocol, Provider};
 use serde_json::{Map, Value};
 
+use crate::error::ProviderError;
 use crate::preset::{self, FIELDS};
-use crate::providers::ProviderError;
 
 /// Entra ID sends this in place of more than 150 groups.
 const SAML_OVERAGE: &str = "http://schemas.microsoft.com/claims/groups.link";
@@ -33,6 +33,8 @@ pub struct Person {
     pub refresh_token: Option<String>,
     /// Names the login when the person logs out at the provider.
     pub id_token: Option<String>,
+    /// The provider's session, by which it may report a logout.
+    pub session_id: Option<String>,
 }
 
 impl fmt::Debug for Person {
@@ -53,7 +55,7 @@ fn claim<'c>(claims: &'c Claims, name: &str) -> Option<&'c Value> {
     claims.get(name).or_else(|| path.try_fold(claims.get(first)?, |value, step| value.get(step)))
 }
 
-fn texts(value: Option<&Value>) -> Vec<String> {
+pub(crate) fn texts(value: Option<&Value>) -> Vec<String> {
     match value {
         Some(Value::Array(all)) => all.iter().flat_map(|one| texts(Some(one))).collect(),
         Some(Value::String(one)) if !one.is_empty() => vec![one.clone()],
@@ -73,6 +75,15 @@ pub(crate) fn lacks_some(provider: &Provider, claims: &Claims) -> bool {
     let best = FIELDS.iter().filter_map(|field| preset::names(provider, field).first().copied());
     best.chain(mapped_attributes(provider).map(|(_, theirs)| theirs.as_str()))
         .any(|name| claim(claims, name).is_none())
+}
+
+pub(crate) fn has_groups(provider: &Provider, claims: &Claims) -> bool {
+    field(provider, claims, "groups").is_some()
+}
+
+/// Providers send flags as booleans, text or numbers.
+fn is_true(flag: &Value) -> bool {
+    matches!(&*texts(Some(flag)), [text] if text == "1" || text.eq_ignore_ascii_case("true"))
 }
 
 pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, ProviderError> {
@@ -100,14 +111,15 @@ pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, Provi
         second_factor: methods.any(|method| preset::is_second_factor(provider, &method)),
         refresh_token: None,
         id_token: None,
+        session_id: None,
     })
 }
 
 fn is_verified(provider: &Provider, claims: &Claims, address: &str) -> bool {
-    // Some providers send the flag as text. It speaks of the claim `email` alone.
+    // The flag speaks of the claim `email` alone.
     let flag = ["email_verified", "verified_email", "xms_edov"].into_iter().find_map(|name| claims.get(name));
     match flag.filter(|_| claims.get("email").is_some_and(|own| own == address)) {
-        Some(flag) => *flag == true || *flag == "true",
+        Some(flag) => is_true(flag),
         None => provider.mail_is_verified || matches!(provider.protocol(), Protocol::Saml | Protocol::Ldap),
     }
 }
@@ -118,7 +130,7 @@ fn groups(provider: &Provider, claims: &Claims) -> Result<Vec<String>, ProviderE
     let is_elsewhere =
         |name: &&str| claims.get("_claim_names").is_some_and(|names| names.get(name).is_some());
     let left_out = preset::names(provider, "groups").iter().any(is_elsewhere)
-        || claims.get("hasgroups").is_some_and(|has| *has == true)
+        || claims.get("hasgroups").is_some_and(is_true)
         || claims.contains_key(SAML_OVERAGE);
     // SCIM tells of any number of groups.
     if left_out
@@ -133,7 +145,9 @@ fn groups(provider: &Provider, claims: &Claims) -> Result<Vec<String>, ProviderE
     if let (Protocol::Tokens, Some(Value::String(scopes))) = (provider.protocol(), told) {
         return Ok(scopes.split(' ').map(str::to_owned).collect());
     }
-    let mut groups = texts(told);
+    // Zitadel sends roles as the member names of an object.
+    let mut groups =
+        told.and_then(Value::as_object).map_or_else(|| texts(told), |roles| roles.keys().cloned().collect());
     if provider.preset() == Some(Preset::Keycloak) {
         groups.extend(texts(told).iter().filter_map(|path| path.strip_prefix('/')).map(str::to_owned));
     }

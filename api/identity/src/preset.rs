@@ -41,13 +41,19 @@ pub(crate) fn names<'p>(provider: &'p Provider, field: &str) -> Vec<&'p str> {
     match (provider.protocol(), field) {
         (Protocol::Saml, "subject") => vec!["NameID"],
         (Protocol::Saml, "email") => {
-            vec!["email", "mail", "http://schemas.xmlsoap.org/ws/2005/05/identity/claims/emailaddress"]
+            vec![
+                "email",
+                "mail",
+                "http://schemas.xmlsoap.org/ws/2005/05/identity/claims/emailaddress",
+                "urn:oid:0.9.2342.19200300.100.1.3",
+            ]
         }
         (Protocol::Saml, "name") => vec![
             "displayName",
             "name",
             "http://schemas.microsoft.com/identity/claims/displayname",
             "http://schemas.xmlsoap.org/ws/2005/05/identity/claims/name",
+            "urn:oid:2.16.840.1.113730.3.1.241",
         ],
         (Protocol::Saml, _) => {
             vec!["groups", "memberOf", "http://schemas.microsoft.com/ws/2008/06/identity/claims/groups"]

@@ -2,15 +2,19 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_saml::IdentityProvider;
+pub use only1mcp_saml::LoginRequest;
 
 use crate::directory::Directories;
+use crate::discovery::{self, Metadata};
+use crate::error::ProviderError;
 use crate::github::GitHub;
 use crate::issuers::Fetch;
 use crate::oauth::OAuth;
-use crate::openid::{self, OpenId};
+use crate::openid::OpenId;
 use crate::person::Person;
 use crate::recent::Recent;
 use crate::saml::{self, Saml};
@@ -19,16 +23,6 @@ use crate::saml::{self, Saml};
 pub const UNFINISHED: &str = "nobody can log in there while its issuer holds {tenant}: write the id of your directory \
                               in its place, or set AZURE_TENANT_ID, and apply the file again";
 
-/// Why a provider did not say who somebody is.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum ProviderError {
-    /// The provider knows the person or the code no more.
-    #[error("{0}")]
-    Refused(String),
-    #[error("the provider cannot be used: {0}")]
-    Unusable(String),
-}
-
 /// What ties the answer of a provider to the request that a browser took there.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Ties {
@@ -36,6 +30,8 @@ pub struct Ties {
     pub nonce: String,
     /// The PKCE verifier: 43 to 128 letters and digits.
     pub verifier: String,
+    /// Set for the second attempt, after the provider rejected a scope. See [`Voucher::has_optional_scopes`].
+    pub without_optional_scopes: bool,
 }
 
 /// Where the provider sends people back to. Each has an address of its own, so that no answer of one passes for that of
@@ -46,21 +42,26 @@ pub(crate) fn return_address(provider: &Provider) -> String {
 
 /// A provider to which browsers are sent.
 pub enum Voucher<'p> {
-    OpenId(Box<OpenId<'p>>),
+    OpenId(OpenId<'p>),
     OAuth(OAuth<'p>),
     GitHub(GitHub<'p>),
     Saml(Saml<'p>),
 }
 
 impl Voucher<'_> {
-    /// Returns the address at which a person logs in.
-    pub fn login_address(&self, ties: &Ties, now: TimestampMs) -> Result<String, ProviderError> {
+    /// Returns how a browser gets to the provider's login page.
+    pub fn login_request(&self, ties: &Ties, now: TimestampMs) -> Result<LoginRequest, ProviderError> {
         match self {
-            Self::OpenId(openid) => Ok(openid.login_address(ties)),
-            Self::OAuth(oauth) => Ok(oauth.login_address(ties)),
-            Self::GitHub(github) => Ok(github.login_address(ties)),
-            Self::Saml(saml) => saml.login_address(ties, now),
+            Self::OpenId(openid) => openid.login_address(ties).map(LoginRequest::Redirect),
+            Self::OAuth(oauth) => Ok(LoginRequest::Redirect(oauth.login_address(ties))),
+            Self::GitHub(github) => Ok(LoginRequest::Redirect(github.login_address(ties))),
+            Self::Saml(saml) => saml.login_request(ties, now),
         }
+    }
+
+    /// Whether a login that failed with `invalid_scope` can be tried again with fewer scopes.
+    pub fn has_optional_scopes(&self) -> bool {
+        matches!(self, Self::OpenId(openid) if !openid.optional_scopes().is_empty())
     }
 
     /// Returns the address at which a person logs out, if there is one.
@@ -69,20 +70,33 @@ impl Voucher<'_> {
     }
 
     /// Returns who logged in. `answer` is what the browser brought back: a code, or a SAML response.
-    pub async fn person(&self, answer: &str, ties: &Ties, now: TimestampMs) -> Result<Person, ProviderError> {
+    pub fn person<'a>(&'a self, answer: &'a str, ties: &'a Ties, now: TimestampMs) -> Pending<'a, Person> {
         match self {
-            Self::OpenId(openid) => openid.person(answer.to_owned(), ties).await,
-            Self::OAuth(oauth) => oauth.person(answer, ties).await,
-            Self::GitHub(github) => github.person(answer, ties).await,
-            Self::Saml(saml) => saml.person(answer, ties, now).await,
+            Self::OpenId(openid) => Box::pin(openid.person(answer, ties, now)),
+            Self::OAuth(oauth) => Box::pin(oauth.person(answer, ties)),
+            Self::GitHub(github) => Box::pin(github.person(answer, ties)),
+            Self::Saml(saml) => Box::pin(saml.person(answer, ties, now)),
+        }
+    }
+
+    /// Verifies the response of an IdP-initiated login. Also returns its id, which the caller must accept only once.
+    pub fn unsolicited<'a>(&'a self, response: &'a str, now: TimestampMs) -> Pending<'a, (Person, String)> {
+        match self {
+            Self::Saml(saml) if saml.provider.idp_initiated => Box::pin(saml.unsolicited(response, now)),
+            _ => {
+                Box::pin(std::future::ready(Err(ProviderError::Refused("logins must begin here".to_owned()))))
+            }
         }
     }
 }
 
+/// Boxed, so that the code is generated once, in this crate.
+pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, ProviderError>>;
+
 /// Opens providers, and remembers their metadata for a while.
 pub struct Providers {
     fetch: Arc<dyn Fetch>,
-    openid: Recent<openid::Metadata>,
+    openid: Recent<Arc<Metadata>>,
     saml: Recent<Arc<IdentityProvider>>,
     pub directories: Directories,
 }
@@ -97,7 +111,11 @@ impl Providers {
         }
     }
 
-    pub async fn open<'p>(&self, provider: &'p Provider) -> Result<Voucher<'p>, ProviderError> {
+    pub fn open<'a>(&'a self, provider: &'a Provider) -> Pending<'a, Voucher<'a>> {
+        Box::pin(self.discover(provider))
+    }
+
+    async fn discover<'p>(&self, provider: &'p Provider) -> Result<Voucher<'p>, ProviderError> {
         let fetch = self.fetch.clone();
         match provider.protocol() {
             _ if provider.is_unfinished() => Err(ProviderError::Unusable(UNFINISHED.to_owned())),
@@ -105,8 +123,9 @@ impl Providers {
             Protocol::OAuth => Ok(Voucher::OAuth(OAuth { provider, fetch })),
             Protocol::OpenId => {
                 let issuer = provider.realm();
-                let metadata = self.openid.get(&issuer, Box::pin(openid::discover(&issuer, &fetch))).await?;
-                Ok(Voucher::OpenId(Box::new(OpenId::new(provider, metadata, fetch)?)))
+                let discovery = async { discovery::discover(&issuer, &*fetch).await.map(Arc::new) };
+                let metadata = self.openid.get(&issuer, discovery).await?;
+                Ok(Voucher::OpenId(OpenId { provider, fetch, metadata }))
             }
             Protocol::Saml => {
                 let name =
@@ -122,10 +141,20 @@ impl Providers {
 
     /// Asks again who the person is, by [`Person::refresh_token`]. Errors with `Refused` if it is let in no more.
     /// `token` becomes the next one as soon as the provider gives that, also if something fails afterwards: the old one is used up.
-    pub async fn person_again(
+    pub fn person_again<'a>(
+        &'a self,
+        provider: &'a Provider,
+        token: &'a mut String,
+        now: TimestampMs,
+    ) -> Pending<'a, Person> {
+        Box::pin(self.refresh(provider, token, now))
+    }
+
+    async fn refresh(
         &self,
         provider: &Provider,
         token: &mut String,
+        now: TimestampMs,
     ) -> Result<Person, ProviderError> {
         if provider.protocol() == Protocol::Ldap {
             let found = self.directories.ask(provider, token, None).await?;
@@ -133,7 +162,7 @@ impl Providers {
                 .ok_or_else(|| ProviderError::Refused("the directory knows the person no more".to_owned()));
         }
         match self.open(provider).await? {
-            Voucher::OpenId(openid) => openid.person_again(token).await,
+            Voucher::OpenId(openid) => openid.person_again(token, now).await,
             Voucher::OAuth(oauth) => oauth.person_again(token).await,
             Voucher::GitHub(_) | Voucher::Saml(_) => {
                 Err(ProviderError::Refused("the provider is another one now".to_owned()))

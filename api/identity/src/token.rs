@@ -8,12 +8,14 @@ use only1mcp_domain::time::TimestampMs;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use crate::error::ProviderError;
 use crate::keys::KeySet;
 use crate::person::{self, Person};
-use crate::providers::ProviderError;
 
 /// How far clocks may be apart. Units: seconds.
 pub(crate) const LEEWAY_S: u64 = 60;
+/// How long a logout token without `exp` is accepted. Units: seconds.
+const LOGOUT_AGE_S_MAX: f64 = 300.0;
 
 /// Why a token proves no key. Later reasons are given to callers whose tokens come nearer.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
@@ -91,6 +93,12 @@ impl<'t> Token<'t> {
 
     /// Verifies signature and times. Returns the claims.
     pub(crate) fn verify(&self, keys: &KeySet, now: TimestampMs) -> Result<Claims, TokenError> {
+        let claims = self.verify_signature(keys)?;
+        claims.check_times(now)?;
+        Ok(claims)
+    }
+
+    pub(crate) fn verify_signature(&self, keys: &KeySet) -> Result<Claims, TokenError> {
         let algorithm = self.header.alg;
         if matches!(algorithm, Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512) {
             return Err(TokenError::Forged);
@@ -101,25 +109,36 @@ impl<'t> Token<'t> {
         (signature.validate_exp, signature.validate_aud) = (false, false);
         let verified = |key| decode::<Map<String, Value>>(self.text, key, &signature).ok();
         let token = keys.candidates(self.key_id(), algorithm).find_map(verified).ok_or(TokenError::Forged)?;
-        let claims = Claims(token.claims);
-        claims.check_times(now.0 / 1_000)?;
-        Ok(claims)
+        Ok(Claims(token.claims))
     }
 }
 
 /// The claims of a verified token.
-pub(crate) struct Claims(Map<String, Value>);
+pub(crate) struct Claims(pub(crate) Map<String, Value>);
+
+/// What a logout token ends.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum LoggedOut {
+    /// All logins of the person.
+    Subject(String),
+    /// The logins that began in one session at the provider.
+    Session(String),
+}
 
 impl Claims {
-    fn check_times(&self, now_s: u64) -> Result<(), TokenError> {
-        // Some issuers send fractions.
-        let time = |name: &str| self.0.get(name).and_then(Value::as_f64);
-        let now = now_s as f64;
-        let expires = time("exp").ok_or(TokenError::Endless)?;
+    /// Some issuers send fractions, or numbers as text. Units: seconds since the Unix epoch.
+    fn time(&self, name: &str) -> Option<f64> {
+        let value = self.0.get(name)?;
+        value.as_f64().or_else(|| value.as_str()?.parse().ok()).filter(|time| time.is_finite())
+    }
+
+    pub(crate) fn check_times(&self, now: TimestampMs) -> Result<(), TokenError> {
+        let now = (now.0 / 1_000) as f64;
+        let expires = self.time("exp").ok_or(TokenError::Endless)?;
         if now >= expires + LEEWAY_S as f64 {
             return Err(TokenError::Expired);
         }
-        if time("nbf").is_some_and(|begins| now + (LEEWAY_S as f64) < begins) {
+        if self.time("nbf").is_some_and(|begins| now + (LEEWAY_S as f64) < begins) {
             return Err(TokenError::Early);
         }
         Ok(())
@@ -135,8 +154,7 @@ impl Claims {
 
     /// Whether the token is still good then, by its own clock.
     pub(crate) fn lasts_beyond(&self, then: TimestampMs) -> bool {
-        let expires = self.0.get("exp").and_then(Value::as_f64);
-        expires.is_none_or(|expires| expires > (then.0 / 1_000) as f64)
+        self.time("exp").is_none_or(|expires| expires > (then.0 / 1_000) as f64)
     }
 
     /// Whether the claim is this text, or lists it.
@@ -147,13 +165,24 @@ impl Claims {
         }
     }
 
+    /// Amazon Cognito's access tokens have no audience, and name their client instead.
+    pub(crate) fn is_access_token_for(&self, audience: &str) -> bool {
+        let is_cognito = !self.0.contains_key("aud") && self.names("token_use", "access");
+        self.names(if is_cognito { "client_id" } else { "aud" }, audience)
+    }
+
     pub(crate) fn person(&self, provider: &Provider) -> Result<Person, ProviderError> {
         person::read(provider, &self.0)
     }
 
-    /// Returns the subject of a logout token for this client.
-    pub(crate) fn logged_out(&self, client_id: &str) -> Result<String, TokenError> {
+    /// Checks the claims of a logout token for this client.
+    pub(crate) fn logged_out(mut self, client_id: &str, now: TimestampMs) -> Result<LoggedOut, TokenError> {
         const EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";
+        // The first edition of the standard had no `exp`, and older Keycloak sends none.
+        if let Some(issued) = self.time("iat") {
+            self.0.entry("exp").or_insert((issued + LOGOUT_AGE_S_MAX).into());
+        }
+        self.check_times(now)?;
         if !self.names("aud", client_id) {
             return Err(TokenError::Audience);
         }
@@ -162,7 +191,9 @@ impl Claims {
         if !is_logout || self.0.contains_key("nonce") {
             return Err(TokenError::Claim("events".to_owned()));
         }
-        self.text("sub").ok_or_else(|| TokenError::Claim("sub".to_owned()))
+        let ended =
+            self.text("sub").map(LoggedOut::Subject).or_else(|| self.text("sid").map(LoggedOut::Session));
+        ended.ok_or_else(|| TokenError::Claim("sub".to_owned()))
     }
 
     /// Checks whether the claims are what `rule` asks for.
@@ -172,7 +203,7 @@ impl Claims {
             Some(one) => says(one, fits),
             None => false,
         };
-        if !has("aud", &|audience| audience == rule.audience) {
+        if !has("aud", &|audience| audience == rule.audience) && !self.is_access_token_for(&rule.audience) {
             return Err(TokenError::Audience);
         }
         let missing = |(name, pattern): &(&String, &Glob)| !has(name, &|text| pattern.matches(text));

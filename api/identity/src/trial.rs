@@ -2,32 +2,62 @@
 
 use std::sync::Arc;
 
-use http::Request;
-use http::header::DATE;
+use futures_util::future::BoxFuture;
+use http::header::{DATE, LOCATION};
+use http::{Request, StatusCode};
 use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::time::TimestampMs;
+use url::Url;
 
 use crate::directory;
+use crate::error::{ProviderError, reported};
 use crate::issuers::{Fetch, Issuers};
-use crate::providers::{ProviderError, Providers, Ties, Voucher};
+use crate::providers::{LoginRequest, Providers, Ties, Voucher, return_address};
 
 /// How far clocks may be apart.
 const CLOCKS_S_MAX: i64 = 60;
 
-/// Returns what is wrong, each in a sentence.
-pub async fn try_provider(provider: &Provider, fetch: Arc<dyn Fetch>, now: TimestampMs) -> Vec<String> {
-    let mut problems = match provider.protocol() {
-        Protocol::Password => Vec::new(),
-        Protocol::Ldap => Box::pin(directory::of(provider).problems()).await,
+/// The findings about a provider, each in a sentence.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Diagnosis {
+    /// Logins would fail.
+    pub problems: Vec<String>,
+    /// Logins would work.
+    pub warnings: Vec<String>,
+}
+
+/// Tries what can be tried without a person.
+pub fn try_provider(
+    provider: &Provider,
+    fetch: Arc<dyn Fetch>,
+    now: TimestampMs,
+) -> BoxFuture<'_, Diagnosis> {
+    Box::pin(async move {
+        let failed =
+            |error: ProviderError| Diagnosis { problems: vec![error.to_string()], warnings: Vec::new() };
+        diagnose(provider, fetch, now).await.unwrap_or_else(failed)
+    })
+}
+
+async fn diagnose(
+    provider: &Provider,
+    fetch: Arc<dyn Fetch>,
+    now: TimestampMs,
+) -> Result<Diagnosis, ProviderError> {
+    let (mut problems, warnings) = match provider.protocol() {
+        Protocol::Password => Default::default(),
+        Protocol::Ldap => {
+            let found = Box::pin(directory::of(provider).problems()).await;
+            (found.errors, found.warnings)
+        }
         Protocol::Tokens => {
             let keys = Issuers::new(fetch.clone()).keys(&provider.issuer, None).await;
-            keys.err().iter().map(ToString::to_string).collect()
+            (keys.err().iter().map(ToString::to_string).collect(), Vec::new())
         }
         Protocol::OpenId | Protocol::OAuth | Protocol::Saml => {
-            match Providers::new(fetch.clone()).open(provider).await {
-                Ok(Voucher::Saml(saml)) => saml.known.problems(now.0),
-                Ok(voucher) => try_client(provider, &voucher, now).await,
-                Err(error) => return vec![error.to_string()],
+            match Providers::new(fetch.clone()).open(provider).await? {
+                Voucher::Saml(saml) => saml.problems(now).map(|found| (found.errors, found.warnings))?,
+                voucher => try_client(provider, &voucher, &*fetch, now).await,
             }
         }
     };
@@ -40,20 +70,60 @@ pub async fn try_provider(provider: &Provider, fetch: Arc<dyn Fetch>, now: Times
         let (by, how) = (ahead_s.abs(), if ahead_s > 0 { "ahead of" } else { "behind" });
         problems.push(format!("its clock is {by} s {how} this node's, so its tokens may not be valid here"));
     }
-    problems
+    Ok(Diagnosis { problems, warnings })
 }
 
-async fn try_client(provider: &Provider, voucher: &Voucher<'_>, now: TimestampMs) -> Vec<String> {
-    let known: &[String] = if let Voucher::OpenId(openid) = voucher { &openid.scopes } else { &[] };
-    let lacking = provider.scopes.iter().filter(|scope| !known.is_empty() && !known.contains(scope));
-    let mut problems: Vec<String> =
-        lacking.map(|scope| format!("it does not know the scope {scope:?}")).collect();
+/// Returns problems and warnings.
+async fn try_client(
+    provider: &Provider,
+    voucher: &Voucher<'_>,
+    fetch: &dyn Fetch,
+    now: TimestampMs,
+) -> (Vec<String>, Vec<String>) {
+    let (mut problems, mut warnings) = (Vec::new(), Vec::new());
+    if let Voucher::OpenId(openid) = voucher {
+        let listed = &openid.metadata.scopes;
+        let unlisted = provider.scopes.iter().filter(|scope| !listed.is_empty() && !listed.contains(scope));
+        problems.extend(unlisted.map(|scope| format!("it does not know the scope {scope:?}")));
+        warnings.extend(openid.optional_scopes().iter().map(|scope| {
+            format!("it does not list the preset's scope {scope:?}; if it rejects that, logins go on without it and may lack its claims")
+        }));
+        if openid.metadata.keys.keys().is_empty() && provider.client_secret.is_empty() {
+            problems.push("it publishes no key that could verify an ID token".to_owned());
+        }
+    }
+    let filler = "x".repeat(43);
+    let ties = Ties {
+        state: filler.clone(),
+        nonce: filler.clone(),
+        verifier: filler,
+        without_optional_scopes: true,
+    };
+    if let Ok(LoginRequest::Redirect(url)) = voucher.login_request(&ties, now) {
+        problems.extend(try_authorization(provider, fetch, &url).await);
+    }
     // A provider that knows the client refuses the code, and any other the client.
-    let ties = Ties { state: String::new(), nonce: String::new(), verifier: "x".repeat(43) };
     if let Err(ProviderError::Unusable(why)) = voucher.person("none", &ties, now).await {
         problems.push(format!("it does not take this client_id and client_secret: {why}"));
     }
-    problems
+    (problems, warnings)
+}
+
+/// Begins a login as a browser would. Only a clear rejection counts, because a node need not reach what browsers reach.
+async fn try_authorization(provider: &Provider, fetch: &dyn Fetch, url: &str) -> Option<String> {
+    let response = fetch.send(Request::get(url).body(Vec::new()).ok()?).await.ok()?;
+    if response.status() == StatusCode::BAD_REQUEST {
+        let redirect = return_address(provider);
+        return Some(format!(
+            "it rejects the login request: check client_id, and register the redirect URI {redirect}"
+        ));
+    }
+    let target = Url::parse(response.headers().get(LOCATION)?.to_str().ok()?).ok()?;
+    let parameter =
+        |wanted: &str| target.query_pairs().find(|(name, _)| name == wanted).map(|(_, value)| value);
+    let error = parameter("error").filter(|_| target.as_str().starts_with(&return_address(provider)))?;
+    let cause = reported(&error, &parameter("error_description").unwrap_or_default());
+    Some(format!("it rejects the login request ({cause})"))
 }
 
 /// Returns how far the provider's clock is ahead, if it tells its time.

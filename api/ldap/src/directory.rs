@@ -87,7 +87,7 @@ impl Directory<'_> {
             .search(self.search_base, &filter::filled(self.search_filter, name, ""), &wanted, 2)
             .await?;
         if found.len() > 1 {
-            return Err(LdapError::Refused("the name fits more than one account".to_owned()));
+            return Err(LdapError::Refused(crate::AMBIGUOUS_NAME.to_owned()));
         }
         let Some(mut person) = found.pop() else {
             // As many round trips as for a wrong password, so that their number does not tell who exists.

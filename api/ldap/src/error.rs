@@ -1,5 +1,8 @@
 //! Keeps "this person is gone" apart from "the directory cannot tell": only the first is a reason to end sessions.
 
+/// The only refusal that comes before the password is checked, so it must not be shown to the person.
+pub const AMBIGUOUS_NAME: &str = "the name fits more than one account";
+
 /// Why there is no account. The texts go on after a colon, and hold no password and nothing about a person.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LdapError {

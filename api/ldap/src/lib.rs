@@ -18,5 +18,5 @@ mod tls;
 
 pub use account::Account;
 pub use directory::Directory;
-pub use error::LdapError;
+pub use error::{AMBIGUOUS_NAME, LdapError};
 pub use problems::Problems;

@@ -9,8 +9,9 @@ use only1mcp_identity::Person;
 
 use crate::Inner;
 use crate::answer::{Answer, see_other};
-use crate::asked::{Asked, COOKIE_BYTES_MAX};
+use crate::asked::Asked;
 use crate::authorize::with_providers;
+use crate::cookies::COOKIE_BYTES_MAX;
 use crate::go_on::Guest;
 use crate::own::Stop;
 use crate::page::{Page, time_text};

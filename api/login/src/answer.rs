@@ -43,7 +43,7 @@ pub(crate) fn later(why: &str) -> Answer {
 pub(crate) async fn preflight() -> Answer {
     let mut answer = json_text(StatusCode::NO_CONTENT, String::new());
     let headers = answer.headers_mut();
-    headers.insert(ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static("POST"));
+    headers.insert(ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static("GET, POST"));
     let allowed = HeaderValue::from_static("content-type, authorization, mcp-protocol-version");
     headers.insert(ACCESS_CONTROL_ALLOW_HEADERS, allowed);
     answer

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use only1mcp_domain::apply::Protocol;
-use only1mcp_identity::ProviderError;
+use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::secret;
+use only1mcp_identity::{ProviderError, reported, same_issuer};
 
 use crate::Inner;
 use crate::answer::Answer;
@@ -31,11 +32,14 @@ pub(crate) async fn with_assertion(
     let site = inner.site(&tenant, &visit)?;
     let (id, response) = (visit.get("RelayState"), visit.get("SAMLResponse"));
     // Browsers leave cookies out of a form that another site sends, so a page of this one sends it again.
-    if site.kept(&visit, id).is_none() && visit.get("again").is_empty() && site.provider(&provider).is_some()
-    {
+    let without_request = site.provider(&provider).filter(|_| site.kept(&visit, id).is_none());
+    if without_request.is_some() && visit.get("again").is_empty() {
         let form = Form::to(&site.path(&format!("login/{provider}"))).hidden("again", "yes");
         let form = form.hidden("RelayState", id).hidden("SAMLResponse", response).button("Continue");
         return Ok(site.page("One moment").form(form).at_once().done());
+    }
+    if let Some(provider) = without_request.filter(|provider| provider.idp_initiated) {
+        return Box::pin(inner.arrive_unsolicited(&site, provider, response, &visit)).await;
     }
     Box::pin(inner.arrive(&site, &site.asked(&visit, id)?, (&provider, response), &visit)).await
 }
@@ -50,32 +54,78 @@ impl Inner {
     ) -> Result<Answer, Answer> {
         let provider =
             site.provider(provider).ok_or_else(|| site.refused("There is no such login any more."))?;
-        let refused = |what: &str| {
-            self.port.failed(Some(provider), visit.source);
-            asked.forget(site, site.refused(what))
-        };
         // Another server's answer must not be taken for this one's (RFC 9207).
         let has_issuer = provider.protocol() == Protocol::OpenId && !provider.is_github();
-        if has_issuer && !["", &provider.realm()].contains(&visit.get("iss")) {
-            return Err(refused("Another provider answered than the one that you chose."));
+        if has_issuer && !visit.get("iss").is_empty() && !same_issuer(visit.get("iss"), &provider.realm()) {
+            self.port.failed(Some(provider), visit.source, "the response names another issuer");
+            return Err(
+                asked.forget(site, site.refused("Another provider answered than the one that you chose."))
+            );
         }
         if answer.is_empty() {
-            self.port.failed(Some(provider), visit.source);
-            return Ok(asked.back(
-                site,
-                &[("error", "access_denied"), ("error_description", "the provider let nobody in")],
-            ));
+            return self.arrive_with_error(site, asked, provider, visit).await;
         }
         let person = async {
             self.providers.open(provider).await?.person(answer, &asked.ties(&site.secret), site.now).await
         };
-        let person = person.await.map_err(|error| {
-            tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "a person could not log in");
-            match error {
-                ProviderError::Refused(why) => refused(&format!("You cannot log in: {why}.")),
-                ProviderError::Unusable(_) => refused("Your company's login gave an answer that is of no use here. Tell your administrator."),
-            }
-        })?;
+        let person =
+            person.await.map_err(|error| asked.forget(site, self.reject(site, provider, visit, &error)))?;
         self.welcome(site, asked, (provider, &person), visit).await
+    }
+
+    /// Passes the provider's own error on to the audit trail, and to the client or the person.
+    async fn arrive_with_error(
+        &self,
+        site: &Site,
+        asked: &Asked,
+        provider: &Provider,
+        visit: &Visit,
+    ) -> Result<Answer, Answer> {
+        let error = Some(visit.get("error")).filter(|error| !error.is_empty()).unwrap_or("no code");
+        if error == "invalid_scope"
+            && !asked.without_optional_scopes
+            && self.providers.open(provider).await.is_ok_and(|voucher| voucher.has_optional_scopes())
+        {
+            let asked = Asked { without_optional_scopes: true, ..asked.clone() };
+            return Ok(asked.keep(site, self.send_to_provider(site, &asked, provider, visit).await?));
+        }
+        let cause = reported(error, visit.get("error_description"));
+        tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = reported(error, ""), "a person could not log in");
+        self.port.failed(Some(provider), visit.source, &cause);
+        let description = format!("the provider let nobody in ({cause})");
+        Ok(match asked.redirect {
+            Some(_) => asked.back(site, &[("error", "access_denied"), ("error_description", &description)]),
+            None => asked.forget(site, site.refused(&format!("You cannot log in: {description}."))),
+        })
+    }
+
+    /// An IdP-initiated login leads to the account page and never to a client, because nothing ties it to this browser.
+    async fn arrive_unsolicited(
+        &self,
+        site: &Site,
+        provider: &Provider,
+        response: &str,
+        visit: &Visit,
+    ) -> Result<Answer, Answer> {
+        let verified = async { self.providers.open(provider).await?.unsolicited(response, site.now).await };
+        let (person, assertion) =
+            verified.await.map_err(|error| self.reject(site, provider, visit, &error))?;
+        // The login is named after the request, and a name is given once: no node accepts the assertion again.
+        let id =
+            secret::mac(&site.secret, &format!("assertion\n{} {} {assertion}", provider.tenant, provider.id));
+        let asked = Asked { id: id.to_string(), ..Asked::new(site)? };
+        self.welcome(site, &asked, (provider, &person), visit).await
+    }
+
+    fn reject(&self, site: &Site, provider: &Provider, visit: &Visit, error: &ProviderError) -> Answer {
+        tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "a person could not log in");
+        self.port.failed(Some(provider), visit.source, error.cause());
+        site.refused(&match error {
+            ProviderError::Refused(_) | ProviderError::Denied { .. } => format!("You cannot log in: {error}."),
+            ProviderError::Unusable(_) => {
+                "Your company's login gave an answer that is of no use here. Your administrator finds the cause in the audit trail."
+                    .to_owned()
+            }
+        })
     }
 }

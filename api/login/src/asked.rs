@@ -11,13 +11,11 @@ use sha2::{Digest as _, Sha256};
 use url::Url;
 
 use crate::answer::{Answer, see_other};
+use crate::cookies::LONG_COOKIE_BYTES_MAX;
 use crate::page::Form;
 use crate::seal::Purpose;
 use crate::site::Site;
 use crate::visit::Visit;
-
-/// Browsers drop cookies of more than 4,096 bytes in silence.
-pub(crate) const COOKIE_BYTES_MAX: usize = 3_900;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Asked {
@@ -37,6 +35,9 @@ pub(crate) struct Asked {
     pub(crate) upstream: Option<crate::upstream::Wish>,
     /// The approval that the person wants to see.
     pub(crate) approval: Option<String>,
+    /// Whether the provider has rejected a scope once.
+    #[serde(default)]
+    pub(crate) without_optional_scopes: bool,
 }
 
 /// What codes and tokens keep of a client's id.
@@ -69,7 +70,12 @@ impl Asked {
     pub(crate) fn ties(&self, cluster: &Secret32) -> Ties {
         let derived =
             |purpose: &str| secret::mac(cluster, &format!("{purpose} of login {}", self.id)).to_string();
-        Ties { state: self.id.clone(), nonce: derived("nonce"), verifier: derived("verifier") }
+        Ties {
+            state: self.id.clone(),
+            nonce: derived("nonce"),
+            verifier: derived("verifier"),
+            without_optional_scopes: self.without_optional_scopes,
+        }
     }
 
     pub(crate) fn form(&self, site: &Site, page: &str) -> Form {
@@ -79,8 +85,8 @@ impl Asked {
     /// Has the browser keep the request.
     pub(crate) fn keep(&self, site: &Site, answer: Answer) -> Answer {
         match site.sealer.seal(Purpose::Request, self) {
-            Some(kept) if kept.len() <= COOKIE_BYTES_MAX => {
-                site.with_cookie(answer, (&cookie_name(&self.id), &kept), limits::LOGIN_STEPS_MS / 1_000)
+            Some(kept) if kept.len() <= LONG_COOKIE_BYTES_MAX => {
+                site.with_long_cookie(answer, (&cookie_name(&self.id), &kept), limits::LOGIN_STEPS_MS / 1_000)
             }
             Some(_) => site.problem(
                 StatusCode::BAD_REQUEST,
@@ -92,7 +98,10 @@ impl Asked {
 
     /// Has the browser forget a request that is done.
     pub(crate) fn forget(&self, site: &Site, answer: Answer) -> Answer {
-        site.with_cookie(answer, (&cookie_name(&self.id), ""), 0)
+        let name = cookie_name(&self.id);
+        let kept =
+            site.sealer.seal(Purpose::Request, self).filter(|kept| kept.len() <= LONG_COOKIE_BYTES_MAX);
+        site.with_long_cookie(answer, (&name, kept.as_deref().unwrap_or("-")), 0)
     }
 
     /// Ends the request, and sends the person back to the client with these parameters.
@@ -114,7 +123,7 @@ impl Asked {
 impl Site {
     /// Returns the request that this browser keeps under the id.
     pub(crate) fn kept(&self, visit: &Visit, id: &str) -> Option<Asked> {
-        let kept = self.sealer.open(Purpose::Request, visit.cookie(&cookie_name(id))?);
+        let kept = self.sealer.open(Purpose::Request, &visit.long_cookie(&cookie_name(id))?);
         kept.filter(|asked: &Asked| asked.id == id && self.now.0 < asked.until)
     }
 

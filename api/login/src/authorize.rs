@@ -5,15 +5,15 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use http::StatusCode;
 use only1mcp_domain::apply::{Protocol, Provider};
-use only1mcp_identity::{ADMINISTRATION, ProviderError};
+use only1mcp_identity::{ADMINISTRATION, LoginRequest, ProviderError};
 use url::Url;
 
 use crate::Inner;
 use crate::answer::{Answer, see_other};
 use crate::asked::{Asked, short};
 use crate::own::password;
-use crate::page::Page;
-use crate::register::{Client, is_on_loopback};
+use crate::page::{Form, Page};
+use crate::register::{Client, is_on_loopback, is_private_scheme};
 use crate::seal::Purpose;
 use crate::site::Site;
 use crate::visit::Visit;
@@ -75,7 +75,12 @@ fn consent(site: &Site, asked: &Asked, publisher: Option<&str>) -> Answer {
     } else {
         ("use the tools of", "use the tools that you may use")
     };
-    let host = asked.redirect.as_ref().and_then(Url::host_str).unwrap_or_default();
+    let host = match &asked.redirect {
+        Some(url) if is_private_scheme(url) => {
+            format!("the application on your device that opens {}: links", url.scheme())
+        }
+        url => url.as_ref().and_then(Url::host_str).unwrap_or_default().to_owned(),
+    };
     let named = publisher.map_or_else(
         || "It chose its name itself.".to_owned(),
         |host| format!("Its name comes from {host}."),
@@ -117,15 +122,41 @@ pub(crate) async fn send_on(
     if matches!(provider.protocol(), Protocol::Ldap | Protocol::Password) {
         return Ok(password::page(&site, &asked, provider, ""));
     }
-    let voucher = inner.providers.open(provider).await;
-    let address = voucher.and_then(|voucher| voucher.login_address(&asked.ties(&site.secret), site.now));
-    Ok(see_other(&address.map_err(|error| unreachable(&site, provider, &error))?))
+    inner.send_to_provider(&site, &asked, provider, &visit).await
 }
 
-pub(crate) fn unreachable(site: &Site, provider: &Provider, error: &ProviderError) -> Answer {
-    tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, %error, "nobody can log in there");
-    site.problem(
-        StatusCode::BAD_GATEWAY,
-        "Your company's login cannot be reached at the moment. Try again in a minute.",
-    )
+impl Inner {
+    pub(crate) async fn send_to_provider(
+        &self,
+        site: &Site,
+        asked: &Asked,
+        provider: &Provider,
+        visit: &Visit,
+    ) -> Result<Answer, Answer> {
+        let voucher = self.providers.open(provider).await;
+        let request = voucher.and_then(|voucher| voucher.login_request(&asked.ties(&site.secret), site.now));
+        Ok(match request.map_err(|error| self.unreachable(site, provider, visit, &error))? {
+            LoginRequest::Redirect(url) => see_other(&url),
+            LoginRequest::Post { action, fields } => {
+                let form =
+                    fields.iter().fold(Form::to(&action), |form, (name, value)| form.hidden(name, value));
+                site.page("One moment").form(form.button("Continue")).at_once().done()
+            }
+        })
+    }
+
+    pub(crate) fn unreachable(
+        &self,
+        site: &Site,
+        provider: &Provider,
+        visit: &Visit,
+        error: &ProviderError,
+    ) -> Answer {
+        tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, %error, "nobody can log in there");
+        self.port.failed(Some(provider), visit.source, error.cause());
+        site.problem(
+            StatusCode::BAD_GATEWAY,
+            "Your company's login cannot be reached at the moment. Try again in a minute.",
+        )
+    }
 }

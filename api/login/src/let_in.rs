@@ -11,7 +11,8 @@ use only1mcp_identity::Person;
 
 use crate::asked::random;
 use crate::port::NotProposed;
-use crate::seal::{Purpose, Sealer};
+use crate::provider_session::ProviderSession;
+use crate::seal::Sealer;
 use crate::visit::Visit;
 use crate::{Inner, people};
 
@@ -48,9 +49,10 @@ impl Inner {
     pub(crate) async fn log_in(&self, arrival: &Arrival<'_>, visit: &Visit) -> Result<u64, NotLetIn> {
         // Two logins of a new person at the same time: the second one finds what the first one made.
         for _ in 0..3 {
-            let login = self
-                .new_login(arrival)
-                .inspect_err(|_| self.port.failed(Some(arrival.provider), visit.source))?;
+            let login = self.new_login(arrival).inspect_err(|why| {
+                let cause = if let NotLetIn::Refused(why) = why { why } else { "the node is unavailable" };
+                self.port.failed(Some(arrival.provider), visit.source, cause);
+            })?;
             let owner = login.key.principal.clone();
             let entry = self.entry(&arrival.provider.tenant, &owner, visit, Command::LogIn(Box::new(login)));
             match self.port.propose(entry).await {
@@ -59,7 +61,7 @@ impl Inner {
                     self.port.catch_up().await;
                 }
                 Err(NotProposed::Rejected(why)) => {
-                    self.port.failed(Some(arrival.provider), visit.source);
+                    self.port.failed(Some(arrival.provider), visit.source, &why.to_string());
                     return Err(NotLetIn::Refused(why.to_string()));
                 }
                 Err(NotProposed::NotNow(why)) => {
@@ -84,15 +86,14 @@ impl Inner {
             .cluster
             .as_ref()
             .and_then(|cluster| Sealer::new(&cluster.session_key, provider.tenant.as_str()));
-        let provider_token =
-            person.refresh_token.as_ref().and_then(|token| sealer?.seal(Purpose::ProviderToken, token));
+        let session = ProviderSession::of(person, state.feature_level());
         let login = Login {
             provider: provider.id.clone(),
             client: client.to_owned(),
             second_factor: person.second_factor,
             renewals: 0,
             renewed_at: now,
-            provider_token: provider_token.unwrap_or_default().into_bytes(),
+            provider_token: sealer.and_then(|sealer| session.seal(&sealer)).unwrap_or_default(),
             waits: has_browser && state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE,
             idle_ms: 0,
             roles: arrival.roles.clone(),

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use http::StatusCode;
 use only1mcp_domain::model::ApiKey;
-use only1mcp_identity::Token;
+use only1mcp_identity::{LoggedOut, Token};
 use serde_json::json;
 
 use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
 use crate::people;
+use crate::provider_session::ProviderSession;
 use crate::visit::Visit;
 
 pub(crate) async fn logout(
@@ -23,20 +24,28 @@ pub(crate) async fn logout(
     let provider = provider.ok_or_else(|| refuse("invalid_request", "there is no such provider"))?;
     let token = Token::parse(visit.get("logout_token"));
     let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is none"))?;
-    let subject = inner.tokens.logged_out(provider, &token, site.now).await;
-    let subject = subject.map_err(|why| refuse("invalid_request", &format!("the logout_token: {why}")))?;
+    let ended = inner.tokens.logged_out(provider, &token, site.now).await;
+    let ended = ended.map_err(|why| refuse("invalid_request", &format!("the logout_token: {why}")))?;
     // Another node may have let the person in a moment ago.
     if !inner.port.catch_up().await {
         return Err(later("no majority of the cluster answers"));
     }
     let (state, now) = inner.port.state();
-    let keys = people::linked(&state, provider, &subject)
-        .into_iter()
-        .flat_map(|person| state.keys_of(&provider.tenant, person));
     let is_open = |key: &&ApiKey| {
         key.check(now).is_ok() && key.login.as_ref().is_some_and(|login| login.provider == provider.id)
     };
-    let open: Vec<&ApiKey> = keys.filter(is_open).collect();
+    let open: Vec<&ApiKey> = match &ended {
+        LoggedOut::Subject(subject) => {
+            let person = people::linked(&state, provider, subject).into_iter();
+            person.flat_map(|person| state.keys_of(&provider.tenant, person)).filter(is_open).collect()
+        }
+        LoggedOut::Session(id) => {
+            let session = |key: &ApiKey| ProviderSession::open(&site.sealer, key.login.as_deref()?).id;
+            let keys =
+                state.api_keys.values().map(|key| &key.value).filter(|key| key.tenant == provider.tenant);
+            keys.filter(is_open).filter(|key| session(key).as_ref() == Some(id)).collect()
+        }
+    };
     for key in open {
         inner.end(key, &visit).await?;
     }

@@ -1,5 +1,5 @@
 //! Builds the pages that people see: small, in the tenant's colour, with nothing from elsewhere, and readable without
-//! styles. Every text is escaped here. Only passkeys need a script.
+//! styles. `maud` escapes every text. Only passkeys need a script.
 
 use std::fmt::Write as _;
 
@@ -10,6 +10,7 @@ use http::StatusCode;
 use http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
 };
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_factors::PASSKEY_SCRIPT;
 use sha2::{Digest as _, Sha256};
@@ -19,21 +20,6 @@ use crate::site::Site;
 
 const STYLE: &str = include_str!("page.css");
 const COLOUR: &str = "#1f5fbf";
-
-/// Makes a text safe within a page and the values of its attributes.
-fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' | '<' | '>' | '"' | '\'' => {
-                // Writing to a text cannot fail.
-                let _ = write!(out, "&#{};", u32::from(c));
-            }
-            c => out.push(c),
-        }
-    }
-    out
-}
 
 /// Black or white, whichever is easier to read on the colour. Source: WCAG 2, "relative luminance".
 fn on_colour(colour: &str) -> &'static str {
@@ -62,83 +48,79 @@ pub(crate) enum Input {
 
 #[derive(Clone)]
 pub(crate) struct Form {
-    attributes: String,
-    inside: String,
-    needs_script: bool,
+    action: String,
+    /// The ceremony and its options.
+    passkey: Option<(&'static str, String)>,
+    inside: Vec<Markup>,
 }
 
 impl Form {
-    pub(crate) fn to(path: &str) -> Self {
-        Self {
-            attributes: format!(r#"action="{}""#, escaped(path)),
-            inside: String::new(),
-            needs_script: false,
-        }
+    pub(crate) fn to(action: &str) -> Self {
+        Self { action: action.to_owned(), passkey: None, inside: Vec::new() }
     }
 
-    fn add(mut self, html: &str) -> Self {
-        self.inside.push_str(html);
+    fn add(mut self, markup: Markup) -> Self {
+        self.inside.push(markup);
         self
     }
 
-    pub(crate) fn hidden(self, name: &'static str, value: &str) -> Self {
-        self.add(&format!(r#"<input type="hidden" name="{name}" value="{}">"#, escaped(value)))
+    pub(crate) fn hidden(self, name: &str, value: &str) -> Self {
+        self.add(html! { input type="hidden" name=(name) value=(value); })
     }
 
     pub(crate) fn field(self, label: &str, input: Input) -> Self {
-        let attributes = match input {
-            Input::Name => r#"name="name" autocomplete="username" autocapitalize="none" autofocus"#,
-            Input::Password => r#"name="password" type="password" autocomplete="current-password""#,
-            Input::NewPassword => r#"name="password" type="password" autocomplete="new-password""#,
-            Input::Digits => r#"name="code" inputmode="numeric" autocomplete="one-time-code" autofocus"#,
-            Input::BackupCode => r#"name="code" autocomplete="off" autocapitalize="none""#,
-            Input::Key => r#"name="key" type="password" autocomplete="off""#,
-            Input::Phone => r#"name="phone" type="tel" autocomplete="tel""#,
+        let input = match input {
+            Input::Name => {
+                html! { input name="name" autocomplete="username" autocapitalize="none" autofocus required; }
+            }
+            Input::Password => {
+                html! { input name="password" type="password" autocomplete="current-password" required; }
+            }
+            Input::NewPassword => {
+                html! { input name="password" type="password" autocomplete="new-password" required; }
+            }
+            Input::Digits => {
+                html! { input name="code" inputmode="numeric" autocomplete="one-time-code" autofocus required; }
+            }
+            Input::BackupCode => {
+                html! { input name="code" autocomplete="off" autocapitalize="none" required; }
+            }
+            Input::Key => html! { input name="key" type="password" autocomplete="off" required; },
+            Input::Phone => html! { input name="phone" type="tel" autocomplete="tel" required; },
         };
-        self.add(&format!("<label>{}<input {attributes} required></label>", escaped(label)))
+        self.add(html! { label { (label) (input) } })
     }
 
     pub(crate) fn button(self, text: &str) -> Self {
-        self.add(&format!("<button>{}</button>", escaped(text)))
+        self.add(html! { button { (text) } })
     }
 
     /// A button of a form that has several. It sends `name` with its value.
-    pub(crate) fn button_for(
-        self,
-        (name, value): (&'static str, &'static str),
-        text: &str,
-        class: &'static str,
-    ) -> Self {
-        self.add(&format!(
-            r#"<button name="{name}" value="{value}" class="{class}">{}</button>"#,
-            escaped(text)
-        ))
+    pub(crate) fn button_for(self, (name, value): (&str, &str), text: &str, class: &str) -> Self {
+        self.add(html! { button name=(name) value=(value) class=(class) { (text) } })
     }
 
     /// A field in which the return key presses no button.
-    pub(crate) fn lines(self, name: &'static str, label: &str) -> Self {
-        self.add(&format!(r#"<label>{}<textarea name="{name}" required></textarea></label>"#, escaped(label)))
+    pub(crate) fn lines(self, name: &str, label: &str) -> Self {
+        self.add(html! { label { (label) textarea name=(name) required {} } })
     }
 
     /// Values and their texts. The first is chosen.
-    pub(crate) fn choice(self, name: &'static str, label: &str, options: &[(String, String)]) -> Self {
-        let start = self.add(&format!(r#"<label>{}<select name="{name}">"#, escaped(label)));
-        let all = options.iter().fold(start, |form, (value, text)| {
-            form.add(&format!(r#"<option value="{}">{}</option>"#, escaped(value), escaped(text)))
-        });
-        all.add("</select></label>")
+    pub(crate) fn choice(self, name: &str, label: &str, options: &[(String, String)]) -> Self {
+        self.add(html! {
+            label { (label) select name=(name) { @for (value, text) in options { option value=(value) { (text) } } } }
+        })
     }
 
     /// A button for what few people want.
     pub(crate) fn plain_button(self, text: &str) -> Self {
-        self.add(&format!(r#"<button class="plain">{}</button>"#, escaped(text)))
+        self.add(html! { button.plain { (text) } })
     }
 
     /// Has the browser `create` or `get` a passkey first, and send what it says as `answer`.
-    pub(crate) fn passkey(mut self, ceremony: &'static str, options: &str) -> Self {
-        let _ = write!(self.attributes, r#" data-passkey="{ceremony}" data-options="{}""#, escaped(options));
-        self.needs_script = true;
-        self.hidden("answer", "").add(r#"<p role="alert"></p>"#)
+    pub(crate) fn passkey(self, ceremony: &'static str, options: &str) -> Self {
+        let form = Self { passkey: Some((ceremony, options.to_owned())), ..self };
+        form.hidden("answer", "").add(html! { p role="alert" {} })
     }
 }
 
@@ -146,13 +128,13 @@ pub(crate) struct Page<'s> {
     site: &'s Site,
     status: StatusCode,
     title: String,
-    body: String,
+    body: Vec<Markup>,
     script: &'static str,
 }
 
 impl Site {
     pub(crate) fn page(&self, title: &str) -> Page<'_> {
-        Page { site: self, status: StatusCode::OK, title: escaped(title), body: String::new(), script: "" }
+        Page { site: self, status: StatusCode::OK, title: title.to_owned(), body: Vec::new(), script: "" }
     }
 
     /// Says why a login cannot go on, and what to do.
@@ -173,37 +155,33 @@ impl Site {
 }
 
 impl Page<'_> {
-    /// Adds markup that was made by this program, of nothing that anybody said.
-    pub(crate) fn markup(mut self, html: &str) -> Self {
-        self.body.push_str(html);
+    pub(crate) fn markup(mut self, markup: Markup) -> Self {
+        self.body.push(markup);
         self
     }
 
     pub(crate) fn heading(self, text: &str) -> Self {
-        self.markup(&format!("<h2>{}</h2>", escaped(text)))
+        self.markup(html! { h2 { (text) } })
     }
 
     pub(crate) fn text(self, text: &str) -> Self {
-        self.markup(&format!("<p>{}</p>", escaped(text)))
+        self.markup(html! { p { (text) } })
     }
 
     /// A text to copy.
     pub(crate) fn code(self, text: &str) -> Self {
-        self.markup(&format!("<p><code>{}</code></p>", escaped(text)))
+        self.markup(html! { p { code { (text) } } })
     }
 
     /// A text whose lines and spaces count.
     pub(crate) fn block(self, text: &str) -> Self {
-        self.markup(&format!("<pre>{}</pre>", escaped(text)))
+        self.markup(html! { pre { (text) } })
     }
 
     /// Names and values. Those without a value are left out.
     pub(crate) fn facts(self, facts: &[(&'static str, String)]) -> Self {
         let known = facts.iter().filter(|(_, value)| !value.is_empty());
-        let all = known.fold(self.markup("<dl>"), |page, (name, value)| {
-            page.markup(&format!("<dt>{name}</dt><dd>{}</dd>", escaped(value)))
-        });
-        all.markup("</dl>")
+        self.markup(html! { dl { @for (name, value) in known { dt { (name) } dd { (value) } } } })
     }
 
     pub(crate) fn status(self, status: StatusCode) -> Self {
@@ -215,14 +193,18 @@ impl Page<'_> {
         if text.is_empty() {
             return self;
         }
-        Self { status: StatusCode::FORBIDDEN, ..self }
-            .markup(&format!(r#"<p role="alert">{}</p>"#, escaped(text)))
+        Self { status: StatusCode::FORBIDDEN, ..self }.markup(html! { p role="alert" { (text) } })
     }
 
     pub(crate) fn form(self, form: impl Into<Option<Form>>) -> Self {
-        let Some(Form { attributes, inside, needs_script }) = form.into() else { return self };
-        let script = if needs_script { PASSKEY_SCRIPT } else { self.script };
-        Self { script, ..self }.markup(&format!(r#"<form method="post" {attributes}>{inside}</form>"#))
+        let Some(Form { action, passkey, inside }) = form.into() else { return self };
+        let script = if passkey.is_some() { PASSKEY_SCRIPT } else { self.script };
+        let (ceremony, options) = passkey.unzip();
+        Self { script, ..self }.markup(html! {
+            form method="post" action=(action) data-passkey=[ceremony] data-options=[options] {
+                @for part in inside { (part) }
+            }
+        })
     }
 
     /// Has the browser send the form without waiting for its button.
@@ -234,19 +216,24 @@ impl Page<'_> {
         let Self { site, status, title, body, script } = self;
         let colour = site.state.login_policy(&site.tenant.id).map(|policy| &*policy.colour);
         let colour = colour.filter(|colour| !colour.is_empty()).unwrap_or(COLOUR);
-        let (name, on_colour) = (escaped(site.name()), on_colour(colour));
         let mut allowed =
             "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'"
                 .to_owned();
-        let mut text = format!(
-            "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\
-             <title>{title}</title><style>:root{{--colour:{colour};--on-colour:{on_colour}}}{STYLE}</style>\
-             <header>{name}</header><main><h1>{title}</h1>{body}</main>"
-        );
         if !script.is_empty() {
             let _ = write!(allowed, "; script-src 'sha256-{}'", STANDARD.encode(Sha256::digest(script)));
-            let _ = write!(text, "<script>{script}</script>");
         }
+        let text = html! {
+            (DOCTYPE)
+            html lang="en" {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width";
+                title { (title) }
+                style { ":root{--colour:" (colour) ";--on-colour:" (on_colour(colour)) "}" (PreEscaped(STYLE)) }
+                header { (site.name()) }
+                main { h1 { (title) } @for part in body { (part) } }
+                @if !script.is_empty() { script { (PreEscaped(script)) } }
+            }
+        };
         let headers = [
             (CONTENT_TYPE, "text/html; charset=utf-8"),
             (CACHE_CONTROL, "no-store"),
@@ -254,7 +241,7 @@ impl Page<'_> {
             (REFERRER_POLICY, "no-referrer"),
             (X_CONTENT_TYPE_OPTIONS, "nosniff"),
         ];
-        (status, headers, text).into_response()
+        (status, headers, text.into_string()).into_response()
     }
 }
 
@@ -264,7 +251,8 @@ mod tests {
 
     #[test]
     fn names_cannot_break_out_of_a_page() {
-        assert_eq!(escaped("<script>\"'&é"), "&#60;script&#62;&#34;&#39;&#38;é");
+        let field = Form::to("").hidden("name", "<script>\"&é").inside.remove(0).into_string();
+        assert_eq!(field, r#"<input type="hidden" name="name" value="&lt;script&gt;&quot;&amp;é">"#);
     }
 
     #[test]

@@ -65,6 +65,6 @@ pub trait LoginPort: Send + Sync + 'static {
     /// Returns the key that this text is, if it is a good one. Failures are counted.
     fn authenticate(&self, presented: &str, source: Option<IpAddr>) -> Option<ApiKeyId>;
 
-    /// Counts a failed login that has no event of its own.
-    fn failed(&self, provider: Option<&Provider>, source: Option<IpAddr>);
+    /// Counts a failed login that has no event of its own. `cause` goes into the audit trail, and may be empty.
+    fn failed(&self, provider: Option<&Provider>, source: Option<IpAddr>, cause: &str);
 }

@@ -30,7 +30,7 @@ pub(crate) struct Client {
 #[derive(Deserialize)]
 struct Wanted {
     #[serde(default)]
-    client_name: String,
+    client_name: Option<String>,
     redirect_uris: Vec<String>,
 }
 
@@ -58,8 +58,22 @@ pub(crate) async fn register(
 fn is_safe(redirect: &str) -> bool {
     Url::parse(redirect).is_ok_and(|url| {
         let is_plain = url.fragment().is_none() && url.username().is_empty() && url.password().is_none();
-        is_plain && (url.scheme() == "https" && url.has_host() || is_on_loopback(&url))
+        is_plain
+            && (url.scheme() == "https" && url.has_host() || is_on_loopback(&url) || is_private_scheme(&url))
     })
+}
+
+/// Whether the URL opens an application on the person's device, as `cursor://…` does. Source: RFC 8252, 7.1.
+pub(crate) fn is_private_scheme(url: &Url) -> bool {
+    /// Schemes that the browser or the system handles: they run code, read files, or send the URL to another host.
+    const RESERVED: &str = "about afp blob chrome chrome-extension content data dav davs edge facetime file filesystem ftp \
+        ftps git googlechrome googlechromes gopher http https intent jar javascript ldap ldaps mailto microsoft-edge \
+        moz-extension nfs resource rtsp search search-ms sftp shell sip sips smb sms ssh tel telnet urn vbscript view-source \
+        vnc webcal ws wss x-safari-http x-safari-https";
+    let scheme = url.scheme();
+    // `web+…` is handled by a web site, `ms-…` by Windows, and a single letter is a drive.
+    let is_handled = scheme.starts_with("web+") || scheme.starts_with("ms-") || scheme.len() == 1;
+    !is_handled && !url.cannot_be_a_base() && !RESERVED.split(' ').any(|reserved| reserved == scheme)
 }
 
 pub(crate) fn is_on_loopback(url: &Url) -> bool {
@@ -78,17 +92,25 @@ impl Client {
         let wanted: Wanted = serde_json::from_slice(text).map_err(|error| {
             ("invalid_client_metadata", format!("the registration cannot be read: {error}"))
         })?;
-        // Some clients name an address of their own scheme beside one that is safe, and use the latter.
+        // One unusable address does not fail a registration that has others.
         let redirects: Vec<String> =
             wanted.redirect_uris.into_iter().filter(|redirect| is_safe(redirect)).collect();
         let wrong = |why: &str| Err(("invalid_redirect_uri", why.to_owned()));
         if redirects.is_empty() {
-            return wrong("none of the addresses is https, or http on the person's own computer");
+            return wrong(
+                "none of the addresses is https, http on the person's own computer, or of the application's own scheme",
+            );
         }
         if redirects.iter().map(String::len).sum::<usize>() > REDIRECTS_BYTES_MAX {
             return wrong("the addresses are too long: register fewer");
         }
-        let name = wanted.client_name.chars().filter(|c| !c.is_control()).take(NAME_CHARS_MAX).collect();
+        let name = wanted
+            .client_name
+            .unwrap_or_default()
+            .chars()
+            .filter(|c| !c.is_control())
+            .take(NAME_CHARS_MAX)
+            .collect();
         Ok(Self { name, redirects })
     }
 

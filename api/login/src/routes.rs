@@ -17,9 +17,9 @@ use crate::{
 };
 
 /// The largest form or registration.
-const BODY_BYTES_MAX: usize = 32 << 10;
-/// The largest form with a SAML response.
-const SAML_BYTES_MAX: usize = 400 << 10;
+const BODY_BYTES_MAX: usize = 64 << 10;
+/// The largest form with a SAML response: 1 MiB of base64, of which some characters are percent-encoded.
+const SAML_BYTES_MAX: usize = 1_280 << 10;
 
 /// How requests leave the node.
 pub struct Ways {
@@ -73,8 +73,11 @@ impl Logins {
             get(arrive::with_code).post(arrive::with_assertion).layer(DefaultBodyLimit::max(SAML_BYTES_MAX));
         // Clients that run in a browser ask first whether they may.
         Router::new()
-            .route("/.well-known/oauth-authorization-server/t/{tenant}", any(site::metadata))
-            .route("/t/{tenant}/jwks.json", any(site::keys))
+            .route(
+                "/.well-known/oauth-authorization-server/t/{tenant}",
+                get(site::metadata).options(answer::preflight).fallback(site::metadata),
+            )
+            .route("/t/{tenant}/jwks.json", get(site::keys).options(answer::preflight).fallback(site::keys))
             .route("/t/{tenant}/saml/{provider}", get(site::saml_metadata))
             .route("/t/{tenant}/register", post(register::register).options(answer::preflight))
             .route("/t/{tenant}/authorize", get(authorize::ask))

@@ -8,8 +8,8 @@ use only1mcp_domain::secret;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// Longer texts are refused without decoding.
-const TEXT_BYTES_MAX: usize = 8 << 10;
+/// Longer texts are refused without decoding. A provider's refresh token is the longest.
+const TEXT_BYTES_MAX: usize = only1mcp_domain::limits::ROW_BYTES_MAX;
 
 /// What a sealed value is for. One is never taken for another.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

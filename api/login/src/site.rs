@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
 use http::StatusCode;
-use http::header::{CONTENT_TYPE, HeaderValue, SET_COOKIE};
+use http::header::CONTENT_TYPE;
 use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{ApiKeyId, TenantId};
@@ -65,6 +65,13 @@ pub fn without_server(address: &str) -> String {
     named.map_or_else(|| address.to_owned(), |(base, _)| format!("{base}/mcp"))
 }
 
+/// Removes what clients add to a resource URL without meaning another one: a query, a final slash, the default port, capitals
+/// in the host.
+fn canonical(resource: &str) -> String {
+    let Ok(url) = url::Url::parse(resource) else { return resource.to_owned() };
+    url[..url::Position::AfterPath].trim_end_matches('/').to_owned()
+}
+
 impl Site {
     pub(crate) fn new(
         state: Arc<state::State>,
@@ -89,24 +96,6 @@ impl Site {
         format!("/t/{}/{page}", self.tenant.id)
     }
 
-    /// Has the browser keep a value, or (0 seconds) forget it.
-    pub(crate) fn with_cookie(
-        &self,
-        mut answer: Answer,
-        (name, value): (&str, &str),
-        seconds: u64,
-    ) -> Answer {
-        let secure = if self.issuer.starts_with("https://") { "; Secure" } else { "" };
-        let text = format!(
-            "{name}={value}; Path={}; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}",
-            self.path("")
-        );
-        if let Ok(cookie) = HeaderValue::from_str(&text) {
-            answer.headers_mut().append(SET_COOKIE, cookie);
-        }
-        answer
-    }
-
     /// How long an access token is good.
     pub(crate) fn token_ms(&self) -> u64 {
         self.state
@@ -127,11 +116,13 @@ impl Site {
     /// is none of this tenant.
     pub(crate) fn resource(&self, wanted: &str) -> Option<String> {
         let own = self.providers.first()?.resources(&self.tenant);
-        // Some clients add a slash.
-        let wanted = without_server(wanted.trim_end_matches('/'));
+        let wanted = without_server(&canonical(wanted));
         let administration = format!("{}{ADMINISTRATION}", self.issuer);
         let mut own = own.into_iter().chain([administration]);
-        if wanted.is_empty() { own.next() } else { own.find(|own| *own == wanted) }
+        // Some clients name only the gateway's origin, or the issuer.
+        let is_general =
+            [&self.issuer, &self.providers.first()?.address].iter().any(|url| canonical(url) == wanted);
+        if wanted.is_empty() || is_general { own.next() } else { own.find(|own| canonical(own) == wanted) }
     }
 
     /// The name that people know the tenant by.

@@ -22,6 +22,7 @@ use crate::asked::short;
 use crate::let_in::named;
 use crate::people;
 use crate::port::NotProposed;
+use crate::provider_session::ProviderSession;
 use crate::seal::Purpose;
 use crate::site::Site;
 use crate::visit::Visit;
@@ -81,7 +82,7 @@ pub(crate) async fn token(
             ));
         }
     };
-    if short(visit.get("client_id")) != used.client_id {
+    if short(&visit.client_id()) != used.client_id {
         return Err(invalid("it was given to another client"));
     }
     inner.renew(&tenant, &visit, used).await
@@ -150,7 +151,7 @@ impl Inner {
         if let Some(assertion) = Token::parse(visit.get("client_assertion")) {
             return self.tokens.find_key(&site.state, &site.tenant.id, &assertion, site.now).await.map_err(
                 |why| {
-                    self.port.failed(None, visit.source);
+                    self.port.failed(None, visit.source, "");
                     format!("the client_assertion proves no key: {why}")
                 },
             );
@@ -219,9 +220,9 @@ impl Inner {
         key: &ApiKey,
         login: &Login,
     ) -> Option<Result<(Option<Vec<String>>, Vec<u8>), ()>> {
-        let sealed = std::str::from_utf8(&login.provider_token).ok()?;
-        let mut token: String = site.sealer.open(Purpose::ProviderToken, sealed)?;
-        let groups = match Box::pin(self.providers.person_again(provider, &mut token)).await {
+        let session = ProviderSession::open(&site.sealer, login);
+        let mut token = session.refresh_token?;
+        let groups = match self.providers.person_again(provider, &mut token, site.now).await {
             Ok(person) => {
                 if people::linked(&site.state, provider, &person.subject) != Some(&key.principal) {
                     tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, "it answered for another person: the login ends");
@@ -230,14 +231,17 @@ impl Inner {
                 token = person.refresh_token.unwrap_or(token);
                 Some(named(provider, &person.groups))
             }
-            Err(ProviderError::Refused(_)) => return Some(Err(())),
+            Err(error @ (ProviderError::Refused(_) | ProviderError::Denied { .. })) => {
+                tracing::info!(provider = %provider.id, cause = error.cause(), "the provider ended a login");
+                return Some(Err(()));
+            }
             Err(error @ ProviderError::Unusable(_)) => {
                 tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, %error, "a login goes on unasked");
                 None
             }
         };
-        let next = site.sealer.seal(Purpose::ProviderToken, &token);
-        Some(Ok((groups, next.map_or_else(|| login.provider_token.clone(), String::into_bytes))))
+        let next = ProviderSession { refresh_token: Some(token), id: session.id }.seal(&site.sealer);
+        Some(Ok((groups, next.unwrap_or_else(|| login.provider_token.clone()))))
     }
 
     /// Ends a login, in the person's name.

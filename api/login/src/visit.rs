@@ -12,6 +12,7 @@ use http::HeaderMap;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, COOKIE, HOST, USER_AGENT};
 use http::request::Parts;
 use only1mcp_domain::{limits, secret};
+use only1mcp_identity::Token;
 
 use crate::answer::{Answer, refuse};
 
@@ -24,7 +25,7 @@ pub(crate) struct Visit {
     pub(crate) user_agent: String,
     pub(crate) host: String,
     pub(crate) body: Bytes,
-    /// Those of the address, and of a form. One that is named twice is left out, as nobody could say which counts.
+    /// Those of the address, and of a form. One with two different values is left out, as nobody could say which counts.
     parameters: BTreeMap<String, Option<String>>,
     headers: HeaderMap,
 }
@@ -48,7 +49,14 @@ impl<S: Send + Sync> FromRequest<S> for Visit {
         let asked = url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
         for (name, value) in asked.chain(url::form_urlencoded::parse(&body)) {
             let value = Some(value.into_owned());
-            parameters.entry(name.into_owned()).and_modify(|twice| *twice = None).or_insert(value);
+            parameters
+                .entry(name.into_owned())
+                .and_modify(|known| {
+                    if *known != value {
+                        *known = None
+                    }
+                })
+                .or_insert(value);
         }
         let host = authority.unwrap_or_else(|| text(HOST));
         let user_agent = text(USER_AGENT).chars().take(limits::EVENT_TEXT_BYTES_MAX / 4).collect();
@@ -67,20 +75,30 @@ impl Visit {
         self.parameters.get(name).and_then(Option::as_deref).unwrap_or_default()
     }
 
-    /// Returns the secret of a client, from the form or by HTTP Basic. Source: RFC 6749, 2.3.1.
-    pub(crate) fn client_secret(&self) -> String {
-        let basic = || {
-            let value = self.headers.get(AUTHORIZATION)?.to_str().ok()?;
-            let (scheme, encoded) = value.split_once(' ')?;
-            let decoded =
-                STANDARD.decode(encoded.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
-            let (_, secret) = std::str::from_utf8(&decoded).ok()?.split_once(':')?;
-            // It is encoded like a form.
-            let mut form = url::form_urlencoded::parse(secret.as_bytes());
-            form.next().map(|(secret, _)| secret.into_owned())
+    /// Returns the id and the secret of HTTP Basic, which are encoded like a form. Source: RFC 6749, 2.3.1.
+    fn basic(&self) -> Option<[String; 2]> {
+        let value = self.headers.get(AUTHORIZATION)?.to_str().ok()?;
+        let (scheme, encoded) = value.split_once(' ')?;
+        let decoded =
+            STANDARD.decode(encoded.trim()).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
+        // Some clients do not encode an id that is a URL, so the last colon counts.
+        let (id, secret) = std::str::from_utf8(&decoded).ok()?.rsplit_once(':')?;
+        let decode = |text: &str| {
+            url::form_urlencoded::parse(text.as_bytes()).next().map(|(text, _)| text.into_owned())
         };
-        let given = self.get("client_secret");
-        if given.is_empty() { basic().unwrap_or_default() } else { given.to_owned() }
+        Some([id, secret].map(|text| decode(text).unwrap_or_default()))
+    }
+
+    /// Returns the id that a client claims, by any method that the metadata advertises. It is not authenticated.
+    pub(crate) fn client_id(&self) -> String {
+        let in_form = Some(self.get("client_id").to_owned()).filter(|id| !id.is_empty());
+        let asserted = || Token::parse(self.get("client_assertion")).map(|token| token.issuer().clone());
+        in_form.or_else(|| self.basic().map(|[id, _]| id)).or_else(asserted).unwrap_or_default()
+    }
+
+    pub(crate) fn client_secret(&self) -> String {
+        let in_form = Some(self.get("client_secret").to_owned()).filter(|secret| !secret.is_empty());
+        in_form.or_else(|| self.basic().map(|[_, secret]| secret)).unwrap_or_default()
     }
 
     /// Returns the bearer token; empty if there is none.

@@ -2,7 +2,7 @@
 //! Source: draft-ietf-oauth-identity-assertion-authz-grant ("ID-JAG").
 
 use http::StatusCode;
-use only1mcp_identity::{ADMINISTRATION, Token};
+use only1mcp_identity::{ADMINISTRATION, Token, same_issuer};
 use serde_json::json;
 
 use crate::Inner;
@@ -19,15 +19,17 @@ impl Inner {
     pub(crate) async fn let_in_vouched(&self, site: &Site, visit: &Visit) -> Result<Answer, Answer> {
         let invalid = |why: &str| refuse("invalid_grant", &format!("the assertion is not taken: {why}"));
         let token = Token::parse(visit.get("assertion")).ok_or_else(|| invalid("it is none"))?;
-        let provider =
-            site.state.login_providers(&site.tenant.id).find(|known| known.realm() == *token.issuer());
+        let provider = site
+            .state
+            .login_providers(&site.tenant.id)
+            .find(|known| same_issuer(&known.realm(), token.issuer()));
         let provider = provider.ok_or_else(|| invalid("this tenant does not know its issuer"))?;
         let vouched = self.tokens.vouched(provider, &token, &site.issuer, site.now).await;
         let vouched = vouched.map_err(|why| {
-            self.port.failed(Some(provider), visit.source);
+            self.port.failed(Some(provider), visit.source, &format!("the assertion: {why}"));
             invalid(&why.to_string())
         })?;
-        if !["", vouched.client_id.as_str()].contains(&visit.get("client_id")) {
+        if !["", vouched.client_id.as_str()].contains(&visit.client_id().as_str()) {
             return Err(invalid("it is for another client"));
         }
         let resource =

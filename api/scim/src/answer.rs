@@ -51,6 +51,10 @@ impl Problem {
         Self { status: StatusCode::BAD_REQUEST, scim_type: Some(scim_type), detail: detail.into() }
     }
 
+    pub fn with_note(self, note: &str) -> Self {
+        Self { detail: format!("{}; {note}", self.detail), ..self }
+    }
+
     pub fn value(detail: impl Into<String>) -> Self {
         Self::bad("invalidValue", detail)
     }

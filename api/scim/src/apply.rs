@@ -121,13 +121,18 @@ fn to_members(group: &mut Group, change: &Change) -> Result<(), Problem> {
             }
         }
     }
-    for member in items(&change.value) {
-        let id = text(member, "value").ok_or_else(|| Problem::value("a member has no value"))?;
+    let ids = items(&change.value).iter().filter_map(|member| text(member, "value"));
+    for id in ids.clone() {
         if change.verb == Verb::Remove {
             group.members.remove(id);
         } else {
             group.members.insert(id.to_owned());
         }
     }
-    Ok(())
+    // Checked last, so that the removals of a failed request are complete.
+    if ids.count() < items(&change.value).len() {
+        Err(Problem::value("a member has no value"))
+    } else {
+        Ok(())
+    }
 }

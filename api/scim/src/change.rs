@@ -2,7 +2,7 @@
 //! What is unknown or read only is passed over: a stray mapping in the directory must not keep a leaver in.
 //! Source: RFC 7644, 3.5.2.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::answer::Problem;
 use crate::filter::Filter;
@@ -38,21 +38,31 @@ pub(crate) fn of_resource(kind: Kind, body: &Value) -> Result<Vec<Change>, Probl
 
 pub(crate) fn of_patch(kind: Kind, body: &Value) -> Result<Vec<Change>, Problem> {
     let mut reader = Reader { kind, changes: Vec::new() };
-    for operation in operations(body, CHANGES_MAX)? {
-        let verb = match text(operation, "op").unwrap_or_default().to_ascii_lowercase().as_str() {
-            "add" => Verb::Add,
-            "replace" => Verb::Replace,
-            "remove" => Verb::Remove,
-            _ => return Err(Problem::syntax("op is one of add, replace and remove")),
-        };
-        let value = get(operation, "value");
-        match text(operation, "path") {
-            Some(path) => reader.one(verb, path.trim(), value)?,
-            None if verb == Verb::Remove => return Err(Problem::bad("noTarget", "remove needs a path")),
-            None => reader.each(verb, "", value.unwrap_or(&Value::Null))?,
+    operations(body, CHANGES_MAX)?.iter().try_for_each(|operation| reader.operation(operation))?;
+    Ok(reader.changes)
+}
+
+/// The changes of one attribute in a PUT or PATCH that is invalid as a whole. Whatever cannot be read is skipped.
+pub(crate) fn of_attribute(kind: Kind, body: &Value, is_patch: bool, attribute: &str) -> Vec<Change> {
+    let whole = [json!({"op": "replace", "value": body})];
+    let all = if is_patch { get(body, "Operations").map_or(&[][..], items) } else { &whole };
+    let mut found = Vec::new();
+    for operation in all {
+        let members =
+            get(operation, "value").and_then(Value::as_object).filter(|_| text(operation, "path").is_none());
+        let single = |(path, value)| json!({"op": get(operation, "op"), "path": path, "value": value});
+        for operation in
+            members.map_or_else(|| vec![operation.clone()], |all| all.iter().map(single).collect())
+        {
+            let mut reader = Reader { kind, changes: Vec::new() };
+            if reader.operation(&operation).is_ok() {
+                let concerns =
+                    |change: &Change| change.path.first().is_some_and(|first| first.name == attribute);
+                found.extend(reader.changes.into_iter().filter(concerns));
+            }
         }
     }
-    Ok(reader.changes)
+    found
 }
 
 struct Reader {
@@ -61,6 +71,21 @@ struct Reader {
 }
 
 impl Reader {
+    fn operation(&mut self, operation: &Value) -> Result<(), Problem> {
+        let verb = match text(operation, "op").unwrap_or_default().to_ascii_lowercase().as_str() {
+            "add" => Verb::Add,
+            "replace" => Verb::Replace,
+            "remove" => Verb::Remove,
+            _ => return Err(Problem::syntax("op is one of add, replace and remove")),
+        };
+        let value = get(operation, "value");
+        match text(operation, "path") {
+            Some(path) => self.one(verb, path.trim(), value),
+            None if verb == Verb::Remove => Err(Problem::bad("noTarget", "remove needs a path")),
+            None => self.each(verb, "", value.unwrap_or(&Value::Null)),
+        }
+    }
+
     /// Every key is a path.
     fn each(&mut self, verb: Verb, prefix: &str, value: &Value) -> Result<(), Problem> {
         let object = value.as_object().ok_or_else(|| Problem::value("an object of attributes is needed"))?;

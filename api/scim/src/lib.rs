@@ -10,6 +10,7 @@ mod change;
 mod discovery;
 mod filter;
 mod grammar;
+mod removals;
 mod routes;
 mod schema;
 mod search;

@@ -22,7 +22,7 @@ pub trait Store: Send + Sync {
     fn group(&self, id: &str) -> Option<Group>;
     /// Errors: somebody else has the `userName`.
     fn put_user(&self, user: User) -> BoxFuture<'_, Result<String, StoreError>>;
-    /// Errors: another group has the name, or a member does not exist.
+    /// Members that are no users are left out. Errors: another group has the name.
     fn put_group(&self, group: Group) -> BoxFuture<'_, Result<String, StoreError>>;
     fn delete_user<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Result<(), StoreError>>;
     fn delete_group<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Result<(), StoreError>>;

@@ -7,6 +7,7 @@ use tokio::task::yield_now;
 use crate::answer::Problem;
 use crate::apply;
 use crate::change::{self, Change};
+use crate::removals::apply_removals;
 use crate::schema::Kind;
 use crate::store::{Group, Store, StoreError, User};
 use crate::values::Object;
@@ -18,6 +19,26 @@ const ATTEMPTS_MAX: usize = 8;
 
 /// Returns the status and the id of the resource.
 pub(crate) async fn write(
+    store: &dyn Store,
+    method: &str,
+    kind: Kind,
+    id: &str,
+    body: &Value,
+) -> Result<(StatusCode, String), Problem> {
+    let is_update = matches!(method, "PUT" | "PATCH") && !id.is_empty();
+    let problem = match write_whole(store, method, kind, id, body).await {
+        Err(problem) if is_update && problem.status.is_client_error() => problem,
+        outcome => return outcome,
+    };
+    match apply_removals(store, (kind, id), body, method == "PATCH").await {
+        Ok(true) => Err(problem.with_note("only the deactivation or the removal of members was applied")),
+        // These tell the directory to try again.
+        Err(error @ (StoreError::Changed | StoreError::NotNow(_))) => Err(error.into()),
+        Ok(false) | Err(_) => Err(problem),
+    }
+}
+
+async fn write_whole(
     store: &dyn Store,
     method: &str,
     kind: Kind,

@@ -54,6 +54,15 @@ impl Case<'_> {
         visible(&all.join(", "))
     }
 
+    fn decider(&self) -> String {
+        let by = &self.approval.decided_by;
+        let id = by.strip_prefix(&format!("{}/", self.approval.tenant)).unwrap_or(by);
+        let known = PrincipalId::new(id).ok().filter(|id| {
+            self.view.state.principals.contains_key(&(self.approval.tenant.clone(), id.clone()))
+        });
+        known.map_or_else(|| by.clone(), |id| self.named(&id))
+    }
+
     fn title(&self) -> &'static str {
         match self.approval.status {
             ApprovalStatus::Waiting => "This waits for a decision",
@@ -72,7 +81,7 @@ impl Case<'_> {
             ("Under the rule", approval.rule.to_string()),
             ("Asked", time_text(approval.asked_at)),
             ("Ends", time_text(approval.ends_at)),
-            ("Decided by", approval.decided_by.clone()),
+            ("Decided by", self.decider()),
             ("The answer", visible(&approval.answer)),
         ])
     }

@@ -186,7 +186,7 @@ impl<'h> Holder<'h> {
         let Self { inner, site, provider, visit, person, credential, .. } = self;
         // `apply` would refuse it too, with an event for each attempt.
         if !person.enabled || counter.is_some_and(|counter| credential.is_locked(counter, site.now)) {
-            inner.port.failed(Some(provider), visit.source);
+            inner.port.failed(Some(provider), visit.source, "the account is locked or disabled");
             return Err(Stop::said(LOCKED));
         }
         let changes = match step {

@@ -25,7 +25,7 @@ fn invited<'h>(inner: &'h Inner, site: &'h Site, visit: &'h Visit) -> Result<Hol
         credential.is_invited(site.now) && credential.invitation == shown
     });
     let Some((provider, person)) = provider.zip(person) else {
-        inner.port.failed(provider, visit.source);
+        inner.port.failed(provider, visit.source, "the invitation is used or has expired");
         return Err(
             site.refused("This invitation was used, or has expired. Ask your administrator for another.")
         );

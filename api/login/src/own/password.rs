@@ -18,7 +18,7 @@ use super::holder::login_name;
 use super::{Holder, Stop};
 use crate::answer::Answer;
 use crate::asked::Asked;
-use crate::authorize::{title, unreachable};
+use crate::authorize::title;
 use crate::page::Input;
 use crate::site::Site;
 use crate::visit::Visit;
@@ -27,6 +27,7 @@ use crate::{Inner, people};
 /// No refusal comes sooner, so that its time does not tell whether there was somebody to count it for.
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
 const WRONG: &str = "The name or the password is wrong.";
+const WRONG_CAUSE: &str = "wrong name or password";
 const MAY_BE_LOCKED: &str = "After five wrong passwords, wait a quarter of an hour, or use a passkey or a browser in which \
                              you have logged in before.";
 
@@ -52,9 +53,7 @@ pub(crate) async fn check(
     let asked = site.asked(&visit, visit.get("request"))?;
     let provider = site.provider(visit.get("provider")).ok_or_else(|| site.expired())?;
     let found = match (provider.protocol(), Challenge::of(&site, &asked, &visit)) {
-        (Protocol::Ldap, _) => {
-            inner.by_directory(&site, &asked, provider, &visit).await?.ok_or_else(|| Stop::said(WRONG))
-        }
+        (Protocol::Ldap, _) => inner.by_directory(&site, &asked, provider, &visit).await?,
         (Protocol::Password, Some(Challenge::Passkey(state))) => {
             inner.by_passkey(&site, provider, &state, &visit).await
         }
@@ -94,27 +93,34 @@ impl Inner {
         asked: &Asked,
         provider: &Provider,
         visit: &Visit,
-    ) -> Result<Option<Person>, Answer> {
+    ) -> Result<Result<Person, Stop>, Answer> {
         let name = visit.get("name").trim();
         let by = format!("{} {:?}", login_name(site, name), visit.source);
         let Ok(guesses) = self.guesses.get(&by, async { Ok::<_, Infallible>(Arc::default()) }).await;
         if guesses.fetch_add(1, Relaxed) >= FAILURES_MAX {
-            self.port.failed(Some(provider), visit.source);
+            self.port.failed(Some(provider), visit.source, "too many attempts");
             return Err(page(site, asked, provider, "There were too many attempts. Wait a minute."));
         }
-        match self.providers.directories.ask(provider, name, Some(visit.get("password"))).await {
+        let (cause, message) = match self
+            .providers
+            .directories
+            .ask(provider, name, Some(visit.get("password")))
+            .await
+        {
             Ok(Some(person)) => {
                 guesses.store(0, Relaxed);
-                return Ok(Some(person));
+                return Ok(Ok(person));
             }
-            Ok(None) => {}
-            Err(error @ ProviderError::Refused(_)) => {
-                tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "a person could not log in");
+            Ok(None) => (WRONG_CAUSE.to_owned(), WRONG.to_owned()),
+            Err(ProviderError::Denied { cause, .. }) => (cause, WRONG.to_owned()),
+            Err(ProviderError::Refused(why)) => {
+                tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = why, "a person could not log in");
+                (why.clone(), format!("You cannot log in: {why}."))
             }
-            Err(error) => return Err(unreachable(site, provider, &error)),
-        }
-        self.port.failed(Some(provider), visit.source);
-        Ok(None)
+            Err(error) => return Err(self.unreachable(site, provider, visit, &error)),
+        };
+        self.port.failed(Some(provider), visit.source, &cause);
+        Ok(Err(Stop::Said(message)))
     }
 
     /// Returns the one enabled person who goes by the name with that hash.
@@ -145,7 +151,7 @@ impl Inner {
         let hash = holder.as_ref().and_then(|holder| holder.secrets.password.as_deref());
         let found = self.passwords.verify(visit.get("password"), hash).await;
         let Some(holder) = holder else {
-            self.port.failed(Some(provider), visit.source);
+            self.port.failed(Some(provider), visit.source, WRONG_CAUSE);
             return Err(found.err().unwrap_or(FactorError::Wrong).into());
         };
         holder.judge(Method::Password, holder.password_counter(), found).await?;
@@ -166,7 +172,7 @@ impl Inner {
             holder.tell(Step::Passed, Some(Method::WebAuthn), None).await?;
             return Ok(holder.recognised_by(Method::WebAuthn));
         }
-        self.port.failed(Some(provider), visit.source);
+        self.port.failed(Some(provider), visit.source, "unknown passkey");
         Err(Stop::said("That passkey lets nobody in here."))
     }
 }

@@ -77,7 +77,8 @@ impl Guest<'_> {
             .page("Add an authenticator app")
             .alert(alert)
             .text("Scan the picture with your app, or type in the key below it.");
-        let page = page.markup(&totp.picture(site.name(), holder.name())).code(&totp.secret_text());
+        let page =
+            page.markup(maud::PreEscaped(totp.picture(site.name(), holder.name()))).code(&totp.secret_text());
         let form = Challenge::NewTotp(totp).put_into(self.form("add", Some(Method::Totp)), site, &self.asked);
         page.form(form.field("Code of your app", Input::Digits).button("Continue"))
             .form(self.form("", None).plain_button("Back"))

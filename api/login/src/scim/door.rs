@@ -39,7 +39,7 @@ pub(crate) async fn serve(
         return Err(refuse(StatusCode::SERVICE_UNAVAILABLE, "no majority of the cluster answers"));
     }
     let Some((provider, key)) = allowed(&inner, (&tenant, &provider), &key) else {
-        inner.port.failed(None, source);
+        inner.port.failed(None, source, "");
         return Err(refuse(
             StatusCode::FORBIDDEN,
             "the key is not that of an enabled provider's scim_principal",

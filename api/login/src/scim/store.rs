@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::State;
 use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, RecordId};
 use only1mcp_domain::model::{ApiKey, Confidential, Principal, Provision, Provisioned};
 use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::{State, limits};
 use only1mcp_identity::{Person, mapped_attributes};
 use only1mcp_scim::{Group, Stamp, Store, StoreError, User};
 
@@ -56,6 +56,26 @@ impl Cluster<'_> {
             Rejection::Forbidden { .. } => StoreError::Forbidden(why.to_string()),
             _ => StoreError::Invalid(why.to_string()),
         })
+    }
+
+    /// Leaves out ids that are no users: directories keep sending those of deleted users and of nested groups.
+    async fn users_among(&self, ids: Vec<&String>) -> Result<Vec<PrincipalId>, StoreError> {
+        let find = || -> Vec<PrincipalId> {
+            let state = self.state();
+            let is_user = |id: &PrincipalId| {
+                state.scim_user(&self.provider, id).is_some_and(|user| !user.value.deleted)
+            };
+            ids.iter().filter_map(|id| PrincipalId::new(id).ok()).filter(is_user).collect()
+        };
+        let found = find();
+        if found.len() == ids.len() {
+            return Ok(found);
+        }
+        // Another node may have created one a moment ago.
+        if !self.inner.port.catch_up().await {
+            return Err(StoreError::NotNow("no majority of the cluster answers".to_owned()));
+        }
+        Ok(find())
     }
 
     /// Returns the record that a new user has already: it has logged in, was given roles under its mail address, or
@@ -189,19 +209,34 @@ impl Store for Cluster<'_> {
     fn put_group(&self, group: Group) -> BoxFuture<'_, Result<String, StoreError>> {
         Box::pin(async move {
             let Group { id, stamp, name, external_id, members } = group;
-            let before = self.group(&id).map(|group| group.members).unwrap_or_default();
-            let only_in = |these: &BTreeSet<String>, others| {
-                let ids = these.difference(others).map(PrincipalId::new).collect::<Result<Vec<_>, _>>();
-                ids.map_err(|error| StoreError::Invalid(format!("a member is no user: {error}")))
-            };
-            let what = Provisioned::Group {
-                name,
-                external_id,
-                joined: only_in(&members, &before)?,
-                left: only_in(&before, &members)?,
-            };
+            let stored = self.group(&id);
+            let before = stored.as_ref().map(|group| group.members.clone()).unwrap_or_default();
+            let left: Vec<PrincipalId> =
+                before.difference(&members).filter_map(|id| PrincipalId::new(id).ok()).collect();
+            let joined = self.users_among(members.difference(&before).collect()).await?;
+            let is_same =
+                stored.is_some_and(|stored| (&stored.name, &stored.external_id) == (&name, &external_id));
+            if is_same && left.is_empty() && joined.is_empty() {
+                return Ok(id);
+            }
             let id = if id.is_empty() { people::hex(random::<8>().ok_or_else(sealed)?) } else { id };
-            self.propose(&id, stamp.revision, what).await.map(|()| id)
+            // What does not fit into one entry is applied in parts, removals first.
+            let (mut left, mut joined, mut revision) = (left.into_iter(), joined.into_iter(), stamp.revision);
+            loop {
+                let leaving: Vec<PrincipalId> = left.by_ref().take(limits::CHANGES_MAX).collect();
+                let joining = joined.by_ref().take(limits::CHANGES_MAX - leaving.len()).collect();
+                let (name, external_id) = (name.clone(), external_id.clone());
+                self.propose(
+                    &id,
+                    revision,
+                    Provisioned::Group { name, external_id, joined: joining, left: leaving },
+                )
+                .await?;
+                if left.len() + joined.len() == 0 {
+                    return Ok(id);
+                }
+                revision = self.group(&id).ok_or(StoreError::NotFound)?.stamp.revision;
+            }
         })
     }
 

@@ -98,6 +98,14 @@ impl Protected<'_> {
         })
     }
 
+    /// MCP requires that a server advertises PKCE. Entra ID supports it without saying so, which is accepted for a client
+    /// that the administrator has registered.
+    pub(super) fn may_assume_pkce(&self, server: &Server) -> bool {
+        const METHODS: &str = "code_challenge_methods_supported";
+        let is_silent = texts(&server.metadata, METHODS).next().is_none();
+        server.lists(METHODS, "S256") || (is_silent && !self.oauth.client_id.is_empty())
+    }
+
     /// Returns the first document that has `member`; `Null` if none has.
     async fn first_with(&self, member: &str, places: [String; 3]) -> Result<Value, String> {
         for url in places.iter().filter_map(|place| Url::parse(place).ok()) {

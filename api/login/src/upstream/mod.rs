@@ -3,6 +3,7 @@
 
 mod client;
 mod discovery;
+mod identity;
 mod machine;
 mod pages;
 mod person;

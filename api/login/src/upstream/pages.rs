@@ -18,8 +18,9 @@ use super::person::Kept;
 use super::tokens::{Protected, safe_url};
 use crate::Inner;
 use crate::answer::{Answer, json_text, ok, see_other};
-use crate::asked::{Asked, COOKIE_BYTES_MAX, short};
+use crate::asked::{Asked, short};
 use crate::authorize::with_providers;
+use crate::cookies::COOKIE_BYTES_MAX;
 use crate::page::Input;
 use crate::seal::Purpose;
 use crate::site::Site;
@@ -112,8 +113,10 @@ impl Inner {
         let (failed, pages) = (|why: String| failed(site, upstream, &why), pages_of(site, upstream));
         let protected = self.upstreams.protected(upstream).ok_or_else(|| site.not_now())?;
         let server = protected.discover(&wish.metadata).await.map_err(failed)?;
-        if !server.lists("code_challenge_methods_supported", "S256") {
-            return Err(failed("its authorization server does not say that it has PKCE".to_owned()));
+        if !protected.may_assume_pkce(&server) {
+            let why = "its authorization server does not advertise PKCE with S256; if it supports that, an administrator \
+                       can name it with --issuer and --client-id, or with --authorize-url and --token-url";
+            return Err(failed(why.to_owned()));
         }
         let endpoint = safe_url(server.text("authorization_endpoint")).map_err(failed)?;
         let mut scopes: BTreeSet<String> =
@@ -279,11 +282,14 @@ pub(crate) async fn client_document(
     Ok(ok(StatusCode::OK, &told.into()))
 }
 
-/// The keys by which an authorization server checks what it is offered in a token exchange.
+/// The keys that verify a caller's identity: at an upstream, or at its authorization server in a token exchange.
 pub(crate) async fn keys(
     State(inner): State<Arc<Inner>>,
     Path((tenant, id)): Named,
 ) -> Result<Answer, Answer> {
+    if let Some(keys) = inner.identity_keys(&tenant, &id) {
+        return Ok(json_text(StatusCode::OK, keys));
+    }
     let (site, _) = inner.site_of(&tenant, &id, Flow::TokenExchange)?;
     inner
         .own

@@ -90,6 +90,9 @@ async fn text_messages_last_five_minutes_and_are_counted() {
         user: format!("AC{}", "0".repeat(32)),
         password: "token".to_owned(),
         from: "+12025550100".to_owned(),
+        token_url: String::new(),
+        client_id: String::new(),
+        scope: String::new(),
     });
     world.outside.lock().unwrap().answer = r#"{"sid": "SM1", "status": "queued"}"#.to_owned();
     let sent = || {

@@ -36,6 +36,8 @@ const COMPANY_PORT: u16 = 7_199;
 pub struct Cluster {
     state: Mutex<State>,
     now_ms: Mutex<u64>,
+    /// Of failed logins.
+    pub causes: Mutex<Vec<String>>,
 }
 
 impl Cluster {
@@ -128,7 +130,9 @@ impl LoginPort for Cluster {
         only1mcp_domain::secret::verify(key, text, &stored).then_some(id)
     }
 
-    fn failed(&self, _: Option<&Provider>, _: Option<IpAddr>) {}
+    fn failed(&self, _: Option<&Provider>, _: Option<IpAddr>, cause: &str) {
+        self.causes.lock().unwrap().push(cause.to_owned());
+    }
 }
 
 /// Every other host: it answers what it was told to, and remembers the bodies that it got.
@@ -222,7 +226,8 @@ impl Page {
 
 impl World {
     pub fn new() -> Self {
-        let cluster = Cluster { state: Mutex::default(), now_ms: Mutex::new(host_ms()) };
+        let cluster =
+            Cluster { state: Mutex::default(), now_ms: Mutex::new(host_ms()), causes: Mutex::default() };
         cluster.command(records::local(), records::form());
         let settings = ClusterSettings { feature_level: FEATURE_LEVEL_MAX, ..ClusterSettings::new("test") };
         cluster.command(records::operator(), Command::SetSettings { settings, if_revision: None });

@@ -1,0 +1,47 @@
+//! Why a provider did not identify a person.
+
+/// Of a provider's own error text.
+const REPORTED_CHARS_MAX: usize = 300;
+
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum ProviderError {
+    /// The provider rejects the person or the code. The text can be shown to the person.
+    #[error("{0}")]
+    Refused(String),
+    /// Likewise, with a cause that only the audit trail may have.
+    #[error("{message}")]
+    Denied { message: String, cause: String },
+    #[error("the provider cannot be used: {0}")]
+    Unusable(String),
+}
+
+impl ProviderError {
+    /// The text for the audit trail.
+    pub fn cause(&self) -> &str {
+        let (Self::Refused(cause) | Self::Denied { cause, .. } | Self::Unusable(cause)) = self;
+        cause
+    }
+}
+
+pub(crate) fn unusable(error: impl std::error::Error) -> ProviderError {
+    // The source is often what says what to do.
+    let (mut text, mut source) = (error.to_string(), error.source());
+    while let Some(error) = source {
+        text = format!("{text}: {error}");
+        source = error.source();
+    }
+    ProviderError::Unusable(text)
+}
+
+/// Joins an OAuth error code and its description into one bounded line, in the characters that RFC 6749 allows there.
+pub fn reported(error: &str, description: &str) -> String {
+    let text = if description.is_empty() { error.to_owned() } else { format!("{error}: {description}") };
+    let allowed = |c: char| match c {
+        '"' => '\'',
+        '\\' => '/',
+        ' '..='~' => c,
+        _ if c.is_whitespace() => ' ',
+        _ => '?',
+    };
+    text.chars().take(REPORTED_CHARS_MAX).map(allowed).collect()
+}

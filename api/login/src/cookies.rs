@@ -1,0 +1,73 @@
+//! Sets and reads the cookies of a login. A long value is split over several, because browsers silently drop a cookie of
+//! more than 4,096 bytes.
+
+use http::header::{HeaderValue, SET_COOKIE};
+
+use crate::answer::Answer;
+use crate::site::Site;
+use crate::visit::Visit;
+
+pub(crate) const COOKIE_BYTES_MAX: usize = 3_900;
+const PARTS_MAX: usize = 3;
+pub(crate) const LONG_COOKIE_BYTES_MAX: usize = PARTS_MAX * COOKIE_BYTES_MAX;
+/// Ends each part that another one follows. Values are in base64url, which lacks it.
+const CONTINUED: char = '.';
+
+fn part_name(name: &str, index: usize) -> String {
+    if index == 0 { name.to_owned() } else { format!("{name}.{index}") }
+}
+
+impl Site {
+    /// Has the browser keep a value, or (0 seconds) forget it.
+    pub(crate) fn with_cookie(
+        &self,
+        mut answer: Answer,
+        (name, value): (&str, &str),
+        seconds: u64,
+    ) -> Answer {
+        let secure = if self.issuer.starts_with("https://") { "; Secure" } else { "" };
+        let text = format!(
+            "{name}={value}; Path={}; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}",
+            self.path("")
+        );
+        if let Ok(cookie) = HeaderValue::from_str(&text) {
+            answer.headers_mut().append(SET_COOKIE, cookie);
+        }
+        answer
+    }
+
+    /// Like [`Site::with_cookie`], for a value of up to [`LONG_COOKIE_BYTES_MAX`]. With 0 seconds, all cookies that a
+    /// value of this length needs are deleted.
+    pub(crate) fn with_long_cookie(
+        &self,
+        answer: Answer,
+        (name, value): (&str, &str),
+        seconds: u64,
+    ) -> Answer {
+        let count = value.len().div_ceil(COOKIE_BYTES_MAX);
+        let parts = value.as_bytes().chunks(COOKIE_BYTES_MAX).enumerate();
+        parts.fold(answer, |answer, (index, part)| {
+            let mut part = String::from_utf8_lossy(part).into_owned();
+            part.extend((index + 1 < count).then_some(CONTINUED));
+            self.with_cookie(
+                answer,
+                (&part_name(name, index), if seconds == 0 { "" } else { &part }),
+                seconds,
+            )
+        })
+    }
+}
+
+impl Visit {
+    pub(crate) fn long_cookie(&self, name: &str) -> Option<String> {
+        let mut value = String::new();
+        for index in 0..PARTS_MAX {
+            let part = self.cookie(&part_name(name, index))?;
+            value.push_str(part.trim_end_matches(CONTINUED));
+            if !part.ends_with(CONTINUED) {
+                return Some(value);
+            }
+        }
+        None
+    }
+}

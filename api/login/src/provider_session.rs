@@ -1,0 +1,37 @@
+//! What a login keeps of the person's session at the provider, encrypted in `Login::provider_token`.
+
+use only1mcp_domain::limits;
+use only1mcp_domain::model::Login;
+use only1mcp_identity::Person;
+use serde::{Deserialize, Serialize};
+
+use crate::seal::{Purpose, Sealer};
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct ProviderSession {
+    pub(crate) refresh_token: Option<String>,
+    /// The `sid` of the ID token. Feature level 18.
+    pub(crate) id: Option<String>,
+}
+
+impl ProviderSession {
+    pub(crate) fn of(person: &Person, feature_level: u32) -> Self {
+        let id = person.session_id.clone().filter(|_| feature_level >= limits::FEATURE_LEVEL_INTEROP);
+        Self { refresh_token: person.refresh_token.clone(), id }
+    }
+
+    /// Shape: without an id, the refresh token alone as a JSON string, which older nodes read too.
+    pub(crate) fn seal(&self, sealer: &Sealer) -> Option<Vec<u8>> {
+        let sealed = match &self.id {
+            Some(_) => sealer.seal(Purpose::ProviderToken, self),
+            None => sealer.seal(Purpose::ProviderToken, self.refresh_token.as_ref()?),
+        };
+        sealed.map(String::into_bytes)
+    }
+
+    pub(crate) fn open(sealer: &Sealer, login: &Login) -> Self {
+        let sealed = std::str::from_utf8(&login.provider_token).unwrap_or_default();
+        let token_alone = || Self { refresh_token: sealer.open(Purpose::ProviderToken, sealed), id: None };
+        sealer.open(Purpose::ProviderToken, sealed).unwrap_or_else(token_alone)
+    }
+}
