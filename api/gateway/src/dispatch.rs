@@ -82,10 +82,16 @@ impl Inner {
                 if ListKind::of_method(method).is_some() || method == "server/discover" || searches {
                     return self.has_session_upstreams(caller);
                 }
-                let target = Method::of(method)
-                    .and_then(|method| Target::read(method, message.params()?, caller.server.as_deref()).ok())
-                    .and_then(|target| self.upstream(&caller.tenant, &target.upstream?));
-                target.is_some_and(|upstream| is_per_session(&upstream))
+                let target = Method::of(method).and_then(|method| {
+                    Target::read(method, message.params()?, caller.server.as_deref()).ok()
+                });
+                target.is_some_and(|target| {
+                    match target.upstream.and_then(|id| self.upstream(&caller.tenant, &id)) {
+                        Some(upstream) => is_per_session(&upstream),
+                        // It may be an alias, or a tool of an app, which only the lists show.
+                        None => target.method == Method::CallTool && self.has_session_upstreams(caller),
+                    }
+                })
             }
         }
     }
@@ -159,7 +165,12 @@ impl Inner {
                     Ok(target) if target.own_name == LOG_IN && method == Method::CallTool => {
                         done(Box::pin(self.log_in(sender, &target)).await)
                     }
-                    Ok(target) => self.start_call(sender, id, target),
+                    Ok(mut target) => {
+                        if self.needs_resolving(&sender.caller, &target) {
+                            Box::pin(self.resolve_tool(sender, &mut target)).await;
+                        }
+                        self.start_call(sender, id, target)
+                    }
                     Err(error) => fail(error),
                 },
             },

@@ -7,6 +7,7 @@
 
 mod adoption;
 mod call;
+mod caller_headers;
 mod catalogue;
 mod config;
 mod dispatch;
@@ -30,6 +31,7 @@ mod revoke;
 mod session;
 mod sessionless;
 mod tasks;
+mod tool_names;
 mod trace;
 mod trial;
 mod unsolicited;

@@ -18,8 +18,10 @@ use crate::inner::Inner;
 use crate::json::{RawObject, RpcError, code, raw, string};
 use crate::mask::as_masked;
 use crate::ports::CallerInfo;
-use crate::protocol::{Cursor, ListKind, Listed};
+use crate::protocol::apps::AppRole;
+use crate::protocol::{Cursor, Item, ListKind, Listed};
 use crate::session::Session;
+use crate::tool_names::alias_for;
 use crate::upstream::UpstreamError;
 use crate::upstream_login::login_tool;
 
@@ -38,6 +40,13 @@ pub(crate) struct Shown<'g> {
     /// Its real name; `None` for the tool that logs in.
     pub(crate) item: Option<&'g str>,
     pub(crate) raw: Cow<'g, RawValue>,
+    definition: Option<&'g Item>,
+}
+
+impl Shown<'_> {
+    pub(crate) fn app_role(&self) -> AppRole {
+        self.definition.map_or(AppRole::DEFAULT, Item::app_role)
+    }
 }
 
 impl Inner {
@@ -149,11 +158,27 @@ impl Inner {
                     if let Some(server) = &caller.server {
                         raw = Cow::Owned(as_offered(server, kind, item, &raw)?);
                     }
+                    if let Some(alias) = (kind == ListKind::Tools).then(|| alias_for(caller, item)).flatten()
+                    {
+                        raw = Cow::Owned(RawObject::of(&raw)?.with("name", string(&alias)).to_raw());
+                    }
                     let raw = as_masked(&evidence.masks, raw);
-                    Some(Shown { upstream: &upstream.id, ordinal, item: Some(&item.item), raw })
+                    Some(Shown {
+                        upstream: &upstream.id,
+                        ordinal,
+                        item: Some(&item.item),
+                        raw,
+                        definition: Some(item),
+                    })
                 });
             let login = list.is_none().then(|| Cow::Owned(login_tool(caller, &upstream.id)));
-            listed.chain(login.map(|raw| Shown { upstream: &upstream.id, ordinal: 0, item: None, raw }))
+            listed.chain(login.map(|raw| Shown {
+                upstream: &upstream.id,
+                ordinal: 0,
+                item: None,
+                raw,
+                definition: None,
+            }))
         })
     }
 

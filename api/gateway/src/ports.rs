@@ -51,6 +51,8 @@ pub struct CallerInfo {
     pub ip: Option<IpAddr>,
     pub user_agent: String,
     pub request_id: String,
+    /// The request's headers that an upstream may be given.
+    pub headers: Vec<(http::HeaderName, http::HeaderValue)>,
 }
 
 impl CallerInfo {
@@ -241,6 +243,9 @@ pub trait Enforcement: Send + Sync + 'static {
 
     /// Returns the token for an upstream with OAuth; `None` if the request is to go without one.
     fn upstream_token(&self, request: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>>;
+
+    /// Signs a JWT that identifies the caller to this upstream.
+    fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String>;
 
     fn allowed_origins(&self, tenant: &TenantId) -> Vec<String>;
 

@@ -81,7 +81,7 @@ fn advice(upstream: &Upstream, error: &UpstreamError) -> &'static str {
             "check the client's id, secret and scopes at the authorization server"
         }
         (_, UpstreamError::Document { .. }) => {
-            "give an OpenAPI 3 document with --openapi, as a file or as an address that does not redirect"
+            "give an OpenAPI or Swagger 2 document with --openapi, as a file or as an address that does not redirect"
         }
         (_, UpstreamError::Version { .. }) => {
             "use a release of the server that supports one of the gateway's protocol versions"

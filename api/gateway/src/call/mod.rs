@@ -10,4 +10,4 @@ mod usage;
 pub(crate) use run::{Answered, Attempt, Call, answer, attempt, run, upstream_failure};
 pub(crate) use running::Running;
 pub(crate) use silence::Silence;
-pub(crate) use target::{Method, TAGS, Target, digest_of};
+pub(crate) use target::{Method, TAGS, Target, WRAPPED, digest_of};

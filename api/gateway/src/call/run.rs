@@ -321,11 +321,15 @@ async fn exchange(
     if needs_result && call.target.method == Method::CallTool && connection.is_modern() {
         params.set("task", RawObject::default().to_raw());
     }
+    let mut headers = crate::trace::headers(&call.target.params);
+    if let Err(error) = inner.add_caller_headers(&call.caller, &connection.upstream, &mut headers) {
+        return End::Failed(error);
+    }
     let message = request_line(id, call.target.method.name(), &params);
     inner.enforcement.pace(&call.caller.tenant, message.len() as u64).await;
     *sent.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
     let sent_at = Instant::now();
-    let mut exchange = connection.exchange(id, message, crate::trace::headers(&call.target.params)).await;
+    let mut exchange = connection.exchange(id, message, headers).await;
     if call.is_sessionless && asks_for_task {
         exchange = exchange.through_task(connection.clone(), inner.tasks.clone());
     }

@@ -15,6 +15,9 @@ use crate::protocol::{expose_name, split_name, split_uri};
 /// The member of `_meta` that holds tags for the cost record, as an object of strings.
 pub(crate) const TAGS: &str = "only1mcp/tags";
 
+/// Marks the parameters of a call that was unwrapped from `call_tool`. It only restricts, so a client may set it too.
+pub(crate) const WRAPPED: &str = "only1mcp/wrapped";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Method {
     CallTool,
@@ -60,6 +63,7 @@ pub(crate) fn digest_of(bytes: &[u8]) -> Digest {
     Digest(Sha3_256::digest(bytes).into())
 }
 
+#[derive(Clone)]
 pub(crate) struct Target {
     pub(crate) method: Method,
     pub(crate) kind: ItemKind,
@@ -78,16 +82,20 @@ pub(crate) struct Target {
     /// The client's progress token, if it wants progress notifications.
     pub(crate) progress: Option<Box<RawValue>>,
     pub(crate) params: RawObject,
+    /// It came through `call_tool`.
+    pub(crate) is_wrapped: bool,
 }
 
 impl Target {
     /// Errors: `INVALID_PARAMS`.
     pub(crate) fn read(
         method: Method,
-        params: RawObject,
+        mut params: RawObject,
         server: Option<&VirtualServer>,
     ) -> Result<Self, RpcError> {
         let invalid = |why: &str| RpcError::new(code::INVALID_PARAMS, why);
+        let is_wrapped = params.source(WRAPPED).is_some();
+        params.remove(WRAPPED);
         let reference = params.object("ref");
         let of_resource = match method {
             Method::ReadResource | Method::Subscribe | Method::Unsubscribe => true,
@@ -162,6 +170,7 @@ impl Target {
             tags,
             progress,
             params,
+            is_wrapped,
         })
     }
 

@@ -84,7 +84,9 @@ impl Inner {
             let named = params.object("arguments")?;
             let arguments =
                 named.get("arguments").map_or_else(|| RawObject::default().to_raw(), ToOwned::to_owned);
-            Some(params.clone().with("name", string(&named.text("name")?)).with("arguments", arguments))
+            let params =
+                params.clone().with("name", string(&named.text("name")?)).with("arguments", arguments);
+            Some(params.with(crate::call::WRAPPED, raw(&true)))
         };
         unwrapped().map(|params| message.object.read_as("params", params)).is_some()
     }
@@ -96,10 +98,17 @@ impl Inner {
         gathered: &'g Gathered,
     ) -> Option<Vec<Cow<'g, RawValue>>> {
         let (tools_max, most_used) = self.search_of(caller)?;
-        let mut tools: Vec<_> = self.shown(caller, ListKind::Tools, gathered).collect();
-        let count = Some(tools.len()).filter(|count| *count > tools_max as usize)?;
+        let all: Vec<_> = self.shown(caller, ListKind::Tools, gathered).collect();
+        let count = all.iter().filter(|tool| tool.app_role().is_for_model).count();
+        if count <= tools_max as usize {
+            return None;
+        }
+        // A host shows an app, and lets it call a tool, only by the definitions in its list.
+        let (of_apps, mut tools): (Vec<_>, Vec<_>) =
+            all.into_iter().partition(|tool| tool.app_role().has_app || !tool.app_role().is_for_model);
         tools.sort_by_cached_key(|tool| Reverse(self.uses.of(&caller.tenant, tool)));
         tools.truncate(most_used as usize);
+        tools.extend(of_apps);
         // Models cache their context, so the order does not follow every call.
         tools.sort_by_key(|tool| tool.item);
         let find = json!({
@@ -138,7 +147,7 @@ impl Inner {
         let may_use = |tool: &Shown<'_>| tool.item.is_none_or(|item| self.enforcement.may_call(caller, item));
         let tools = self
             .shown(caller, ListKind::Tools, &gathered)
-            .filter(may_use)
+            .filter(|tool| tool.app_role().is_for_model && may_use(tool))
             .map(|tool| tool.raw.into_owned())
             .collect();
         let mut found = tokio::task::spawn_blocking(move || ranked(&query, tools)).await.unwrap_or_default();

@@ -183,6 +183,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             ip: incoming.source.map(|ip| ip.to_canonical()),
             user_agent: audit_text(headers, &USER_AGENT),
             request_id: request_id(&audit_text(headers, &REQUEST_ID)),
+            headers: crate::caller_headers::forwardable(headers, presented_key(headers)),
         })
     }
 

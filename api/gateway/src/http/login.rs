@@ -3,7 +3,11 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, Request, State};
-use http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue, WWW_AUTHENTICATE};
+use axum::response::IntoResponse as _;
+use http::header::{
+    ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS, ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue,
+    WWW_AUTHENTICATE,
+};
 use http::{Method, StatusCode};
 use only1mcp_domain::ids::TenantId;
 
@@ -23,6 +27,9 @@ pub(crate) async fn metadata(
     Path(path): Path<String>,
     request: Request,
 ) -> Answer {
+    if request.method() == Method::OPTIONS {
+        return preflight();
+    }
     if request.method() != Method::GET {
         return no_such_method();
     }
@@ -48,8 +55,21 @@ pub(crate) async fn metadata(
     answer
 }
 
+/// Browsers ask first, because clients send `MCP-Protocol-Version`.
+fn preflight() -> Answer {
+    let headers = [
+        (ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
+        (ACCESS_CONTROL_ALLOW_METHODS, "GET, POST"),
+        (ACCESS_CONTROL_ALLOW_HEADERS, "content-type, authorization, mcp-protocol-version"),
+    ];
+    (StatusCode::NO_CONTENT, headers).into_response()
+}
+
 /// After a 401, clients that find no metadata try to register here, and show people only this answer.
-pub(crate) async fn no_registration() -> Answer {
+pub(crate) async fn no_registration(method: Method) -> Answer {
+    if method == Method::OPTIONS {
+        return preflight();
+    }
     let why = "the API key is missing, wrong, expired or revoked; to log in instead, use your tenant's address, /t/TENANT/mcp";
     let told = serde_json::json!({"error": "access_denied", "error_description": why});
     let mut answer = json(StatusCode::BAD_REQUEST, told.to_string());

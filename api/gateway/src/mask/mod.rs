@@ -4,6 +4,7 @@ mod answer;
 mod beside;
 mod parts;
 mod plan;
+mod roots;
 mod schema;
 mod tree;
 mod walk;

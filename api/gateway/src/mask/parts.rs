@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::plan::Plan;
+use super::roots::{Copies, wrappers_of};
 use super::tree::Json;
-use super::walk::{ROWS, Tally, count, mask};
+use super::walk::{MaskedCopies, ROWS, Tally, count, mask};
 use crate::call::Method;
 use crate::json::code;
 
@@ -47,13 +48,24 @@ pub(super) struct Parts<'p> {
     tally: Tally<'p>,
     /// Of texts and resources, which mostly repeat the structured content.
     of_texts: Tally<'p>,
+    copies: Copies,
+    masked_copies: MaskedCopies,
     passed: usize,
     has_note: bool,
 }
 
 impl<'p> Parts<'p> {
     pub(super) fn new(plan: &'p Plan) -> Self {
-        Self { plan, shape: None, tally: Tally::new(), of_texts: Tally::new(), passed: 0, has_note: false }
+        Self {
+            plan,
+            shape: None,
+            tally: Tally::new(),
+            of_texts: Tally::new(),
+            copies: Copies::default(),
+            masked_copies: MaskedCopies::new(),
+            passed: 0,
+            has_note: false,
+        }
     }
 
     /// A field that is taken out of the structured content and out of its copy counts once.
@@ -101,14 +113,17 @@ impl<'p> Parts<'p> {
 
     fn tool_result<'t>(&mut self, result: &mut Json<'t>) -> Json<'t> {
         let mut structured = result.take("structuredContent").filter(|value| value.leaf() != Some("null"));
-        if let Some(structured) = &mut structured {
-            self.shape = Some(Shape::of(structured));
-            self.tally = mask(self.plan, structured);
-        }
         let blocks = result.take("content").map(Json::into_elements).unwrap_or_default();
+        if let Some(structured) = &mut structured {
+            blocks.iter().for_each(|block| self.copies.add_block(block));
+            self.shape = Some(Shape::of(structured));
+            let roots = self.copies.roots_of(structured);
+            (self.tally, self.masked_copies) = mask(self.plan, structured, &roots);
+        }
+        let had_blocks = !blocks.is_empty();
         let mut blocks: Vec<_> = blocks.into_iter().filter_map(|block| self.block(block)).collect();
         // Many clients show a model nothing but the content.
-        if let Some(structured) = structured.as_ref().filter(|_| self.has_note && self.passed == 0) {
+        if let Some(structured) = structured.as_ref().filter(|_| had_blocks && self.passed == 0) {
             blocks.insert(0, text_block(&structured.to_text()));
         }
         // Nor does it see `_meta`, and would take some rows for all.
@@ -160,17 +175,17 @@ impl<'p> Parts<'p> {
 
     fn text<'t>(&mut self, quoted: Option<Json<'t>>) -> Result<Json<'t>, Left> {
         let quoted = quoted.ok_or(Left::Withheld("withheld content"))?;
+        if let Some(masked) = self.copy(&quoted) {
+            return masked;
+        }
         let text = quoted.text();
         let fits =
             |value: &Json<'_>| self.shape.as_ref().map_or(value.leaf().is_none(), |shape| shape.fits(value));
         let mut value =
             text.as_deref().and_then(Json::parse).filter(fits).ok_or(Left::Withheld("withheld text"))?;
-        // Some servers send each row as a text of its own.
-        if self.plan.rows_max.is_some_and(|rows_max| self.passed >= rows_max) {
-            return Err(Left::Row);
-        }
-        self.passed += 1;
-        let tally = mask(self.plan, &mut value);
+        self.pass()?;
+        let roots = wrappers_of(&value);
+        let (tally, _) = mask(self.plan, &mut value, &roots);
         if tally.is_empty() {
             return Ok(quoted.clone());
         }
@@ -180,9 +195,33 @@ impl<'p> Parts<'p> {
         Ok(Json::string(&value.to_text()))
     }
 
+    /// Gives JSON that the structured content repeats whatever became of it there. `None` for other texts.
+    fn copy<'t>(&mut self, quoted: &Json<'t>) -> Option<Result<Json<'t>, Left>> {
+        (!self.copies.found.is_empty()).then_some(())?;
+        let mut fingerprints = self.copies.fingerprints(quoted);
+        let is_json = fingerprints.len() > 1;
+        fingerprints.retain(|fingerprint| is_json && self.copies.found.contains(fingerprint));
+        let outcomes = fingerprints.iter().filter_map(|fingerprint| self.masked_copies.get(fingerprint));
+        let masked = match outcomes.min_by_key(|masked| masked.as_ref().map_or(usize::MAX, String::len)) {
+            Some(masked) => masked.as_deref().map_or_else(|| quoted.clone(), Json::string),
+            None => return (!fingerprints.is_empty()).then_some(Err(Left::Removed)),
+        };
+        Some(self.pass().map(|()| masked))
+    }
+
+    /// Some servers send each row as a text of its own.
+    fn pass(&mut self) -> Result<(), Left> {
+        if self.plan.rows_max.is_some_and(|rows_max| self.passed >= rows_max) {
+            return Err(Left::Row);
+        }
+        self.passed += 1;
+        Ok(())
+    }
+
     /// Counts a part that is left out. One note stands for all that are withheld.
     fn needs_note(&mut self, left: Left) -> bool {
         match left {
+            Left::Removed => false,
             Left::Row => {
                 count(&mut self.of_texts, ROWS, 1);
                 false
@@ -199,6 +238,8 @@ impl<'p> Parts<'p> {
 #[derive(Clone, Copy)]
 enum Left {
     Row,
+    /// It repeats what was taken out of the structured content, where it is counted.
+    Removed,
     Withheld(&'static str),
 }
 

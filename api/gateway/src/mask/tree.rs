@@ -51,6 +51,11 @@ impl<'t> Json<'t> {
         unquoted(self.leaf()?)
     }
 
+    pub(super) fn get(&self, name: &str) -> Option<&Self> {
+        let Self::Object(members) = self else { return None };
+        members.iter().find(|(found, _)| found == name).map(|(_, value)| value)
+    }
+
     /// Takes a member out of an object.
     pub(super) fn take(&mut self, name: &str) -> Option<Self> {
         let Self::Object(members) = self else { return None };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::plan::{Does, Plan, Rule, Step};
+use super::roots::{Roots, wrappers_of};
 use super::tree::Json;
 
 const MASKED: &str = "[masked]";
@@ -21,12 +22,16 @@ pub(super) fn count<'p>(tally: &mut Tally<'p>, what: &'p str, times: usize) {
     }
 }
 
-/// Masks `value`, and returns what was taken out.
-pub(super) fn mask<'p>(plan: &'p Plan, value: &mut Json<'_>) -> Tally<'p> {
-    let begun = plan.rules.iter().map(|rule| Cursor { rule, rest: &rule.steps, is_meant: true });
-    let mut walk = Walk::default();
-    walk.value(value, &begun.collect::<Vec<_>>(), plan.rows_max);
-    walk.tally
+/// What became of the copies of content blocks, by fingerprint: the masked JSON, or `None` where nothing was taken out.
+/// Copies that were removed whole have no entry.
+pub(super) type MaskedCopies = BTreeMap<u64, Option<String>>;
+
+/// Masks `value`. All pointers begin at each of `roots`.
+pub(super) fn mask<'p>(plan: &'p Plan, value: &mut Json<'_>, roots: &Roots) -> (Tally<'p>, MaskedCopies) {
+    let mut walk =
+        Walk { plan, tally: Tally::new(), copies: MaskedCopies::new(), changes: 0, strings_deep: 0 };
+    walk.value(value, &[], Some(roots), plan.rows_max);
+    (walk.tally, walk.copies)
 }
 
 /// A rule on its way. Lists of cursors keep the order of the plan's rules.
@@ -58,9 +63,10 @@ impl Cursor<'_> {
     }
 }
 
-#[derive(Default)]
 struct Walk<'p> {
+    plan: &'p Plan,
     tally: Tally<'p>,
+    copies: MaskedCopies,
     changes: usize,
     strings_deep: usize,
 }
@@ -72,7 +78,40 @@ impl<'p> Walk<'p> {
     }
 
     /// Returns whether the value stays. `rows_max` is set as long as no list was entered.
-    fn value(&mut self, value: &mut Json<'_>, cursors: &[Cursor<'p>], rows_max: Option<usize>) -> bool {
+    fn value(
+        &mut self,
+        value: &mut Json<'_>,
+        cursors: &[Cursor<'p>],
+        roots: Option<&Roots>,
+        rows_max: Option<usize>,
+    ) -> bool {
+        let Some(root) = roots.filter(|roots| roots.is_root) else {
+            return self.follow(value, cursors, roots, rows_max);
+        };
+        let begun = self.plan.rules.iter().map(|rule| Cursor { rule, rest: &rule.steps, is_meant: true });
+        let mut cursors: Vec<Cursor<'p>> = begun.chain(cursors.iter().copied()).collect();
+        cursors.sort_by_key(|cursor| cursor.rule);
+        let before = self.changes;
+        let stays = self.follow(value, &cursors, roots, rows_max);
+        if let Some(fingerprint) = root.copy_of.filter(|_| stays) {
+            let masked =
+                (self.changes > before).then(|| value.text().map_or_else(|| value.to_text(), Into::into));
+            // Where the answer repeats a block several times, the block gets the least of them.
+            let length = |text: &Option<String>| text.as_ref().map_or(usize::MAX, String::len);
+            if self.copies.get(&fingerprint).is_none_or(|known| length(&masked) < length(known)) {
+                self.copies.insert(fingerprint, masked);
+            }
+        }
+        stays
+    }
+
+    fn follow(
+        &mut self,
+        value: &mut Json<'_>,
+        cursors: &[Cursor<'p>],
+        roots: Option<&Roots>,
+        rows_max: Option<usize>,
+    ) -> bool {
         let mut cut = rows_max.map(|rows_max| (rows_max, ROWS));
         if let Some(Cursor { rule, .. }) = cursors.iter().find(|cursor| cursor.rest.is_empty()) {
             match rule.does {
@@ -84,31 +123,34 @@ impl<'p> Walk<'p> {
                 Does::Cut { rows_max } => cut = cut.into_iter().chain([(rows_max, &*rule.label)]).min(),
             }
         }
-        if cursors.is_empty() && cut.is_none() {
+        if cursors.is_empty() && cut.is_none() && roots.is_none() {
             return true;
         }
-        let mut next = Vec::new();
+        let (mut next, mut at) = (Vec::new(), 0);
+        let roots_at = |at: usize| roots.and_then(|roots| roots.children.get(&at));
         match value {
             Json::List(elements) => {
                 if let Some((rows_max, label)) = cut {
                     self.count(label, elements.len().saturating_sub(rows_max));
                     elements.truncate(rows_max);
                 }
-                let mut at = 0;
                 elements.retain_mut(|element| {
                     next.clear();
                     next.extend(cursors.iter().filter_map(|cursor| cursor.to_element(at)));
                     at += 1;
-                    self.value(element, &next, None)
+                    self.value(element, &next, roots_at(at - 1), None)
                 });
             }
             Json::Object(members) => members.retain_mut(|(name, member)| {
                 next.clear();
                 next.extend(cursors.iter().filter_map(|cursor| cursor.to_member(name)));
-                self.value(member, &next, rows_max)
+                at += 1;
+                self.value(member, &next, roots_at(at - 1), rows_max)
             }),
             Json::Leaf(_) => {
-                if let Some(changed) = self.string(value, cursors, rows_max) {
+                if let Some(changed) =
+                    self.leaf(value, cursors, roots.is_some_and(|roots| roots.is_root), rows_max)
+                {
                     *value = changed;
                 }
             }
@@ -116,25 +158,28 @@ impl<'p> Walk<'p> {
         true
     }
 
-    /// Goes on in a string that holds JSON. Returns what takes its place, if anything does.
-    fn string(
+    /// Goes on in a string that holds JSON. Returns what takes its place, if anything does. A root that is no object or list
+    /// cannot be masked, and is withheld as such a content block is.
+    fn leaf(
         &mut self,
         value: &Json<'_>,
         cursors: &[Cursor<'p>],
+        is_root: bool,
         rows_max: Option<usize>,
     ) -> Option<Json<'static>> {
-        value.leaf().filter(|quoted| value.is_string() && *quoted != "\"\"")?;
+        value.leaf().filter(|raw| (is_root || value.is_string()) && !["\"\"", "null"].contains(raw))?;
         let text = value.text();
         let may_be_json = text.as_ref().is_none_or(|text| text.trim_start().starts_with(['{', '[', '"']));
         let readable = text.as_deref().filter(|_| may_be_json && self.strings_deep < STRINGS_DEEP_MAX);
         let Some(mut inner) = readable.and_then(Json::parse) else {
-            cursors.iter().find(|cursor| cursor.is_meant || may_be_json)?;
+            (is_root || cursors.iter().any(|cursor| cursor.is_meant || may_be_json)).then_some(())?;
             self.count("withheld text", 1);
             return Some(Json::string(WITHHELD));
         };
         let before = self.changes;
         self.strings_deep += 1;
-        self.value(&mut inner, cursors, rows_max);
+        let roots = is_root.then(|| wrappers_of(&inner));
+        self.follow(&mut inner, cursors, roots.as_ref(), rows_max);
         self.strings_deep -= 1;
         (self.changes > before).then(|| Json::string(&inner.to_text()))
     }

@@ -11,6 +11,7 @@ use serde_json::value::RawValue;
 
 use crate::config::Config;
 use crate::json::{RawObject, string};
+use crate::protocol::apps::AppRole;
 use crate::protocol::{expose_name, expose_uri, schema};
 use crate::upstream::{Connection, UpstreamError};
 
@@ -18,6 +19,8 @@ use crate::upstream::{Connection, UpstreamError};
 pub(crate) const PAGES_MAX: usize = 200;
 /// The most left-out items of one list that are named. Of further ones only the number is reported.
 const NAMED_MAX: usize = 32;
+/// The same for an HTTP API, whose document an operator has chosen.
+const OPERATIONS_NAMED_MAX: usize = 2_000;
 /// The longest name of a left-out item that is shown in full.
 const NAME_CHARS_MAX: usize = 64;
 
@@ -106,6 +109,7 @@ pub(crate) struct Item {
     /// What is compared with its pin.
     pub(crate) seen: OnceLock<SeenTool>,
     hints: OnceLock<Hints>,
+    app_role: OnceLock<AppRole>,
 }
 
 /// One upstream's list of one kind.
@@ -122,6 +126,10 @@ impl Item {
     /// The annotations of a tool.
     pub(crate) fn hints(&self) -> Hints {
         *self.hints.get_or_init(|| Hints::of_definition(self.raw.get()))
+    }
+
+    pub(crate) fn app_role(&self) -> AppRole {
+        *self.app_role.get_or_init(|| AppRole::of(&self.raw))
     }
 
     /// Errors: why the protocol forbids the item.
@@ -149,6 +157,7 @@ impl Item {
             own_meta,
             seen: OnceLock::new(),
             hints: OnceLock::new(),
+            app_role: OnceLock::new(),
         })
     }
 }
@@ -170,10 +179,10 @@ impl Listed {
         }
     }
 
-    fn shorten_left_out(&mut self) {
-        let more = self.left_out.len().saturating_sub(NAMED_MAX);
+    fn shorten_left_out(&mut self, named_max: usize) {
+        let more = self.left_out.len().saturating_sub(named_max);
         if more > 0 {
-            self.left_out.truncate(NAMED_MAX);
+            self.left_out.truncate(named_max);
             self.left_out.push(format!("and {more} more"));
         }
     }
@@ -181,7 +190,8 @@ impl Listed {
 
 /// Returns all items of one kind, from the connection's cache or from the upstream. Items that the protocol forbids are
 /// left out and recorded in the upstream's state.
-/// Errors: those of the upstream, and a list that never ends, repeats a cursor, or is too long.
+/// A list ends at a cursor that is empty or repeats.
+/// Errors: those of the upstream, and a list that never ends or is too long.
 pub(crate) async fn fetch(
     connection: &Connection,
     kind: ListKind,
@@ -196,6 +206,7 @@ pub(crate) async fn fetch(
         return Ok(list);
     }
     let (mut list, mut cursor, mut seen) = (Listed::default(), None::<String>, BTreeSet::new());
+    let mut earlier: BTreeSet<String> = BTreeSet::new();
     let endless = UpstreamError::Protocol { why: "its list does not end" };
     loop {
         let params = RawObject::default();
@@ -209,9 +220,16 @@ pub(crate) async fn fetch(
             page => page?,
         };
         let broken = UpstreamError::Protocol { why: "its answer to a list request has no list" };
+        let (items_before, left_out_before) = (list.items.len(), list.left_out.len());
         for element in page.array(kind.member()).ok_or(broken)? {
             let ordinal = list.items.len() + list.left_out.len() + 1;
             list.take(kind, &connection.upstream.id, &element, ordinal);
+        }
+        // A server that ignores the cursor sends the same items again.
+        let repeated = list.items.extract_if(items_before.., |item| earlier.contains(&item.own_name)).count();
+        if repeated > 0 && list.items.len() == items_before {
+            list.left_out.truncate(left_out_before);
+            break;
         }
         if list.items.len() + list.left_out.len() > config.list_items_max {
             return Err(UpstreamError::Protocol { why: "its list is too long" });
@@ -219,14 +237,19 @@ pub(crate) async fn fetch(
         cursor = page.text("nextCursor");
         match &cursor {
             None => break,
-            Some(next) if seen.len() < PAGES_MAX && seen.insert(next.clone()) => {}
-            Some(_) => return Err(endless),
+            Some(next) if next.is_empty() || !seen.insert(next.clone()) => break,
+            Some(_) if seen.len() > PAGES_MAX => return Err(endless),
+            Some(_) => earlier.extend(list.items.iter().skip(items_before).map(|item| item.own_name.clone())),
         }
     }
     if kind == ListKind::Tools {
         connection.leave_out_tools(&mut list);
     }
-    list.shorten_left_out();
+    list.shorten_left_out(if connection.upstream.handling.openapi.is_empty() {
+        NAMED_MAX
+    } else {
+        OPERATIONS_NAMED_MAX
+    });
     let list = Arc::new(list);
     connection.keep_list(kind, &list);
     Ok(list)
@@ -242,7 +265,7 @@ mod tests {
             let (mut list, id) = (Listed::default(), UpstreamId::new("up").unwrap());
             let element = crate::json::raw(&serde_json::json!({"name": "n".repeat(chars)}));
             (1..=count).for_each(|ordinal| list.take(ListKind::Tools, &id, &element, ordinal));
-            list.shorten_left_out();
+            list.shorten_left_out(NAMED_MAX);
             list.left_out
         };
         assert_eq!(named(NAMED_MAX, 1).len(), NAMED_MAX);

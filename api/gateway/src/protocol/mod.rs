@@ -1,5 +1,7 @@
 //! The parts of the MCP protocol that the gateway must understand.
 
+pub(crate) mod alias;
+pub(crate) mod apps;
 mod cursor;
 pub(crate) mod headers;
 mod initialize;

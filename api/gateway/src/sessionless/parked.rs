@@ -123,6 +123,8 @@ impl Inner {
         let Parked { call, question, .. } =
             self.parked.lock().get_mut(&McpSessionId(session))?.remove(&number)?;
         let only = |step| Some(stream::iter([step]).boxed());
+        let mut target = target.clone();
+        self.resolve_tool(&call.sender, &mut target).await;
         // INVARIANT: P4
         if target.upstream.is_none() || !self.enforcement.may_call(caller, &target.item) {
             let refused =

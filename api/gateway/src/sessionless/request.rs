@@ -40,7 +40,11 @@ impl Inner {
     ) -> Result<(Steps, Running), RpcError> {
         let _awaited_at_shutdown = self.calls.token();
         let (id, mut params) = (distinct_id(&envelope), message.params().unwrap_or_default());
-        if let Some(target) = &target
+        let mut resolved = target.clone();
+        if let Some(target) = &mut resolved {
+            self.resolve_tool(&sender, target).await;
+        }
+        if let Some(target) = &resolved
             && let Some(upstream) =
                 target.upstream.as_ref().and_then(|id| self.upstream(&sender.caller.tenant, id))
         {

@@ -226,8 +226,8 @@ impl Link {
             Self::Http(http) => http.exchange(id, line, headers),
             Self::Api(api) => api.exchange(line, headers),
             Self::Stdio(stdio) => stdio.exchange(id, line).await,
-            Self::Sse(sse) => sse.exchange(id, line),
-            Self::Modern(modern) => modern.exchange(line),
+            Self::Sse(sse) => sse.exchange(id, line, headers),
+            Self::Modern(modern) => modern.exchange(line, headers),
         }
     }
 

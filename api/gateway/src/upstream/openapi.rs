@@ -113,6 +113,10 @@ impl ApiLink {
             Err(why) => return Ok(Message::with_result(tool_text(&why.to_string(), true))),
         };
         request.headers_mut().insert(USER_AGENT, HeaderValue::from_static("only1mcp"));
+        // No argument may pass for a header of the caller, also where the caller sent none.
+        for name in &wire.state.upstream.handling.forward_headers {
+            request.headers_mut().remove(name.as_str());
+        }
         request.headers_mut().extend(headers);
         // They replace what an argument has set.
         request.headers_mut().extend(HeaderMap::from_iter(wire.secrets.clone()));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use http::StatusCode;
+use http::{HeaderMap, StatusCode};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -37,24 +37,26 @@ impl SseLink {
         }))
     }
 
-    pub(super) fn exchange(&self, id: u64, line: Line) -> Exchange {
+    pub(super) fn exchange(&self, id: u64, line: Line, headers: HeaderMap) -> Exchange {
         let (mut exchange, link) = (self.pending.enter(id), self.clone());
         Exchange::of(|to| async move {
             // Some servers answer the POST only when the request is done.
             tokio::select! {
                 biased;
                 answer = exchange.pass_on(&to) => answer,
-                Err(error) = link.post(line) => Err(error),
+                Err(error) = link.post(line, headers) => Err(error),
             }
         })
     }
 
     pub(super) async fn send(&self, object: &RawObject) -> Result<(), UpstreamError> {
-        timeout(NOTIFY_WITHIN, self.post(object.to_line())).await.unwrap_or(Err(UpstreamError::TimedOut))
+        timeout(NOTIFY_WITHIN, self.post(object.to_line(), HeaderMap::new()))
+            .await
+            .unwrap_or(Err(UpstreamError::TimedOut))
     }
 
-    async fn post(&self, line: Line) -> Result<(), UpstreamError> {
-        let response = self.endpoint.post(line).await?;
+    async fn post(&self, line: Line, headers: HeaderMap) -> Result<(), UpstreamError> {
+        let response = self.endpoint.post_with(line, headers).await?;
         // The stream of a server that was restarted may still look open.
         if response.status() == StatusCode::NOT_FOUND {
             self.closed.cancel();

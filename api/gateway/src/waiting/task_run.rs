@@ -40,8 +40,11 @@ impl Inner {
         if !task.tags.is_empty() {
             params.set("_meta", raw(&BTreeMap::from([(TAGS, &task.tags)])));
         }
-        let target = Target::read(Method::CallTool, params, sender.caller.server.as_deref());
-        let mut target = target.ok().filter(|target| target.item == item).ok_or_else(|| {
+        let mut target = Target::read(Method::CallTool, params, sender.caller.server.as_deref()).ok();
+        if let Some(target) = &mut target {
+            self.resolve_tool(sender, target).await;
+        }
+        let mut target = target.filter(|target| target.item == item).ok_or_else(|| {
             RpcError::unknown("task_unknown", "ask for this task at the address at which you called its tool")
         })?;
         if let Some(upstream) =

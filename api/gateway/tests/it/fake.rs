@@ -129,6 +129,7 @@ fn formed() -> State {
         key_hash_key,
         session_key,
         next_node: NodeId(4),
+        former_nodes: Default::default(),
         epoch: 1,
     };
     State { cluster: Some(cluster), ..State::default() }
@@ -394,6 +395,10 @@ impl Enforcement for Fake {
 
     fn upstream_token(&self, _: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
         panic!("the tests of nodes cover tokens")
+    }
+
+    fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {
+        Some(format!("token-of-{}", caller.identity.principal))
     }
 
     fn allowed_origins(&self, _: &TenantId) -> Vec<String> {

@@ -5,9 +5,9 @@ use tokio::sync::oneshot;
 use tokio::time::{Duration, sleep};
 
 use super::ModernLink;
+use super::link::Origin;
 use crate::json::{Message, RawObject, number, request, string};
 use crate::protocol::modern::{ALL_QUESTIONS, QUESTIONS};
-use crate::upstream::exchange::Inbox;
 use crate::upstream::{Inbound, UpstreamError, number_of};
 
 const ROUNDS_MAX: usize = 32;
@@ -19,7 +19,7 @@ impl ModernLink {
         &self,
         method: &str,
         mut first: RawObject,
-        to: &Inbox,
+        to: &Origin<'_>,
     ) -> Result<Message, UpstreamError> {
         // Policy has judged the arguments, and a state from elsewhere could stand for others.
         first.remove("requestState");
@@ -50,7 +50,7 @@ impl ModernLink {
     pub(super) async fn ask_all(
         &self,
         questions: &RawObject,
-        to: &Inbox,
+        to: &Origin<'_>,
     ) -> Result<RawObject, UpstreamError> {
         if self.has_modern_client && questions.names().next().is_some() {
             return self
@@ -69,7 +69,7 @@ impl ModernLink {
         Ok(responses)
     }
 
-    async fn ask_client(&self, question: &RawObject, to: &Inbox) -> Result<RawObject, UpstreamError> {
+    async fn ask_client(&self, question: &RawObject, to: &Origin<'_>) -> Result<RawObject, UpstreamError> {
         let method = question.text("method").unwrap_or_default();
         let is_offered =
             |(known, needs): &(&str, &str)| *known == method && self.capabilities.source(needs).is_some();
@@ -83,7 +83,7 @@ impl ModernLink {
         &self,
         method: &str,
         mut params: RawObject,
-        to: &Inbox,
+        to: &Origin<'_>,
     ) -> Result<RawObject, UpstreamError> {
         let id = self.next_id();
         // Clients of 2025-11-25 require it.
@@ -97,7 +97,7 @@ impl ModernLink {
             questions.retain(|_, waiting| !waiting.is_closed());
             questions.insert(id, sender);
         }
-        to.put(Inbound::Interim(asked.map_err(|_| UpstreamError::NoInput)?));
+        to.inbox.put(Inbound::Interim(asked.map_err(|_| UpstreamError::NoInput)?));
         answer.await.ok().and_then(|answer| answer.object("result")).ok_or(UpstreamError::NoInput)
     }
 

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use http::HeaderMap;
 use serde_json::value::RawValue;
 use tokio::sync::oneshot;
 use tokio_util::sync::DropGuard;
@@ -36,6 +37,13 @@ pub(super) struct Kept {
     mirrored: Option<HashMap<String, Vec<Mirrored>>>,
     pub(super) questions: HashMap<u64, oneshot::Sender<RawObject>>,
     pub(super) subscriptions: HashMap<String, DropGuard>,
+}
+
+/// The call that requests are made for.
+pub(super) struct Origin<'a> {
+    pub(super) inbox: &'a Inbox,
+    /// Every round of the call carries them.
+    headers: HeaderMap,
 }
 
 /// A request that is cancelled if it is dropped before its answer. Over HTTP the end of its stream does that.
@@ -98,15 +106,16 @@ impl ModernLink {
         self.next.fetch_add(1, Ordering::Relaxed)
     }
 
-    pub(in crate::upstream) fn exchange(self: &Arc<Self>, line: Line) -> Exchange {
+    pub(in crate::upstream) fn exchange(self: &Arc<Self>, line: Line, headers: HeaderMap) -> Exchange {
         let link = self.clone();
         Exchange::of(|to| async move {
-            let answer = link.around.closed.run_until_cancelled(Box::pin(link.answer(line, &to))).await;
+            let origin = Origin { inbox: &to, headers };
+            let answer = link.around.closed.run_until_cancelled(Box::pin(link.answer(line, &origin))).await;
             answer.unwrap_or(Err(UpstreamError::Closed))
         })
     }
 
-    async fn answer(self: &Arc<Self>, line: Line, to: &Inbox) -> Result<Message, UpstreamError> {
+    async fn answer(self: &Arc<Self>, line: Line, to: &Origin<'_>) -> Result<Message, UpstreamError> {
         let text = bytestring::ByteString::try_from(line.into_bytes()).unwrap_or_default();
         let asked = RawObject::parse(text).unwrap_or_default();
         let (method, params) =
@@ -128,7 +137,7 @@ impl ModernLink {
         &self,
         method: &str,
         params: &RawObject,
-        to: &Inbox,
+        to: &Origin<'_>,
     ) -> Result<Message, UpstreamError> {
         let mirrors = method == "tools/call" && matches!(self.carrier, Carrier::Http(_));
         let mut must_list = mirrors && self.kept().mirrored.is_none();
@@ -136,8 +145,8 @@ impl ModernLink {
             if must_list {
                 self.learn_headers().await?;
             }
-            let mut sent = self.send(method, params.clone()).await;
-            let answer = sent.exchange.pass_on(to).await?;
+            let mut sent = self.send_with(method, params.clone(), to.headers.clone()).await;
+            let answer = sent.exchange.pass_on(to.inbox).await?;
             sent.unanswered = None;
             if must_list
                 || !mirrors
@@ -161,7 +170,9 @@ impl ModernLink {
                     .filter(|(name, marked)| name.len() <= headers::TEXT_BYTES_MAX && !marked.is_empty())
                     .take(headers::TOOLS_MAX - mirrored.len()),
             );
-            let Some(cursor) = page.text("nextCursor") else { break };
+            let is_new =
+                |cursor: &String| !cursor.is_empty() && params.text("cursor").as_ref() != Some(cursor);
+            let Some(cursor) = page.text("nextCursor").filter(is_new) else { break };
             params.set("cursor", string(&cursor));
         }
         self.kept().mirrored = Some(mirrored);
@@ -175,6 +186,10 @@ impl ModernLink {
     }
 
     pub(super) async fn send(&self, method: &str, params: RawObject) -> Sent<'_> {
+        self.send_with(method, params, HeaderMap::new()).await
+    }
+
+    async fn send_with(&self, method: &str, params: RawObject, more: HeaderMap) -> Sent<'_> {
         let id = self.next_id();
         let mut meta = params
             .object("_meta")
@@ -197,6 +212,7 @@ impl ModernLink {
                 let (kept, tool) = (self.kept(), params.text("name").filter(|_| method == "tools/call"));
                 let marked = tool.and_then(|tool| kept.mirrored.as_ref()?.get(&tool)).map(Vec::as_slice);
                 let mut headers = headers::of_request(method, &params, marked.unwrap_or_default());
+                headers.extend(more);
                 headers.extend(trace::headers(&params));
                 http.exchange(id, line, headers)
             }

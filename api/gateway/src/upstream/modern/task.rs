@@ -7,10 +7,10 @@ use serde_json::json;
 use tokio::time::{Duration, sleep};
 
 use super::ModernLink;
+use super::link::Origin;
 use crate::json::{Message, RawObject, code, raw};
 use crate::protocol::modern::{CAPABILITIES, TASKS};
 use crate::upstream::UpstreamError;
-use crate::upstream::exchange::Inbox;
 use crate::upstream::task::unless_done;
 
 /// The least, usual and longest time between two looks at a task.
@@ -20,7 +20,7 @@ impl ModernLink {
     pub(super) async fn call(
         self: &Arc<Self>,
         mut params: RawObject,
-        to: &Inbox,
+        to: &Origin<'_>,
     ) -> Result<Message, UpstreamError> {
         let waits = !self.has_modern_client || params.source("task").is_some();
         params.remove("task");
@@ -48,7 +48,7 @@ impl ModernLink {
         self.wait_for_task(named, to).await.inspect(|_| done.send(()).unwrap_or_default())
     }
 
-    async fn wait_for_task(&self, named: RawObject, to: &Inbox) -> Result<Message, UpstreamError> {
+    async fn wait_for_task(&self, named: RawObject, to: &Origin<'_>) -> Result<Message, UpstreamError> {
         let mut answered = BTreeSet::<String>::new();
         loop {
             let task = self.ask("tasks/get", named.clone()).await?;

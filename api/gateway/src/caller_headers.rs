@@ -1,0 +1,58 @@
+//! The headers that an upstream gets from or about the caller: those on its allow-list, and the caller's identity.
+
+use http::header::USER_AGENT;
+use http::{HeaderMap, HeaderName, HeaderValue};
+use only1mcp_domain::model::{Handling, Upstream};
+
+use crate::inner::Inner;
+use crate::ports::CallerInfo;
+use crate::upstream::UpstreamError;
+
+/// Copies the headers of a request that some upstream could be given. `User-Agent` is kept with the caller anyway.
+pub(crate) fn forwardable(headers: &HeaderMap, credential: Option<&str>) -> Vec<(HeaderName, HeaderValue)> {
+    // A client may send its key a second time, under any name.
+    let has_credential = |value: &HeaderValue| {
+        credential.is_some_and(|key| String::from_utf8_lossy(value.as_bytes()).contains(key))
+    };
+    let kept = headers.iter().filter(|(name, value)| {
+        *name != USER_AGENT && Handling::can_forward(name.as_str()) && !has_credential(value)
+    });
+    let copy = |(name, value): (&HeaderName, &HeaderValue)| {
+        // The original shares the connection's read buffer, which a session would keep alive.
+        let mut value = HeaderValue::from_bytes(value.as_bytes()).ok()?;
+        value.set_sensitive(true);
+        Some((name.clone(), value))
+    };
+    kept.filter_map(copy).collect()
+}
+
+impl Inner {
+    /// Errors: the upstream wants the caller's identity, and this node cannot sign it.
+    pub(crate) fn add_caller_headers(
+        &self,
+        caller: &CallerInfo,
+        upstream: &Upstream,
+        headers: &mut HeaderMap,
+    ) -> Result<(), UpstreamError> {
+        let Handling { forward_headers, identity_header, .. } = &upstream.handling;
+        if !upstream.handling.has_caller_headers() {
+            return Ok(());
+        }
+        let agent = HeaderValue::from_str(&caller.user_agent).ok().filter(|agent| !agent.is_empty());
+        for (name, value) in caller.headers.iter().cloned().chain(agent.map(|agent| (USER_AGENT, agent))) {
+            if forward_headers.iter().any(|allowed| allowed.eq_ignore_ascii_case(name.as_str())) {
+                headers.append(name, value);
+            }
+        }
+        let Ok(name) = HeaderName::from_bytes(identity_header.as_bytes()) else { return Ok(()) };
+        let scheme = if name == http::header::AUTHORIZATION { "Bearer " } else { "" };
+        let token = self.enforcement.identity_token(caller, upstream);
+        let mut value =
+            token.and_then(|token| HeaderValue::from_str(&format!("{scheme}{token}")).ok()).ok_or_else(
+                || UpstreamError::NoToken { why: "this node cannot sign the caller's identity".to_owned() },
+            )?;
+        value.set_sensitive(true);
+        headers.insert(name, value);
+        Ok(())
+    }
+}

@@ -1,0 +1,85 @@
+//! Finds the tool that a client means by another name than its real one: an alias, or the name that an MCP App knows.
+//! The call is then decided, limited and recorded under the real name.
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+
+use crate::call::{Method, Target};
+use crate::dispatch::Sender;
+use crate::inner::Inner;
+use crate::ports::CallerInfo;
+use crate::protocol::alias::{alias, may_be_alias};
+use crate::protocol::{Item, ListKind, Listed, apps, split_name};
+
+/// Returns the alias under which the caller sees a tool, if it needs one.
+pub(crate) fn alias_for(caller: &CallerInfo, tool: &Item) -> Option<String> {
+    let renamed = caller.server.as_ref().and_then(|server| server.names.get(&tool.item));
+    alias(renamed.unwrap_or(if caller.sees_prefixes() { &tool.item } else { &tool.own_name }), &tool.item)
+}
+
+/// A session's capabilities are known at its home alone, and each request of a client without sessions states its own.
+fn may_host_apps(sender: &Sender) -> bool {
+    let has_extension = |capabilities| {
+        let extensions = crate::json::RawObject::of(capabilities).and_then(|all| all.object("extensions"));
+        extensions.is_some_and(|all| all.source(apps::EXTENSION).is_some())
+    };
+    sender.session.as_ref().is_none_or(|session| session.is_implied() || has_extension(&session.capabilities))
+}
+
+impl Inner {
+    /// Whether the name of a tool call belongs to no upstream, so that the lists of all must be searched.
+    pub(crate) fn lacks_upstream(&self, caller: &CallerInfo, target: &Target) -> bool {
+        target.method == Method::CallTool
+            && target.upstream.as_ref().and_then(|id| self.upstream(&caller.tenant, id)).is_none()
+    }
+
+    /// Whether [`Inner::resolve_tool`] may change the target.
+    pub(crate) fn needs_resolving(&self, caller: &CallerInfo, target: &Target) -> bool {
+        target.method == Method::CallTool
+            && (target.is_wrapped
+                || may_be_alias(&target.requested_name)
+                || self.lacks_upstream(caller, target))
+    }
+
+    /// Sets the target's upstream and real name. A name that means no tool, or several, stays as it is.
+    pub(crate) async fn resolve_tool(self: &Arc<Self>, sender: &Sender, target: &mut Target) {
+        if !self.needs_resolving(&sender.caller, target) {
+            return;
+        }
+        let (caller, name) = (&*sender.caller, &target.requested_name);
+        let by_app = self.lacks_upstream(caller, target) && !target.is_wrapped && may_host_apps(sender);
+        let named = target.upstream.clone().filter(|_| !self.lacks_upstream(caller, target));
+        if named.is_none() && !by_app && !may_be_alias(name) {
+            return;
+        }
+        let mut upstreams = caller.upstreams(&*self.enforcement);
+        upstreams.retain(|upstream| named.as_ref().is_none_or(|id| *id == upstream.id));
+        let lists =
+            upstreams.iter().map(|upstream| self.items(upstream, sender.session.as_ref(), ListKind::Tools));
+        let lists: Vec<Arc<Listed>> = join_all(lists).await.into_iter().flatten().collect();
+        let is_offered = |tool: &&Item| caller.server.as_ref().is_none_or(|server| server.offers(&tool.item));
+        let tools = || lists.iter().flat_map(|list| &list.items).filter(is_offered);
+
+        let by_real_name = named.as_ref().and_then(|_| tools().find(|tool| tool.item == target.item));
+        let by_alias = || only(tools().filter(|tool| alias_for(caller, tool).as_ref() == Some(name)));
+        let by_own_name = || {
+            let with_app =
+                lists.iter().filter(|list| by_app && list.items.iter().any(|tool| tool.app_role().has_app));
+            let called = with_app
+                .flat_map(|list| &list.items)
+                .filter(|tool| tool.own_name == *name)
+                .filter(is_offered);
+            only(called.filter(|tool| tool.app_role().is_for_apps))
+        };
+        let Some(tool) = by_real_name.or_else(by_alias).or_else(by_own_name) else { return };
+        // `call_tool` is called by the model.
+        let is_reachable = !target.is_wrapped || tool.app_role().is_for_model;
+        target.upstream = split_name(&tool.item).map(|(upstream, _)| upstream).filter(|_| is_reachable);
+        (target.item, target.own_name) = (tool.item.clone(), tool.own_name.clone());
+    }
+}
+
+fn only<T>(mut candidates: impl Iterator<Item = T>) -> Option<T> {
+    candidates.next().filter(|_| candidates.next().is_none())
+}
