@@ -5,11 +5,13 @@
 mod error;
 mod host;
 mod mail;
+mod oauth;
 mod phone;
 mod sms;
 mod smtp;
 
 pub use error::SendError;
 pub use mail::Mail;
+pub use oauth::MailClient;
 pub use phone::phone_number;
 pub use sms::Sms;

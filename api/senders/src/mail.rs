@@ -24,6 +24,8 @@ pub struct Mail<'a> {
     /// Empty where the server asks for no login.
     pub user: &'a str,
     pub password: &'a str,
+    /// An OAuth access token, see [`crate::MailClient`]. With one, the login is by XOAUTH2 and needs no password.
+    pub access_token: Option<&'a str>,
     /// `gate@example.com` or `Gate <gate@example.com>`.
     pub from: &'a str,
 }

@@ -22,7 +22,7 @@ pub struct Sms<'a> {
     pub url: &'a str,
     pub account: &'a str,
     pub token: &'a str,
-    /// A number of the account, or a messaging service (`MG…`).
+    /// A number or a short code of the account, a sender name, or a messaging service (`MG…`).
     pub from: &'a str,
 }
 
@@ -39,7 +39,11 @@ impl Sms<'_> {
             None if self.from.starts_with("MG") && is_id(self.from) => {
                 ("MessagingServiceSid", self.from.to_owned())
             }
-            None => return Err(refused("write the sender of SMS as a number with +, or as a service MG…")),
+            None if is_short_code(self.from) || is_sender_name(self.from) => ("From", self.from.to_owned()),
+            None => {
+                let forms = "a number with +, a short code, a name of up to 11 characters, or a service MG…";
+                return Err(refused(format!("write the sender of SMS as {forms}")));
+            }
         };
         let login =
             self.login().ok_or_else(|| refused("give the SMS service's account (AC…) and its token"))?;
@@ -102,6 +106,16 @@ impl Sms<'_> {
         login.set_sensitive(true);
         Some(login)
     }
+}
+
+fn is_short_code(text: &str) -> bool {
+    (3..=8).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Source: Twilio Docs, "Alphanumeric Sender ID".
+fn is_sender_name(text: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b" +-_&.".contains(&byte);
+    text.len() <= 11 && text.bytes().all(is_allowed) && text.bytes().any(|byte| byte.is_ascii_alphabetic())
 }
 
 fn is_id(text: &str) -> bool {

@@ -28,10 +28,17 @@ pub(crate) async fn hand_over(
     let domain = message.envelope().from().map(|from| from.domain()).filter(|domain| domain.is_ascii());
     let greeting = domain.map(|domain| ClientId::Domain(domain.to_owned())).unwrap_or_default();
     let mut connection = Box::pin(connect(mail, &greeting)).await?;
-    if !mail.user.is_empty() {
+    if let Some(token) = mail.access_token {
+        let credentials = Credentials::new(mail.user.to_owned(), token.to_owned());
+        let login = connection.auth(&[Mechanism::Xoauth2], &credentials).await;
+        login.map_err(failed(
+            "the login",
+            "check that it offers XOAUTH2, and that the application may send as the user",
+        ))?;
+    } else if !mail.user.is_empty() {
         let credentials = Credentials::new(mail.user.to_owned(), mail.password.to_owned());
         let login = connection.auth(&[Mechanism::Plain, Mechanism::Login], &credentials).await;
-        login.map_err(failed("the login", "check user and password, and that it offers PLAIN or LOGIN"))?;
+        login.map_err(failed("the login", "check user and password, and that it offers PLAIN or LOGIN; Microsoft 365 needs token_url and client_id"))?;
     }
     let sent = connection.send(message.envelope(), &message.formatted()).await;
     sent.map_err(failed("the mail", "check sender and recipient, and whether it wants a login"))?;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{Method, Request};
+use http::{HeaderMap, Method, Request};
 use http_body_util::{BodyExt as _, Full, Limited};
 use serde_json::Value;
 use tokio::time::timeout;
@@ -25,6 +25,7 @@ pub(crate) struct Failure {
     pub(crate) why: String,
     /// Of the answer; 0 without one.
     pub(crate) status: u16,
+    pub(crate) headers: HeaderMap,
     pub(crate) body: Bytes,
     /// The pause that the receiver asks for, cut to the longest one allowed.
     pub(crate) retry_after: Option<Duration>,
@@ -42,6 +43,11 @@ impl<T: Into<String>> From<T> for Failure {
 impl Failure {
     pub(crate) fn too_large() -> Self {
         Self { status: 413, .."takes nothing so large".into() }
+    }
+
+    /// Whether the receiver refuses the content, so that repeating it is of no use.
+    pub(crate) fn is_final(&self) -> bool {
+        matches!(self.status, 400 | 413 | 422)
     }
 
     pub(crate) fn advise(self, advice: &str) -> Self {
@@ -82,8 +88,13 @@ impl Outgoing {
         self
     }
 
-    /// Returns the answer's body; none if it breaks off or has more than `bytes_max`.
-    pub(crate) async fn send(self, http: &dyn HttpPort, now_ms: u64, bytes_max: usize) -> Tried<Bytes> {
+    /// Returns the response's headers and body. The body is empty if it breaks off or has more than `bytes_max`.
+    pub(crate) async fn send(
+        self,
+        http: &dyn HttpPort,
+        now_ms: u64,
+        bytes_max: usize,
+    ) -> Tried<(HeaderMap, Bytes)> {
         let request = Request::builder().method(self.method).uri(self.url).header("user-agent", AGENT);
         let request =
             self.headers.into_iter().fold(request, |request, (name, value)| request.header(name, value));
@@ -95,7 +106,7 @@ impl Outgoing {
         let body = body.ok().and_then(Result::ok).map(|body| body.to_bytes()).unwrap_or_default();
         let (status, retry_after) = (head.status.as_u16(), retry_after(&head.headers, now_ms));
         let meaning = match (status, retry_after) {
-            (200..300, _) => return Ok(body),
+            (200..300, _) => return Ok((head.headers, body)),
             (410, _) => ": it says that it is gone".to_owned(),
             (300..400, _) => ": redirects are not followed".to_owned(),
             (_, Some(pause)) => format!(": it asks for a pause of {} s", pause.as_secs()),
@@ -104,6 +115,7 @@ impl Outgoing {
         Err(Failure {
             why: format!("answered HTTP {status}{meaning}"),
             status,
+            headers: head.headers,
             body,
             retry_after,
             is_late: false,

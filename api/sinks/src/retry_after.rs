@@ -5,8 +5,6 @@ use std::time::Duration;
 
 use http::HeaderMap;
 use http::header::{DATE, RETRY_AFTER};
-use jiff::civil::DateTime;
-use jiff::tz::TimeZone;
 use only1mcp_domain::limits;
 
 /// Returns the requested pause, `None` if there is none or if it is malformed. It is cut to
@@ -27,10 +25,8 @@ pub(crate) fn retry_after(headers: &HeaderMap, now_ms: u64) -> Option<Duration> 
 
 /// Parses a date in any of the three forms that HTTP headers allow. Units: milliseconds since the Unix epoch.
 fn date_ms(text: &str) -> Option<u64> {
-    const FORMS: [&str; 3] =
-        ["%a, %d %b %Y %H:%M:%S GMT", "%A, %d-%b-%y %H:%M:%S GMT", "%a %b %e %H:%M:%S %Y"];
-    let date = FORMS.iter().find_map(|form| DateTime::strptime(form, text).ok())?;
-    u64::try_from(TimeZone::UTC.to_timestamp(date).ok()?.as_millisecond()).ok()
+    let since_epoch = httpdate::parse_http_date(text).ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
+    u64::try_from(since_epoch.as_millis()).ok()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 //! `worker/progress.rs` reports the progress to the log.
 
 mod progress;
+mod refused;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -56,6 +57,8 @@ pub(crate) struct Worker {
     has_news: bool,
     /// Failed attempts in a row.
     failures: u32,
+    /// Up to this index the receiver has refused every notice after `position`.
+    refused_to: u64,
     /// Events in the next attempt: fewer after one that was too large or took too long.
     items_max: usize,
     /// Log index up to which the events of all entries are handled.
@@ -92,6 +95,7 @@ impl Worker {
             position: duty.cursor,
             has_news: duty.attempts > 0,
             failures: 0,
+            refused_to: 0,
             items_max: target.link().map_or(1, Link::items_max),
             target,
             read_to: 0,
@@ -182,11 +186,14 @@ impl Worker {
             if failure.status == 413 || failure.is_late {
                 self.items_max = (count / 2).max(1);
             }
+            if failure.is_final() && self.target.link().is_some_and(Link::may_skip_refused) {
+                return self.try_later_notices(failure, to).await;
+            }
             return if failure.status == 413 && count > 1 { Ok(()) } else { self.back_off(failure).await };
         }
         self.target.metrics(&self.shared).delivered(count as u64);
         self.status.busy(false, to);
-        (self.position, self.failures, self.has_news) = (AuditIndex(to), 0, true);
+        (self.position, self.failures, self.has_news, self.refused_to) = (AuditIndex(to), 0, true, 0);
         self.items_max = most.min(self.items_max + self.items_max / 8 + 1);
         if !is_stream || self.reported_at.is_none_or(|at| at.elapsed() >= POLL_INTERVAL) {
             self.advance(self.position).await?;
@@ -216,17 +223,23 @@ impl Worker {
         }
     }
 
-    async fn back_off(&mut self, Failure { why, status, retry_after, .. }: Failure) -> Result<(), DutyLost> {
+    async fn back_off(&mut self, failure: Failure) -> Result<(), DutyLost> {
+        sleep(self.count_failure(&failure).await?).await;
+        Ok(())
+    }
+
+    /// Returns the pause before the next attempt.
+    async fn count_failure(&mut self, failure: &Failure) -> Result<Duration, DutyLost> {
+        let Failure { why, status, retry_after, .. } = failure;
         self.failures = self.failures.saturating_add(1);
         self.target.metrics(&self.shared).failed();
         self.status.busy(true, self.position.0);
         tracing::warn!(duty = %self.id, index = self.position.0 + 1, failures = self.failures, why, "not delivered");
-        self.report_failure(self.failures, &why).await?;
-        if status == 410 {
-            self.disable(&why).await?;
+        self.report_failure(self.failures, why).await?;
+        if *status == 410 {
+            self.disable(why).await?;
         }
-        sleep(pause(self.failures, self.shared.port.random()).max(retry_after.unwrap_or_default())).await;
-        Ok(())
+        Ok(pause(self.failures, self.shared.port.random()).max(retry_after.unwrap_or_default()))
     }
 
     /// Waits while this node's state is stale, because the duty may have been assigned to another node.

@@ -16,12 +16,15 @@ pub const CERTIFICATES: &str = "/run/only1mcp/pki";
 
 /// Texts by their relative paths.
 pub type Files = BTreeMap<String, String>;
+/// A minute above the `idle_timeout` of the load balancer in `deploy/terraform`. If a node closed first, clients could get 502.
+const IDLE_TIMEOUT_MS: u64 = 3_660_000;
+
 type Written<T = String> = Result<T, serde_norway::Error>;
 
 pub fn of(plan: &Plan<'_>) -> Written<Files> {
     let (mut files, balancing) = (Files::new(), &plan.deployment.load_balancing);
     for node in &plan.nodes {
-        files.insert(format!("nodes/{}.yaml", node.name), configuration(plan, node, plan.args.aws_kms)?);
+        files.insert(format!("nodes/{}.yaml", node.name), configuration(plan, node, false)?);
     }
     for region in &plan.regions {
         files.insert(format!("helm/{region}.yaml"), values(plan, region)?);
@@ -55,12 +58,12 @@ fn kms_key(plan: &Plan<'_>, region: &str) -> Value {
     json!({ "key_id": format!("alias/{}", plan.args.name), "region": region })
 }
 
-fn configuration(plan: &Plan<'_>, node: &Node<'_>, has_kms: bool) -> Written {
+fn configuration(plan: &Plan<'_>, node: &Node<'_>, by_terraform: bool) -> Written {
     let port =
         |port| json!({ "listen": format!("0.0.0.0:{port}"), "advertise": format!("{}:{port}", node.host) });
     let peers: Vec<String> = plan.nodes.iter().map(|node| format!("{}:{PEER_PORT}", node.host)).collect();
     let far = json!({ "heartbeat_ms": 300, "election_ms_min": 1500, "election_ms_max": 3000 });
-    let keys = if has_kms {
+    let keys = if by_terraform || plan.args.aws_kms {
         json!({ "aws_kms": kms_key(plan, node.region), "cluster": plan.args.name })
     } else {
         json!({ "file": KEY_FILE })
@@ -71,7 +74,7 @@ fn configuration(plan: &Plan<'_>, node: &Node<'_>, has_kms: bool) -> Written {
         "zone": node.zone,
         // A volume may be mounted above it, whose root has lost+found.
         "data_dir": "/var/lib/only1mcp/data",
-        "http": port(HTTP_PORT),
+        "http": with(port(HTTP_PORT), by_terraform, json!({ "idle_timeout_ms": IDLE_TIMEOUT_MS })),
         "peer": port(PEER_PORT),
         "admin": port(ADMIN_PORT),
         "keys": keys,

@@ -28,7 +28,8 @@ pub fn check_yaml_aliases(text: &str) -> Result<(), String> {
 
 fn longest_number(text: &str) -> usize {
     let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !matches!(c, '.' | '+' | '-'));
-    let has_radix = |word: &str| matches!(word.trim_start_matches(['+', '-']).get(..2), Some("0x" | "0o" | "0b"));
+    let has_radix =
+        |word: &str| matches!(word.trim_start_matches(['+', '-']).get(..2), Some("0x" | "0o" | "0b"));
     words.filter(|word| has_radix(word) || word.parse::<f64>().is_ok()).map(str::len).max().unwrap_or(0)
 }
 
@@ -123,8 +124,17 @@ mod tests {
     #[test]
     fn tags_keys_and_unusual_values_do_not_hide_an_expansion() {
         let megabyte = "z".repeat(1 << 20);
-        for value in [format!("!tag [{megabyte}]"), format!("{{? {megabyte} : 1}}"), format!("0.{}", "1".repeat(1 << 20))] {
-            assert_eq!(check_yaml_aliases(&repeated(&value, 70)), Err(YAML_TOO_LARGE.to_owned()), "{:.9}", value);
+        for value in [
+            format!("!tag [{megabyte}]"),
+            format!("{{? {megabyte} : 1}}"),
+            format!("0.{}", "1".repeat(1 << 20)),
+        ] {
+            assert_eq!(
+                check_yaml_aliases(&repeated(&value, 70)),
+                Err(YAML_TOO_LARGE.to_owned()),
+                "{:.9}",
+                value
+            );
         }
         for first in ["-9223372036854776000", "!!int x", "!!null y"] {
             let text = format!("first: {first}\n{}", repeated(&megabyte, 70));

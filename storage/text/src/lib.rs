@@ -7,6 +7,7 @@
 //! The other way, [`visible`] shows a stranger's text to a person so that nothing in it hides.
 
 mod aliases;
+mod csv;
 mod decode;
 mod file;
 mod json;
@@ -15,6 +16,7 @@ mod visible;
 mod yaml;
 
 pub use aliases::{YAML_EXPANSION_BYTES_MAX, YAML_TOO_LARGE, YAML_VALUE_BYTES, check_yaml_aliases};
+pub use csv::{csv_field, quoted_csv_field};
 pub use decode::{TextFault, decode, skip_byte_order_mark};
 pub use file::{LONG_TEXT_BYTES_MAX, TEXT_BYTES_MAX, TextError, read, read_large_file, read_pem};
 pub use json::{looks_like_json, next_json_token, whole_number, with_whole_numbers};

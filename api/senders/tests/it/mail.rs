@@ -9,8 +9,14 @@ use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
 
 const TO: &str = "jo@people.example";
-const PLAIN: Mail<'_> =
-    Mail { url: "", authority: "", user: "", password: "", from: "Tür <gate@example.com>" };
+const PLAIN: Mail<'_> = Mail {
+    url: "",
+    authority: "",
+    user: "",
+    password: "",
+    access_token: None,
+    from: "Tür <gate@example.com>",
+};
 
 struct Mailbox {
     said: Lines<BufReader<ChildStdout>>,

@@ -39,7 +39,7 @@ pub(crate) async fn file(link: &Link, at_ms: u64) -> Result<String, String> {
                         &cost.item,
                         &cost.model,
                     ]
-                    .map(cell)
+                    .map(only1mcp_text::quoted_csv_field)
                 });
                 let line =
                     format!("{day},{tenant},{},{}", record.kind.text(), names.unwrap_or_default().join(","));
@@ -55,13 +55,4 @@ pub(crate) async fn file(link: &Link, at_ms: u64) -> Result<String, String> {
     }
     let head = "day,tenant,kind,cost_center,project,upstream,item,model,records,cost_usd\n".to_owned();
     Ok(sums.iter().fold(head, |out, (line, (records, sum))| out + &format!("{line},{records},{sum}\n")))
-}
-
-/// An apostrophe goes before what a spreadsheet would take for a formula.
-fn cell(text: &str) -> String {
-    format!(
-        "\"{}{}\"",
-        if text.starts_with(['=', '+', '-', '@']) { "'" } else { "" },
-        text.replace('"', "\"\"")
-    )
 }

@@ -3,6 +3,7 @@
 pub(crate) mod cef;
 pub(crate) mod costs;
 pub(crate) mod export;
+mod names;
 mod notice;
 pub(crate) mod ocsf;
 pub(crate) mod own;

@@ -1,18 +1,13 @@
 //! Signed requests to a bucket of S3, and the settings that a sink applies to it or checks on it.
 
-use std::time::{Duration, UNIX_EPOCH};
-
 use aws_lc_rs::digest::{SHA256, digest};
-use aws_sigv4::http_request::{
-    PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings, sign,
-};
-use aws_sigv4::sign::v4::SigningParams;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use http::Method;
+use http::{HeaderMap, Method};
 
-use super::Link;
-use super::connect::word;
-use crate::attempt::{Outgoing, Tried, in_time};
+use super::aws::Signer;
+use super::xml::elements;
+use super::{Link, lifecycle};
+use crate::attempt::{Outgoing, Tried};
 use crate::form::or;
 use crate::ports::Credentials;
 
@@ -23,14 +18,6 @@ pub(super) struct Bucket<'l> {
     pub(super) prefix: String,
     pub(super) region: &'l str,
     credentials: Credentials,
-}
-
-/// The contents of the elements of that name, as they stand. S3 writes them without attributes, and escapes `<` in texts.
-pub(super) fn elements<'x>(xml: &'x str, name: &str) -> Vec<&'x str> {
-    xml.split(&format!("<{name}>"))
-        .skip(1)
-        .filter_map(|rest| Some(rest.split_once(&format!("</{name}>"))?.0))
-        .collect()
 }
 
 impl<'l> Bucket<'l> {
@@ -63,62 +50,42 @@ impl<'l> Bucket<'l> {
         Outgoing::new(method, &format!("{endpoint}/{name}{path}"))
     }
 
-    pub(super) async fn send(&self, mut request: Outgoing) -> Tried<String> {
-        let sum = digest(&SHA256, &request.body);
-        if request.method == Method::PUT {
-            request = request
-                .header("x-amz-sdk-checksum-algorithm", "SHA256")
-                .header("x-amz-checksum-sha256", BASE64_STANDARD.encode(sum));
-        }
-        let signed =
-            self.signature(&request, sum.as_ref()).ok_or("has an address or a key that cannot be signed")?;
-        request.headers.extend(signed);
-        let answer = in_time(self.link.fetch(request)).await.map_err(|failure| {
-            let code = elements(&String::from_utf8_lossy(&failure.body), "Code").concat();
-            if word(&code).is_empty() { failure } else { failure.advise(&code) }
-        })?;
-        Ok(String::from_utf8_lossy(&answer).into_owned())
+    pub(super) async fn send(&self, request: Outgoing) -> Tried<String> {
+        Ok(self.exchange(request).await?.1)
     }
 
-    fn signature(&self, request: &Outgoing, sum: &[u8]) -> Option<Vec<(String, String)>> {
-        let mut settings = SigningSettings::default();
-        settings.payload_checksum_kind = PayloadChecksumKind::XAmzSha256;
-        settings.percent_encoding_mode = PercentEncodingMode::Single;
-        let (identity, now) =
-            (self.credentials.clone().into(), UNIX_EPOCH + Duration::from_millis(self.link.now_ms()));
-        let params = SigningParams::builder()
-            .identity(&identity)
-            .region(self.region)
-            .name("s3")
-            .time(now)
-            .settings(settings)
-            .build()
-            .ok()?;
-        let headers = request.headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-        let signable = SignableRequest::new(
-            request.method.as_str(),
-            &request.url,
-            headers,
-            SignableBody::Precomputed(only1mcp_proofs::hex(sum)),
-        )
-        .ok()?;
-        Some(
-            sign(signable, &params.into())
-                .ok()?
-                .output()
-                .headers()
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .collect(),
-        )
+    async fn exchange(&self, mut request: Outgoing) -> Tried<(HeaderMap, String)> {
+        if request.method == Method::PUT {
+            let sum = BASE64_STANDARD.encode(digest(&SHA256, &request.body));
+            request =
+                request.header("x-amz-sdk-checksum-algorithm", "SHA256").header("x-amz-checksum-sha256", sum);
+        }
+        Signer { link: self.link, credentials: &self.credentials, region: self.region }
+            .send("s3", request)
+            .await
+    }
+
+    /// Returns the bucket as the IAM role for an OCSF class reaches it, or unchanged if the sink names none.
+    pub(super) async fn for_class(&self, class: &str) -> Tried<Self> {
+        let signer = Signer { link: self.link, credentials: &self.credentials, region: self.region };
+        let credentials = match self.link.sink.roles.get(class) {
+            Some(role) => signer.assume_role(role).await?,
+            None => self.credentials.clone(),
+        };
+        Ok(Self { prefix: self.prefix.clone(), credentials, ..*self })
     }
 
     /// Empty if the bucket has none.
-    async fn setting(&self, name: &str) -> Tried<String> {
-        match self.send(self.request(Method::GET, &format!("?{name}"))).await {
+    pub(super) async fn setting(&self, name: &str) -> Tried<String> {
+        Ok(self.setting_with_headers(name).await?.1)
+    }
+
+    pub(super) async fn setting_with_headers(&self, name: &str) -> Tried<(HeaderMap, String)> {
+        match self.exchange(self.request(Method::GET, &format!("?{name}"))).await {
             Err(failure) if failure.status == 404 && !failure.why.ends_with("NoSuchBucket") => {
-                Ok(String::new())
+                Ok(Default::default())
             }
-            Ok(xml) if xml.is_empty() => Err("broke off its answer".into()),
+            Ok((_, xml)) if xml.is_empty() => Err("broke off its answer".into()),
             answer => answer,
         }
     }
@@ -130,8 +97,10 @@ impl<'l> Bucket<'l> {
         {
             return Err("has no object lock: switch that on for the bucket".into());
         }
-        let checked =
-            [("life cycle", self.apply_life_cycle().await), ("replication", self.check_replication().await)];
+        let checked = [
+            ("life cycle", lifecycle::apply(&self.link.sink, self).await),
+            ("replication", self.check_replication().await),
+        ];
         let flaws: Vec<_> = checked
             .into_iter()
             .filter_map(|(what, tried)| Some(format!("{what}: {}", tried.err()?.why)))
@@ -140,55 +109,6 @@ impl<'l> Bucket<'l> {
             self.link.remark(flaws.join("; "));
         }
         Ok(())
-    }
-
-    /// Replaces the sink's own rule. The bucket's other rules stay.
-    async fn apply_life_cycle(&self) -> Tried {
-        let sink = &self.link.sink;
-        let mut steps = String::new();
-        for (days, class) in
-            [(sink.infrequent_after_days, "STANDARD_IA"), (sink.glacier_after_days, "GLACIER")]
-        {
-            if days > 0 {
-                steps += &format!(
-                    "<Transition><Days>{days}</Days><StorageClass>{class}</StorageClass></Transition>"
-                );
-            }
-        }
-        if sink.retention_days > 0 {
-            steps += &format!("<Expiration><Days>{}</Days></Expiration>", sink.retention_days);
-            // In a bucket with versions, expiry alone deletes nothing.
-            steps += "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>";
-        }
-        let id = format!("only1mcp.{}.{}", sink.tenant, sink.id);
-        let present = match self.setting("lifecycle").await {
-            // A sink that wants no rule needs no right to read them.
-            Err(_) if steps.is_empty() => return Ok(()),
-            present => present?,
-        };
-        let (old, mut rules): (Vec<_>, Vec<_>) =
-            elements(&present, "Rule").into_iter().partition(|rule| elements(rule, "ID") == [&id]);
-        // Without a size in the filter, objects under 128 KB would never move.
-        let filter =
-            format!("<Prefix>{}</Prefix><ObjectSizeGreaterThan>1</ObjectSizeGreaterThan>", self.prefix);
-        let own = format!("<ID>{id}</ID><Filter><And>{filter}</And></Filter><Status>Enabled</Status>{steps}");
-        match (steps.is_empty(), old.is_empty()) {
-            (true, true) => return Ok(()),
-            (true, false) if rules.is_empty() => {
-                return self.send(self.request(Method::DELETE, "?lifecycle")).await.map(drop);
-            }
-            (true, false) => {}
-            (false, _) => rules.push(&own),
-        }
-        let xml = format!(
-            "<LifecycleConfiguration><Rule>{}</Rule></LifecycleConfiguration>",
-            rules.join("</Rule><Rule>")
-        );
-        self.send(self.request(Method::PUT, "?lifecycle").body("application/xml", xml)).await?;
-        // Some stores answer 200 and drop what they do not know.
-        let is_kept =
-            !steps.contains("<Transition>") || self.setting("lifecycle").await?.contains("<Transition>");
-        if is_kept { Ok(()) } else { Err("the store does not show its transitions, or not yet".into()) }
     }
 
     async fn check_replication(&self) -> Tried {
@@ -204,7 +124,7 @@ impl<'l> Bucket<'l> {
                 "ExistingObjectReplication",
             ];
             let bare = parts.iter().fold(rule.to_owned(), |rest, name| {
-                rest.replace(&format!("<{name}>{}", elements(rule, name).concat()), "")
+                rest.replace(&format!("<{name}>{}</{name}>", elements(rule, name).concat()), "")
             });
             let covers =
                 self.prefix.starts_with(&elements(&bare, "Prefix").concat()) && !bare.contains("<Tag>");
@@ -222,10 +142,10 @@ impl<'l> Bucket<'l> {
                     .setting("location")
                     .await
                     .map_err(|failure| failure.advise("the copy's region cannot be read"))?;
-                let region = location
-                    .split_once("</LocationConstraint>")
-                    .and_then(|(start, _)| start.rsplit('>').next());
-                if or(region.unwrap_or_default(), "us-east-1") != self.region {
+                let region =
+                    super::xml::values(&location).unwrap_or_default().pop().map(|(_, region)| region);
+                let region = region.as_deref().unwrap_or_default();
+                if or(region, "us-east-1") != self.region {
                     return Ok(());
                 }
             }

@@ -10,7 +10,7 @@ pub(super) async fn slack(link: &Link, Notice { title, text, .. }: Notice) -> Tr
     let text = format!("{title}\n{text}").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     link.fetch(Outgoing::post(
         &link.sink.secret,
-        &json!({"text": text, "mrkdwn": false, "unfurl_links": false}),
+        &json!({"text": text, "mrkdwn": false, "unfurl_links": false, "unfurl_media": false}),
     ))
     .await
     .map(drop)

@@ -78,6 +78,10 @@ impl Link {
     }
 
     pub(super) async fn fetch(&self, request: Outgoing) -> Tried<Bytes> {
+        Ok(self.fetch_with_headers(request).await?.1)
+    }
+
+    pub(super) async fn fetch_with_headers(&self, request: Outgoing) -> Tried<(http::HeaderMap, Bytes)> {
         let answer = request.send(&*self.clients().await?.0, self.now_ms(), ANSWER_BYTES_MAX).await;
         answer.map_err(|failure| match failure.status {
             401 | 403 => failure.advise("check the secret and its rights"),

@@ -34,7 +34,7 @@ pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
     if left.is_empty() {
         Ok(())
     } else {
-        Err("refuses documents with status 400: check the index and its mapping".into())
+        Err("refuses documents with status 400, or keeps them in its failure store: check the index and its mapping".into())
     }
 }
 
@@ -56,6 +56,8 @@ async fn create<'i>(
     let mut unfit = Vec::new();
     for (item, told) in items.into_iter().zip(answer.list("/items")) {
         match told.at("/create/status").as_u64().unwrap_or_default() {
+            // Since 9.2 a document that does not fit goes to a failure store, which searches skip.
+            200 | 201 if told.text("/create/failure_store") == "used" => unfit.push(item),
             200 | 201 | 409 => {}
             400 => unfit.push(item),
             status => {

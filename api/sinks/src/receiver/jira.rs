@@ -1,6 +1,6 @@
 //! Issues in Jira, Cloud or Data Center. The matter's key is a label.
 
-use http::Method;
+use http::{HeaderMap, Method};
 use serde_json::{Value, json};
 
 use super::Link;
@@ -16,12 +16,26 @@ fn plain(text: &str) -> String {
     format!("{{noformat}}\n{}\n{{noformat}}", text.replace('{', "{ "))
 }
 
+/// Jira serves a caller with a bad token as an anonymous one, who finds no issue. Only this header shows it.
+fn is_login_refused(headers: &HeaderMap) -> bool {
+    let mut reasons =
+        headers.get_all("x-seraph-loginreason").iter().filter_map(|reason| reason.to_str().ok());
+    reasons.any(|reason| reason.contains("AUTHENTICATED_FAILED") || reason.contains("AUTHENTICATION_DENIED"))
+}
+
 impl Jira<'_> {
     async fn ask(&self, path: &str, body: Option<Value>) -> Tried<Value> {
         let url = self.0.url("", &format!("/rest/api/2/{path}"));
         let request =
             body.map_or_else(|| Outgoing::new(Method::GET, &url), |body| Outgoing::post(&url, &body));
-        self.0.ask(self.0.authorized(request, "Bearer")).await.map_err(|failure| {
+        let request = self.0.authorized(request.header("accept", "application/json"), "Bearer");
+        let response = self.0.fetch_with_headers(request).await;
+        if is_login_refused(response.as_ref().map_or_else(|failure| &failure.headers, |(headers, _)| headers))
+        {
+            let why = "does not accept the login: check user and secret, and whether the token has expired";
+            return Err(Failure { status: 401, ..why.into() });
+        }
+        response.map(|(_, body)| parsed(body)).map_err(|failure| {
             match parsed(&failure.body).at("/errors").as_object().and_then(|errors| errors.keys().next()) {
                 Some(field) => failure.advise(&format!("check the field {}", word(field))),
                 None => failure,

@@ -31,7 +31,9 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
         Mail | Sms | Slack | Teams => {
             "accepted by the service at least once; whether it arrives is not known"
         }
-        PagerDuty => "one incident for each matter",
+        PagerDuty => {
+            "one open incident for each alert; if it is resolved by hand, the next repeat opens another"
+        }
         Jira | ServiceNow => "one ticket for each matter, if the search finds a new one within 30 seconds",
     }
 }
@@ -39,7 +41,10 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
 impl Link {
     pub(crate) async fn send(&self, batch: &Batch) -> Tried {
         let items = &batch.items;
-        let notice = || items.first().and_then(|item| Notice::of(&item.event)).ok_or("takes notices alone");
+        let notice = || {
+            let notice = items.first().and_then(|item| Notice::of(&item.event));
+            notice.map(|notice| notice.with_names(self)).ok_or("takes notices alone")
+        };
         in_time(match self.kind {
             Splunk => splunk::send(self, batch).boxed(),
             Syslog => syslog::send(self, items).boxed(),

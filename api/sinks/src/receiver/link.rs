@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use only1mcp_domain::apply::{Sink, SinkType};
+use only1mcp_domain::apply::{AlertStep, Sink, SinkType};
 use only1mcp_domain::audit::{AuditEvent, Severity};
 use serde_json::Value;
 use tokio::sync::OnceCell;
@@ -38,6 +38,8 @@ pub(super) struct Memory {
     pub(super) tickets: BTreeMap<String, String>,
     /// When a ticket may have been made without an answer.
     pub(super) doubted_ms: u64,
+    /// The credentials of assumed IAM roles, and until when they are used.
+    pub(super) roles: BTreeMap<String, (u64, crate::ports::Credentials)>,
     pub(super) database: Option<super::postgres::Database>,
 }
 
@@ -63,7 +65,7 @@ impl Link {
     }
 
     /// Notes what went wrong although the delivery goes on. Administrators see it for a day.
-    pub(super) fn remark(&self, what: String) {
+    pub(crate) fn remark(&self, what: String) {
         tracing::warn!(duty = %self.sink.duty(), what, "delivered with a flaw");
         self.memory().remark = (self.now_ms() + DAY_MS, what);
     }
@@ -103,6 +105,19 @@ impl Link {
     /// Whether a second's worth of repetitions does no harm.
     pub(crate) fn is_stream(&self) -> bool {
         self.kind.takes_trail() && self.kind != SinkType::S3
+    }
+
+    /// Whether later notices may be sent before one that the receiver refuses. The audit trail is never reordered.
+    pub(crate) fn may_skip_refused(&self) -> bool {
+        self.sink.form() == "text"
+    }
+
+    /// Whether the delivery of this batch shows that the receiver accepts new notices. Closing a ticket that does not
+    /// exist succeeds whatever is wrong with the sink.
+    pub(crate) fn is_proof_of_health(&self, batch: &Batch) -> bool {
+        let closes =
+            |item: &Item| Notice::of(&item.event).is_some_and(|notice| notice.step == AlertStep::Resolve);
+        !(matches!(self.kind, SinkType::Jira | SinkType::ServiceNow) && batch.items.iter().any(closes))
     }
 
     /// Whether each batch must begin where the last one ended.

@@ -1,5 +1,6 @@
 //! The kinds of receivers, one file each. `kinds.rs` leads to them, and `link.rs` has what they share.
 
+mod aws;
 mod beats;
 mod bucket;
 mod chat;
@@ -9,6 +10,7 @@ mod elastic;
 mod file;
 mod jira;
 mod kinds;
+mod lifecycle;
 mod link;
 mod otlp;
 mod pagerduty;
@@ -21,6 +23,7 @@ mod syslog;
 mod ticket;
 mod trial;
 mod webhook;
+mod xml;
 
 pub(crate) use kinds::guarantee;
 pub(crate) use link::Link;

@@ -1,13 +1,13 @@
 //! Notices by mail and SMS, through the tenant's senders. A recipient who cannot be reached does not hold up the others.
 
 use futures_util::future::join_all;
-use http::{Response, StatusCode};
+use http::{Request, Response, StatusCode};
 use only1mcp_domain::apply::Sender;
-use only1mcp_senders::{Mail, SendError, Sms};
+use only1mcp_senders::{Mail, MailClient, SendError, Sms};
 use tokio::time::{Duration, timeout};
 
 use super::Link;
-use crate::attempt::{Outgoing, Tried};
+use crate::attempt::{Failure, Outgoing, Tried};
 use crate::form::{Notice, cut};
 
 const RECIPIENT_TIMEOUT: Duration = Duration::from_secs(12);
@@ -19,9 +19,11 @@ pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
     let sender = link.shared.port.state().sender(&link.sink.tenant, kind).cloned();
     let (sender, notice) =
         (&sender.ok_or_else(|| format!("needs a sender `{kind}` in its tenant"))?, &notice);
+    let token = access_token(link, sender).await.map_err(|error| error.to_string())?;
+    let token = token.as_deref();
     let tries = link.sink.to.iter().map(|to| async move {
         if !link.memory().done.contains(to) {
-            let tried = timeout(RECIPIENT_TIMEOUT, one(link, sender, to, notice)).await;
+            let tried = timeout(RECIPIENT_TIMEOUT, one(link, (sender, token), to, notice)).await;
             tried.map_err(|_| SendError::NotNow("the service takes too long".to_owned()))??;
             link.memory().done.insert(to.clone());
         }
@@ -38,22 +40,41 @@ pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
             Err(SendError::NotNow(why)) if has_somebody && is_old => {
                 link.remark(format!("recipient {}: {why}", at + 1))
             }
-            Err(error) => return Err(error.to_string().into()),
+            Err(SendError::Refused(why)) => return Err(Failure { status: 400, ..why.into() }),
+            Err(SendError::NotNow(why)) => return Err(why.into()),
         }
     }
     link.memory().done.clear();
     Ok(())
 }
 
-async fn one(link: &Link, sender: &Sender, to: &str, notice: &Notice) -> Result<(), SendError> {
+async fn access_token(link: &Link, sender: &Sender) -> Result<Option<String>, SendError> {
+    let Sender { token_url, client_id, password: client_secret, scope, .. } = sender;
+    if token_url.is_empty() {
+        return Ok(None);
+    }
+    let request = MailClient { token_url, client_id, client_secret, scope }.request()?;
+    MailClient::access_token(&exchange(link, request).await?).map(Some)
+}
+
+async fn one(
+    link: &Link,
+    (sender, access_token): (&Sender, Option<&str>),
+    to: &str,
+    notice: &Notice,
+) -> Result<(), SendError> {
     let Sender { url, certificate_authority: authority, user, password, from, .. } = sender;
     if sender.id.as_str() == Sender::MAIL {
-        return Mail { url, authority, user, password, from }
+        return Mail { url, authority, user, password, access_token, from }
             .send(to, cut(&notice.title, 500), &notice.text)
             .await;
     }
-    let (head, body) =
-        Sms { url, account: user, token: password, from }.request(to, &notice.title)?.into_parts();
+    let request = Sms { url, account: user, token: password, from }.request(to, &notice.title)?;
+    Sms::outcome(&exchange(link, request).await?)
+}
+
+async fn exchange(link: &Link, request: Request<Vec<u8>>) -> Result<Response<Vec<u8>>, SendError> {
+    let (head, body) = request.into_parts();
     let request = Outgoing { body: body.into(), ..Outgoing::new(head.method, &head.uri.to_string()) };
     let request = head.headers.iter().fold(request, |request, (name, value)| {
         request.header(name.as_str(), value.to_str().unwrap_or_default())
@@ -66,5 +87,5 @@ async fn one(link: &Link, sender: &Sender, to: &str, notice: &Notice) -> Result<
     };
     let mut answer = Response::new(body.to_vec());
     *answer.status_mut() = status;
-    Sms::outcome(&answer)
+    Ok(answer)
 }

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use http::Method;
 
 use super::Link;
-use super::bucket::{Bucket, elements};
+use super::bucket::Bucket;
 use super::connect::query;
+use super::xml::elements;
 use crate::attempt::{Outgoing, Tried};
 use crate::batch::{Batch, DAY_MS, SPAN_MAX};
 use crate::form::{costs, cut, dated, export, ocsf, or, parquet};
@@ -67,7 +68,13 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
                 let file = tokio::task::spawn_blocking(move || parquet::file(&rows))
                     .await
                     .map_err(|_| "the node is stopping")?;
-                put(link, &bucket, &key, file.map_err(|error| error.to_string())?).await?;
+                put(
+                    link,
+                    &bucket.for_class(&class.to_string()).await?,
+                    &key,
+                    file.map_err(|error| error.to_string())?,
+                )
+                .await?;
             }
             Ok(())
         }
@@ -109,8 +116,16 @@ async fn put(link: &Link, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> Trie
 pub(super) async fn test(link: &Link) -> Tried {
     let bucket = Bucket::of(link).await?;
     bucket.tend().await?;
-    let key = if link.sink.form() == "parquet" { "6003/_test" } else { "_test" };
-    bucket.send(encrypted(link, &bucket, key, b"A test of Only1MCP.\n".to_vec())).await.map(drop)
+    let mut classes: Vec<&str> = link.sink.roles.keys().map(String::as_str).collect();
+    if classes.is_empty() {
+        classes.push("6003");
+    }
+    for class in classes {
+        let key = if link.sink.form() == "parquet" { format!("{class}/_test") } else { "_test".to_owned() };
+        let bucket = bucket.for_class(class).await?;
+        bucket.send(encrypted(link, &bucket, &key, b"A test of Only1MCP.\n".to_vec())).await?;
+    }
+    Ok(())
 }
 
 /// Narrows the batch to the range that objects are missing in.

@@ -24,7 +24,12 @@ impl ServiceNow<'_> {
         } else {
             Outgoing { method, ..Outgoing::post(&url, &body) }
         };
-        self.0.ask(self.0.authorized(request, "Bearer")).await
+        self.0.ask(self.0.authorized(request, "Bearer")).await.map_err(|failure| match failure.status {
+            401 if !self.0.sink.user.is_empty() => {
+                failure.advise("a password needs an account that is web-service-only or has the role snc_basic_auth_api_access")
+            }
+            _ => failure,
+        })
     }
 }
 

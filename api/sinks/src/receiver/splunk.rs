@@ -14,6 +14,7 @@ use crate::batch::{Batch, Item};
 use crate::form::{Json as _, or, parsed, uuid};
 
 const REQUEST_BYTES_MAX: usize = 1_000_000;
+const BUSY_PAUSE: Duration = Duration::from_secs(1);
 /// After this time what was not acknowledged is sent again.
 const ACKNOWLEDGE_MS_MAX: u64 = 5 * 60_000;
 
@@ -50,8 +51,11 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
         return Err(Failure::too_large());
     }
     let answer = post(link, "event", body).await?;
-    if answer.at("/code") != 0 {
-        return Err("does not answer as an HTTP Event Collector: check the address".into());
+    match answer.at("/code").as_u64() {
+        Some(0) => {}
+        // Accepted, but its queue of events (24) or of acknowledgements (25) is nearly full.
+        Some(24 | 25) => tokio::time::sleep(BUSY_PAUSE).await,
+        _ => return Err("does not answer as an HTTP Event Collector: check the address".into()),
     }
     if link.sink.acknowledge != Some(true) {
         return Ok(());

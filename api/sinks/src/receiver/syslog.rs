@@ -51,7 +51,12 @@ pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
     if link.sink.url.starts_with("udp:") {
         return datagrams(link.host()?, &messages).await.map_err(broken);
     }
-    let frames: String = messages.iter().map(|message| format!("{} {message}", message.len())).collect();
+    // Messages hold no line end: JSON and CEF escape it.
+    let frame = |message: &String| match link.sink.framing.as_str() {
+        Sink::NEWLINE => format!("{message}\n"),
+        _ => format!("{} {message}", message.len()),
+    };
+    let frames: String = messages.iter().map(frame).collect();
     let mut stream = link.socket().await?;
     stream.write_all(frames.as_bytes()).await.map_err(broken)?;
     stream.shutdown().await.map_err(broken)?;

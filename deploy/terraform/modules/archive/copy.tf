@@ -80,7 +80,9 @@ resource "aws_s3_bucket_lifecycle_configuration" "copy" {
   rule {
     id     = "archive"
     status = "Enabled"
-    filter {}
+    filter {
+      object_size_greater_than = 1 # by default, objects under 128 KB never move
+    }
     dynamic "transition" {
       for_each = { for class, days in local.classes : class => days if days != null }
       content {

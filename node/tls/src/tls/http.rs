@@ -26,7 +26,7 @@ use super::accept::Incoming;
 pub struct HttpLimits {
     /// The most connections at the same time. Further ones wait.
     pub connections_max: usize,
-    /// The longest time in which a request's headers must arrive.
+    /// The longest time in which a request's headers must arrive. It also bounds how long a connection is idle.
     pub headers_ms_max: u64,
     /// The most streams of one HTTP/2 connection at the same time.
     pub streams_max: u32,

@@ -1,0 +1,55 @@
+//! Adds people's names to a notice when it is sent. Its event holds only ids, so that erasure need not reach it.
+
+use only1mcp_cluster::Opened;
+use only1mcp_domain::ids::PrincipalId;
+use only1mcp_domain::model::SlotPart;
+
+use super::{Notice, cut};
+use crate::receiver::Link;
+
+/// Generated ids end with at least this many hexadecimal digits. Other ids are readable, and can be ordinary words.
+const GENERATED_DIGITS_MIN: usize = 10;
+const NAME_BYTES_MAX: usize = 60;
+
+impl Notice {
+    /// Puts the name behind each generated id of a person of the sink's tenant, if the sink has `personal: clear`.
+    pub(crate) fn with_names(self, link: &Link) -> Self {
+        if link.sink.personal != "clear" {
+            return self;
+        }
+        let annotate = |text: &str| -> String {
+            let is_in_id = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+            let word = |part: &str| {
+                let (id, rest) = part.split_at(part.trim_end_matches(|c| !is_in_id(c)).len());
+                name_of(link, id).map_or_else(|| part.to_owned(), |name| format!("{id} ({name}){rest}"))
+            };
+            text.split_inclusive(|c| !is_in_id(c)).map(word).collect()
+        };
+        Self { title: annotate(&self.title), text: annotate(&self.text), ..self }
+    }
+}
+
+fn name_of(link: &Link, id: &str) -> Option<String> {
+    let digits = id.rsplit_once('-')?.1;
+    let is_generated =
+        digits.len() >= GENERATED_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let (id, state) = (PrincipalId::new(id).ok().filter(|_| is_generated)?, link.shared.port.state());
+    let person = &state.principals.get(&(link.sink.tenant.clone(), id))?.value;
+    let fields = match person
+        .personal
+        .as_ref()
+        .map(|sealed| link.shared.node.personal().open(&state, SlotPart::After, &sealed.slot))
+    {
+        Some(Opened::Open { fields, .. }) => fields,
+        Some(_) => return None,
+        None => vec![
+            ("display_name".to_owned(), person.display_name.clone()),
+            ("email".to_owned(), person.email.clone()),
+        ],
+    };
+    let field = |wanted: &str| {
+        fields.iter().find(|(name, value)| name == wanted && !value.is_empty() && value != person.id.as_str())
+    };
+    let (_, name) = field("display_name").or_else(|| field("email"))?;
+    Some(only1mcp_text::visible(cut(name, NAME_BYTES_MAX)))
+}
