@@ -37,6 +37,8 @@ pub struct Document {
     pub cases: Vec<Case>,
     /// What the files say that is taken otherwise, or not at all, each with its place.
     pub remarks: Vec<String>,
+    /// The files that hold no document at all.
+    pub empty_files: Vec<String>,
 }
 
 impl Document {
@@ -83,7 +85,16 @@ impl Document {
         self.records.extend(other.records);
         self.cases.extend(other.cases);
         self.remarks.extend(other.remarks);
+        self.empty_files.extend(other.empty_files);
         Ok(())
+    }
+
+    /// Checks that pruning by this document is meant. A generator that fails leaves an empty file, and all records that
+    /// the source made from it would be deleted.
+    pub fn check_for_prune(&self) -> Result<(), Fault> {
+        let problem = "is empty, so pruning would delete whatever it used to hold: restore it, remove it, or write `{}` into \
+                       it if it is meant to hold nothing (PRUNE_EMPTY)";
+        self.empty_files.first().map_or(Ok(()), |file| Err(Fault::of_file(file, problem)))
     }
 
     /// The request that applies these records.

@@ -73,6 +73,7 @@ fn is_secret(field: &FieldDescriptor) -> bool {
         "value" => matches!(message.as_str(), "HeaderSecret" | "EnvironmentVariable"),
         "secret" | "query_secret" => matches!(message.as_str(), "Webhook" | "Sink"),
         "client_secret" | "bind_password" => matches!(message.as_str(), "Provider" | "UpstreamOauth"),
+        "service_key" => message == "Provider",
         "jwt_secret" => message == "LoginPolicy",
         "password" => message == "Sender",
         _ => false,

@@ -95,6 +95,10 @@ fn sink(reader: &mut Reader<'_>, name: &str, mut draft: Draft, tenant: &str) {
             ),
         );
     }
+    // These split a stream at line ends, also over TLS.
+    if ours == "syslog" && ["splunk", "logstash"].contains(&name) {
+        draft.set("framing", "auto_newline");
+    }
     draft.turn(reader, "format", "form", str::to_owned);
     draft.turn(reader, "api_key", "secret", str::to_owned);
     draft.turn(reader, "site", "url", |site| format!("https://http-intake.logs.{site}"));

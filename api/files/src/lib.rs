@@ -12,6 +12,7 @@ mod document;
 mod fault;
 mod form;
 mod integrations;
+mod json_tree;
 mod kind;
 mod nearest;
 mod rbac;

@@ -11,22 +11,11 @@ pub(crate) fn did_you_mean<'w>(typed: &str, known: impl IntoIterator<Item = &'w 
     }
 }
 
-/// The number of characters to insert, delete or replace. Source: Levenshtein distance, by Wagner and Fischer.
+/// The number of characters to insert, delete or replace.
 fn edits(one: &str, other: &str) -> usize {
-    const CHARS_MAX: usize = 64;
-    let other: Vec<char> = other.chars().take(CHARS_MAX).collect();
-    let mut row: Vec<usize> = (0..=other.len()).collect();
-    for (i, a) in one.chars().take(CHARS_MAX).enumerate() {
-        let mut left = i + 1;
-        let mut next = vec![left];
-        for (pair, b) in row.windows(2).zip(&other) {
-            let [diagonal, above] = pair else { continue };
-            left = (diagonal + usize::from(a != *b)).min(above + 1).min(left + 1);
-            next.push(left);
-        }
-        row = next;
-    }
-    row.last().copied().unwrap_or(0)
+    // The time grows with the product of the lengths.
+    let [one, other] = [one, other].map(|text| text.chars().take(64).collect::<String>());
+    strsim::levenshtein(&one, &other)
 }
 
 #[cfg(test)]

@@ -54,12 +54,10 @@ fn read_by(
     sources: &dyn Sources,
     read: impl Fn(&mut Reader<'_>, &Node),
 ) -> Result<Document, Vec<Fault>> {
-    let documents = parse(file, text).map_err(|mut fault| {
-        fault.problem = only1mcp_text::yaml_fault(text, fault.problem);
-        vec![fault]
-    })?;
+    let documents = parse(file, text).map_err(|fault| vec![fault])?;
     let mut reader =
         Reader { file, name: file.into(), sources, faults: Vec::new(), out: Document::default() };
+    reader.out.empty_files.extend(documents.is_empty().then(|| file.to_owned()));
     documents.iter().for_each(|document| read(&mut reader, document));
     if reader.faults.is_empty() { Ok(reader.out) } else { Err(reader.faults) }
 }
@@ -334,8 +332,9 @@ impl Reader<'_> {
         }
         let text = self.text(node, may_be_file(field))?;
         let invalid = |problem: String| self.fault(node.at, problem);
-        let number =
-            |text: &str| text.parse::<u64>().map_err(|_| invalid(format!("{text:?} is no whole number")));
+        let number = |text: &str| {
+            only1mcp_text::whole_number(text).ok_or_else(|| invalid(format!("{text:?} is no whole number")))
+        };
         Ok(match form {
             Form::Text | Form::Secret => Wire::String(text),
             Form::Bool => match text.to_lowercase().as_str() {

@@ -1,15 +1,20 @@
-//! Parses YAML, of which JSON is a part, into a tree that knows where each value stands.
+//! Parses YAML or JSON into a tree that knows where each value stands.
 
 use std::collections::BTreeMap;
 
+use only1mcp_text::{
+    YAML_EXPANSION_BYTES_MAX, YAML_TOO_LARGE, YAML_VALUE_BYTES, looks_like_json, yaml_fault,
+};
 use saphyr_parser::{Event, Parser, ScalarStyle, Span};
 
 use crate::fault::{Fault, Position};
+use crate::json_tree;
 
 /// The most values of one file, with those that aliases repeat.
-const VALUES_MAX: usize = 1_000_000;
+pub(crate) const VALUES_MAX: usize = 1_000_000;
+const NO_YAML: &str = "is no YAML";
 /// The deepest nesting.
-const DEPTH_MAX: usize = 32;
+pub(crate) const DEPTH_MAX: usize = 32;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
@@ -68,6 +73,17 @@ fn position(span: Span) -> Position {
 
 /// Returns the documents of a text.
 pub(crate) fn parse(file: &str, text: &str) -> Result<Vec<Node>, Fault> {
+    match looks_like_json(text).then(|| json_tree::check(file, text)) {
+        Some(Ok(())) => json_tree::parse(file, text),
+        // YAML also reads JSON with comments or trailing commas.
+        Some(Err(as_json)) => parse_yaml(file, text)
+            .map_err(|as_yaml| if as_yaml.problem.starts_with(NO_YAML) { as_json } else { as_yaml }),
+        None => parse_yaml(file, text)
+            .map_err(|fault| Fault { problem: yaml_fault(text, &fault.problem), ..fault }),
+    }
+}
+
+fn parse_yaml(file: &str, text: &str) -> Result<Vec<Node>, Fault> {
     // JSON may be indented with tabs, which YAML does not take.
     let is_json = text.trim_start().starts_with(['{', '[']);
     let spaced = is_json.then(|| text.replace('\t', " "));
@@ -75,6 +91,8 @@ pub(crate) fn parse(file: &str, text: &str) -> Result<Vec<Node>, Fault> {
         file,
         events: Parser::new_from_str(spaced.as_deref().unwrap_or(text)),
         values: 0,
+        bytes: 0,
+        copied_bytes: 0,
         anchors: BTreeMap::new(),
     };
     let mut documents = Vec::new();
@@ -93,7 +111,12 @@ struct Builder<'t> {
     file: &'t str,
     events: Parser<'t, saphyr_parser::StrInput<'t>>,
     values: usize,
-    anchors: BTreeMap<usize, (Node, usize)>,
+    /// The size of the tree so far.
+    bytes: usize,
+    /// What was copied for anchors and aliases.
+    copied_bytes: usize,
+    /// Each with its number of values and its size.
+    anchors: BTreeMap<usize, (Node, usize, usize)>,
 }
 
 impl<'t> Builder<'t> {
@@ -107,7 +130,7 @@ impl<'t> Builder<'t> {
             Some(Err(error)) => {
                 let marker = error.marker();
                 let at = Position { line: marker.line(), column: marker.col().saturating_add(1) };
-                Err(self.fault(at, format!("is no YAML: {}", error.info())))
+                Err(self.fault(at, format!("{NO_YAML}: {}", error.info())))
             }
             None => Ok((Event::StreamEnd, Span::default())),
         }
@@ -121,16 +144,28 @@ impl<'t> Builder<'t> {
         Ok(())
     }
 
+    /// Must be called before the copy is made.
+    fn count_copy(&mut self, bytes: usize, at: Position) -> Result<(), Fault> {
+        self.copied_bytes = self.copied_bytes.saturating_add(bytes);
+        if self.copied_bytes > YAML_EXPANSION_BYTES_MAX {
+            Err(self.fault(at, YAML_TOO_LARGE))
+        } else {
+            Ok(())
+        }
+    }
+
     fn node(&mut self, event: Event<'t>, span: Span, depth: usize) -> Result<Node, Fault> {
         let at = position(span);
         if depth > DEPTH_MAX {
             return Err(self.fault(at, format!("is nested more than {DEPTH_MAX} deep")));
         }
-        let before = self.values;
+        let (before, bytes_before) = (self.values, self.bytes);
         self.count(1, at)?;
+        self.bytes += YAML_VALUE_BYTES;
         let is_bare = matches!(event, Event::Scalar(_, ScalarStyle::Plain, _, None));
         let (anchor, value) = match event {
             Event::Scalar(text, style, anchor, _) => {
+                self.bytes += text.len();
                 let is_null =
                     style == ScalarStyle::Plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
                 (anchor, if is_null { Value::Null } else { Value::Text(text.into_owned()) })
@@ -147,19 +182,22 @@ impl<'t> Builder<'t> {
             }
             Event::MappingStart(anchor, _) => (anchor, Value::Map(self.entries(depth)?)),
             Event::Alias(anchor) => {
-                let (node, size) = self
-                    .anchors
-                    .get(&anchor)
-                    .cloned()
-                    .ok_or_else(|| self.fault(at, "names an unknown anchor"))?;
-                self.count(size, at)?;
-                return Ok(Node { at, ..node });
+                let (values, bytes) =
+                    self.anchors.get(&anchor).map_or((0, 0), |(_, values, bytes)| (*values, *bytes));
+                self.count(values, at)?;
+                self.count_copy(bytes, at)?;
+                self.bytes += bytes;
+                let (node, ..) =
+                    self.anchors.get(&anchor).ok_or_else(|| self.fault(at, "names an unknown anchor"))?;
+                return Ok(Node { at, ..node.clone() });
             }
             _ => return Err(self.fault(at, "ends too early")),
         };
         let node = Node { at, value, is_bare };
         if anchor > 0 {
-            self.anchors.insert(anchor, (node.clone(), self.values.saturating_sub(before)));
+            let bytes = self.bytes - bytes_before;
+            self.count_copy(bytes, at)?;
+            self.anchors.insert(anchor, (node.clone(), self.values.saturating_sub(before), bytes));
         }
         Ok(node)
     }
@@ -174,6 +212,7 @@ impl<'t> Builder<'t> {
                 Event::Scalar(text, ..) => text.into_owned(),
                 _ => return Err(self.fault(at, "is no name of a field")),
             };
+            self.bytes += text.len();
             let (event, span) = self.next()?;
             let node = self.node(event, span, depth + 1)?;
             // `<<: *anchor` includes the fields of another mapping.

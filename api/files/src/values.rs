@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use only1mcp_proto::model as m;
+use only1mcp_text::whole_number;
 use rust_decimal::Decimal;
 
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -47,9 +48,9 @@ pub fn duration(text: &str) -> Result<u64, String> {
 
 /// Parses a duration; a plain number is seconds. Units: milliseconds.
 pub fn duration_or_seconds(text: &str) -> Result<u64, String> {
-    match text.parse::<u64>() {
-        Ok(seconds) => seconds.checked_mul(1_000).ok_or_else(|| format!("{text:?} is too long")),
-        Err(_) => duration(text),
+    match whole_number(text) {
+        Some(seconds) => seconds.checked_mul(1_000).ok_or_else(|| format!("{text:?} is too long")),
+        None => duration(text),
     }
 }
 
@@ -68,7 +69,7 @@ pub fn time_in_zone(text: &str, zone: &TimeZone) -> Result<u64, String> {
 
 /// Parses a time, in UTC unless it names another offset; a plain number is milliseconds since the Unix epoch.
 pub fn time_ms(text: &str) -> Result<u64, String> {
-    text.parse().or_else(|_| time_in_zone(text, &TimeZone::UTC))
+    whole_number(text).map_or_else(|| time_in_zone(text, &TimeZone::UTC), Ok)
 }
 
 /// Prints a time in UTC, as [`time_ms`] reads it, or its plain number if it is beyond the calendar.
@@ -79,7 +80,12 @@ pub fn time_text(ms: u64) -> String {
 
 /// Parses an exact decimal amount in USD. Units: pico-USD. Errors: not a number, negative, or finer than a pico-USD.
 pub fn usd(text: &str) -> Result<i128, String> {
-    let amount = Decimal::from_str_exact(text).map_err(|error| format!("{text:?} is no amount: {error}"))?;
+    // Programs that write JSON spell small amounts as 3e-06.
+    let amount = match text.split_once(['e', 'E']) {
+        Some((mantissa, _)) => Decimal::from_str_exact(mantissa).and_then(|_| Decimal::from_scientific(text)),
+        None => Decimal::from_str_exact(text),
+    };
+    let amount = amount.map_err(|error| format!("{text:?} is no amount: {error}"))?;
     let amount = amount.normalize();
     if amount.is_sign_negative() {
         return Err(format!("{text:?} is negative"));

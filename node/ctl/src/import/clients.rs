@@ -36,8 +36,23 @@ struct Reader<'f> {
     seen: BTreeMap<String, String>,
 }
 
-pub(super) fn read(top: Fields, dialect: Dialect, found: &mut Found) -> Result<(), String> {
-    Reader { dialect, found, seen: BTreeMap::new() }.section(top)
+const GROUPS: [&str; 3] = ["mcpServers", "servers", "mcp.servers"];
+
+pub(super) fn read(mut top: Fields, dialect: Dialect, found: &mut Found) -> Result<(), String> {
+    let mut reader = Reader { dialect, found, seen: BTreeMap::new() };
+    // The `.mcp.json` of a plugin lists its servers at the top.
+    if GROUPS.iter().chain(&["settings", "projects"]).all(|group| top.peek(group).is_none_or(is_server)) {
+        for (name, place, value) in top.take_matching(is_server) {
+            reader.entry(&name, &place, value, false);
+        }
+    }
+    reader.section(top)
+}
+
+fn is_server(value: &Value) -> bool {
+    let has = |field: &str| value.get(field).is_some_and(Value::is_string);
+    // Claude Code's settings have a `statusLine` with a command, of the type `command`.
+    (has("url") || has("command")) && value.get("type").is_none_or(|kind| kind != "command")
 }
 
 impl Reader<'_> {
@@ -45,7 +60,7 @@ impl Reader<'_> {
         let off_place = section.at("disabledMcpServers");
         let mut off = section.texts("disabledMcpServers")?;
         let first = self.found.servers.len();
-        for group in ["mcpServers", "servers", "mcp.servers"] {
+        for group in GROUPS {
             for (name, place, value) in section.object(group)?.rest() {
                 let is_off = off.contains(&name);
                 off.retain(|other| *other != name);

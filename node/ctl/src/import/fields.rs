@@ -39,6 +39,13 @@ impl Fields {
         map.into_iter().map(|(name, value)| (name.clone(), self.at(&name), value)).collect()
     }
 
+    /// Like [`Fields::rest`], for the members whose values pass the test.
+    pub(super) fn take_matching(&mut self, test: impl Fn(&Value) -> bool) -> Vec<(String, String, Value)> {
+        let (taken, left): (Vec<_>, Vec<_>) = self.rest().into_iter().partition(|(.., value)| test(value));
+        self.map.extend(left.into_iter().map(|(name, _, value)| (name, value)));
+        taken
+    }
+
     /// A missing object is an empty one.
     pub(super) fn object(&mut self, name: &str) -> Result<Self, String> {
         Self::of(self.at(name), self.take(name).unwrap_or_default())
@@ -91,7 +98,7 @@ impl Fields {
     /// Takes a whole number from 1 to `max`. Anything else stays, to be named with the rest.
     pub(super) fn number(&mut self, name: &str, max: u64) -> Option<u64> {
         let text = self.peek(name)?.to_string();
-        let number = text.trim_matches('"').trim_end_matches(".0").parse().ok();
+        let number = only1mcp_text::whole_number(text.trim_matches('"'));
         let number = number.filter(|number| (1..=max).contains(number))?;
         self.take(name).map(|_| number)
     }

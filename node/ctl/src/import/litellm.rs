@@ -130,7 +130,7 @@ fn credentials(server: &mut Server, fields: &mut Fields, found: &mut Found) -> R
     let kind = fields.text("auth_type")?.unwrap_or_else(|| "none".to_owned());
     match kind.as_str() {
         "none" => return Ok(()),
-        "oauth2" => return oauth(server, fields),
+        "oauth2" => return oauth(server, fields, found),
         "api_key" | "bearer_token" | "basic" | "authorization" | "token" => {}
         _ => {
             found.hold(server, fields.at("auth_type"), "is a way to log in that is not taken over");
@@ -163,13 +163,24 @@ fn credentials(server: &mut Server, fields: &mut Fields, found: &mut Found) -> R
     Ok(())
 }
 
-fn oauth(server: &mut Server, fields: &mut Fields) -> Result<(), String> {
+fn oauth(server: &mut Server, fields: &mut Fields, found: &mut Found) -> Result<(), String> {
     let has = |name| fields.peek(name).is_some();
     let has_client = has("client_id") && (has("issuer") || has("token_url"));
     let is_login = match fields.peek("oauth2_flow").and_then(Value::as_str) {
         Some("client_credentials") => false,
         Some("authorization_code") => true,
-        _ => return Err("its oauth2_flow is neither client_credentials nor authorization_code".to_owned()),
+        // Older files have none, and LiteLLM inferred it like this.
+        None => {
+            let is_machine =
+                has("client_id") && has("client_secret") && has("token_url") && !has("authorization_url");
+            let flow = if is_machine { "client_credentials" } else { "authorization_code" };
+            let why = format!("has no oauth2_flow, and {flow} is assumed: add oauth2_flow to confirm it");
+            found.hold(server, fields.at("auth_type"), &why);
+            !is_machine
+        }
+        Some(_) => {
+            return Err("its oauth2_flow is neither client_credentials nor authorization_code".to_owned());
+        }
     };
     let has_addresses = !is_login || has("authorization_url") == has("token_url");
     fields.take("oauth2_flow");

@@ -14,13 +14,16 @@ pub(super) fn json(text: &str) -> Result<Value, String> {
 }
 
 pub(super) fn yaml(text: &str) -> Result<Value, String> {
-    if text.trim_start().starts_with('{')
-        && let Ok(document) = json(text)
-    {
-        return Ok(document);
-    }
-    let fault =
-        |error: serde_norway::Error| only1mcp_text::yaml_fault(text, format!("its YAML is wrong: {error}"));
+    let json_error = match text.trim_start().starts_with('{').then(|| json(text)) {
+        Some(Ok(document)) => return Ok(document),
+        failed => failed.and_then(Result::err).filter(|_| only1mcp_text::looks_like_json(text)),
+    };
+    let fault = |error: serde_norway::Error| {
+        json_error
+            .clone()
+            .unwrap_or_else(|| only1mcp_text::yaml_fault(text, format!("its YAML is wrong: {error}")))
+    };
+    only1mcp_text::check_yaml_aliases(text)?;
     let mut document: serde_norway::Value = serde_norway::from_str(text).map_err(fault)?;
     document.apply_merge().map_err(fault)?;
     serde_json::to_value(document).map_err(|_| "it has a key that is no text".to_owned())
