@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use only1mcp_text::{TextError, yaml_fault};
+use only1mcp_text::{TextError, from_yaml_or_json};
 use serde::{Deserialize, Serialize};
 
 use crate::keys::KeysConfig;
@@ -138,6 +138,9 @@ pub struct HttpConfig {
     pub sessions_max: usize,
     #[serde(default = "default_sessions_per_principal_max")]
     pub sessions_per_principal_max: usize,
+    /// How long an HTTP/1.1 connection may wait for its next request; 10 seconds unless set.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub idle_timeout_ms: Option<std::num::NonZeroU32>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -313,10 +316,8 @@ impl NodeConfig {
     /// Reads a file without checking its values, which [`Self::problems`] does.
     pub fn read(path: &Path) -> Result<Self, ConfigError> {
         let text = only1mcp_text::read(path)?;
-        let mut config: Self = serde_norway::from_str(&text).map_err(|error| ConfigError::Parse {
-            path: path.to_owned(),
-            problem: yaml_fault(&text, error),
-        })?;
+        let mut config: Self = from_yaml_or_json(&text)
+            .map_err(|problem| ConfigError::Parse { path: path.to_owned(), problem })?;
         config.use_own_certificates();
         if let Some(cluster) = &mut config.cluster {
             path.clone_into(&mut cluster.file);

@@ -26,7 +26,7 @@ pub enum Need {
 use Need::{Authenticated, InSystem, InTenant, OfCommand};
 
 /// `Service/Method` and what it needs.
-static AUTHORITY: [(&str, Need); 123] = [
+static AUTHORITY: [(&str, Need); 125] = [
     ("Cluster/Status", InSystem(GlobalRead)),
     ("Cluster/CreateJoinToken", InSystem(GlobalAdmin)),
     ("Cluster/RemoveNode", InSystem(GlobalAdmin)),
@@ -55,6 +55,8 @@ static AUTHORITY: [(&str, Need); 123] = [
     ("Principals/ResetCredential", InTenant(UserModify)),
     ("Principals/RunAs", InTenant(UserImpersonate)),
     ("Principals/WhoAmI", Authenticated),
+    // Only a caller with GlobalRead or AuditView gets any (`people/names.rs`).
+    ("Principals/GetNames", Authenticated),
     ("Roles/PutRole", InTenant(RoleAssign)),
     ("Roles/GetRole", InTenant(GlobalRead)),
     ("Roles/ListRoles", InTenant(GlobalRead)),
@@ -129,6 +131,8 @@ static AUTHORITY: [(&str, Need); 123] = [
     ("Audit/GetAuditHead", InTenant(AuditView)),
     ("Audit/GetCheckpoint", InTenant(AuditView)),
     ("Audit/ProveAudit", InTenant(AuditView)),
+    // It lets the caller test guesses of what was in a call.
+    ("Audit/CheckDigest", InTenant(AuditExport)),
     ("Audit/GetSigners", InTenant(AuditView)),
     ("Audit/WatchAudit", InTenant(AuditView)),
     ("Audit/GetRetention", InTenant(AuditView)),

@@ -37,6 +37,8 @@ pub struct Call {
     pub user_agent: String,
     pub request_id: String,
     pub deadline: Instant,
+    /// The digest of a write as it was sent, if addresses in it have been replaced by ids since.
+    pub(crate) request_digest: Option<only1mcp_domain::ids::Digest>,
 }
 
 impl Call {
@@ -50,7 +52,15 @@ impl Call {
         let request_id =
             text(metadata, "x-request-id").filter(|id| !id.is_empty()).unwrap_or(generated_request_id);
         let user_agent = text(metadata, "user-agent").unwrap_or_default();
-        Self { method, identity, ip, user_agent, request_id, deadline: deadline(metadata) }
+        Self {
+            method,
+            identity,
+            ip,
+            user_agent,
+            request_id,
+            deadline: deadline(metadata),
+            request_digest: None,
+        }
     }
 
     /// Parses the tenant that a request names. An empty name is the caller's own tenant.

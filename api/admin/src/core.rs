@@ -19,6 +19,7 @@ use crate::credential::Credentials;
 use crate::error::AdminError;
 use crate::long_read::LongReads;
 use crate::page::Pins;
+use crate::people::MailIndex;
 use crate::ports::{AdminRefusal, Consistency, Ports, SourceAddress, View};
 
 /// The highest staleness that a LOCAL read may allow.
@@ -32,13 +33,17 @@ pub struct Core {
     pub(crate) pins: Pins,
     pub(crate) long_reads: LongReads,
     pub(crate) watches: std::sync::Arc<Semaphore>,
+    pub(crate) mail_index: MailIndex,
     credentials: Credentials,
 }
 
 impl Core {
     pub fn new(ports: Ports) -> Self {
+        let mut salt = [0; 32];
+        ports.host.random(&mut salt);
         Self {
             ports,
+            mail_index: MailIndex::new(salt),
             pins: Pins::new(),
             long_reads: LongReads::new(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
@@ -46,15 +51,28 @@ impl Core {
         }
     }
 
-    /// Authenticates a request and returns it with its message.
-    pub(crate) async fn open<T>(
+    /// Authenticates a request and returns it with its message, in which persons are named by their ids.
+    pub(crate) async fn open<T: Send + 'static>(
         &self,
         method: &'static str,
         request: Request<T>,
     ) -> Result<(Call, T), AdminError> {
-        let (metadata, extensions, message) = request.into_parts();
-        let call = self.authenticate(method, &Request::from_parts(metadata, extensions, ())).await?;
+        let (metadata, extensions, mut message) = request.into_parts();
+        let call = self.open_any(method, Request::from_parts(metadata, extensions, ()), &mut message).await?;
         Ok((call, message))
+    }
+
+    fn open_any<'a>(
+        &'a self,
+        method: &'static str,
+        head: Request<()>,
+        message: &'a mut (dyn std::any::Any + Send),
+    ) -> futures_util::future::BoxFuture<'a, Result<Call, AdminError>> {
+        Box::pin(async move {
+            let mut call = self.authenticate(method, &head).await?;
+            self.resolve_people(&mut call, message).await?;
+            Ok(call)
+        })
     }
 
     /// Authenticates a request by its head. This is not generic, so that it is compiled once and not per method.
@@ -65,7 +83,7 @@ impl Core {
     ) -> Result<Call, AdminError> {
         let given = request.extensions().get::<SourceAddress>().map(|source| source.0);
         let ip = given.or_else(|| request.remote_addr().map(|address| address.ip()));
-        match self.credentials.check(&self.ports, request).await {
+        match self.credentials.check(&self.ports, &self.mail_index, request).await {
             Ok(identity) => {
                 if let Some(key) = &identity.key {
                     self.ports.host.key_used(key);

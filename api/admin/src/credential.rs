@@ -14,6 +14,7 @@ use tonic::metadata::MetadataMap;
 
 use crate::call::Identity;
 use crate::error::AdminError;
+use crate::people::MailIndex;
 use crate::ports::{ClientIdentity, ClusterPort, Consistency, Ports, View};
 
 /// Concurrent lookups of unknown keys in the newest state. The bound keeps requests with invented keys from causing a
@@ -34,12 +35,32 @@ impl Credentials {
 
     /// Returns the caller of `request`.
     /// Errors: `NoCredentials`, or `Unauthenticated` with the reason.
-    pub(crate) async fn check(&self, ports: &Ports, request: &Request<()>) -> Result<Identity, AdminError> {
+    pub(crate) async fn check(
+        &self,
+        ports: &Ports,
+        index: &MailIndex,
+        request: &Request<()>,
+    ) -> Result<Identity, AdminError> {
         let presented = bearer(request.metadata())?;
         let certificate = request.extensions().get::<ClientIdentity>();
+        let holder = |certificate: &ClientIdentity| {
+            index.authenticated(
+                &*ports.personal,
+                &ports.cluster.view().state,
+                &certificate.tenant,
+                &certificate.principal,
+            )
+        };
         let Some(presented) = presented else {
-            let identity = certificate.ok_or(AdminError::NoCredentials)?;
-            return check_principal(&ports.cluster.view(), identity);
+            let certificate = certificate.ok_or(AdminError::NoCredentials)?;
+            let principal = holder(certificate)
+                .ok_or(AdminError::Unauthenticated { reason: Reason::PrincipalUnknown })?;
+            return Ok(Identity {
+                tenant: certificate.tenant.clone(),
+                principal,
+                key: None,
+                mfa: certificate.second_factor,
+            });
         };
         let identity = match Token::parse(presented) {
             Some(token) => self.authenticate_login(ports, &token).await?,
@@ -49,7 +70,7 @@ impl Credentials {
         let mfa = certificate.is_some_and(|certificate| {
             certificate.second_factor
                 && certificate.tenant == identity.tenant
-                && certificate.principal == identity.principal
+                && holder(certificate).as_ref() == Some(&identity.principal)
         });
         Ok(Identity { mfa, ..identity })
     }
@@ -117,12 +138,4 @@ pub(crate) fn check_key(view: &View, presented: &str) -> Result<Identity, Reason
         return Err(Reason::PrincipalUnknown);
     }
     Ok(Identity { tenant, principal, key: Some(id), mfa: false })
-}
-
-fn check_principal(view: &View, identity: &ClientIdentity) -> Result<Identity, AdminError> {
-    let key = (identity.tenant.clone(), identity.principal.clone());
-    if !view.state.principals.contains_key(&key) {
-        return Err(AdminError::Unauthenticated { reason: Reason::PrincipalUnknown });
-    }
-    Ok(Identity { tenant: key.0, principal: key.1, key: None, mfa: identity.second_factor })
 }

@@ -1,5 +1,6 @@
 //! The Decisions service: answers what the evaluator would decide, now or at a past moment, without making a call.
 
+mod listed_tools;
 mod question;
 mod surveys;
 mod verdicts;

@@ -29,6 +29,7 @@ mod long_read;
 mod not_enforced;
 mod outside;
 mod page;
+mod people;
 mod permission_names;
 mod policy;
 pub mod ports;

@@ -31,9 +31,10 @@ pub(crate) fn check(permissions: &[String]) -> Result<(), AdminError> {
 
 /// Returns `; the nearest is …`, or an empty text if no name is near.
 pub(crate) fn nearest(text: &str) -> String {
-    let typed: Vec<char> = normalized(text).take(CHARS_MAX).collect();
-    let near =
-        names().into_iter().map(|name| (edit_distance(&typed, &normalized(name).collect::<Vec<_>>()), name));
+    let typed: String = normalized(text).take(CHARS_MAX).collect();
+    let near = names()
+        .into_iter()
+        .map(|name| (strsim::levenshtein(&typed, &normalized(name).collect::<String>()), name));
     match near.min() {
         Some((distance, name)) if distance * 2 <= typed.len() => format!("; the nearest is {name}"),
         _ => String::new(),
@@ -44,20 +45,6 @@ pub(crate) fn nearest(text: &str) -> String {
 fn normalized(text: &str) -> impl Iterator<Item = char> {
     let name = text.split_once('(').map_or(text, |(name, _)| name);
     name.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase())
-}
-
-/// Returns the edit distance (Levenshtein) between two texts.
-fn edit_distance(from: &[char], to: &[char]) -> usize {
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (position, left) in from.iter().enumerate() {
-        let mut next = vec![position + 1];
-        for ((right, above), diagonal) in to.iter().zip(row.iter().skip(1)).zip(&row) {
-            let before = next.last().copied().unwrap_or_default();
-            next.push((diagonal + usize::from(left != right)).min(above + 1).min(before + 1));
-        }
-        row = next;
-    }
-    row.last().copied().unwrap_or_default()
 }
 
 #[cfg(test)]

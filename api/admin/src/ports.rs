@@ -338,7 +338,7 @@ pub trait HostPort: Send + Sync + 'static {
     fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, Trial>;
 
     /// Asks an identity provider whether people could log in there. Returns what is wrong.
-    fn try_provider(&self, provider: Provider) -> BoxFuture<'_, Vec<String>>;
+    fn try_provider(&self, provider: Provider) -> BoxFuture<'_, only1mcp_identity::Diagnosis>;
 
     /// Errors: why the mail was not taken, as text for the caller.
     fn send_mail(&self, sender: Sender, letter: Letter) -> BoxFuture<'_, Result<(), String>>;

@@ -106,7 +106,7 @@ pub(crate) fn check_constraints(
         check_level("allowed_servers", only1mcp_domain::limits::FEATURE_LEVEL_CATALOGUE, view)?;
     }
     if let Some(calls) = &constraints.calls {
-        check_level("calls", only1mcp_domain::limits::FEATURE_LEVEL_POLICY, view)?;
+        check_level("calls", calls.since_level(), view)?;
         calls.check_patterns().map_err(|why| AdminError::invalid("pattern", why))?;
     }
     let Some(window) = &constraints.time_window else { return Ok(()) };

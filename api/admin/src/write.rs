@@ -249,7 +249,9 @@ impl Core {
             if_revision: options.if_revision,
             now: view.now,
             wait: options.wait,
-            request_digest: request_digest(call, message, options.if_revision),
+            request_digest: call
+                .request_digest
+                .unwrap_or_else(|| request_digest(call, message, options.if_revision)),
         })
     }
 
@@ -292,7 +294,7 @@ impl Core {
 
 /// Returns a digest of the caller, the method and the request's fields. Generated values and the option to wait are not
 /// part of it.
-fn request_digest(call: &Call, message: &dyn Write, if_revision: Option<u64>) -> Digest {
+pub(crate) fn request_digest(call: &Call, message: &dyn Write, if_revision: Option<u64>) -> Digest {
     let options = if_revision.map(|r| pb::WriteOptions { if_revision: Some(r), ..Default::default() });
     let mut hasher = Sha3_256::new();
     for part in [call.method, call.identity.tenant.as_str(), call.identity.principal.as_str()] {

@@ -61,13 +61,17 @@ pub(super) struct ForceCloseArgs {
 pub(super) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()> {
     let limit = args.limit.as_deref().map(limit_text).unwrap_or_default();
     let request = pb::ListAccountsRequest {
-        tenant: args.tenant,
+        tenant: args.tenant.clone(),
         limit,
-        subject: args.of,
+        subject: args.of.clone(),
         include_closed: args.closed,
         ..Default::default()
     };
     let accounts = all(session, request).await?;
+    // It can also be a project or a cost center.
+    if args.of.contains('@') {
+        session.require_match(&accounts, &args.tenant, &args.of).await?;
+    }
     let drawn = session.printer.is_table() && std::io::stdout().is_terminal();
     let records = accounts.iter().map(|account| to_json(account, drawn)).collect();
     let columns = [
@@ -82,7 +86,7 @@ pub(super) async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()
         ("LENT", "lent_text"),
         ("NEXT RESET", "next_reset"),
     ];
-    session.printer.list(&columns, records)
+    session.list_with_names(&args.tenant, &columns, records).await
 }
 
 /// Returns the name of a limit; a budget may be given by its id alone.

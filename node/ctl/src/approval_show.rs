@@ -102,7 +102,9 @@ pub(super) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()
         ("REASON", "reason"),
     ];
     let shown = Shown::of(session);
-    session.printer.list(&columns, approvals.iter().map(|approval| shown.record(approval)).collect())
+    session.require_match(&approvals, &request.tenant, &request.principal).await?;
+    let records = approvals.iter().map(|approval| shown.record(approval)).collect();
+    session.list_with_names(&request.tenant, &columns, records).await
 }
 
 /// Reads an approval, and tries again while the cluster has no leader.

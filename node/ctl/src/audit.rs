@@ -16,7 +16,7 @@ use serde_json::{Map, Value, json};
 
 use super::parse::{past_time, time_text};
 use super::session::Session;
-use super::{audit_prove, audit_retention, audit_story};
+use super::{audit_check, audit_prove, audit_retention, audit_story};
 use only1mcp_proofs::exported::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
 use only1mcp_proofs::hex;
 
@@ -31,6 +31,8 @@ pub(super) enum Command {
     Query(Box<QueryArgs>),
     /// Tells everything around one call, one approval, any one event, or one person in an hour.
     Story(audit_story::StoryArgs),
+    /// Checks whether arguments or a result are those of a call.
+    Check(audit_check::CheckArgs),
     /// Has the asked node recompute the hashes of the chain.
     Verify {
         /// First event; 0: from the beginning.
@@ -118,7 +120,7 @@ impl Trail {
 // command's own description.
 #[derive(Args, Debug)]
 pub(super) struct About {
-    /// The principal that acted. With --outcome or --kind, the results of its calls match, too.
+    /// The principal that acted, by id or mail address. With --outcome or --kind, the results of its calls match, too.
     #[arg(long, default_value = "")]
     principal: String,
     /// Kind of event, as AccessDenied or ConfigurationChange.
@@ -193,14 +195,22 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     match command {
         Command::Query(args) => query(session, *args).await,
         Command::Story(args) => Box::pin(audit_story::run(session, args)).await,
+        Command::Check(args) => audit_check::run(session, args).await,
         Command::Verify { from_index, to_index } => verify(session, from_index, to_index).await,
         Command::Export { file, trail, from_index, to_index } => {
             let request = pb::ExportAuditRequest { tenant: trail.name(), from_index, to_index };
             export(session, request, &file).await
         }
         Command::Watch { trail, from_index, about } => {
-            let filter = Some(about.filter()?);
-            watch(session, pb::WatchAuditRequest { tenant: trail.name(), from_index, filter }).await
+            let mut filter = pb::AuditFilter { tenant: trail.name(), ..about.filter()? };
+            strip_tenant(&mut filter);
+            if !filter.principal.is_empty()
+                && session.is_unknown(&filter.tenant, &filter.principal).await == Some(true)
+            {
+                eprintln!("warning: there is no principal {:?} yet", filter.principal);
+            }
+            let tenant = std::mem::take(&mut filter.tenant);
+            watch(session, pb::WatchAuditRequest { tenant, from_index, filter: Some(filter) }).await
         }
         Command::Retention(command) => audit_retention::run(session, command).await,
         Command::Keys { file } => audit_prove::keys(session, file).await,
@@ -215,6 +225,16 @@ pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             session
                 .printer
                 .done(&format!("{}:{hash}", answer.index), &json!({"index": answer.index, "hash": hash}))
+        }
+    }
+}
+
+/// Tables show an actor as `TENANT/ID`, and filters take the id alone.
+fn strip_tenant(filter: &mut pb::AuditFilter) {
+    let prefixes = [format!("{}/", filter.tenant), "system/".to_owned()];
+    for name in filter.fields.get_mut("actor").into_iter().chain([&mut filter.principal]) {
+        if let Some(id) = prefixes.iter().find_map(|prefix| name.strip_prefix(prefix)) {
+            *name = id.to_owned();
         }
     }
 }
@@ -259,7 +279,7 @@ pub(super) async fn find(
 }
 
 async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
-    let filter = pb::AuditFilter {
+    let mut filter = pb::AuditFilter {
         tenant: args.trail.name(),
         from_ms: args.from,
         to_ms: args.to,
@@ -267,8 +287,12 @@ async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
         to_index: args.to_index,
         ..args.about.filter()?
     };
+    strip_tenant(&mut filter);
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
-    let records = find(session, filter, args.oldest_first, limit).await?;
+    let records = find(session, filter.clone(), args.oldest_first, limit).await?;
+    if records.is_empty() {
+        require_actor(session, &filter).await?;
+    }
     let columns = [
         ("INDEX", "index"),
         ("TIME", "time"),
@@ -284,7 +308,27 @@ async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
     let has_one = records.iter().any(|record| record.get("impersonator").is_some_and(Value::is_string));
     let columns: Vec<_> =
         columns.into_iter().filter(|(_, field)| has_one || *field != "impersonator").collect();
-    session.printer.list(&columns, records)
+    session.list_with_names(&filter.tenant, &columns, records).await
+}
+
+/// Fails if the filter names a person who does not exist, and of whom the trail has no event.
+pub(super) async fn require_actor(session: &Session, filter: &pb::AuditFilter) -> anyhow::Result<()> {
+    let exact = |field: &str| filter.fields.get(field).filter(|pattern| !pattern.contains(['*', '|', '!']));
+    for (field, name) in
+        [("actor", Some(&filter.principal)), ("actor", exact("actor")), ("email", exact("email"))]
+    {
+        let Some(name) = name.filter(|name| !name.is_empty()) else { continue };
+        if filter.tenant != "*" && session.is_unknown(&filter.tenant, name).await != Some(true) {
+            continue;
+        }
+        // It may have been deleted, or be a node or an operator.
+        let fields = [(field.to_owned(), name.clone())].into();
+        let any = pb::AuditFilter { tenant: filter.tenant.clone(), fields, ..Default::default() };
+        if find(session, any, false, 1).await?.is_empty() {
+            return Err(super::names::unknown(name));
+        }
+    }
+    Ok(())
 }
 
 async fn verify(session: &Session, from_index: u64, to_index: u64) -> anyhow::Result<()> {

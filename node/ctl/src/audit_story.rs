@@ -70,9 +70,13 @@ pub(super) async fn run(session: &Session, args: StoryArgs) -> anyhow::Result<()
         events: BTreeMap::new(),
     };
     if let Some(principal) = &args.principal {
+        let principal = session.id_of(&story.within.tenant, principal).await?;
         story
-            .of_person(principal, args.from.unwrap_or_else(|| HostClock.now_ms().saturating_sub(HOUR_MS)))
+            .of_person(&principal, args.from.unwrap_or_else(|| HostClock.now_ms().saturating_sub(HOUR_MS)))
             .await?;
+        if story.events.is_empty() {
+            super::audit::require_actor(session, &AuditFilter { principal, ..story.within.clone() }).await?;
+        }
     } else if let Some(id) = &args.approval {
         story.of_approval(id).await?;
     } else {
@@ -102,7 +106,7 @@ pub(super) async fn run(session: &Session, args: StoryArgs) -> anyhow::Result<()
         ("OUTCOME", "outcome"),
         ("REASON", "reason"),
     ];
-    session.printer.list(&columns, story.events.into_values().collect())
+    session.list_with_names(&story.within.tenant, &columns, story.events.into_values().collect()).await
 }
 
 impl Story<'_> {

@@ -201,7 +201,7 @@ fn as_json(report: &Report) -> Value {
     json!({
         "valid": true, "events": events, "places": places, "start": start, "end": end, "tenant": tenant,
         "cluster_id": cluster_id, "epoch": epoch, "heads_found": heads, "checkpoints": report.checkpoints,
-        "signed_events": report.signed_events, "unsigned_events": report.unsigned_events, "epochs": epochs, "expired": report.expired, "exported_by": report.exported_by,
+        "signed_events": report.signed_events, "unsigned_events": report.unsigned_events, "missing_signatures": report.missing_signatures, "epochs": epochs, "expired": report.expired, "exported_by": report.exported_by,
     })
 }
 
@@ -237,12 +237,19 @@ fn in_words(report: &Report, keyed: bool) -> String {
         ));
     }
     if let Some(node) = report.exported_by {
-        let (signed, unsigned) = (report.signed_events, report.unsigned_events);
+        let (signed, missing) = (report.signed_events, report.missing_signatures);
         text.push_str(&format!(
-            "\nexported and signed by node {node}; {signed} events have their proposer's signature, {unsigned} \
-             critical or administrative ones have none: they are of before the cluster signed them, or somebody took \
-             theirs away, which a checkpoint shows"
+            "\nexported and signed by node {node}; {signed} events have their proposer's signature"
         ));
+        if let early @ 1.. = report.unsigned_events - missing {
+            text.push_str(&format!(", {early} are from before the cluster had a key to sign them"));
+        }
+        if missing > 0 {
+            text.push_str(&format!(
+                "\n{missing} critical or administrative events lack a signature: their node had no key yet, or it was \
+                 removed, which a checkpoint shows"
+            ));
+        }
     }
     match report.checkpoints.as_slice() {
         [] if keyed => text.push_str("\nno checkpoint is in it, and none was given"),

@@ -195,7 +195,7 @@ pub(super) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
     }
     let total = row("total".to_owned(), report.total.as_ref().context("the server's answer is incomplete")?)?;
     if session.printer.is_table() {
-        table(session, &args, &report, rows, total)
+        table(session, &args, &report, rows, total).await
     } else if session.printer.is_csv() {
         csv(session, &args.by, rows)
     } else {
@@ -233,7 +233,7 @@ fn row(name: String, group: &pb::CostGroup) -> anyhow::Result<Row> {
     Ok(Row { name, cost, value })
 }
 
-fn table(
+async fn table(
     session: &Session,
     args: &ReportArgs,
     report: &pb::ReportCostsResponse,
@@ -264,7 +264,7 @@ fn table(
         ("RECORDS", "records"),
         ("UNITS", "units_text"),
     ];
-    session.printer.list(&columns, records)?;
+    session.list_with_names(&args.tenant, &columns, records).await?;
     let until = if report.provisional { "; provisional: sums may change" } else { "" };
     line(&format!(
         "from {} to {} ({}){until}",

@@ -42,7 +42,8 @@ fn hint(code: &str) -> Option<&'static str> {
     Some(match code {
         "NO_CREDENTIALS" => "set ONLY1MCP_KEY, or use --key-file, or --cert with --cert-key",
         "OUTCOME_UNKNOWN" => {
-            "the change may have been made: repeat the command with --command-id and the id above"
+            "the change may have been made: repeat the command with --command-id and the id above, which makes it at most \
+             once, or look for it with `ctl audit query`"
         }
         "UNAVAILABLE" => "nothing was changed; `ctl cluster status` shows which nodes are reachable",
         "STALE" => "ask another node, allow more with --staleness-max, or use --consistency linearizable",
@@ -51,6 +52,9 @@ fn hint(code: &str) -> Option<&'static str> {
         "NOT_APPROVER" => "`ctl approval show ID` names the approvers",
         "NOT_OFFERED" => "`ctl approval offers` lists what you may ask for",
         "COMMAND_ID_CONFLICT" => "use a new --command-id for another request",
+        "LAST_ADMINISTRATOR" => {
+            "make another administrator with a key first; `ctl key rotate` replaces a key at once"
+        }
         "SECRET_NOT_RECOVERABLE" => "`ctl key rotate` makes a new secret",
         "RECORD_OUTSIDE" => {
             "the message names the event: `--to-index` with it, or without, which is up to the newest"

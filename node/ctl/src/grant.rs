@@ -132,7 +132,8 @@ async fn list(session: &Session, tenant: String, principal: String, role: String
         ("WAIVES MFA", "waive_mfa"),
         ("EXPIRES", "expires_at"),
     ];
-    session.printer.list(&columns, records)
+    session.require_match(&records, &tenant, &principal).await?;
+    session.list_with_names(&tenant, &columns, records).await
 }
 
 fn to_json(record: &pb::GrantRecord) -> Value {

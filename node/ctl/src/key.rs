@@ -50,7 +50,8 @@ pub(super) enum Command {
     },
     /// Replaces a key. The new one is shown only once.
     Rotate {
-        /// The id of the old key.
+        /// The id of the old key, or the whole key.
+        #[arg(value_parser = key_id)]
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -67,6 +68,8 @@ pub(super) enum Command {
     },
     /// Ends a key at once.
     Revoke {
+        /// The id of the key, or the whole key.
+        #[arg(value_parser = key_id)]
         id: String,
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -74,6 +77,12 @@ pub(super) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
+}
+
+/// Takes the id out of a whole key, so that its secret is neither sent nor printed. It never fails, because clap would
+/// repeat the value.
+fn key_id(text: &str) -> Result<String, std::convert::Infallible> {
+    Ok(only1mcp_domain::secret::without_secret(text).to_owned())
 }
 
 /// Makes a key that tokens prove instead of a secret.
@@ -176,7 +185,9 @@ pub(super) async fn end_logins(
     principal: String,
     write: WriteArgs,
 ) -> anyhow::Result<()> {
-    let keys = all(session, &tenant, &principal).await?.into_iter();
+    let keys = all(session, &tenant, &principal).await?;
+    session.require_match(&keys, &tenant, &principal).await?;
+    let keys = keys.into_iter();
     let logins = keys
         .filter(|record| ["active", "waiting"].contains(&&*record.status))
         .filter_map(|record| record.key);
@@ -192,7 +203,7 @@ pub(super) async fn end_logins(
 }
 
 async fn list(session: &Session, tenant: String, principal: String) -> anyhow::Result<()> {
-    let records = all(session, &tenant, &principal).await?.iter().map(to_json).collect();
+    let records: Vec<Value> = all(session, &tenant, &principal).await?.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("PRINCIPAL", "principal"),
@@ -205,7 +216,8 @@ async fn list(session: &Session, tenant: String, principal: String) -> anyhow::R
         ("PROVEN BY TOKENS OF", "token_issuer"),
         ("LOGIN BY", "provider"),
     ];
-    session.printer.list(&columns, records)
+    session.require_match(&records, &tenant, &principal).await?;
+    session.list_with_names(&tenant, &columns, records).await
 }
 
 async fn all(session: &Session, tenant: &str, principal: &str) -> anyhow::Result<Vec<pb::KeyRecord>> {

@@ -124,7 +124,10 @@ impl Service<Request<Body>> for Nodes {
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let nodes = self.clone();
-        Box::pin(async move { nodes.send(request).await })
+        Box::pin(async move {
+            let path = request.uri().path().to_owned();
+            super::long_operation::with_progress(&path, Box::pin(nodes.send(request))).await
+        })
     }
 }
 

@@ -65,7 +65,9 @@ impl Printer {
         let mut rows = Vec::new();
         flatten("", record, &mut rows);
         if self.is_csv() {
-            let rows = rows.iter().map(|(name, value)| format!("{},{}", csv_text(name), csv_text(value)));
+            let rows = rows.iter().map(|(name, value)| {
+                format!("{},{}", only1mcp_text::csv_field(name), only1mcp_text::csv_field(value))
+            });
             return line(&rows.collect::<Vec<_>>().join("\n"));
         }
         for (name, value) in rows {
@@ -118,26 +120,17 @@ pub(super) fn line(text: &str) -> anyhow::Result<()> {
 
 /// Returns the header line of a CSV table. Source: RFC 4180, except that lines end as in all other output.
 pub(super) fn csv_header(columns: &[Column<'_>]) -> String {
-    columns.iter().map(|(_, field)| csv_text(field)).collect::<Vec<_>>().join(",")
+    columns.iter().map(|(_, field)| only1mcp_text::csv_field(field)).collect::<Vec<_>>().join(",")
 }
 
 pub(super) fn csv_row(columns: &[Column<'_>], record: &Value) -> String {
     let cell = |(_, field): &Column<'_>| match record.get(*field) {
         None | Some(Value::Null) => String::new(),
-        Some(Value::String(text)) => csv_text(text),
+        Some(Value::String(text)) => only1mcp_text::csv_field(text),
         Some(Value::Array(items)) if items.is_empty() => String::new(),
-        Some(other) => csv_text(&cell(other)),
+        Some(other) => only1mcp_text::csv_field(&cell(other)),
     };
     columns.iter().map(cell).collect::<Vec<_>>().join(",")
-}
-
-/// Quotes a value for CSV. An apostrophe goes before text that a spreadsheet would take for a formula, but not before a
-/// number.
-fn csv_text(text: &str) -> String {
-    let number = text.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'-' | b'.'));
-    let formula = !number && text.starts_with(['=', '+', '-', '@', '\t', '\r']);
-    let text = if formula { format!("'{text}") } else { text.to_owned() };
-    if text.contains([',', '"', '\n', '\r']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
 }
 
 fn cell(value: &Value) -> String {

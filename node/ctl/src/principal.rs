@@ -75,6 +75,7 @@ pub(super) enum Command {
 
 #[derive(Args, Debug)]
 pub(super) struct Who {
+    /// The id, or a person's mail address.
     pub(super) id: String,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
@@ -152,8 +153,15 @@ async fn create(
     fields.set(&mut principal);
     let request = pb::CreatePrincipalRequest { options: write.options(), principal: Some(principal) };
     let send = || async { session.principals().create_principal(request.clone()).await };
-    let result = session.send(send).await?.result;
-    session.report_write(&format!("principal {} is created", who.id), result, json!({"principal": who.id}))
+    let created = session.send(send).await?;
+    // Older nodes do not return the id.
+    let id = Some(created.principal).filter(|id| !id.is_empty()).unwrap_or_else(|| who.id.clone());
+    let sentence = if id == who.id {
+        format!("principal {id} is created")
+    } else {
+        format!("principal {id} is created for {}", who.id)
+    };
+    session.report_write(&sentence, created.result, json!({"principal": id}))
 }
 
 async fn get(session: &Session, who: &Who) -> anyhow::Result<pb::PrincipalRecord> {
@@ -180,11 +188,13 @@ async fn update(
 }
 
 async fn delete(session: &Session, who: Who, write: ConditionalArgs) -> anyhow::Result<()> {
-    let (tenant, principal) = (who.tenant, who.id.clone());
-    let request = pb::DeletePrincipalRequest { options: write.options(), tenant, principal };
+    // Afterwards the address names nobody, so the id is printed.
+    let id = session.id_of(&who.tenant, &who.id).await?;
+    let request =
+        pb::DeletePrincipalRequest { options: write.options(), tenant: who.tenant, principal: who.id };
     let send = || async { session.principals().delete_principal(request.clone()).await };
     let result = session.send(send).await?.result;
-    session.report_write(&format!("principal {} is deleted", who.id), result, json!({"principal": who.id}))
+    session.report_write(&format!("principal {id} is deleted"), result, json!({"principal": id}))
 }
 
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {

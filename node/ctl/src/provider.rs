@@ -22,12 +22,17 @@ pub(super) enum Command {
 pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     let Command::Test { id, tenant } = command;
     let request = pb::TryProviderRequest { tenant, provider: id.clone() };
-    let problems = session.records().try_provider(request).await?.into_inner().problems;
+    let pb::TryProviderResponse { problems, warnings } =
+        session.records().try_provider(request).await?.into_inner();
     let works = problems.is_empty();
     if !session.printer.is_table() {
-        session.printer.record(&json!({"provider": id, "works": works, "problems": problems}))?;
-    } else if works {
-        line(&format!("people can log in at {id}"))?;
+        session
+            .printer
+            .record(&json!({"provider": id, "works": works, "problems": problems, "warnings": warnings}))?;
+    } else {
+        let verdict = works.then(|| format!("people can log in at {id}"));
+        let warnings = warnings.iter().map(|warning| format!("warning: {warning}"));
+        verdict.into_iter().chain(warnings).try_for_each(|text| line(&text))?;
     }
     anyhow::ensure!(works, "people cannot log in at {id}:\n  - {}", problems.join("\n  - "));
     Ok(())

@@ -34,12 +34,15 @@ use tonic::service::interceptor::InterceptedService;
 use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Request, Status};
 
+use super::audit::WALK;
+use super::long_operation;
 use super::nodes::Nodes;
 use super::output::{Output, Printer};
 use super::parse;
 use super::variable::variable;
 
 const ENDPOINT: &str = "https://127.0.0.1:7402";
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
 const CONNECT: Duration = Duration::from_secs(5);
 /// An answer larger than this is refused; pages stay far below.
 const ANSWER_BYTES_MAX: usize = 32 << 20;
@@ -72,9 +75,9 @@ pub struct Connection {
     /// The client certificate's private key.
     #[arg(long, global = true, value_name = "FILE", env = variable("ONLY1MCP_CERT_KEY"))]
     pub cert_key: Option<PathBuf>,
-    /// How long one request may take, as 500ms, 10s or 2m.
-    #[arg(long, global = true, value_parser = parse::duration_or_seconds, default_value = "10s")]
-    pub timeout: u64,
+    /// How long one request may take, as 500ms, 10s or 2m. Default: 10s, and 110s for long operations such as apply.
+    #[arg(long, global = true, value_parser = parse::duration_or_seconds)]
+    pub timeout: Option<u64>,
     /// How fresh the state must be from which a read is answered.
     #[arg(long, global = true, value_enum, default_value_t)]
     pub consistency: Level,
@@ -98,7 +101,8 @@ pub enum Level {
 #[derive(Clone)]
 pub struct Credentials {
     bearer: Option<MetadataValue<Ascii>>,
-    timeout: Duration,
+    /// `None` unless the user gave one.
+    timeout: Option<Duration>,
 }
 
 impl Interceptor for Credentials {
@@ -108,7 +112,9 @@ impl Interceptor for Credentials {
         }
         // Some streams set a longer deadline of their own.
         if request.metadata().get("grpc-timeout").is_none() {
-            request.set_timeout(self.timeout);
+            let method = request.extensions().get::<tonic::GrpcMethod<'static>>();
+            let is_long = method.is_some_and(|method| long_operation::is_long(method.method()));
+            request.set_timeout(self.timeout.unwrap_or(if is_long { WALK } else { TIMEOUT_DEFAULT }));
         }
         Ok(request)
     }
@@ -121,6 +127,7 @@ pub struct Session {
     api: Api,
     pub(super) printer: Printer,
     pub(super) timeout: Duration,
+    pub(super) given_timeout_ms: Option<u64>,
     consistency: pb::Consistency,
 }
 
@@ -159,7 +166,8 @@ impl Session {
         Ok(Self {
             api: connection.api().await?,
             printer: Printer::new(output),
-            timeout: Duration::from_millis(connection.timeout),
+            timeout: connection.request_timeout(),
+            given_timeout_ms: connection.timeout,
             consistency: connection.read_consistency()?,
         })
     }
@@ -179,7 +187,7 @@ impl Connection {
             key_file: None,
             cert: None,
             cert_key: None,
-            timeout: 10_000,
+            timeout: None,
             consistency: Level::default(),
             staleness_max: None,
             revision_min: None,
@@ -189,8 +197,12 @@ impl Connection {
     /// Connects to the server. Errors: endpoint, files or network are at fault; the text says which.
     pub async fn api(&self) -> anyhow::Result<Api> {
         let credentials =
-            Credentials { bearer: self.bearer().await?, timeout: Duration::from_millis(self.timeout) };
+            Credentials { bearer: self.bearer().await?, timeout: self.timeout.map(Duration::from_millis) };
         Ok(InterceptedService::new(Nodes::connect(self).await?, credentials))
+    }
+
+    pub(super) fn request_timeout(&self) -> Duration {
+        self.timeout.map_or(TIMEOUT_DEFAULT, Duration::from_millis)
     }
 
     /// Returns the endpoints that were given, or else the default one.

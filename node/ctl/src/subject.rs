@@ -156,6 +156,7 @@ async fn subject(session: &Session, tenant: String, principal: String) -> anyhow
 }
 
 async fn export(session: &Session, tenant: String, id: String, file: &Path) -> anyhow::Result<()> {
+    let id = session.id_of(&tenant, &id).await?;
     let known = subject(session, tenant.clone(), id.clone()).await?;
     let request = pb::GetPrincipalRequest {
         consistency: session.consistency(),

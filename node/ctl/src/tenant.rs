@@ -268,7 +268,21 @@ async fn create(session: &Session, id: String, fields: Fields, write: WriteArgs)
     let request = pb::CreateTenantRequest { options: write.options(), tenant: Some(tenant) };
     let send = || async { session.tenants().create_tenant(request.clone()).await };
     let result = session.send(send).await?.result;
-    session.report_write(&format!("tenant {id} is created"), result, json!({"tenant": id}))
+    // The tenant exists, whether or not it can be read back.
+    let created = get(session, id.clone()).await.ok().and_then(|record| record.tenant);
+    let quotas = created.map(|tenant| super::quotas::to_json(tenant.quotas.as_ref()));
+    session.report_write(
+        &format!("tenant {id} is created"),
+        result,
+        json!({"tenant": id, "quotas": quotas}),
+    )?;
+    let limited = quotas.iter().filter_map(Value::as_object).flatten().filter(|(_, bound)| bound.is_number());
+    let limited: Vec<String> = limited.map(|(name, bound)| format!("{name}={bound}")).collect();
+    if session.printer.is_table() && !limited.is_empty() {
+        eprintln!("its quotas: {}", limited.join(", "));
+        eprintln!("`ctl tenant update {id} --quota NAME=NUMBER` changes one, and NAME=unlimited lifts it");
+    }
+    Ok(())
 }
 
 async fn get(session: &Session, tenant: String) -> anyhow::Result<pb::TenantRecord> {

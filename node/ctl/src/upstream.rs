@@ -86,7 +86,7 @@ pub(super) struct AddArgs {
     /// Its MCP address; with --openapi, the address that the paths of the API follow.
     #[arg(long, group = "transport")]
     url: Option<String>,
-    /// It is an HTTP API, and the operations of this OpenAPI 3 document become tools. For operators only.
+    /// It is an HTTP API, and the operations of this OpenAPI or Swagger 2 document become tools. For operators only.
     #[arg(long, value_name = "FILE|URL", requires = "url", conflicts_with = "stateful")]
     openapi: Option<String>,
     /// Program to start on the node that serves a session. For operators only.
@@ -111,6 +111,12 @@ pub(super) struct AddArgs {
     /// Header with its value from an environment variable of this command. May be repeated.
     #[arg(long, value_name = "NAME=VARIABLE", value_parser = pair)]
     header_env: Vec<(String, String)>,
+    /// A request header of the caller that is passed on with its calls, as X-Correlation-Id. May be repeated.
+    #[arg(long, value_name = "NAME")]
+    forward_header: Vec<String>,
+    /// Send the caller's identity with each call, as a signed JWT in this header.
+    #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "X-Only1MCP-Identity")]
+    identity_header: Option<String>,
     #[arg(long, default_value = "")]
     description: String,
     /// Use one upstream session per node for all callers. Only for servers that keep no state about their callers.
@@ -289,6 +295,8 @@ async fn add(session: &Session, args: AddArgs) -> anyhow::Result<()> {
         environment: args.environment.clone().unwrap_or_default(),
         oauth: args.oauth.message()?,
         openapi: args.openapi()?,
+        forward_headers: args.forward_header.clone(),
+        identity_header: args.identity_header.clone().unwrap_or_default(),
         ..Default::default()
     };
     // Revision 0 means that no upstream with this id may exist yet.
@@ -415,6 +423,8 @@ fn to_json(record: &pb::UpstreamRecord) -> Value {
         "environment": if upstream.environment.is_empty() { "production" } else { &upstream.environment },
         "oauth": upstream.oauth.as_deref().map(upstream_oauth::to_json),
         "openapi": (!upstream.openapi.is_empty()).then_some(document),
+        "forward_headers": upstream.forward_headers,
+        "identity_header": Some(&upstream.identity_header).filter(|name| !name.is_empty()),
         "health_status": health.map(|health| health.status.clone()),
         "health_detail": health.map(|health| health.detail.clone()),
         "health_since": health.and_then(|health| health.since_ms).map(time_text),

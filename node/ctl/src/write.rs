@@ -2,6 +2,7 @@
 //! outcome is unknown is sent again under the same command id, which is safe, until `--timeout` has passed.
 
 use std::future::Future;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -9,8 +10,8 @@ use clap::Args;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
-use tonic::{Response, Status};
-use tonic_types::StatusExt as _;
+use tonic::{Code, Response, Status};
+use tonic_types::{ErrorDetails, StatusExt as _};
 
 use super::output::line;
 use super::parse;
@@ -19,6 +20,9 @@ use only1mcp_proofs::hex;
 
 /// The pause before the next attempt if the server names none.
 const RETRY: Duration = Duration::from_millis(250);
+
+/// The id of the latest write. A command sends its writes one after the other.
+static LATEST_COMMAND_ID: Mutex<[u8; 16]> = Mutex::new([0; 16]);
 
 #[derive(Args, Debug, Clone, Copy, Default)]
 #[command(next_help_heading = "Write")]
@@ -53,6 +57,7 @@ impl WriteArgs {
 
     fn conditional(self, if_revision: Option<u64>) -> Option<pb::WriteOptions> {
         let id = self.command_id.unwrap_or_else(|| only1mcp_tls::host::HostEntropy.bytes());
+        *LATEST_COMMAND_ID.lock().unwrap_or_else(PoisonError::into_inner) = id;
         Some(pb::WriteOptions { command_id: id.to_vec().into(), if_revision, wait: self.wait })
     }
 }
@@ -72,9 +77,31 @@ impl ConditionalArgs {
     }
 }
 
+/// Explains a write that got no answer from the product, because of a timeout or a broken connection. INVARIANT: P8
+fn unanswered(status: Status) -> Status {
+    let is_unanswered =
+        matches!(status.code(), Code::Cancelled | Code::DeadlineExceeded | Code::Unknown | Code::Unavailable);
+    if !is_unanswered || status.get_error_details().error_info().is_some() {
+        return status;
+    }
+    let id = hex(&*LATEST_COMMAND_ID.lock().unwrap_or_else(PoisonError::into_inner));
+    let details =
+        ErrorDetails::with_error_info("OUTCOME_UNKNOWN", "only1mcp", [("command_id".to_owned(), id)]);
+    let message = format!("no answer came ({}), and the change may have been applied", status.message());
+    Status::with_error_details(status.code(), message, details)
+}
+
 impl Session {
     /// Sends a write, again and again until its outcome is known or the timeout has passed.
     pub(super) async fn send<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Status>
+    where
+        F: Future<Output = Result<Response<T>, Status>>,
+    {
+        self.repeat(attempt).await.map_err(unanswered)
+    }
+
+    /// Repeats a request for as long as the server asks for that, up to the timeout.
+    pub(super) async fn repeat<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Status>
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {

@@ -441,6 +441,10 @@ impl Enforcement for GatewayPort {
         Box::pin(self.logins.upstream_token(request))
     }
 
+    fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String> {
+        self.logins.identity_token((&caller.identity.tenant, &caller.identity.principal), upstream)
+    }
+
     fn allowed_origins(&self, tenant: &TenantId) -> Vec<String> {
         let view = self.enforcer.view();
         let tenant = view.state.tenants.get(tenant);

@@ -115,9 +115,9 @@ impl LoginPort for LoginCluster {
         Some(key)
     }
 
-    fn failed(&self, provider: Option<&Provider>, source: Option<IpAddr>) {
+    fn failed(&self, provider: Option<&Provider>, source: Option<IpAddr>, cause: &str) {
         match provider {
-            Some(provider) => self.enforcer.login_failed(provider, source),
+            Some(provider) => self.enforcer.login_failed(provider, source, cause),
             None => self.enforcer.unauthenticated(source),
         }
     }

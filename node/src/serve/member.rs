@@ -335,6 +335,7 @@ impl Joined {
             proofs: proofs.clone(),
             personal: self.personal.clone(),
             authorities: authorities.webhooks,
+            aws: Default::default(),
         };
         let runner = duties::start(&self.handle, &enforcer, outside, node, &self.threads, &mut self.tasks);
         let followed = Arc::new(FolderStatus::default());

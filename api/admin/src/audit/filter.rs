@@ -1,7 +1,8 @@
 //! The filter of an audit query, which decides for each event whether it matches.
 
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS};
-use only1mcp_domain::limits;
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::{State, limits};
 use only1mcp_proto::admin as pb;
 
 use super::Trail;
@@ -9,7 +10,7 @@ use super::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::subjects::open_event;
+use crate::subjects::{open_event, open_principal};
 
 #[derive(PartialEq, Eq, Debug)]
 pub(super) enum Match {
@@ -54,8 +55,10 @@ impl Filter {
                 format!("has more than {} bytes", limits::LABEL_BYTES_MAX),
             ));
         }
+        let mut fields = filter.fields.clone();
+        fields.entry("email".to_owned()).and_modify(|pattern| *pattern = pattern.to_lowercase());
         Ok(Self {
-            fields: FieldFilter::parse(&filter.fields, &PERSONAL_FIELDS)
+            fields: FieldFilter::parse(&fields, &PERSONAL_FIELDS)
                 .map_err(|problem| AdminError::invalid("filter.fields", problem))?,
             words: filter.text.split_whitespace().map(str::to_lowercase).collect(),
             trail: Trail::parse(call, &filter.tenant)?,
@@ -110,15 +113,18 @@ impl Filter {
 
     fn matches_content(&self, core: &Core, event: &AuditEvent) -> bool {
         let field = |name: &str| {
-            if event.personal.is_empty() || !PERSONAL_FIELDS.contains(&name) {
+            if !PERSONAL_FIELDS.contains(&name) {
                 return event.field(name);
             }
-            let parts = open_event(core, &core.ports.cluster.view().state, event).personal.into_iter().rev();
-            parts
-                .flat_map(|part| part.inside)
+            let state = core.ports.cluster.view().state;
+            let parts = (!event.personal.is_empty()).then(|| open_event(core, &state, event).personal);
+            let mut inside = parts.into_iter().flatten().rev().flat_map(|part| part.inside);
+            let own = inside
                 .find(|field| field.name == name)
-                .map(|field| field.value.into())
-                .unwrap_or_default()
+                .map_or_else(|| event.field(name), |field| field.value.into());
+            let value =
+                if own.is_empty() { self.field_of_actor(core, &state, event, name).into() } else { own };
+            if name == "email" { value.to_lowercase().into() } else { value }
         };
         let has_words = || {
             let named = ["action", "item", "reason", "before_state", "after_state"]
@@ -128,6 +134,19 @@ impl Filter {
             self.words.iter().all(|word| text.contains(word))
         };
         self.fields.holds(field) && (self.words.is_empty() || has_words())
+    }
+
+    /// An event that describes no person has the name and the address that its actor has now.
+    fn field_of_actor(&self, core: &Core, state: &State, event: &AuditEvent, name: &str) -> String {
+        let key = TenantId::new(&event.actor.tenant).ok().zip(PrincipalId::new(&event.actor.id).ok());
+        // A tenant's trail does not show who an operator is.
+        let key = key.filter(|(tenant, _)| self.trail.includes(tenant));
+        let Some(record) = key.and_then(|key| state.principals.get(&key)) else { return String::new() };
+        match name {
+            "email" => open_principal(core, state, &record.value).email,
+            "display_name" => open_principal(core, state, &record.value).display_name,
+            _ => String::new(),
+        }
     }
 
     fn matches_actor_and_item(&self, actor: &str, resource: &str) -> bool {

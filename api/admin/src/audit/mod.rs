@@ -1,6 +1,7 @@
 //! The Audit service: query, verify, prove, export, watch, and retention.
 
 mod admission_search;
+mod check_digest;
 mod export;
 mod filter;
 mod prove;

@@ -77,11 +77,14 @@ pub(super) fn filter_text(filter: &pb::AuditFilter) -> String {
     let texts = texts.into_iter().filter(|(_, text)| !text.is_empty());
     let numbers = numbers.into_iter().filter(|(_, number)| *number != 0);
     let set: Vec<String> = texts
-        .map(|(name, text)| format!("{name}={text}"))
+        .chain(filter.fields.iter().map(|(name, pattern)| (name.as_str(), pattern)))
         // Nothing could erase from this event whose address or name was looked for.
-        .chain(filter.fields.iter().map(|(name, pattern)| {
-            format!("{name}={}", if PERSONAL_FIELDS.contains(&name.as_str()) { "…" } else { pattern })
-        }))
+        .map(|(name, text)| {
+            format!(
+                "{name}={}",
+                if PERSONAL_FIELDS.contains(&name) || text.contains('@') { "…" } else { text }
+            )
+        })
         .chain((!filter.text.is_empty()).then(|| "text=…".to_owned()))
         .chain(numbers.map(|(name, number)| format!("{name}={number}")))
         .collect();

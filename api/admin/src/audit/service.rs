@@ -7,7 +7,7 @@ use only1mcp_proto::admin::audit_server::Audit;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
 
-use super::{export, prove, query, retention, verify, watch};
+use super::{check_digest, export, prove, query, retention, verify, watch};
 use crate::core::Core;
 
 pub(crate) struct AuditService(pub(crate) Arc<Core>);
@@ -69,6 +69,14 @@ impl Audit for AuditService {
     ) -> Result<Response<pb::ProveAuditResponse>, Status> {
         let (call, message) = self.0.open("Audit/ProveAudit", request).await?;
         Ok(Response::new(prove::event(&self.0, &call, message).await?))
+    }
+
+    async fn check_digest(
+        &self,
+        request: Request<pb::CheckDigestRequest>,
+    ) -> Result<Response<pb::CheckDigestResponse>, Status> {
+        let (call, message) = self.0.open("Audit/CheckDigest", request).await?;
+        Ok(Response::new(check_digest::check(&self.0, &call, message).await?))
     }
 
     async fn get_signers(

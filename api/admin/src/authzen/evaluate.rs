@@ -140,6 +140,12 @@ impl<'a> Asking<'a> {
         let Case { subject: (kind, principal), resource: (resource, id), arguments, setting, .. } = case;
         let action = resource.kind.action(case.action, id)?;
         let home = setting.tenant(self.call);
+        let state = &self.view.state;
+        let by_address = match state.principals.contains_key(&(home.clone(), principal.clone())) {
+            true => Vec::new(),
+            false => self.core.mail_index.find(&*self.core.ports.personal, state, home, principal.as_str()),
+        };
+        let principal = if let [only] = &*by_address { only } else { principal };
         self.authorize(home, Some(principal))?;
         let tenant =
             if resource.kind == ResourceKind::Tenant { wire::id("resource.id", id)? } else { home.clone() };

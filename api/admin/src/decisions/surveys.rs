@@ -10,6 +10,7 @@ use only1mcp_proto::admin as pb;
 use pb::who_can_response::Entry;
 use prost::Message;
 
+use super::listed_tools::{Listed, of_unpinned_upstreams};
 use super::question::{Asked, check_past};
 use super::verdicts::{annotations_from, path_to_wire};
 use crate::background::in_background;
@@ -133,26 +134,35 @@ pub(super) async fn what_can(
     let asked = Asked::parse(core, call, question)?;
     let present = core.read(call, consistency, &asked.tenant).await?;
     asked.authorize(core, call, &present)?;
+    let Listed { tools, failed } = of_unpinned_upstreams(core, call, &present, &asked).await;
     let page = Page::start(core, call, present, page_size, &page_token, &filter)?;
     let work = move |_: &dyn Fn() -> bool| {
         let view = asked.moment(&page.view(&asked))?;
         if !view.state.principals.contains_key(&(asked.principal_tenant.clone(), asked.principal.clone())) {
             return Err(AdminError::not_found_in("principal", (&asked.principal_tenant, &asked.principal)));
         }
-        let (answer, last) = asked.put(&view, |request| tools_of(&page, &view, &opened(&asked, request)));
+        let (answer, last) =
+            asked.put(&view, |request| tools_of(&page, &view, &opened(&asked, request), tools));
         Ok((page, answer, last))
     };
     let (page, answer, last) = in_background(call, work).await?;
     Ok(pb::WhatCanResponse {
         read: core.read_info(&page.first),
         next_page_token: page.token(core, last),
+        upstreams_not_listed: failed,
         ..answer
     })
 }
 
-fn tools_of(page: &Page, view: &View, request: &Request<'_>) -> (pb::WhatCanResponse, Option<String>) {
+fn tools_of(
+    page: &Page,
+    view: &View,
+    request: &Request<'_>,
+    listed: Vec<String>,
+) -> (pb::WhatCanResponse, Option<String>) {
     let held = decide::held(&view.policy, &view.state, request);
-    let names = decide::known_tools(&view.policy, &view.state, request, &held);
+    let mut names = decide::known_tools(&view.policy, &view.state, request, &held);
+    names.extend(listed);
     let names = names.iter().skip_while(|name| Some(*name) <= page.after.as_ref());
     let (tools, last) = page.fill(names, limits::PAGE_LOOKED_AT_MAX, |name| {
         let request = Request { action: Action::Execute(name), ..*request };

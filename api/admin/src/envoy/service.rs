@@ -67,14 +67,22 @@ impl Route {
     }
 
     /// Returns the caller. Strangers learn no reason, and a key of another tenant is none.
-    fn identify(&self, view: &View, request: &HttpRequest, source: &Peer) -> Result<Identity, Reason> {
+    fn identify(
+        &self,
+        core: &Core,
+        view: &View,
+        request: &HttpRequest,
+        source: &Peer,
+    ) -> Result<Identity, Reason> {
         let Some(prefix) = &self.principal_prefix else {
             let authorization = header(request, "authorization").unwrap_or_default();
             let found = secret::bearer(&authorization).and_then(|key| check_key(view, key).ok());
             return found.filter(|found| found.tenant == self.tenant).ok_or(Reason::KeyUnknown);
         };
         let named = source.principal.strip_prefix(prefix).and_then(|id| PrincipalId::new(id).ok());
-        let known = named.filter(|id| view.state.principals.contains_key(&(self.tenant.clone(), id.clone())));
+        let known = named.and_then(|id| {
+            core.mail_index.authenticated(&*core.ports.personal, &view.state, &self.tenant, &id)
+        });
         let principal = known.ok_or(Reason::PrincipalUnknown)?;
         Ok(Identity { tenant: self.tenant.clone(), principal, key: None, mfa: false })
     }
@@ -93,7 +101,7 @@ fn check(
     let source = attributes.source.unwrap_or_default();
     let address = source.address.as_ref().and_then(|address| address.socket_address.as_ref());
     let ip = address.and_then(|socket| socket.address.parse::<IpAddr>().ok()).map(|ip| ip.to_canonical());
-    let caller = match route.identify(view, &request, &source) {
+    let caller = match route.identify(core, view, &request, &source) {
         Ok(caller) => caller,
         Err(reason) => {
             core.ports.host.unauthenticated(ip);

@@ -109,7 +109,7 @@ pub(super) async fn rotate(
     message: pb::RotateKeyRequest,
 ) -> Result<pb::RotateKeyResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
-    let old_id: ApiKeyId = wire::id("key_id", &message.key_id)?;
+    let old_id: ApiKeyId = wire::id("key_id", secret::without_secret(&message.key_id))?;
     if message.overlap_ms > OVERLAP_MS_MAX {
         return Err(AdminError::invalid("overlap_ms", format!("at most {OVERLAP_MS_MAX}")));
     }
@@ -162,7 +162,7 @@ pub(super) async fn revoke(
     message: pb::RevokeKeyRequest,
 ) -> Result<pb::RevokeKeyResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
-    let key = wire::id("key_id", &message.key_id)?;
+    let key = wire::id("key_id", secret::without_secret(&message.key_id))?;
     let write = core.write(call, &message, tenant.clone(), |_, view| {
         find_key(view, &tenant, &key)?;
         Ok(Command::RevokeApiKey { tenant, key })

@@ -46,13 +46,13 @@ impl Principals for PrincipalsService {
     ) -> Result<Response<pb::CreatePrincipalResponse>, Status> {
         let (call, message) = self.0.open("Principals/CreatePrincipal", request).await?;
         let mut principal = from_wire(&call, message.principal.clone())?;
-        let tenant = principal.tenant.clone();
+        let (tenant, id) = (principal.tenant.clone(), principal.id.to_string());
         let write = self.0.write(&call, &message, tenant.clone(), |draft, _| {
             (principal.created_at, principal.updated_at) = (draft.now, draft.now);
             principal.enabled = true;
             Ok(Command::Record(RecordCommand::CreatePrincipal(principal)))
         });
-        Ok(Response::new(pb::CreatePrincipalResponse { result: write.await? }))
+        Ok(Response::new(pb::CreatePrincipalResponse { result: write.await?, principal: id }))
     }
 
     async fn get_principal(
@@ -172,6 +172,14 @@ impl Principals for PrincipalsService {
     ) -> Result<Response<pb::RunAsResponse>, Status> {
         let (call, message) = self.0.open("Principals/RunAs", request).await?;
         Ok(Response::new(super::run_as::run_as(&self.0, &call, message).await?))
+    }
+
+    async fn get_names(
+        &self,
+        request: Request<pb::GetNamesRequest>,
+    ) -> Result<Response<pb::GetNamesResponse>, Status> {
+        let (call, message) = self.0.open("Principals/GetNames", request).await?;
+        Ok(Response::new(crate::people::names::get_names(&self.0, &call, &message)?))
     }
 
     async fn who_am_i(

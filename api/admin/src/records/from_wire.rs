@@ -94,6 +94,12 @@ impl Reader<'_> {
 
     fn plain(&self, record: m::PlainRecord) -> Result<AnyRecord, AdminError> {
         let mut message = record.within(self.call.identity.tenant.as_str());
+        if let Some(m::plain_record::Kind::Provider(provider)) = &mut message.kind {
+            prepare_saml(provider)?;
+        }
+        if let Some(m::plain_record::Kind::Sink(sink)) = &mut message.kind {
+            super::sink_defaults::fill(sink, &self.view.state);
+        }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
         if let AnyRecord::LoginPolicy(policy) = &record {
             only1mcp_identity::check_jwt_secret(&policy.jwt_secret)
@@ -216,4 +222,18 @@ pub(super) fn touch(record: &mut AnyRecord, now: TimestampMs) {
         AnyRecord::Upstream(upstream) => upstream.updated_at = now,
         _ => {}
     }
+}
+
+/// Checks a service key, and reduces metadata that is too large for a record.
+fn prepare_saml(provider: &mut m::Provider) -> Result<(), AdminError> {
+    let invalid =
+        |field| move |error: only1mcp_identity::ProviderError| AdminError::invalid(field, error.cause());
+    if provider.service_key.contains("-----") {
+        only1mcp_identity::check_service_key(&provider.service_key).map_err(invalid("service_key"))?;
+    }
+    if provider.metadata.len() > only1mcp_domain::limits::DOCUMENT_BYTES_MAX {
+        provider.metadata =
+            only1mcp_identity::reduce_metadata(&provider.metadata).map_err(invalid("metadata"))?;
+    }
+    Ok(())
 }

@@ -8,6 +8,7 @@ mod order;
 mod people;
 mod read;
 mod service;
+mod sink_defaults;
 mod to_wire;
 mod watch;
 

@@ -65,8 +65,9 @@ impl Records for RecordsService {
         let view = core.read(&call, None, &key.0).await?;
         let provider = view.state.plain.providers.get(&key).map(|record| record.value.clone());
         let provider = provider.ok_or_else(|| AdminError::not_found_in("provider", (&key.0, &key.1)))?;
-        let problems = core.ports.host.try_provider(provider).await;
-        Ok(Response::new(pb::TryProviderResponse { problems }))
+        let only1mcp_identity::Diagnosis { problems, warnings } =
+            core.ports.host.try_provider(provider).await;
+        Ok(Response::new(pb::TryProviderResponse { problems, warnings }))
     }
 
     async fn get_schema(

@@ -324,8 +324,12 @@ impl HostPort for Memory {
     }
 
     /// Tells whom it was asked about.
-    fn try_provider(&self, provider: only1mcp_domain::apply::Provider) -> BoxFuture<'_, Vec<String>> {
-        async move { vec![provider.issuer] }.boxed()
+    fn try_provider(
+        &self,
+        provider: only1mcp_domain::apply::Provider,
+    ) -> BoxFuture<'_, only1mcp_identity::Diagnosis> {
+        async move { only1mcp_identity::Diagnosis { problems: vec![provider.issuer], warnings: Vec::new() } }
+            .boxed()
     }
 }
 

@@ -27,6 +27,8 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Policy/LintPolicy" => pb::LintPolicyRequest { tenant: t(), change: None },
         "Policy/RehearsePolicy" => pb::RehearsePolicyRequest { period: period(), change: None },
         "Policy/SumObserved" => pb::SumObservedRequest { period: period() },
+        "Principals/GetNames" => pb::GetNamesRequest { tenant: t(), principals: Vec::new() },
+        "Audit/CheckDigest" => pb::CheckDigestRequest { tenant: t(), admission_index: 1, ..Default::default() },
         "Cluster/Status" => pb::StatusRequest {},
         "Cluster/CreateJoinToken" => pb::CreateJoinTokenRequest::default(),
         "Cluster/RemoveNode" => pb::RemoveNodeRequest { node: 9, ..Default::default() },

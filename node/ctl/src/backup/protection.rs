@@ -40,9 +40,8 @@ impl Protection {
     /// Reads a file with a section `keys:`, such as a node's configuration.
     pub fn load(file: &Path) -> anyhow::Result<Self> {
         let text = only1mcp_text::read(file)?;
-        let configured: Configured = serde_norway::from_str(&text).map_err(|error| {
-            anyhow::anyhow!("{}: {}", file.display(), only1mcp_text::yaml_fault(&text, error))
-        })?;
+        let configured: Configured = only1mcp_text::from_yaml_or_json(&text)
+            .map_err(|why| anyhow::anyhow!("{}: {why}", file.display()))?;
         let mut keys = configured.keys;
         let beside = file.parent().unwrap_or(Path::new(""));
         keys.resolve(|path| *path = beside.join(&*path));

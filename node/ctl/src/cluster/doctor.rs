@@ -3,7 +3,6 @@
 
 use std::pin::Pin;
 use std::process::ExitCode;
-use std::time::Duration;
 
 use anyhow::Context as _;
 use futures_util::future::join_all;
@@ -52,7 +51,7 @@ async fn within<T>(
     connection: &Connection,
     work: impl Future<Output = anyhow::Result<T>>,
 ) -> anyhow::Result<T> {
-    timeout(Duration::from_millis(connection.timeout), work).await.context("no answer within --timeout")?
+    timeout(connection.request_timeout(), work).await.context("no answer within --timeout")?
 }
 
 async fn examine(connection: &Connection) -> anyhow::Result<Findings> {

@@ -92,9 +92,7 @@ fn read(file: &Path, defaults: &pb::Question) -> anyhow::Result<Vec<pb::Question
         None => bail!("it holds no question"),
         Some('{') => serde_json::Deserializer::from_str(&text).into_iter().collect::<Result<_, _>>()?,
         Some('[') => serde_json::from_str(&text)?,
-        Some(_) => {
-            serde_norway::from_str(&text).map_err(|error| anyhow!(only1mcp_text::yaml_fault(&text, error)))?
-        }
+        Some(_) => only1mcp_text::from_yaml_or_json(&text).map_err(anyhow::Error::msg)?,
     };
     let question = |(number, one): (u64, Written)| {
         one.over(defaults.clone()).with_context(|| format!("question {number}"))
@@ -133,7 +131,7 @@ pub(super) async fn check(session: &Session, file: &Path, defaults: &pb::Questio
         ("CLAUSE", "clause"),
         ("DEPENDS ON", "depends_on"),
     ];
-    session.printer.list(&columns, rows)
+    session.list_with_names(&defaults.tenant, &columns, rows).await
 }
 
 fn batch_length(questions: &[pb::Question]) -> usize {

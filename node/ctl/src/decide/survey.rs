@@ -71,7 +71,8 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
     }
     let times = [("FROM", "from"), ("TO", "to")].into_iter().filter(|_| args.from.is_some());
     let columns: Vec<_> = [("PRINCIPAL", "principal")].into_iter().chain(times).chain(ABILITY).collect();
-    session.printer.list(&columns, rows)
+    let tenant = request.question.map(|question| question.tenant).unwrap_or_default();
+    session.list_with_names(&tenant, &columns, rows).await
 }
 
 pub(super) async fn what_can(session: &Session, args: WhatArgs) -> anyhow::Result<()> {
@@ -92,6 +93,9 @@ pub(super) async fn what_can(session: &Session, args: WhatArgs) -> anyhow::Resul
             json!({"permission": held.permission, "grant": grant, "roles": roles, "conditions": held.conditions})
         }));
         left_out += page.permissions_left_out;
+        for upstream in page.upstreams_not_listed.iter().filter(|_| request.page_token.is_empty()) {
+            eprintln!("warning: the tools of upstream {upstream} could not be listed");
+        }
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() {
             break;

@@ -120,7 +120,7 @@ pub(super) async fn rehearse(
 ) -> anyhow::Result<pb::ApplyResponse> {
     let request = pb::ApplyRequest { dry_run: true, ..request.clone() };
     let send = || async { session.records().apply(request.clone()).await };
-    let mut planned = session.send(send).await.map_err(|status| with_place(document, status))?;
+    let mut planned = session.repeat(send).await.map_err(|status| with_place(document, status))?;
     planned.warnings.extend(document.remarks.iter().cloned());
     Ok(planned)
 }

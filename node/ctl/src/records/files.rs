@@ -20,7 +20,7 @@ pub(crate) struct FilesArgs {
     /// Who applies the files, such as the name of a repository. What it creates is marked as its own.
     #[arg(long)]
     source: Option<String>,
-    /// Also delete what the source made before and the files no longer hold.
+    /// Also delete what the source made before and the files no longer hold. An empty file is then an error.
     #[arg(long)]
     prune: bool,
     /// Also change what other sources made, and mark it as this source's.
@@ -66,6 +66,9 @@ impl FilesArgs {
             bail!(
                 "--prune deletes what the same source made before, so it needs --source NAME, or `source: NAME` in a file"
             );
+        }
+        if self.prune {
+            all.check_for_prune()?;
         }
         Ok((all, request))
     }

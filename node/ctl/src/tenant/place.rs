@@ -70,7 +70,7 @@ async fn connect(session: &Session, order: &Order) -> anyhow::Result<Session> {
         key_file: order.key_file.clone(),
         cert: None,
         cert_key: None,
-        timeout: u64::try_from(session.timeout.as_millis())?,
+        timeout: session.given_timeout_ms,
         consistency: Level::Linearizable,
         staleness_max: None,
         revision_min: None,

@@ -87,11 +87,10 @@ impl Recipe {
     }
 
     fn parse(text: &str) -> anyhow::Result<Self> {
-        let fault = |why| anyhow!(only1mcp_text::yaml_fault(text, why));
         // Only this way of reading refuses a template or a quota that stands twice.
-        serde_norway::from_str::<Value>(text).map_err(fault)?;
+        only1mcp_text::from_yaml_or_json::<Value>(text).map_err(anyhow::Error::msg)?;
         let Sections { templates, automation } =
-            serde_norway::from_str::<File>(text).map_err(fault)?.provisioning;
+            only1mcp_text::from_yaml_or_json::<File>(text).map_err(anyhow::Error::msg)?.provisioning;
         for (name, template) in &templates {
             check_name(name)?;
             template

@@ -74,6 +74,7 @@ impl MailArgs {
     pub(super) async fn send(&self, to: &str, name: &str, url: &str, invitation: &str) -> anyhow::Result<()> {
         let (password, authority) = (self.password()?, self.authority()?);
         let mail = Mail {
+            access_token: None,
             url: self.mail_server.as_deref().unwrap_or_default(),
             authority: &authority,
             user: self.mail_user.as_deref().unwrap_or_default(),

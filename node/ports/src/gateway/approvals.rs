@@ -123,6 +123,9 @@ impl Approvals for GatewayPort {
                 hints: parking.hints,
                 ..facts(parking.caller)
             };
+            let argument_digest =
+                self.enforcer.recorded_digest(&facts, parking.item, parking.argument_digest);
+            let parking = Parking { argument_digest, ..parking };
             let asking = || self.enforcer.rule_that_asks(&facts, parking.item, parking.argument_digest);
             let Some(rule) = asking() else { return Ok(None) };
             self.check_parking(&parking).map_err(|why| (rule.clone(), why))?;

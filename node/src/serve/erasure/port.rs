@@ -4,6 +4,7 @@
 use only1mcp_cluster::{NotSealed, Opened, PersonalPort, Sealing, WrappedGenerationKey};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Caller;
+use only1mcp_domain::audit::DigestKey;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
@@ -53,6 +54,10 @@ impl PersonalPort for PersonalKeys {
             Residence::Elsewhere { .. } => Err(Reason::WrongRegion),
             Residence::Locked => Err(Reason::TenantKeyLocked),
         }
+    }
+
+    fn digest_key(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> Option<DigestKey> {
+        self.of(state, tenant, principal).map(|(_, key)| DigestKey::of_person(key.bytes()))
     }
 
     fn attributes(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> Option<Tags> {

@@ -53,7 +53,10 @@ impl Front {
             later.clone(),
             threads.clone(),
         );
-        let limits = tls::HttpLimits { drain_ms_max: config.shutdown_ms, ..tls::HttpLimits::default() };
+        let mut limits = tls::HttpLimits { drain_ms_max: config.shutdown_ms, ..tls::HttpLimits::default() };
+        if let Some(idle_ms) = config.http.idle_timeout_ms {
+            limits.headers_ms_max = idle_ms.get().into();
+        }
         serving.spawn(tls::serve_http(incoming, handler, limits, stop.clone()));
         serving.close();
         Ok(Self { stop, serving })

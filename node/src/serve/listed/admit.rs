@@ -96,15 +96,19 @@ impl Admissions {
                 other.name, other.id
             ));
         }
+        let readmit = |id: &NodeId| match config.readmit.contains(&id.0) {
+            true => Ok(None),
+            false => Err(format!(
+                "{name} was removed: to let it come back, add {id} to a member's cluster.readmit"
+            )),
+        };
         match state.last_node_named(name) {
-            None => Ok(None),
-            Some(last) if last.role == NodeRole::Removed => match config.readmit.contains(&last.id.0) {
-                true => Ok(None),
-                false => Err(format!(
-                    "{name} was removed: to let it come back, add {} to a member's cluster.readmit",
-                    last.id
-                )),
-            },
+            None => state
+                .cluster
+                .as_ref()
+                .and_then(|cluster| cluster.former_nodes.get(name))
+                .map_or(Ok(None), readmit),
+            Some(last) if last.role == NodeRole::Removed => readmit(&last.id),
             Some(last) if self.answers(last.id).await => {
                 Err(format!("{name} runs at {}: each node needs a name of its own", last.peer_address))
             }

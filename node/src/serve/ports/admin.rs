@@ -23,9 +23,9 @@ use only1mcp_domain::row::RowKey;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, Health, ProbeFailure};
-use only1mcp_identity::{Fetch, try_provider};
+use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_proto::{codec, peer};
-use only1mcp_senders::Mail;
+use only1mcp_senders::{Mail, MailClient};
 use only1mcp_storage::free_bytes;
 use tokio::sync::watch;
 use tokio::time::{Duration, Instant, sleep, timeout_at};
@@ -355,8 +355,19 @@ pub struct AdminHost {
     pub issuers: Arc<dyn Fetch>,
 }
 
+/// Returns the access token for a mail server, if the sender uses OAuth.
+async fn mail_token(http: &dyn Fetch, sender: &Sender) -> Result<Option<String>, String> {
+    let Sender { token_url, client_id, password: client_secret, scope, .. } = sender;
+    if token_url.is_empty() {
+        return Ok(None);
+    }
+    let request = MailClient { token_url, client_id, client_secret, scope }.request();
+    let response = http.send(request.map_err(|error| error.to_string())?).await?;
+    MailClient::access_token(&response).map(Some).map_err(|error| error.to_string())
+}
+
 impl HostPort for AdminHost {
-    fn try_provider(&self, provider: Provider) -> BoxFuture<'_, Vec<String>> {
+    fn try_provider(&self, provider: Provider) -> BoxFuture<'_, Diagnosis> {
         let now = TimestampMs(HostClock.now_ms());
         Box::pin(async move { try_provider(&provider, self.issuers.clone(), now).await })
     }
@@ -364,7 +375,8 @@ impl HostPort for AdminHost {
     fn send_mail(&self, sender: Sender, letter: Letter) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let Sender { url, certificate_authority: authority, user, password, from, .. } = &sender;
-            let mail = Mail { url, authority, user, password, from };
+            let token = mail_token(&*self.issuers, &sender).await?;
+            let mail = Mail { url, authority, user, password, access_token: token.as_deref(), from };
             mail.send(&letter.to, &letter.subject, &letter.text).await.map_err(|error| error.to_string())
         })
     }

@@ -9,7 +9,8 @@ use only1mcp_identity::Fetch;
 use tokio::time::{Duration, timeout};
 
 const DEADLINE: Duration = Duration::from_secs(5);
-const BODY_BYTES_MAX: usize = 256 << 10;
+/// The SAML metadata of a provider with many certificates and claims has some hundred KiB.
+const BODY_BYTES_MAX: usize = 1 << 20;
 
 /// The HTTP client for requests to issuers.
 pub struct FromIssuers(pub Outbound);

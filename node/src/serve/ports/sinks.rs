@@ -18,16 +18,22 @@ use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use tokio::time::{Duration, Instant};
 
+use crate::host::HostClock;
 use crate::serve::watch::duties::Outside;
 
 /// For a connection to a receiver, and for a member's answer.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Finding credentials reads files and may start a process, which is too slow to do for each batch.
+const CREDENTIALS_REUSE: Duration = Duration::from_secs(300);
 
 pub struct SinksNode {
     pub cluster: Arc<dyn ClusterPort>,
     pub proofs: Arc<dyn ProofPort>,
     pub personal: Arc<dyn PersonalPort>,
     pub authorities: Vec<CertificateDer<'static>>,
+    /// The node's AWS credentials, and until when they are reused.
+    pub aws: tokio::sync::Mutex<Option<(Instant, Credentials)>>,
 }
 
 impl NodePort for SinksNode {
@@ -41,14 +47,23 @@ impl NodePort for SinksNode {
 
     fn aws_credentials(&self) -> BoxFuture<'_, Result<Credentials, String>> {
         Box::pin(async {
+            let mut cached = self.aws.lock().await;
+            if let Some((_, credentials)) = cached.as_ref().filter(|(until, _)| Instant::now() < *until) {
+                return Ok(credentials.clone());
+            }
             let found = AwsAccess::find().await.credentials().await.map_err(|error| error.to_string())?;
-            Ok(Credentials::new(
+            let half_life =
+                found.expires_ms.map(|at| Duration::from_millis(at.saturating_sub(HostClock.now_ms()) / 2));
+            let until = Instant::now() + half_life.unwrap_or(CREDENTIALS_REUSE).min(CREDENTIALS_REUSE);
+            let credentials = Credentials::new(
                 found.access_key_id,
                 &*found.secret_access_key,
                 found.session_token,
                 None,
                 "node",
-            ))
+            );
+            *cached = Some((until, credentials.clone()));
+            Ok(credentials)
         })
     }
 

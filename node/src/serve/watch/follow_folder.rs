@@ -168,6 +168,9 @@ impl Follower {
         let config = self.config.clone();
         let loaded = tokio::task::spawn_blocking(move || read(&config)).await;
         let document = loaded.map_err(|error| error.to_string())??;
+        if self.config.prune {
+            document.check_for_prune().map_err(|fault| fault.to_string())?;
+        }
         let mut request = pb::ApplyRequest { prune: self.config.prune, in_parts: true, ..document.request() };
         if request.source.is_empty() {
             SOURCE.clone_into(&mut request.source);

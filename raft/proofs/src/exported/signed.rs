@@ -29,7 +29,15 @@ pub struct Signatures {
     signer: ExportSigner,
     checked: u64,
     unsigned: u64,
+    /// Those of `unsigned` that follow a signed event of their epoch.
+    missing: u64,
+    has_signing_begun: bool,
     start: Option<ChainHead>,
+}
+
+/// Whether every node computes the event for itself, when something expires. No command proposes it, so nobody signs it.
+fn follows_from_time(event: &AuditEvent) -> bool {
+    event.action == "login.expire" || (event.action == "approval.end" && event.actor.via.starts_with("node"))
 }
 
 impl Signatures {
@@ -39,7 +47,17 @@ impl Signatures {
         let includes_all_keys =
             header.start.index == 0 && ["*", SYSTEM_TENANT].contains(&header.tenant.as_str());
         let (signer, start) = (ExportSigner::default(), header.start.parse());
-        Self { known, includes_all_keys, has_pinned_keys, signer, checked: 0, unsigned: 0, start }
+        Self {
+            known,
+            includes_all_keys,
+            has_pinned_keys,
+            signer,
+            checked: 0,
+            unsigned: 0,
+            missing: 0,
+            has_signing_begun: false,
+            start,
+        }
     }
 
     pub fn add(&mut self, index: AuditIndex, digest: Digest, hash: Digest, whole: bool) {
@@ -53,11 +71,15 @@ impl Signatures {
             self.known.insert(node, key);
         }
         if event.signature.is_none() {
-            let expected =
-                carries_proposer_signature(&event.action) || carries_entry_signature(&event.action);
+            let expected = !follows_from_time(event)
+                && (carries_proposer_signature(&event.action) || carries_entry_signature(&event.action));
+            // The events of a restore are written before the node has a key. Those of the lost members come first.
+            self.has_signing_begun &= !matches!(&*event.action, "cluster.restore" | "node.lost");
             self.unsigned = self.unsigned.saturating_add(u64::from(expected));
+            self.missing = self.missing.saturating_add(u64::from(expected && self.has_signing_begun));
             return Ok(());
         }
+        self.has_signing_begun = true;
         let wrong = |detail: String| ProofFault::new("EVENT_SIGNATURE_INVALID", detail);
         let Some(EventSignature { node, message, signature }) = EventSignature::of(event) else {
             return Err(wrong(format!("the signature of event {index} is malformed")).into());
@@ -78,6 +100,11 @@ impl Signatures {
         }
         self.checked = self.checked.saturating_add(1);
         Ok(())
+    }
+
+    /// Returns the number of events that lack a signature although the cluster had begun to sign.
+    pub fn missing(&self) -> u64 {
+        self.missing
     }
 
     /// Returns the number of events whose signature was checked, and of administrative and critical events that have

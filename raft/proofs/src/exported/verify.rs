@@ -111,6 +111,8 @@ pub struct Report {
     pub signed_events: u64,
     /// Critical events, and events of administrative commands, without a signature: their proposer had no key yet.
     pub unsigned_events: u64,
+    /// Those of them that follow a signed event of their epoch.
+    pub missing_signatures: u64,
     /// Events whose payload was dropped, as a record in the file shows.
     pub expired: u64,
     /// The exporting node, if its signature was checked.
@@ -273,7 +275,7 @@ fn finish(
         return Err(Fault::End(ChainFault::Truncated { expected: header.end_index, found: end }));
     }
     let expired = drops.finish()?;
-    let (signed_events, unsigned_events) = signatures.counts();
+    let ((signed_events, unsigned_events), missing_signatures) = (signatures.counts(), signatures.missing());
     let exported_by = match &asked.keys {
         Some(_) => Some(signatures.finish(&header, trailer.as_ref())?),
         None => None,
@@ -306,6 +308,7 @@ fn finish(
         checkpoints,
         signed_events,
         unsigned_events,
+        missing_signatures,
         expired,
         exported_by,
         followed,

@@ -1,11 +1,14 @@
-//! Proves that no value of a field can pass its conditions.
+//! Finds conditions on arguments that no value can pass, or that test less than they seem to.
 
-use only1mcp_domain::model::ArgumentCondition;
+use only1mcp_domain::model::{ArgumentCondition, CallConditions, prefix_warning};
 
 use super::check::covers;
 
 /// Returns which field no value can satisfy; `None` if each may be.
 pub(super) fn conflict(all: &[&ArgumentCondition]) -> Option<String> {
+    // An empty list or an absent field can satisfy these, whatever their tests.
+    let needs_value = |one: &&ArgumentCondition| !one.has_wildcard() && one.if_absent.is_none();
+    let all: Vec<&ArgumentCondition> = all.iter().copied().filter(needs_value).collect();
     let is_impossible = |one: &&&ArgumentCondition| {
         // Those that apply wherever this one does.
         let applies = |other: &&ArgumentCondition| match (&other.tools, &one.tools) {
@@ -20,6 +23,13 @@ pub(super) fn conflict(all: &[&ArgumentCondition]) -> Option<String> {
     let one = all.iter().find(is_impossible)?;
     let of_tools = one.tools.as_ref().map(|tools| format!(" of {tools}")).unwrap_or_default();
     Some(format!("no value of {}{of_tools} fits", one.pointer))
+}
+
+/// Warns of `prefix` on paths and URLs.
+pub(super) fn unsafe_prefixes(conditions: Option<&CallConditions>) -> impl Iterator<Item = String> {
+    let all = conditions.into_iter().flat_map(|conditions| &conditions.arguments);
+    let unguarded = all.filter(|one| one.within.is_none() && one.hosts.is_empty());
+    unguarded.filter_map(|one| prefix_warning(&one.pointer, one.prefix.as_ref()?))
 }
 
 /// Rounding keeps the order, so a number that is greater here is greater exactly.

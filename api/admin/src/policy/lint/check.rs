@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use only1mcp_domain::apply::{AnyRecord, RecordName};
 use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{DenyRule, Glob, ToolRestriction};
+use only1mcp_domain::model::{CallConditions, DenyRule, Glob, ToolRestriction};
 use only1mcp_domain::state::State;
 
 use super::known::Known;
@@ -24,6 +24,7 @@ pub(crate) enum Code {
     Contradiction,
     Unreachable,
     Unmatched,
+    UnsafePrefix,
 }
 
 impl Code {
@@ -32,7 +33,19 @@ impl Code {
             Self::Contradiction => "contradiction",
             Self::Unreachable => "unreachable",
             Self::Unmatched => "unmatched",
+            Self::UnsafePrefix => "unsafe_prefix",
         }
+    }
+}
+
+fn conditions_of(record: &AnyRecord) -> Option<&CallConditions> {
+    match record {
+        AnyRecord::Tenant(tenant) => tenant.constraints.calls.as_deref(),
+        AnyRecord::Role(role) => role.constraints.calls.as_deref(),
+        AnyRecord::Grant(grant) => grant.conditions.calls.as_deref(),
+        AnyRecord::Deny(rule) => rule.when.as_deref(),
+        AnyRecord::Restriction(rule) => rule.when.as_deref(),
+        _ => None,
     }
 }
 
@@ -106,6 +119,8 @@ impl<'l> Lint<'l> {
             _ => Vec::new(),
         };
         found.extend(self.unmatched(record).into_iter().map(|text| (Code::Unmatched, text, Vec::new())));
+        let prefixes = super::arguments::unsafe_prefixes(conditions_of(record));
+        found.extend(prefixes.map(|text| (Code::UnsafePrefix, text, Vec::new())));
         found
             .into_iter()
             .map(|(code, text, because)| Warning { code, record: record.name(), text, because })

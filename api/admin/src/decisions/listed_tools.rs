@@ -1,0 +1,58 @@
+//! Asks the upstreams without pins for their tools, which the state does not know. A tenant's own have none by default.
+
+use futures_util::stream::{self, StreamExt as _};
+use only1mcp_domain::apply::Holdings;
+use only1mcp_domain::model::Upstream;
+use tokio::time::{Duration, Instant};
+
+use super::question::Asked;
+use crate::call::Call;
+use crate::core::Core;
+use crate::ports::View;
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+const CONCURRENCY: usize = 32;
+
+#[derive(Default)]
+pub(super) struct Listed {
+    /// As `upstream__tool`.
+    pub(super) tools: Vec<String>,
+    /// The upstreams that gave no list.
+    pub(super) failed: Vec<String>,
+}
+
+/// Only upstreams that the principal could list through the gateway are contacted. The past has no lists.
+pub(super) async fn of_unpinned_upstreams(core: &Core, call: &Call, view: &View, asked: &Asked) -> Listed {
+    let (state, is_elsewhere) = (&view.state, asked.tenant != asked.principal_tenant);
+    let holdings = Holdings::of(state, &asked.principal_tenant, &asked.principal, view.now);
+    let mut upstreams = view.policy.upstreams(&asked.tenant);
+    // INVARIANT: P7
+    let may_reach = !is_elsewhere || asked.principal_tenant.is_system();
+    upstreams.retain(|upstream| {
+        may_reach
+            && asked.as_of.is_none()
+            && !state.is_pinned(upstream)
+            && holdings.sees_some_item_of(&upstream.id, is_elsewhere)
+    });
+    let deadline = call.deadline.min(Instant::now() + TIMEOUT);
+    let lists: Vec<_> = upstreams.iter().map(|upstream| list(core, view, upstream, deadline)).collect();
+    let lists: Vec<_> = stream::iter(lists).buffered(CONCURRENCY).collect().await;
+    let mut listed = Listed::default();
+    for (upstream, names) in upstreams.iter().zip(lists) {
+        match names {
+            Some(names) => listed.tools.extend(names.iter().map(|name| format!("{}__{name}", upstream.id))),
+            None => listed.failed.push(upstream.id.to_string()),
+        }
+    }
+    listed
+}
+
+async fn list(core: &Core, view: &View, upstream: &Upstream, deadline: Instant) -> Option<Vec<String>> {
+    // A trial starts the upstream's process, which only the tenant's own nodes may do. INVARIANT: P7
+    let place = view.state.places().remove(&upstream.tenant).filter(|_| !upstream.tenant.is_system());
+    if upstream.is_personal() || place.is_some_and(|place| !place.includes(core.ports.cluster.node())) {
+        return None;
+    }
+    let upstream = core.ports.personal.upstream(&view.state, upstream)?;
+    core.ports.host.try_upstream(upstream, deadline).await.tools.ok()
+}

@@ -1,0 +1,46 @@
+//! Returns the names behind ids, for tables and reports.
+
+use only1mcp_domain::ids::PrincipalId;
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::admin as pb;
+
+use crate::authority::Need;
+use crate::call::Call;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::subjects::open_principal;
+
+const PRINCIPALS_MAX: usize = 1_000;
+
+/// A caller who may not see names gets none. That is no refusal, because clients ask whenever they print a table.
+pub(crate) fn get_names(
+    core: &Core,
+    call: &Call,
+    message: &pb::GetNamesRequest,
+) -> Result<pb::GetNamesResponse, AdminError> {
+    let (tenant, view) = (call.tenant(&message.tenant)?, core.ports.cluster.view());
+    core.authorize(call, &view, &tenant)?;
+    if message.principals.len() > PRINCIPALS_MAX {
+        return Err(AdminError::invalid("principals", format!("are more than {PRINCIPALS_MAX}")));
+    }
+    // The audit trail shows names too.
+    let permitted = [Permission::GlobalRead, Permission::AuditView]
+        .into_iter()
+        .any(|permission| core.may(call, &view, &tenant, &Need::InTenant(permission)));
+    let state = &view.state;
+    let describe = |asked: &String| {
+        let known = PrincipalId::new(asked).ok().map(|id| (tenant.clone(), id));
+        let known = known.filter(|key| state.principals.contains_key(key));
+        let by_address = || core.mail_index.find(&*core.ports.personal, state, &tenant, asked).pop();
+        let key = known.or_else(|| Some((tenant.clone(), by_address()?)))?;
+        let record = open_principal(core, state, &state.principals.get(&key)?.value);
+        Some(pb::get_names_response::Name {
+            asked: asked.clone(),
+            id: record.id,
+            display_name: record.display_name,
+            email: record.email,
+        })
+    };
+    let names = message.principals.iter().filter(|_| permitted).filter_map(describe).collect();
+    Ok(pb::GetNamesResponse { permitted, names })
+}

@@ -1,0 +1,192 @@
+//! Finds every field of a request that names a principal.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use pb::record::Kind;
+
+use crate::write::Write;
+
+/// What a request does with a name.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Usage {
+    /// It reads, or stores a name that need not exist.
+    Lookup,
+    /// It writes about a principal that must exist.
+    Existing,
+}
+
+/// An empty tenant is the caller's.
+pub(super) trait Visitor {
+    fn name(&mut self, tenant: &str, name: &mut String, usage: Usage);
+
+    /// Visits a principal that the request may create.
+    fn definition(&mut self, principal: &mut m::Principal, only_if_missing: bool);
+}
+
+use Usage::{Existing, Lookup};
+
+/// Visits the names of a request of any type.
+pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
+    macro_rules! each {
+        ($($($type:ident)|+: |$request:ident| $visit:expr;)*) => {$($(
+            if let Some($request) = message.downcast_mut::<pb::$type>() {
+                return $visit;
+            }
+        )+)*};
+    }
+    each! {
+        GetPrincipalRequest | ListKeysRequest | ListGrantsRequest | ListApprovalsRequest | GetSubjectRequest:
+            |request| to.name(&request.tenant, &mut request.principal, Lookup);
+        DeletePrincipalRequest | CreateKeyRequest | ResetCredentialRequest | RunAsRequest | EraseSubjectRequest | HoldSubjectRequest:
+            |request| to.name(&request.tenant, &mut request.principal, Existing);
+        CreatePrincipalRequest: |request| request.principal.iter_mut().for_each(|one| to.definition(one, false));
+        UpdatePrincipalRequest: |request| request.principal.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.id, Existing));
+        CreateGrantRequest: |request| request.grant.iter_mut().for_each(|one| grant(one, to, Existing));
+        RevokeGrantRequest: |request| grant_id(&request.tenant, &mut request.grant, to);
+        PutDenyRequest: |request| request.deny.iter_mut().for_each(|one| deny(one, to, Existing));
+        PutRestrictionRequest: |request| request.restriction.iter_mut().for_each(|one| restriction(one, to, Existing));
+        PutBudgetRequest: |request| request.budget.iter_mut().for_each(|one| budget(one, to));
+        ListAccountsRequest: |request| to.name(&request.tenant, &mut request.subject, Lookup);
+        ForceCloseRequest: |request| request.account.iter_mut().for_each(|one| to.name(&one.tenant, &mut one.subject, Lookup));
+        CheckRequest | ExplainRequest | WhatCanRequest: |request| request.question.iter_mut().for_each(|one| question(one, to));
+        CheckManyRequest: |request| request.questions.iter_mut().for_each(|one| question(one, to));
+        QueryAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&one.tenant.clone(), one, to));
+        WatchAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&request.tenant, one, to));
+        GetRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Lookup));
+        DeleteRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Existing));
+        ApplyRequest: |request| apply(request, to);
+        LintPolicyRequest | RehearsePolicyRequest: |request| request.change.iter_mut().for_each(|one| apply(one, to));
+        TestPolicyRequest: |request| test_policy(request, to);
+    }
+}
+
+/// Returns the request as a write, if it is one of those that [`visit`] changes.
+pub(super) fn as_write(message: &dyn Any) -> Option<&dyn Write> {
+    macro_rules! first {
+        ($($type:ident)*) => {
+            None$(.or_else(|| message.downcast_ref::<pb::$type>().map(|request| request as &dyn Write)))*
+        };
+    }
+    first! {
+        DeletePrincipalRequest CreateKeyRequest ResetCredentialRequest RunAsRequest EraseSubjectRequest HoldSubjectRequest
+        CreatePrincipalRequest UpdatePrincipalRequest CreateGrantRequest RevokeGrantRequest PutDenyRequest
+        PutRestrictionRequest PutBudgetRequest ForceCloseRequest DeleteRecordRequest ApplyRequest
+    }
+}
+
+/// Nothing of a failed `Apply` reaches the log, so it reports unknown names itself, with their place.
+fn apply(request: &mut pb::ApplyRequest, to: &mut dyn Visitor) {
+    // Other records may refer to these.
+    for wanted in &mut request.records {
+        if let Some(Kind::Principal(one)) = wanted.record.as_mut().and_then(|record| record.kind.as_mut()) {
+            to.definition(one, wanted.only_if_missing);
+        }
+    }
+    for kind in request.records.iter_mut().filter_map(|wanted| wanted.record.as_mut()?.kind.as_mut()) {
+        match kind {
+            Kind::Grant(one) => grant(one, to, Lookup),
+            Kind::Deny(one) => deny(one, to, Lookup),
+            Kind::Restriction(one) => restriction(one, to, Lookup),
+            Kind::Budget(one) => budget(one, to),
+            Kind::Plain(one) => plain(one, to),
+            _ => {}
+        }
+    }
+    request.delete.iter_mut().for_each(|one| record_name(one, to, Lookup));
+}
+
+fn plain(record: &mut m::PlainRecord, to: &mut dyn Visitor) {
+    use m::plain_record::Kind;
+    match &mut record.kind {
+        Some(Kind::AccessOffer(offer)) => {
+            let names = offer.approvers.iter_mut().flat_map(|approvers| &mut approvers.principals);
+            names.for_each(|name| to.name(&offer.tenant, name, Lookup));
+        }
+        Some(Kind::Sink(sink)) => field_filter(&sink.tenant, &mut sink.filter, to),
+        Some(Kind::Alert(alert)) => field_filter(&alert.tenant, &mut alert.filter, to),
+        _ => {}
+    }
+}
+
+fn test_policy(request: &mut pb::TestPolicyRequest, to: &mut dyn Visitor) {
+    request.change.iter_mut().for_each(|one| apply(one, to));
+    for case in &mut request.cases {
+        to.name(
+            if case.tenant.is_empty() { &request.tenant } else { &case.tenant },
+            &mut case.principal,
+            Lookup,
+        );
+    }
+}
+
+fn grant(grant: &mut m::Grant, to: &mut dyn Visitor, usage: Usage) {
+    to.name(&grant.tenant, &mut grant.principal, usage);
+    grant_id(&grant.tenant, &mut grant.id, to);
+}
+
+/// The grants of a file are named `PRINCIPAL/ROLE`.
+fn grant_id(tenant: &str, id: &mut String, to: &mut dyn Visitor) {
+    let end = id.find('@').and_then(|at| Some(at + id.get(at..)?.find('/')?));
+    if let Some(end) = end {
+        let role = id.split_off(end);
+        to.name(tenant, id, Lookup);
+        id.push_str(&role);
+    }
+}
+
+fn deny(rule: &mut m::DenyRule, to: &mut dyn Visitor, usage: Usage) {
+    if let Some(m::deny_subject::Subject::Principal(name)) =
+        rule.subject.as_mut().and_then(|of| of.subject.as_mut())
+    {
+        to.name(&rule.tenant, name, usage);
+    }
+}
+
+fn restriction(rule: &mut m::ToolRestriction, to: &mut dyn Visitor, usage: Usage) {
+    let names = rule.approvers.iter_mut().flat_map(|approvers| &mut approvers.principals);
+    names.for_each(|name| to.name(&rule.tenant, name, usage));
+}
+
+fn budget(budget: &mut pb::Budget, to: &mut dyn Visitor) {
+    let names = budget.scope.iter_mut().flat_map(|scope| &mut scope.principal);
+    names.for_each(|name| to.name(&budget.tenant, name, Lookup));
+}
+
+fn question(question: &mut pb::Question, to: &mut dyn Visitor) {
+    let tenant =
+        if question.principal_tenant.is_empty() { &question.tenant } else { &question.principal_tenant };
+    to.name(tenant, &mut question.principal, Lookup);
+}
+
+fn record_name(name: &mut pb::RecordName, to: &mut dyn Visitor, usage: Usage) {
+    match name.kind.as_str() {
+        "principal" | "credential" => to.name(&name.tenant, &mut name.name, usage),
+        "grant" => grant_id(&name.tenant, &mut name.name, to),
+        _ => {}
+    }
+}
+
+fn audit_filter(tenant: &str, filter: &mut pb::AuditFilter, to: &mut dyn Visitor) {
+    to.name(tenant, &mut filter.principal, Lookup);
+    to.name(tenant, &mut filter.item, Lookup);
+    field_filter(tenant, &mut filter.fields, to);
+}
+
+/// Patterns are alternatives parted by `|`, and may begin with `!`.
+fn field_filter(tenant: &str, fields: &mut BTreeMap<String, String>, to: &mut dyn Visitor) {
+    const FIELDS: [&str; 5] = ["actor", "impersonator", "item", "details.principal", "details.approver"];
+    for (_, pattern) in
+        fields.iter_mut().filter(|(field, pattern)| FIELDS.contains(&field.as_str()) && pattern.contains('@'))
+    {
+        let alternative = |text: &str| {
+            let (sign, name) = text.split_at(usize::from(text.starts_with('!')));
+            let mut name = name.to_owned();
+            to.name(tenant, &mut name, Lookup);
+            format!("{sign}{name}")
+        };
+        *pattern = pattern.split('|').map(alternative).collect::<Vec<_>>().join("|");
+    }
+}

@@ -1,0 +1,36 @@
+//! Fills in the settings of a sink whose default changed with feature level 18. An existing sink keeps what it has, because
+//! its receiver is set up for that.
+
+use only1mcp_domain::apply::{Sink, SinkType};
+use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::{State, limits};
+use only1mcp_proto::model as m;
+
+/// Asks for line ends as soon as the cluster supports them. It is never stored.
+const AUTO_NEWLINE: &str = "auto_newline";
+
+pub(super) fn fill(sink: &mut m::Sink, state: &State) {
+    let Some(kind) = SinkType::parse(&sink.r#type) else { return };
+    let key = TenantId::new(&sink.tenant).ok().zip(RecordId::new(&sink.id).ok());
+    let stored = key.and_then(|key| state.plain.sinks.get(&key)).map(|stored| &stored.value);
+    let stored = stored.filter(|stored| stored.kind() == kind);
+    let is_supported = state.feature_level() >= limits::FEATURE_LEVEL_INTEROP;
+    if kind == SinkType::Syslog && ["", AUTO_NEWLINE].contains(&sink.framing.as_str()) {
+        sink.framing = if is_supported { framing(sink, stored) } else { "" }.to_owned();
+    }
+    // Notices are read by people, who need names.
+    if is_supported && !kind.takes_trail() && sink.personal.is_empty() {
+        sink.personal = stored.map_or("clear", |stored| &stored.personal).to_owned();
+    }
+}
+
+fn framing<'s>(sink: &m::Sink, stored: Option<&'s Sink>) -> &'s str {
+    match stored.filter(|stored| !stored.url.starts_with("udp:")) {
+        _ if sink.url.starts_with("udp:") => "",
+        _ if sink.framing == AUTO_NEWLINE => Sink::NEWLINE,
+        Some(stored) => &stored.framing,
+        None if sink.url.starts_with("tcp:") => Sink::NEWLINE,
+        // RFC 5425 requires octet counting over TLS.
+        None => "",
+    }
+}
