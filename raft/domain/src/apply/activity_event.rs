@@ -333,12 +333,11 @@ pub(super) fn unauthenticated(change: &Change<'_>, node: NodeId, failures: &Unau
     let sources = failures.sources.iter();
     details.extend(sources.map(|(source, count)| (format!("source {source}"), count.to_string())));
     details.extend(failures.provider.as_ref().map(|(_, id)| detail("provider", id.as_str())));
-    let causes = failures
-        .causes
-        .iter()
-        .take(Unauthenticated::CAUSES_MAX)
-        .zip(["cause", "cause 2", "cause 3", "cause 4"]);
-    details.extend(causes.map(|(cause, name)| detail(name, cause)));
+    // Older members do not read the field, and all must compute the same event.
+    if change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP {
+        let names: [_; Unauthenticated::CAUSES_MAX] = ["cause", "cause 2", "cause 3", "cause 4"];
+        details.extend(failures.causes.iter().zip(names).map(|(cause, name)| detail(name, cause)));
+    }
     AuditEvent {
         kind: EventKind::LoginFailure,
         tenant: failures.provider.as_ref().map_or_else(TenantId::system, |(tenant, _)| tenant.clone()),

@@ -78,19 +78,28 @@ impl Path {
         {
             return None;
         }
-        let text = text.strip_prefix("file://").filter(|rest| rest.starts_with('/')).unwrap_or(&text);
-        let (root, rest) = match text.split_once(":/") {
-            Some((letter, rest)) if syntax.windows && letter.len() == 1 => {
-                (Root::Drive(letter.chars().next()?), rest)
+        let text = match text.strip_prefix("file://").filter(|rest| rest.starts_with('/')) {
+            // URL parsers end the path at `?` and `#`, and drop tabs and line breaks.
+            Some(path) if path.contains(['?', '#', '\t', '\r', '\n']) => return None,
+            Some(path) => {
+                path.get(1..).filter(|rest| syntax.windows && drive(rest).is_some()).unwrap_or(path)
             }
-            _ if is_unc => (Root::Unc, text),
-            _ if text.starts_with('/') => (Root::Slash, text),
-            _ => (Root::Relative, text),
+            None => &text,
+        };
+        let (root, rest) = match drive(text).filter(|_| syntax.windows) {
+            Some((letter, rest)) => (Root::Drive(letter), rest),
+            // A device path is another name of a drive or a share.
+            None if is_unc && (text.starts_with("//?/") || text.starts_with("//./")) => return None,
+            None if is_unc => (Root::Unc, text),
+            None if text.starts_with('/') => (Root::Slash, text),
+            None => (Root::Relative, text),
         };
         let mut names = Vec::new();
         for name in rest.split('/') {
             match if syntax.windows { name.trim_end() } else { name } {
                 "" | "." => {}
+                // Windows stays inside the share, and other software leaves it.
+                ".." if root == Root::Unc && names.len() <= 2 => return None,
                 ".." if names.pop().is_none() && root == Root::Relative => return None,
                 ".." => {}
                 name if syntax.windows => names.push(name.trim_end_matches(['.', ' ']).to_owned()),
@@ -99,6 +108,12 @@ impl Path {
         }
         Some(Self { root, names })
     }
+}
+
+/// Splits `c:/rest`.
+fn drive(text: &str) -> Option<(char, &str)> {
+    let letter = text.chars().next().filter(char::is_ascii_alphabetic)?;
+    Some((letter, text.get(1..)?.strip_prefix(":/")?))
 }
 
 fn percent_decoded(text: &str) -> Cow<'_, str> {

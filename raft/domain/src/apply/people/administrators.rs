@@ -46,13 +46,8 @@ pub(in crate::apply) fn keep_one_at_work(change: &Change<'_>, tenant: &TenantId)
 
 /// Checks a command that has been run. An actor with a client certificate needs no key.
 pub(in crate::apply) fn keep_one_key(change: &Change<'_>) -> Check {
-    let ends_system_key = match &change.entry.command {
-        Command::RevokeApiKey { tenant, .. } => tenant.is_system(),
-        Command::Change(changes) => changes.list.iter().any(|one| {
-            matches!(&one.write, RecordWrite::Delete { kind, tenant, .. } if kind == ApiKey::NAME && tenant.is_system())
-        }),
-        _ => false,
-    };
+    let ends_system_key =
+        matches!(&change.entry.command, Command::RevokeApiKey { tenant, .. } if tenant.is_system());
     let is_guarded = ends_system_key
         && change.state.feature_level() >= limits::FEATURE_LEVEL_INTEROP
         && change.actor().via != Via::ClientCertificate;
