@@ -13,6 +13,13 @@ use crate::workspace;
 /// The cargo profile of packages, in the workspace's `Cargo.toml`.
 pub const PROFILE: &str = "dist";
 
+/// Merges functions that compile to the same bytes. Only lld can, which is Rust's default linker on this target.
+const LINKER_ARGS: &[&str] = if cfg!(all(target_arch = "x86_64", target_os = "linux", target_env = "gnu")) {
+    &["--", "-C", "link-arg=-Wl,--icf=all"]
+} else {
+    &[]
+};
+
 /// Returns the path of the binary.
 pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
     // A directory of its own, because `target/dist`, which cargo would choose, holds the packages.
@@ -25,7 +32,7 @@ pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
     say("building the binary with link-time optimization, which takes longer than a release build");
     Cmd::new(workspace::cargo())
         .args([
-            "build",
+            "rustc",
             "--profile",
             PROFILE,
             "--locked",
@@ -36,6 +43,7 @@ pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
             "--target-dir",
         ])
         .args([&target])
+        .args(LINKER_ARGS)
         .env("CARGO_ENCODED_RUSTFLAGS", rust.join("\x1f"))
         .env("CARGO_INCREMENTAL", "0")
         .env("CFLAGS", c.join(" "))
