@@ -87,11 +87,28 @@ impl Verifier<'_> {
         if audiences.any(|one| one != client_id) && claims.text("azp").as_ref() != Some(client_id) {
             return Err(invalid("it has several audiences, and azp is not this client_id"));
         }
+        if !claims.0.contains_key("sub") {
+            return Err(invalid("it has no subject"));
+        }
         if nonce.is_some() && claims.text("nonce").as_deref() != nonce {
             return Err(invalid("its nonce is not that of this login"));
         }
         claims.check_times(now).map_err(invalid)?;
         Ok(claims)
+    }
+
+    /// Why none of the provider's ID tokens could be verified, as far as its metadata shows that.
+    pub(crate) fn problem(&self) -> Option<&'static str> {
+        use CoreJwsSigningAlgorithm::{EcdsaP521Sha512, None as Unsigned};
+        let Metadata { algorithms, keys, .. } = self.metadata;
+        let is_unsupported = |algorithm| matches!(algorithm, &EcdsaP521Sha512 | &Unsigned);
+        if !algorithms.is_empty() && algorithms.iter().all(is_unsupported) {
+            return Some("it signs ID tokens with no supported algorithm: choose RS256 or ES256");
+        }
+        let may_use_secret = !self.provider.client_secret.is_empty()
+            && algorithms.iter().any(|algorithm| algorithm.uses_shared_secret());
+        (keys.keys().is_empty() && !may_use_secret)
+            .then_some("it publishes no key that could verify an ID token")
     }
 
     /// Checks the signature alone.

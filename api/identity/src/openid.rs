@@ -84,7 +84,9 @@ impl OpenId<'_> {
         let mut claims = self.verifier().id_token(id_token, Some(&ties.nonce), now).await?.0;
         match self.missing_claims(&tokens, &claims).await {
             Ok(more) => merge(&mut claims, more)?,
-            // The ID token proves the person. Claims that are missing grant nothing.
+            // A login removes the attributes that it lacks, and a deny rule may depend on one.
+            Err(error) if !person::has_attributes(self.provider, &claims) => return Err(error),
+            // The ID token proves the person. Groups that are missing grant nothing.
             Err(error) => {
                 tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %self.provider.id, %error, "a login uses only its ID token");
             }
@@ -121,7 +123,7 @@ impl OpenId<'_> {
         }
     }
 
-    fn verifier(&self) -> Verifier<'_> {
+    pub(crate) fn verifier(&self) -> Verifier<'_> {
         Verifier { provider: self.provider, metadata: &self.metadata, fetch: &*self.fetch }
     }
 
@@ -136,13 +138,16 @@ impl OpenId<'_> {
             return Ok(None);
         };
         let body = user_info(&*self.fetch, url.as_str(), token).await?;
-        if let Ok(claims) = serde_json::from_slice(&body) {
-            return Ok(Some(claims));
-        }
-        let signed = self.verifier().signed(&String::from_utf8_lossy(&body)).await;
-        let unreadable =
-            |_| ProviderError::Unusable("its user information is neither JSON nor a valid JWT".to_owned());
-        Ok(Some(signed.map_err(unreadable)?.0))
+        let more: Option<Claims> = match serde_json::from_slice(&body) {
+            Ok(more) => Some(more),
+            Err(_) => {
+                self.verifier().signed(&String::from_utf8_lossy(&body)).await.ok().map(|signed| signed.0)
+            }
+        };
+        let why = "its user information is neither JSON nor a valid JWT, or has no subject";
+        more.filter(|more| more.contains_key("sub"))
+            .map(Some)
+            .ok_or_else(|| ProviderError::Unusable(why.to_owned()))
     }
 
     fn describe(&self, tokens: TokenResponse, claims: &Claims) -> Result<Person, ProviderError> {
@@ -153,9 +158,13 @@ impl OpenId<'_> {
 }
 
 fn merge(claims: &mut Claims, more: Option<Claims>) -> Result<(), ProviderError> {
-    let Some(more) = more else { return Ok(()) };
+    let Some(mut more) = more else { return Ok(()) };
     if claims.contains_key("sub") && person::texts(claims.get("sub")) != person::texts(more.get("sub")) {
         return Err(ProviderError::Unusable("it describes somebody else".to_owned()));
+    }
+    // A flag counts only for the address that it came with.
+    if claims.get("email").is_some_and(|own| Some(own) != more.get("email")) {
+        more.retain(|name, _| !person::VERIFIED_FLAGS.contains(&name.as_str()));
     }
     for (name, value) in more {
         claims.entry(name).or_insert(value);

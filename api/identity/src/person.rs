@@ -12,6 +12,8 @@ use crate::preset::{self, FIELDS};
 /// Entra ID sends this in place of more than 150 groups.
 const SAML_OVERAGE: &str = "http://schemas.microsoft.com/claims/groups.link";
 const SAML_METHODS: &str = "http://schemas.microsoft.com/claims/authnmethodsreferences";
+/// Claims that say whether the claim `email` is verified.
+pub(crate) const VERIFIED_FLAGS: [&str; 3] = ["email_verified", "verified_email", "xms_edov"];
 
 type Claims = Map<String, Value>;
 
@@ -81,6 +83,10 @@ pub(crate) fn has_groups(provider: &Provider, claims: &Claims) -> bool {
     field(provider, claims, "groups").is_some()
 }
 
+pub(crate) fn has_attributes(provider: &Provider, claims: &Claims) -> bool {
+    mapped_attributes(provider).all(|(_, theirs)| claim(claims, theirs).is_some())
+}
+
 /// Providers send flags as booleans, text or numbers.
 fn is_true(flag: &Value) -> bool {
     matches!(&*texts(Some(flag)), [text] if text == "1" || text.eq_ignore_ascii_case("true"))
@@ -117,7 +123,7 @@ pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, Provi
 
 fn is_verified(provider: &Provider, claims: &Claims, address: &str) -> bool {
     // The flag speaks of the claim `email` alone.
-    let flag = ["email_verified", "verified_email", "xms_edov"].into_iter().find_map(|name| claims.get(name));
+    let flag = VERIFIED_FLAGS.into_iter().find_map(|name| claims.get(name));
     match flag.filter(|_| claims.get("email").is_some_and(|own| own == address)) {
         Some(flag) => is_true(flag),
         None => provider.mail_is_verified || matches!(provider.protocol(), Protocol::Saml | Protocol::Ldap),
@@ -146,8 +152,14 @@ fn groups(provider: &Provider, claims: &Claims) -> Result<Vec<String>, ProviderE
         return Ok(scopes.split(' ').map(str::to_owned).collect());
     }
     // Zitadel sends roles as the member names of an object.
-    let mut groups =
-        told.and_then(Value::as_object).map_or_else(|| texts(told), |roles| roles.keys().cloned().collect());
+    let held = |roles: &Claims| {
+        roles
+            .iter()
+            .filter(|(_, role)| role.is_object() || is_true(role))
+            .map(|(name, _)| name.clone())
+            .collect()
+    };
+    let mut groups = told.and_then(Value::as_object).map_or_else(|| texts(told), held);
     if provider.preset() == Some(Preset::Keycloak) {
         groups.extend(texts(told).iter().filter_map(|path| path.strip_prefix('/')).map(str::to_owned));
     }

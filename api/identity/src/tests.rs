@@ -236,7 +236,8 @@ async fn keys_are_fetched_when_they_change_but_not_for_every_stranger() {
     assert_eq!(found.expect("nobody waits for the issuer").as_deref(), Ok("main"));
     advance(Duration::from_secs(12 * 3_600)).await;
     let refused = find(&tokens, &new.sign(&claims()), &keys).await;
-    assert_eq!(refused, Err(TokenError::NoKeys("no answer".to_owned())));
+    let why = format!("{ISSUER}/.well-known/openid-configuration: no answer");
+    assert_eq!(refused, Err(TokenError::NoKeys(why)));
 }
 
 #[tokio::test(start_paused = true)]

@@ -78,7 +78,9 @@ impl Reply {
         };
         let cause = reported(&error, &self.text("error_description").unwrap_or_default());
         // Auth0 reports a wrong client secret as `access_denied` with status 401.
-        let is_about_person = error == "invalid_grant" || self.status != StatusCode::UNAUTHORIZED;
+        let is_fault = self.status.is_server_error()
+            || matches!(self.status, StatusCode::UNAUTHORIZED | StatusCode::TOO_MANY_REQUESTS);
+        let is_about_person = error == "invalid_grant" || !is_fault;
         Err(if REFUSALS.contains(&error.as_str()) && is_about_person {
             ProviderError::Refused(format!("the provider does not confirm the login ({cause})"))
         } else {

@@ -88,9 +88,7 @@ async fn try_client(
         warnings.extend(openid.optional_scopes().iter().map(|scope| {
             format!("it does not list the preset's scope {scope:?}; if it rejects that, logins go on without it and may lack its claims")
         }));
-        if openid.metadata.keys.keys().is_empty() && provider.client_secret.is_empty() {
-            problems.push("it publishes no key that could verify an ID token".to_owned());
-        }
+        problems.extend(openid.verifier().problem().map(str::to_owned));
     }
     let filler = "x".repeat(43);
     let ties = Ties {

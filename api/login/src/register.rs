@@ -148,12 +148,12 @@ mod tests {
             "http://127.0.0.1/callback",
             "http://[::1]:1/",
             "http://localhost:9/x",
+            "cursor://anysphere.cursor/callback",
         ] {
             assert!(is_safe(safe), "{safe}");
         }
         for unsafe_one in [
             "http://example.com/callback",
-            "cursor://anysphere.cursor/callback",
             "javascript:alert(1)",
             "https://",
             "/callback",

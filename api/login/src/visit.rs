@@ -84,7 +84,8 @@ impl Visit {
         // Some clients do not encode an id that is a URL, so the last colon counts.
         let (id, secret) = std::str::from_utf8(&decoded).ok()?.rsplit_once(':')?;
         let decode = |text: &str| {
-            url::form_urlencoded::parse(text.as_bytes()).next().map(|(text, _)| text.into_owned())
+            let whole = text.replace('=', "%3D").replace('&', "%26");
+            url::form_urlencoded::parse(whole.as_bytes()).next().map(|(text, _)| text.into_owned())
         };
         Some([id, secret].map(|text| decode(text).unwrap_or_default()))
     }

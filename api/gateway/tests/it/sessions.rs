@@ -77,6 +77,16 @@ async fn clients_learn_where_their_people_log_in() {
     assert_eq!(told["authorization_servers"], json!(["https://sso.globex.example"]));
     client.path = "/.well-known/oauth-protected-resource/t/acme/mcp".into();
     assert_eq!(client.get().await.status, 404);
+    client.set("origin", "https://client.example");
+    for path in [known, "/register"] {
+        client.path = path.into();
+        let answer = client.send(http::Method::OPTIONS, "").await;
+        assert_eq!(answer.status, 204, "{path}");
+        assert_eq!(answer.headers["access-control-allow-origin"], "*");
+        assert!(
+            answer.headers["access-control-allow-headers"].to_str().unwrap().contains("mcp-protocol-version")
+        );
+    }
 }
 
 #[tokio::test]

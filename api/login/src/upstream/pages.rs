@@ -10,6 +10,7 @@ use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Flow, TokenStep, Upstream};
+use only1mcp_identity::reported;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -247,7 +248,8 @@ pub(crate) async fn come_back(
         return Err(failed(site, upstream, "another server has answered than was asked"));
     }
     if visit.get("code").is_empty() {
-        return Err(site.refused(&format!("{id} has not let you in ({:.64}).", visit.get("error"))));
+        let cause = reported(visit.get("error"), visit.get("error_description"));
+        return Err(site.refused(&format!("{id} has not let you in ({cause}).")));
     }
     let grant = [
         ("grant_type", "authorization_code"),

@@ -66,8 +66,8 @@ async fn arguments_are_shown_whole_and_as_text() {
     let sent = "{\"a\":1,\"a\":[12345678901234567890123,{}],\"b\":\"</pre>\\\\\",\"c\":\"x\u{202e}\u{e0041}, e\u{301}\"}";
     let world = with_call(sent).await;
     let page = opened(&world).await.page.text;
-    let shown = page.split("pre>").nth(1).unwrap().replace("&#34;", "'");
-    let wanted = "{\n  'a': 1,\n  'a': [\n    12345678901234567890123,\n    {}\n  ],\n  'b': '&#60;/pre&#62;\\\\',\n  \
+    let shown = page.split("pre>").nth(1).unwrap().replace("&quot;", "'");
+    let wanted = "{\n  'a': 1,\n  'a': [\n    12345678901234567890123,\n    {}\n  ],\n  'b': '&lt;/pre&gt;\\\\',\n  \
                   'c': 'x\\u202e\\udb40\\udc41, e\\u0301'\n}</";
     assert_eq!(shown, wanted);
     let world = with_call(&"[".repeat(APPROVAL_ARGUMENTS_BYTES_MAX)).await;

@@ -89,7 +89,7 @@ impl Browser<'_> {
         self.cookies.iter().map(|(name, value)| format!("{name}={value}; ")).collect()
     }
 
-    async fn show(&mut self, mut page: Page) -> &mut Self {
+    pub async fn show(&mut self, mut page: Page) -> &mut Self {
         loop {
             let set = page.cookies.iter().map(|one| one.split_once('=').unwrap());
             self.cookies.extend(set.map(|(name, value)| (name.to_owned(), value.to_owned())));

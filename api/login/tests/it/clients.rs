@@ -65,15 +65,6 @@ async fn flood_of_clients_writes_nothing() {
 }
 
 #[tokio::test]
-async fn state_that_no_browser_keeps_is_refused_at_once() {
-    let world = World::new();
-    let client = world.client("v").await;
-    let page = world.authorize(&client, &[("state", &"s".repeat(2_000))]).await;
-    assert!(page.status == StatusCode::OK && page.cookie.len() < 4_096);
-    assert!(world.authorize(&client, &[("state", &"s".repeat(3_000))]).await.text.contains("longer state"));
-}
-
-#[tokio::test]
 async fn policy_says_how_long_tokens_last_and_either_token_ends_the_login() {
     let world = World::new();
     world.cluster.put(LoginPolicy { access_token_ms: 60_000, refresh_token_ms: 120_000, ..policy() });

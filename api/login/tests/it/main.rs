@@ -1,5 +1,5 @@
-//! Tests of the steps of a login, by the routes that browsers and clients use, with the example company of `dev` as the
-//! provider and a state in memory.
+//! Tests of the steps of a login, by the routes that browsers and clients use, with a state in memory. The provider is
+//! the example company of `dev`, or the scripted one in `idp.rs`.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -13,12 +13,32 @@ mod attacks;
 mod browser;
 mod clients;
 mod factors;
+mod idp;
+mod oauth_clients;
+mod openid;
+mod openid_sessions;
 mod passwords;
+mod provider_test;
 #[path = "../../../../raft/domain/tests/it/apply_records.rs"]
 #[expect(dead_code, reason = "shared with the tests of the domain, which need more of it")]
 mod records;
+mod saml;
+mod scim;
 mod steps;
+mod upstream_pkce;
 mod world;
+#[path = "../../../saml/tests/it/xmlsec.rs"]
+#[expect(dead_code, reason = "shared with the tests of SAML, which need more of it")]
+mod xmlsec;
+
+/// What the shared SAML templates import.
+mod peer {
+    pub const REQUEST: &str = "_request-1";
+
+    pub fn encoded(bytes: impl AsRef<[u8]>) -> String {
+        base64::Engine::encode(&base64::engine::general_purpose::STANDARD, bytes)
+    }
+}
 
 /// Where the shared records find their time.
 mod apply_world {

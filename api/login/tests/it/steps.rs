@@ -109,9 +109,9 @@ async fn registrations_are_bounded() {
         let answer = world.register(&[&redirect]).await;
         assert_eq!(answer.status, status, "{bytes}");
     }
-    let unsafe_one = world.register(&["cursor://anysphere.cursor/callback"]).await;
+    let unsafe_one = world.register(&["http://app.example/callback"]).await;
     assert_eq!(unsafe_one.json()["error"], "invalid_redirect_uri");
-    let both = world.register(&["cursor://anysphere.cursor/callback", BACK]).await;
+    let both = world.register(&["http://app.example/callback", BACK]).await;
     assert_eq!(both.json()["redirect_uris"], serde_json::json!([BACK]));
 }
 

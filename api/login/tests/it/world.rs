@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use axum::Router;
 use axum::body::Body;
 use futures_util::future::BoxFuture;
-use http::{Request, Response, StatusCode};
+use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::BodyExt as _;
 use only1mcp_demo::{PEOPLE_PATH, people};
 use only1mcp_domain::State;
@@ -179,6 +179,12 @@ fn host_ms() -> u64 {
     u64::try_from(now.as_millis()).unwrap()
 }
 
+pub fn logins(cluster: &Arc<Cluster>, fetch: Arc<dyn Fetch>) -> Logins {
+    let tokens = (Arc::new(OwnTokens::default()), Arc::new(Tokens::new(fetch.clone())));
+    let ways = Ways { providers: fetch.clone(), upstreams: fetch.clone(), strangers: fetch };
+    Logins::new(cluster.clone(), ways, tokens)
+}
+
 pub struct World {
     pub outside: Arc<Mutex<Outside>>,
     pub cluster: Arc<Cluster>,
@@ -203,6 +209,7 @@ pub struct Page {
     pub cookie: String,
     /// All that it sets, as `name=value`.
     pub cookies: Vec<String>,
+    pub headers: HeaderMap,
 }
 
 impl Page {
@@ -226,8 +233,22 @@ impl Page {
 
 impl World {
     pub fn new() -> Self {
+        Self::at(host_ms())
+    }
+
+    /// Has `fetch` answer every request of the gateway.
+    pub fn reaching(self, fetch: Arc<dyn Fetch>) -> Self {
+        Self { gateway: logins(&self.cluster, fetch).router(), ..self }
+    }
+
+    /// Takes the causes of failed logins, one per line.
+    pub fn take_causes(&self) -> String {
+        std::mem::take(&mut *self.cluster.causes.lock().unwrap()).join("\n")
+    }
+
+    pub fn at(now_ms: u64) -> Self {
         let cluster =
-            Cluster { state: Mutex::default(), now_ms: Mutex::new(host_ms()), causes: Mutex::default() };
+            Cluster { state: Mutex::default(), now_ms: Mutex::new(now_ms), causes: Mutex::default() };
         cluster.command(records::local(), records::form());
         let settings = ClusterSettings { feature_level: FEATURE_LEVEL_MAX, ..ClusterSettings::new("test") };
         cluster.command(records::operator(), Command::SetSettings { settings, if_revision: None });
@@ -247,15 +268,7 @@ impl World {
             router: company.clone(),
             mixed_up: Arc::clone(&mixed_up),
         });
-        let tokens = (Arc::new(OwnTokens::default()), Arc::new(Tokens::new(fetch.clone())));
-        let ways = Ways { providers: fetch.clone(), upstreams: fetch.clone(), strangers: fetch };
-        Self {
-            outside,
-            gateway: Logins::new(cluster.clone(), ways, tokens).router(),
-            cluster,
-            company,
-            mixed_up,
-        }
+        Self { outside, gateway: logins(&cluster, fetch).router(), cluster, company, mixed_up }
     }
 
     pub fn pass_ms(&self, ms: u64) {
@@ -280,6 +293,7 @@ impl World {
         };
         Page {
             status: answer.status(),
+            headers: answer.headers().clone(),
             to: header("location"),
             cookies: answer
                 .headers()
