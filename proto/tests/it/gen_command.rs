@@ -97,6 +97,7 @@ impl Gen {
         let (node, replaces) = (separate.register_node(), separate.option(Gen::node_id));
         entries.push(separate.entry(Command::AdmitListed { node, replaces }));
         entries.extend(self.policy_entries());
+        entries.push(self.interop_entry());
         entries
     }
 

@@ -39,6 +39,7 @@ impl Gen {
         all.extend(self.sink_rows());
         all.extend(self.past_rows());
         all.extend(self.policy_rows());
+        all.extend(self.interop_rows());
         all
     }
 

@@ -243,7 +243,12 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
 fn plain_records_keep_their_bytes() {
     let kinds = message("only1mcp.model.v1", "PlainRecord").field;
     // The number of fields of each earlier form.
-    let earlier = |kind: &str| if kind == "provider" { vec![15] } else { Vec::new() };
+    let earlier = |kind: &str| match kind {
+        "provider" => vec![15, 37],
+        "sender" => vec![7],
+        "sink" => vec![39],
+        _ => Vec::new(),
+    };
     let forms = kinds.iter().flat_map(|kind| {
         (1..).zip(earlier(kind.name()).into_iter().chain([usize::MAX])).map(move |form| (kind, form))
     });

@@ -17,6 +17,7 @@ mod gen_command;
 mod gen_cost;
 mod gen_epoch;
 mod gen_handling;
+mod gen_interop;
 mod gen_ledger;
 mod gen_model;
 mod gen_past;

@@ -37,7 +37,7 @@ use crate::retention;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 14] = [
+const VERSIONS: [&str; 15] = [
     "version-1",
     "version-2",
     "version-3",
@@ -52,6 +52,7 @@ const VERSIONS: [&str; 14] = [
     "version-12",
     "version-13",
     "version-14",
+    "version-15",
 ];
 
 fn folder_of(version: &str) -> PathBuf {
@@ -617,6 +618,7 @@ async fn write() {
     add_people(&mut world).await;
     crate::fixture_listed::add(&mut world).await;
     crate::fixture_policy::add(&mut world).await;
+    crate::fixture_interop::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
