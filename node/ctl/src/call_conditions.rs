@@ -166,6 +166,13 @@ mod tests {
         {
             assert_eq!(argument_text(&argument(text).unwrap()), text);
         }
+        for text in [
+            "/paths/* every if-absent=match not within /srv/my files",
+            "web__* /url host example.com,*.example.com",
+            "/force if-absent=no_match equals true",
+        ] {
+            assert_eq!(argument_text(&argument(text).unwrap()), text);
+        }
         for bad in ["", "/a", "/a equals", "path prefix /srv/", "/a like b", "/n range 5", "/s length a..b"] {
             assert!(argument(bad).is_err(), "{bad}");
         }

@@ -331,8 +331,8 @@ async fn contradictions_are_found_and_near_ones_are_not() {
         ["equals: x", "one_of: [y, z]", "one_of: [x, z]"],
         ["equals: 1", "equals: 2", "equals: 1.0"],
         ["one_of: [ab, c]", "pattern: 'b.'", "pattern: 'a.'"],
-        ["prefix: /a/", "prefix: /b", "prefix: /a"],
-        ["prefix: /a/b", "prefix: /a, not: true", "prefix: /a/b/c, not: true"],
+        ["prefix: a-", "prefix: b", "prefix: a"],
+        ["prefix: a-b", "prefix: a, not: true", "prefix: a-b-c, not: true"],
         ["prefix: abc", "length_max: 2", "length_max: 3"],
         ["equals: x", "one_of: [x, y], not: true", "one_of: [x, y], length_min: 2, not: true"],
         ["min: 1", "prefix: '1'", "equals: 1"],
@@ -367,6 +367,25 @@ async fn contradictions_are_found_and_near_ones_are_not() {
             "contradiction top: its conditions can never hold together with those of role mid > low: ";
         assert!(found.len() == 1 && found[0].starts_with(start), "{first}, {excluding}: {found:?}");
         assert_eq!(lint(&world, &roles(&fitting)).await, [""; 0], "{first}, {fitting}");
+    }
+}
+
+#[tokio::test]
+async fn prefix_on_a_path_is_warned_of_and_optional_fields_do_not_contradict() {
+    let world = world().await;
+    set_level(&world, only1mcp_domain::limits::FEATURE_LEVEL_INTEROP);
+    let role = |one: &str| format!("roles: [{{id: r, constraints: {{calls: {{arguments: [{{{one}}}]}}}}}}]");
+    let found = lint(&world, &role("pointer: /file, prefix: /srv/")).await;
+    assert!(
+        found.len() == 1 && found[0].starts_with("unsafe_prefix r: ") && found[0].contains("`within`"),
+        "{found:?}"
+    );
+    for sound in [
+        "pointer: /file, prefix: /srv/, within: /srv",
+        "pointer: /n, min: 2, max: 1, if_absent: match",
+        "pointer: /n/*, min: 2, max: 1",
+    ] {
+        assert_eq!(lint(&world, &role(sound)).await, [""; 0], "{sound}");
     }
 }
 

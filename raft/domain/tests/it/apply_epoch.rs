@@ -78,6 +78,20 @@ fn restored_cluster_keeps_records_and_has_one_member() {
 }
 
 #[test]
+fn restored_cluster_remembers_node_names_from_level_18() {
+    for level in [limits::FEATURE_LEVEL_POLICY, limits::FEATURE_LEVEL_INTEROP] {
+        let mut world = crate::logins::at_level(level);
+        let second = voter(&mut world, "n2");
+        assert!(world.state.cluster.as_ref().unwrap().former_nodes.is_empty());
+        world.submit(&local(), begin(2, restored("n9"))).outcome.unwrap();
+        let mut expected = vec![("n1".to_owned(), NodeId(1)), ("n2".to_owned(), second)];
+        expected.retain(|_| level == limits::FEATURE_LEVEL_INTEROP);
+        assert_eq!(Vec::from_iter(world.state.cluster.clone().unwrap().former_nodes), expected);
+        world.assert_mirrored();
+    }
+}
+
+#[test]
 fn new_epoch_must_be_the_next_number() {
     let mut world = World::formed();
     for wrong in [0, 1, 3, u64::MAX] {

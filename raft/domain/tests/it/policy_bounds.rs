@@ -41,7 +41,7 @@ fn a_grant() -> Grant {
 }
 
 /// One record of each kind that can have conditions on calls.
-fn holders(calls: Option<Arc<CallConditions>>) -> [AnyRecord; 5] {
+pub fn holders(calls: Option<Arc<CallConditions>>) -> [AnyRecord; 5] {
     let constraints = || Constraints { calls: calls.clone(), ..Constraints::default() };
     [
         Role { constraints: constraints(), ..role("acme", "r", &["ToolAll"], &[]) }.into(),
@@ -53,7 +53,7 @@ fn holders(calls: Option<Arc<CallConditions>>) -> [AnyRecord; 5] {
 }
 
 /// Why the record is not stored. What is stored must come back from its rows.
-fn refusal(world: &World, record: impl Into<AnyRecord>) -> Option<String> {
+pub fn refusal(world: &World, record: impl Into<AnyRecord>) -> Option<String> {
     let mut world = world.clone();
     let refused = world.submit(&operator(), put(record)).outcome.err();
     world.assert_mirrored();
@@ -61,7 +61,7 @@ fn refusal(world: &World, record: impl Into<AnyRecord>) -> Option<String> {
 }
 
 #[track_caller]
-fn assert_refused(world: &World, record: impl Into<AnyRecord>, why: &str) {
+pub fn assert_refused(world: &World, record: impl Into<AnyRecord>, why: &str) {
     let refused = refusal(world, record).unwrap_or_else(|| panic!("stored in spite of: {why}"));
     assert!(refused.contains(why), "{refused}");
 }
