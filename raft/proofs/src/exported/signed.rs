@@ -31,6 +31,8 @@ pub struct Signatures {
     unsigned: u64,
     /// Those of `unsigned` that follow a signed event of their epoch.
     missing: u64,
+    /// The last of `missing`, if they are critical events that a restore writes before its own event.
+    before_restore: u64,
     has_signing_begun: bool,
     start: Option<ChainHead>,
 }
@@ -55,6 +57,7 @@ impl Signatures {
             checked: 0,
             unsigned: 0,
             missing: 0,
+            before_restore: 0,
             has_signing_begun: false,
             start,
         }
@@ -71,15 +74,10 @@ impl Signatures {
             self.known.insert(node, key);
         }
         if event.signature.is_none() {
-            let expected = !follows_from_time(event)
-                && (carries_proposer_signature(&event.action) || carries_entry_signature(&event.action));
-            // The events of a restore are written before the node has a key. Those of the lost members come first.
-            self.has_signing_begun &= !matches!(&*event.action, "cluster.restore" | "node.lost");
-            self.unsigned = self.unsigned.saturating_add(u64::from(expected));
-            self.missing = self.missing.saturating_add(u64::from(expected && self.has_signing_begun));
+            self.count_unsigned(event);
             return Ok(());
         }
-        self.has_signing_begun = true;
+        (self.has_signing_begun, self.before_restore) = (true, 0);
         let wrong = |detail: String| ProofFault::new("EVENT_SIGNATURE_INVALID", detail);
         let Some(EventSignature { node, message, signature }) = EventSignature::of(event) else {
             return Err(wrong(format!("the signature of event {index} is malformed")).into());
@@ -100,6 +98,23 @@ impl Signatures {
         }
         self.checked = self.checked.saturating_add(1);
         Ok(())
+    }
+
+    fn count_unsigned(&mut self, event: &AuditEvent) {
+        let is_critical = carries_entry_signature(&event.action);
+        if follows_from_time(event) || !(is_critical || carries_proposer_signature(&event.action)) {
+            return;
+        }
+        self.unsigned = self.unsigned.saturating_add(1);
+        // A restore is applied before the node has a key, and the events of the lost members come first.
+        if event.action == "cluster.restore" {
+            self.missing = self.missing.saturating_sub(std::mem::take(&mut self.before_restore));
+            self.has_signing_begun = false;
+        }
+        if self.has_signing_begun {
+            self.missing = self.missing.saturating_add(1);
+            self.before_restore = if is_critical { self.before_restore.saturating_add(1) } else { 0 };
+        }
     }
 
     /// Returns the number of events that lack a signature although the cluster had begun to sign.

@@ -29,11 +29,11 @@ const DROPPED: u64 = 2;
 const RECORD: u64 = 4;
 const EVENTS: u64 = 5;
 
-fn key(node: u8) -> SigningKey {
+pub fn key(node: u8) -> SigningKey {
     SigningKey::from_seed([node; 32])
 }
 
-fn plain(number: u64) -> AuditEvent {
+pub fn plain(number: u64) -> AuditEvent {
     AuditEvent {
         kind: EventKind::AccessGranted,
         severity: Severity::Info,
