@@ -34,7 +34,7 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
     let mut fields = renamed(reader, session, SESSION);
     for (_, time) in fields.iter_mut().filter(|(name, _)| *name != "jwt_secret") {
         // A bare number counts seconds here.
-        if let Some(seconds) = reader.plain_text(time).filter(|text| text.parse::<u64>().is_ok()) {
+        if let Some(seconds) = reader.plain_text(time).and_then(|text| only1mcp_text::whole_number(&text)) {
             *time = Node::text(time.at, format!("{seconds}s"));
         }
     }

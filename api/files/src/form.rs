@@ -67,6 +67,17 @@ pub(crate) fn may_be_file(field: &FieldDescriptor) -> bool {
         || field.parent_message().name() == "ClientDocumentsEntry"
 }
 
+/// Whether the field's text is a decimal number.
+pub(crate) fn is_decimal(field: &FieldDescriptor) -> bool {
+    matches!(
+        (field.parent_message().name(), field.name()),
+        ("Budget", "amount")
+            | ("PriceLine", "price")
+            | ("ExchangeRate", "usd_per_unit")
+            | (_, "factor" | "share_above")
+    )
+}
+
 fn is_secret(field: &FieldDescriptor) -> bool {
     let message = field.parent_message().name().to_owned();
     match field.name() {

@@ -13,7 +13,9 @@ use prost_reflect::{
 
 use crate::document::{Document, Wanted};
 use crate::fault::{Fault, Position};
-use crate::form::{DEFAULTS, Form, Shape, choice_number, choices, fields, is_named_value, may_be_file};
+use crate::form::{
+    DEFAULTS, Form, Shape, choice_number, choices, fields, is_decimal, is_named_value, may_be_file,
+};
 use crate::kind::{Kind, groups, kinds, record_message};
 use crate::nearest::did_you_mean;
 use crate::tree::{Key, Node, Value, parse};
@@ -336,6 +338,7 @@ impl Reader<'_> {
             only1mcp_text::whole_number(text).ok_or_else(|| invalid(format!("{text:?} is no whole number")))
         };
         Ok(match form {
+            Form::Text if is_decimal(field) => Wire::String(values::plain_decimal(text)),
             Form::Text | Form::Secret => Wire::String(text),
             Form::Bool => match text.to_lowercase().as_str() {
                 "true" | "yes" | "on" => Wire::Bool(true),

@@ -78,14 +78,25 @@ pub fn time_text(ms: u64) -> String {
     at.map_or_else(|| ms.to_string(), |at| format!("{at:.3}"))
 }
 
-/// Parses an exact decimal amount in USD. Units: pico-USD. Errors: not a number, negative, or finer than a pico-USD.
-pub fn usd(text: &str) -> Result<i128, String> {
-    // Programs that write JSON spell small amounts as 3e-06.
-    let amount = match text.split_once(['e', 'E']) {
+/// Programs that write JSON spell small amounts as 3e-06.
+fn decimal(text: &str) -> Result<Decimal, rust_decimal::Error> {
+    match text.split_once(['e', 'E']) {
         Some((mantissa, _)) => Decimal::from_str_exact(mantissa).and_then(|_| Decimal::from_scientific(text)),
         None => Decimal::from_str_exact(text),
-    };
-    let amount = amount.map_err(|error| format!("{text:?} is no amount: {error}"))?;
+    }
+}
+
+/// Rewrites `5000.0` and `3e-06` as the API takes them. Other text is left for the API to judge.
+pub(crate) fn plain_decimal(text: String) -> String {
+    match decimal(&text) {
+        Ok(number) if number.is_integer() || text.contains(['e', 'E']) => number.normalize().to_string(),
+        _ => text,
+    }
+}
+
+/// Parses an exact decimal amount in USD. Units: pico-USD. Errors: not a number, negative, or finer than a pico-USD.
+pub fn usd(text: &str) -> Result<i128, String> {
+    let amount = decimal(text).map_err(|error| format!("{text:?} is no amount: {error}"))?;
     let amount = amount.normalize();
     if amount.is_sign_negative() {
         return Err(format!("{text:?} is negative"));

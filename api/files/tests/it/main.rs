@@ -12,6 +12,7 @@
 mod authentication;
 mod folder;
 mod fuzz;
+mod readers;
 mod round_trip;
 mod schema;
 mod specification;
