@@ -41,7 +41,8 @@ const GROUPS: [&str; 3] = ["mcpServers", "servers", "mcp.servers"];
 pub(super) fn read(mut top: Fields, dialect: Dialect, found: &mut Found) -> Result<(), String> {
     let mut reader = Reader { dialect, found, seen: BTreeMap::new() };
     // The `.mcp.json` of a plugin lists its servers at the top.
-    if GROUPS.iter().chain(&["settings", "projects"]).all(|group| top.peek(group).is_none_or(is_server)) {
+    let mut sections = GROUPS.iter().chain(&["mcp", "settings", "projects"]);
+    if sections.all(|section| top.peek(section).is_none_or(is_server)) {
         for (name, place, value) in top.take_matching(is_server) {
             reader.entry(&name, &place, value, false);
         }

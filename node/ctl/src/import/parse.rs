@@ -23,7 +23,9 @@ pub(super) fn yaml(text: &str) -> Result<Value, String> {
             .clone()
             .unwrap_or_else(|| only1mcp_text::yaml_fault(text, format!("its YAML is wrong: {error}")))
     };
-    only1mcp_text::check_yaml_aliases(text)?;
+    only1mcp_text::check_yaml_aliases(text).map_err(|as_yaml| {
+        json_error.clone().filter(|_| as_yaml != only1mcp_text::YAML_TOO_LARGE).unwrap_or(as_yaml)
+    })?;
     let mut document: serde_norway::Value = serde_norway::from_str(text).map_err(fault)?;
     document.apply_merge().map_err(fault)?;
     serde_json::to_value(document).map_err(|_| "it has a key that is no text".to_owned())

@@ -178,6 +178,56 @@ fn wrong_files_are_refused_with_their_place() {
     assert_eq!(desk.read("taken"), "mine");
 }
 
+#[test]
+fn plugin_files_list_servers_at_the_top() {
+    let desk = Desk::new();
+    let plugin =
+        json!({"desk": {"type": "http", "url": "https://desk.example/mcp"}, "notes": {"command": "cat"}});
+    let records = desk.records("claude", plugin.to_string());
+    assert_eq!(ids(&records), ["desk", "notes"]);
+    assert_eq!(records["upstreams"], desk.records("claude", servers(plugin))["upstreams"]);
+
+    let settings = json!({"statusLine": {"type": "command", "command": "date"}});
+    assert!(desk.refusal("claude", settings.to_string(), &[]).contains("IMPORT_EMPTY"));
+    let editor = json!({"mcp": {"servers": {"a": {"command": "cat"}}}, "formatter": {"command": "fmt"}});
+    assert_eq!(ids(&desk.records("vscode", editor.to_string())), ["a"]);
+}
+
+#[test]
+fn litellm_oauth_without_a_flow_is_imported_switched_off() {
+    let desk = Desk::new();
+    let client = "client_id: c, client_secret: hush, token_url: 'https://id.example/token'";
+    for (fields, flow) in [("", "authorization_code"), (client, "client_credentials")] {
+        let file = |flow: &str| {
+            format!(
+                "mcp_servers: {{wiki: {{url: 'https://wiki.example/mcp', auth_type: oauth2, {flow} {fields}}}}}"
+            )
+        };
+        let assumed = desk.records("litellm", file(""));
+        let stated = desk.records("litellm", file(&format!("oauth2_flow: {flow},")));
+        assert_eq!(assumed["upstreams"][0]["enabled"], false);
+        assert_ne!(stated["upstreams"][0]["enabled"], false);
+        assert!(stated["upstreams"][0]["oauth"].is_object(), "{stated}");
+        assert_eq!(assumed["upstreams"][0]["oauth"], stated["upstreams"][0]["oauth"]);
+        assert!(assumed["x-import"].to_string().contains(&format!("{flow} is assumed: add oauth2_flow")));
+    }
+}
+
+#[test]
+fn yaml_aliases_are_bounded() {
+    let desk = Desk::new();
+    let file = |times: usize| {
+        let (value, aliases) = ("z".repeat(1 << 16), vec!["*a"; times].join(", "));
+        format!("a: &a {value}\nb: [{aliases}]\nmcp_servers: {{c: {{transport: stdio, command: cat}}}}")
+    };
+    assert_eq!(ids(&desk.records("litellm", file(10))), ["c"]);
+    for product in ["litellm", "agentgateway"] {
+        assert!(desk.refusal(product, file(1_100), &[]).contains("YAML_TOO_LARGE"), "{product}");
+    }
+    let refusal = desk.refusal("litellm", r#"{"a": "x&y=*" "b": 1}"#, &[]);
+    assert!(refusal.contains("its JSON is wrong"), "{refusal}");
+}
+
 /// Runs its arguments on a terminal, answers each question, and prints what the terminal showed.
 const TERMINAL: &str = r#"
 import os, pty, signal, sys
