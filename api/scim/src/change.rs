@@ -31,13 +31,13 @@ pub(crate) struct Change {
 
 /// The changes that make this resource out of nothing.
 pub(crate) fn of_resource(kind: Kind, body: &Value) -> Result<Vec<Change>, Problem> {
-    let mut reader = Reader { kind, changes: Vec::new() };
+    let mut reader = Reader { kind, changes: Vec::new(), skips_invalid_items: false };
     reader.each(Verb::Add, "", body)?;
     Ok(reader.changes)
 }
 
 pub(crate) fn of_patch(kind: Kind, body: &Value) -> Result<Vec<Change>, Problem> {
-    let mut reader = Reader { kind, changes: Vec::new() };
+    let mut reader = Reader { kind, changes: Vec::new(), skips_invalid_items: false };
     operations(body, CHANGES_MAX)?.iter().try_for_each(|operation| reader.operation(operation))?;
     Ok(reader.changes)
 }
@@ -54,7 +54,7 @@ pub(crate) fn of_attribute(kind: Kind, body: &Value, is_patch: bool, attribute: 
         for operation in
             members.map_or_else(|| vec![operation.clone()], |all| all.iter().map(single).collect())
         {
-            let mut reader = Reader { kind, changes: Vec::new() };
+            let mut reader = Reader { kind, changes: Vec::new(), skips_invalid_items: true };
             if reader.operation(&operation).is_ok() {
                 let concerns =
                     |change: &Change| change.path.first().is_some_and(|first| first.name == attribute);
@@ -68,6 +68,7 @@ pub(crate) fn of_attribute(kind: Kind, body: &Value, is_patch: bool, attribute: 
 struct Reader {
     kind: Kind,
     changes: Vec<Change>,
+    skips_invalid_items: bool,
 }
 
 impl Reader {
@@ -108,7 +109,8 @@ impl Reader {
             return self.each(verb, &format!("{name}."), value);
         }
         let value = if last.is_list && filter.is_none() && !value.is_null() {
-            items(value).iter().map(|item| canonical(last, item)).collect::<Result<_, _>>()?
+            let all = items(value).iter().map(|item| canonical(last, item));
+            all.filter(|item| item.is_ok() || !self.skips_invalid_items).collect::<Result<_, _>>()?
         } else if verb == Verb::Remove {
             Value::Null
         } else {

@@ -11,6 +11,7 @@ mod bounds;
 mod bulk;
 mod memory;
 mod peer;
+mod removals;
 mod searches;
 mod vendors;
 mod writes;

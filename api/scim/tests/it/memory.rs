@@ -89,9 +89,7 @@ impl Store for Memory {
 
     fn put_group(&self, mut group: Group) -> BoxFuture<'_, Result<String, StoreError>> {
         self.write(move |state| {
-            if !group.members.iter().all(|id| state.users.contains_key(id)) {
-                return Err(StoreError::Invalid("a member does not exist".into()));
-            }
+            group.members.retain(|id| state.users.contains_key(id));
             let stored = state.groups.get(&group.id).map(|group| group.stamp);
             state.stamp(&mut group.id, &mut group.stamp, stored)?;
             state.groups.insert(group.id.clone(), group.clone());
