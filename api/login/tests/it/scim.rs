@@ -1,0 +1,87 @@
+//! SCIM over the replicated state: stale or conflicting requests still take roles away.
+
+use axum::body::Body;
+use http::Request;
+use only1mcp_domain::apply::Provider;
+use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::model::{ApiKey, Principal, PrincipalKind};
+use only1mcp_domain::secret;
+use only1mcp_login::LoginPort as _;
+use serde_json::{Value, json};
+
+use crate::records::{key, operator, principal, principal_id, tenant_id};
+use crate::world::{ISSUER, World};
+
+struct Directory {
+    world: World,
+    key: String,
+}
+
+impl Directory {
+    fn new() -> Self {
+        let world = World::new();
+        let state = world.cluster.state().0;
+        world.cluster.put(Principal { kind: PrincipalKind::Service, ..principal("system", "directory") });
+        let id = secret::key_id([1; 8]);
+        let text = secret::format_key(&id, &[2; 32]);
+        let mac =
+            secret::mac(&state.cluster.as_ref().unwrap().key_hash_key, secret::parse_key(&text).unwrap().1);
+        let stored = ApiKey { mac, ..key("system", "directory", id.as_str()) };
+        world.cluster.command(operator(), Command::Record(RecordCommand::CreateApiKey(stored)));
+        let provider = state.plain.providers.values().next().unwrap().value.clone();
+        world.cluster.put(Provider { scim_principal: "directory".to_owned(), ..provider });
+        Self { world, key: text }
+    }
+
+    async fn send(&self, method: &str, path: &str, body: Value) -> (u16, Value) {
+        let request = Request::builder().method(method).uri(format!("{ISSUER}/scim/company/{path}"));
+        let request = request.header("authorization", format!("Bearer {}", self.key));
+        let page = self.world.page(request.body(Body::from(body.to_string())).unwrap()).await;
+        (page.status.as_u16(), serde_json::from_str(&page.text).unwrap_or_default())
+    }
+
+    async fn create(&self, endpoint: &str, body: Value) -> String {
+        let (status, created) = self.send("POST", endpoint, body).await;
+        assert_eq!(status, 201, "{created}");
+        created["id"].as_str().unwrap().to_owned()
+    }
+
+    fn has_role(&self, user: &str) -> bool {
+        self.world.cluster.state().0.lookup.grants_of(&tenant_id("system"), &principal_id(user)).count() > 0
+    }
+}
+
+#[tokio::test]
+async fn unknown_members_are_left_out() {
+    let directory = Directory::new();
+    let mut users = Vec::new();
+    for name in ["ada", "bob", "eve"] {
+        users.push(directory.create("Users", json!({"userName": name})).await);
+    }
+    let [ada, bob, deleted] = &users[..] else { panic!() };
+    let group = |members: &[&str]| json!({"displayName": "engineering", "members": members});
+    let path = format!("Groups/{}", directory.create("Groups", group(&[ada, bob, "nobody"])).await);
+    assert_eq!(directory.send("DELETE", &format!("Users/{deleted}"), json!({})).await.0, 204);
+    assert!(directory.has_role(bob));
+
+    let stale = group(&[ada, deleted, "nobody", "not an id!"]);
+    let (status, answer) = directory.send("PUT", &path, stale.clone()).await;
+    assert_eq!((status, answer["members"].as_array().map(Vec::len)), (200, Some(1)), "{answer}");
+    assert_eq!([ada, bob, deleted].map(|user| directory.has_role(user)), [true, false, false]);
+
+    let before = directory.world.cluster.state().0.last_applied;
+    assert_eq!(directory.send("PUT", &path, stale).await.0, 200);
+    assert_eq!(directory.world.cluster.state().0.last_applied, before, "a repeated list writes nothing");
+}
+
+#[tokio::test]
+async fn member_leaves_although_the_new_name_is_taken() {
+    let directory = Directory::new();
+    let ada = directory.create("Users", json!({"userName": "ada"})).await;
+    let id = directory.create("Groups", json!({"displayName": "engineering", "members": [ada]})).await;
+    directory.create("Groups", json!({"displayName": "taken"})).await;
+    assert!(directory.has_role(&ada));
+    let renamed = json!({"displayName": "taken", "members": []});
+    assert_eq!(directory.send("PUT", &format!("Groups/{id}"), renamed).await.0, 409);
+    assert!(!directory.has_role(&ada));
+}
