@@ -1,6 +1,5 @@
 //! The headers that an upstream gets from or about the caller: those on its allow-list, and the caller's identity.
 
-use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use only1mcp_domain::model::{Handling, Upstream};
 
@@ -8,15 +7,15 @@ use crate::inner::Inner;
 use crate::ports::CallerInfo;
 use crate::upstream::UpstreamError;
 
-/// Copies the headers of a request that some upstream could be given. `User-Agent` is kept with the caller anyway.
-pub(crate) fn forwardable(headers: &HeaderMap, credential: Option<&str>) -> Vec<(HeaderName, HeaderValue)> {
+/// Copies the headers of a request that some upstream could be given. `credentials`: all that the request presents.
+pub(crate) fn forwardable(headers: &HeaderMap, credentials: &[&str]) -> Vec<(HeaderName, HeaderValue)> {
     // A client may send its key a second time, under any name.
     let has_credential = |value: &HeaderValue| {
-        credential.is_some_and(|key| String::from_utf8_lossy(value.as_bytes()).contains(key))
+        let value = String::from_utf8_lossy(value.as_bytes());
+        credentials.iter().any(|credential| value.contains(credential))
     };
-    let kept = headers.iter().filter(|(name, value)| {
-        *name != USER_AGENT && Handling::can_forward(name.as_str()) && !has_credential(value)
-    });
+    let kept =
+        headers.iter().filter(|(name, value)| Handling::can_forward(name.as_str()) && !has_credential(value));
     let copy = |(name, value): (&HeaderName, &HeaderValue)| {
         // The original shares the connection's read buffer, which a session would keep alive.
         let mut value = HeaderValue::from_bytes(value.as_bytes()).ok()?;
@@ -27,7 +26,7 @@ pub(crate) fn forwardable(headers: &HeaderMap, credential: Option<&str>) -> Vec<
 }
 
 impl Inner {
-    /// Errors: the upstream wants the caller's identity, and this node cannot sign it.
+    /// Errors: the upstream wants the caller's identity, and the caller impersonates someone or this node cannot sign it.
     pub(crate) fn add_caller_headers(
         &self,
         caller: &CallerInfo,
@@ -38,13 +37,18 @@ impl Inner {
         if !upstream.handling.has_caller_headers() {
             return Ok(());
         }
-        let agent = HeaderValue::from_str(&caller.user_agent).ok().filter(|agent| !agent.is_empty());
-        for (name, value) in caller.headers.iter().cloned().chain(agent.map(|agent| (USER_AGENT, agent))) {
+        for (name, value) in &caller.headers {
             if forward_headers.iter().any(|allowed| allowed.eq_ignore_ascii_case(name.as_str())) {
-                headers.append(name, value);
+                headers.append(name, value.clone());
             }
         }
         let Ok(name) = HeaderName::from_bytes(identity_header.as_bytes()) else { return Ok(()) };
+        // As with a person's OAuth tokens, an impersonator's rights end at the gateway.
+        let state = self.enforcement.state();
+        if state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_some()) {
+            let why = "the caller's identity is not signed for a key that impersonates".to_owned();
+            return Err(UpstreamError::NoToken { why });
+        }
         let scheme = if name == http::header::AUTHORIZATION { "Bearer " } else { "" };
         let token = self.enforcement.identity_token(caller, upstream);
         let mut value =

@@ -21,7 +21,7 @@ use crate::ports::CallerInfo;
 use crate::protocol::apps::AppRole;
 use crate::protocol::{Cursor, Item, ListKind, Listed};
 use crate::session::Session;
-use crate::tool_names::alias_for;
+use crate::tool_names::{alias_for, may_host_apps};
 use crate::upstream::UpstreamError;
 use crate::upstream_login::login_tool;
 
@@ -74,7 +74,7 @@ impl Inner {
         };
         let mut shown = self.shown(caller, kind, &gathered).filter(|one| !is_before(one));
         let search = (kind == ListKind::Tools && from.is_none())
-            .then(|| self.search_in_place_of(caller, &gathered))
+            .then(|| self.search_in_place_of(caller, &gathered, may_host_apps(session)))
             .flatten();
         let (page, next) = match search {
             Some(search) => (search, None),

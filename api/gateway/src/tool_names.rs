@@ -4,13 +4,17 @@
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use only1mcp_domain::limits;
+use only1mcp_domain::model::Upstream;
 
 use crate::call::{Method, Target};
 use crate::dispatch::Sender;
 use crate::inner::Inner;
+use crate::json::RawObject;
 use crate::ports::CallerInfo;
 use crate::protocol::alias::{alias, may_be_alias};
 use crate::protocol::{Item, ListKind, Listed, apps, split_name};
+use crate::session::Session;
 
 /// Returns the alias under which the caller sees a tool, if it needs one.
 pub(crate) fn alias_for(caller: &CallerInfo, tool: &Item) -> Option<String> {
@@ -18,18 +22,17 @@ pub(crate) fn alias_for(caller: &CallerInfo, tool: &Item) -> Option<String> {
     alias(renamed.unwrap_or(if caller.sees_prefixes() { &tool.item } else { &tool.own_name }), &tool.item)
 }
 
-/// A session's capabilities are known at its home alone, and each request of a client without sessions states its own.
-fn may_host_apps(sender: &Sender) -> bool {
-    let has_extension = |capabilities| {
-        let extensions = crate::json::RawObject::of(capabilities).and_then(|all| all.object("extensions"));
+/// Whether the client declared MCP Apps. Only a session's home knows, so other nodes assume that it did.
+pub(crate) fn may_host_apps(session: Option<&Arc<Session>>) -> bool {
+    session.is_none_or(|session| {
+        let extensions = RawObject::of(&session.capabilities).and_then(|all| all.object("extensions"));
         extensions.is_some_and(|all| all.source(apps::EXTENSION).is_some())
-    };
-    sender.session.as_ref().is_none_or(|session| session.is_implied() || has_extension(&session.capabilities))
+    })
 }
 
 impl Inner {
     /// Whether the name of a tool call belongs to no upstream, so that the lists of all must be searched.
-    pub(crate) fn lacks_upstream(&self, caller: &CallerInfo, target: &Target) -> bool {
+    fn lacks_upstream(&self, caller: &CallerInfo, target: &Target) -> bool {
         target.method == Method::CallTool
             && target.upstream.as_ref().and_then(|id| self.upstream(&caller.tenant, id)).is_none()
     }
@@ -48,17 +51,20 @@ impl Inner {
             return;
         }
         let (caller, name) = (&*sender.caller, &target.requested_name);
-        let by_app = self.lacks_upstream(caller, target) && !target.is_wrapped && may_host_apps(sender);
+        let session = sender.session.as_ref();
+        let by_app = self.lacks_upstream(caller, target) && !target.is_wrapped && may_host_apps(session);
         let named = target.upstream.clone().filter(|_| !self.lacks_upstream(caller, target));
         if named.is_none() && !by_app && !may_be_alias(name) {
             return;
         }
         let mut upstreams = caller.upstreams(&*self.enforcement);
         upstreams.retain(|upstream| named.as_ref().is_none_or(|id| *id == upstream.id));
-        let lists =
-            upstreams.iter().map(|upstream| self.items(upstream, sender.session.as_ref(), ListKind::Tools));
+        let lists = upstreams.iter().map(|upstream| self.last_tools(upstream, session));
         let lists: Vec<Arc<Listed>> = join_all(lists).await.into_iter().flatten().collect();
-        let is_offered = |tool: &&Item| caller.server.as_ref().is_none_or(|server| server.offers(&tool.item));
+        let is_offered = |tool: &&Item| {
+            tool.own_name.len() <= limits::TOOL_NAME_BYTES_MAX
+                && caller.server.as_ref().is_none_or(|server| server.offers(&tool.item))
+        };
         let tools = || lists.iter().flat_map(|list| &list.items).filter(is_offered);
 
         let by_real_name = named.as_ref().and_then(|_| tools().find(|tool| tool.item == target.item));
@@ -77,6 +83,19 @@ impl Inner {
         let is_reachable = !target.is_wrapped || tool.app_role().is_for_model;
         target.upstream = split_name(&tool.item).map(|(upstream, _)| upstream).filter(|_| is_reachable);
         (target.item, target.own_name) = (tool.item.clone(), tool.own_name.clone());
+    }
+
+    /// Falls back to the last known list. Otherwise an outage would send an app's call to another upstream's tool of
+    /// the same name.
+    async fn last_tools(
+        self: &Arc<Self>,
+        upstream: &Arc<Upstream>,
+        session: Option<&Arc<Session>>,
+    ) -> Option<Arc<Listed>> {
+        self.items(upstream, session, ListKind::Tools).await.ok().or_else(|| {
+            let slot = self.slot(upstream, session)?;
+            slot.state.known.of(session.filter(|_| slot.owner().is_some())).list(ListKind::Tools)
+        })
     }
 }
 

@@ -96,16 +96,19 @@ impl Inner {
         &'g self,
         caller: &'g CallerInfo,
         gathered: &'g Gathered,
+        hosts_apps: bool,
     ) -> Option<Vec<Cow<'g, RawValue>>> {
         let (tools_max, most_used) = self.search_of(caller)?;
-        let all: Vec<_> = self.shown(caller, ListKind::Tools, gathered).collect();
+        let all = self.shown(caller, ListKind::Tools, gathered);
+        let all: Vec<_> = all.filter(|tool| hosts_apps || tool.app_role().is_for_model).collect();
         let count = all.iter().filter(|tool| tool.app_role().is_for_model).count();
         if count <= tools_max as usize {
             return None;
         }
         // A host shows an app, and lets it call a tool, only by the definitions in its list.
-        let (of_apps, mut tools): (Vec<_>, Vec<_>) =
-            all.into_iter().partition(|tool| tool.app_role().has_app || !tool.app_role().is_for_model);
+        let (of_apps, mut tools): (Vec<_>, Vec<_>) = all
+            .into_iter()
+            .partition(|tool| hosts_apps && (tool.app_role().has_app || !tool.app_role().is_for_model));
         tools.sort_by_cached_key(|tool| Reverse(self.uses.of(&caller.tenant, tool)));
         tools.truncate(most_used as usize);
         tools.extend(of_apps);

@@ -9,7 +9,9 @@ use only1mcp_domain::ids::{McpSessionId, ProjectId, TenantId};
 use only1mcp_domain::limits;
 
 use crate::http::answer::{Answer, error, unauthenticated};
-use crate::http::headers::{PROJECT, SESSION, VERSION, audit_text, authority, presented_key, single};
+use crate::http::headers::{
+    PROJECT, SESSION, VERSION, audit_text, authority, credentials, presented_key, single,
+};
 use crate::http::incoming::Incoming;
 use crate::http::origin::{Allowed, host_of, is_loopback};
 use crate::inner::Inner;
@@ -183,7 +185,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             ip: incoming.source.map(|ip| ip.to_canonical()),
             user_agent: audit_text(headers, &USER_AGENT),
             request_id: request_id(&audit_text(headers, &REQUEST_ID)),
-            headers: crate::caller_headers::forwardable(headers, presented_key(headers)),
+            headers: crate::caller_headers::forwardable(headers, &credentials(headers)),
         })
     }
 

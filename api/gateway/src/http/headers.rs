@@ -32,6 +32,12 @@ pub(crate) fn presented_key(headers: &HeaderMap) -> Option<&str> {
     single(headers, &API_KEY).ok()?.map(str::trim).filter(|key| !key.is_empty())
 }
 
+/// Returns every credential of a request, also a key in `X-API-Key` beside the token that takes precedence.
+pub(crate) fn credentials(headers: &HeaderMap) -> Vec<&str> {
+    let keys = headers.get_all(API_KEY).iter().filter_map(|value| value.to_str().ok()).map(str::trim);
+    keys.filter(|key| !key.is_empty()).chain(presented_key(headers)).collect()
+}
+
 /// Returns the host and port that the client sent the request to, in lower case.
 pub(crate) fn authority(headers: &HeaderMap, uri: &Uri) -> Option<String> {
     let named =

@@ -175,6 +175,9 @@ impl<'p> Parts<'p> {
 
     fn text<'t>(&mut self, quoted: Option<Json<'t>>) -> Result<Json<'t>, Left> {
         let quoted = quoted.ok_or(Left::Withheld("withheld content"))?;
+        if quoted.leaf() == Some(r#""""#) {
+            return Ok(quoted);
+        }
         if let Some(masked) = self.copy(&quoted) {
             return masked;
         }

@@ -19,6 +19,15 @@ pub(super) struct Roots {
     pub(super) children: BTreeMap<usize, Roots>,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    /// The top, or the value in a wrapper.
+    Root,
+    /// An element of a list at a root.
+    Row,
+    Other,
+}
+
 /// Fingerprints of an answer's content blocks. They ignore white space, escapes and the order of members.
 #[derive(Default)]
 pub(super) struct Copies {
@@ -43,7 +52,7 @@ impl Copies {
         let Some(text) = string.text().filter(|text| !text.is_empty()) else { return Vec::new() };
         let inner = Json::parse(&text).filter(|inner| inner.leaf().is_none());
         let values = [Some(string), inner.as_ref()].into_iter().flatten();
-        values.map(|value| self.scan(value, false, &mut |_| false).0).collect()
+        values.map(|value| self.scan(value, Place::Other, &mut |_, _, _| None).0).collect()
     }
 
     pub(super) fn roots_of(&mut self, structured: &Json<'_>) -> Roots {
@@ -51,41 +60,61 @@ impl Copies {
             return wrappers_of(structured);
         }
         let mut found = BTreeSet::new();
-        let mut is_copy = |fingerprint| {
-            let is_copy = self.of_blocks.contains(&fingerprint);
-            found.extend(is_copy.then_some(fingerprint));
-            is_copy
+        let mut copy_of = |value: &Json<'_>, place: Place, fingerprint: u64| {
+            let known = |fingerprint: &u64| self.of_blocks.contains(fingerprint);
+            let copy = Some(fingerprint).filter(known).or_else(|| match (value.leaf()?, value.text()) {
+                // The same JSON, formatted differently.
+                (_, Some(text)) if text.trim_start().starts_with(['{', '[']) => {
+                    self.fingerprints(value).into_iter().find(known)
+                }
+                // The Python SDK sends each number of a list as a text.
+                (scalar, None) if place == Place::Row => Some(self.of_string(scalar)).filter(known),
+                _ => None,
+            });
+            found.extend(copy);
+            copy
         };
-        let (_, roots) = self.scan(structured, true, &mut is_copy);
+        let (_, roots) = self.scan(structured, Place::Root, &mut copy_of);
         self.found = found;
         roots
     }
 
-    fn scan(&self, value: &Json<'_>, is_root: bool, is_copy: &mut dyn FnMut(u64) -> bool) -> (u64, Roots) {
-        let mut children = BTreeMap::new();
-        let mut child = |at: usize, child: &Json<'_>, is_root: bool| {
-            let (fingerprint, roots) = self.scan(child, is_root, is_copy);
+    fn of_string(&self, text: &str) -> u64 {
+        self.hasher.hash_one(("string", text))
+    }
+
+    /// `copy_of` gets each value with its fingerprint, and returns that of the block which it repeats.
+    fn scan(
+        &self,
+        value: &Json<'_>,
+        place: Place,
+        copy_of: &mut dyn FnMut(&Json<'_>, Place, u64) -> Option<u64>,
+    ) -> (u64, Roots) {
+        let (mut children, is_root) = (BTreeMap::new(), place == Place::Root);
+        let mut child = |at: usize, child: &Json<'_>, place: Place| {
+            let (fingerprint, roots) = self.scan(child, place, copy_of);
             children.extend((roots.is_root || !roots.children.is_empty()).then_some((at, roots)));
             fingerprint
         };
         let fingerprint = match value {
             Json::Leaf(raw) => match value.text() {
-                Some(text) => self.hasher.hash_one(("string", text)),
+                Some(text) => self.of_string(&text),
                 None => self.hasher.hash_one(("scalar", raw)),
             },
             Json::List(elements) => {
+                let place = if is_root { Place::Row } else { Place::Other };
                 elements.iter().enumerate().fold(self.hasher.hash_one("list"), |all, (at, one)| {
-                    self.hasher.hash_one((all, child(at, one, false)))
+                    self.hasher.hash_one((all, child(at, one, place)))
                 })
             }
             Json::Object(members) => {
-                let is_wrapper = is_root && wrapped(value).is_some();
+                let place = if is_root && wrapped(value).is_some() { Place::Root } else { Place::Other };
                 members.iter().enumerate().fold(self.hasher.hash_one("object"), |all, (at, (name, one))| {
-                    all.wrapping_add(self.hasher.hash_one((name, child(at, one, is_wrapper))))
+                    all.wrapping_add(self.hasher.hash_one((name, child(at, one, place))))
                 })
             }
         };
-        let copy_of = is_copy(fingerprint).then_some(fingerprint);
+        let copy_of = copy_of(value, place, fingerprint);
         (fingerprint, Roots { is_root: is_root || copy_of.is_some(), copy_of, children })
     }
 }

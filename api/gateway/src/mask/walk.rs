@@ -91,6 +91,8 @@ impl<'p> Walk<'p> {
         let begun = self.plan.rules.iter().map(|rule| Cursor { rule, rest: &rule.steps, is_meant: true });
         let mut cursors: Vec<Cursor<'p>> = begun.chain(cursors.iter().copied()).collect();
         cursors.sort_by_key(|cursor| cursor.rule);
+        // A text is an answer of its own, also where a list holds its copy.
+        let rows_max = if value.is_string() { self.plan.rows_max } else { rows_max };
         let before = self.changes;
         let stays = self.follow(value, &cursors, roots, rows_max);
         if let Some(fingerprint) = root.copy_of.filter(|_| stays) {

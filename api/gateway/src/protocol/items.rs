@@ -188,9 +188,15 @@ impl Listed {
     }
 }
 
+/// An empty cursor is valid, but some servers send one on their last page, and refuse it.
+pub(crate) fn is_end_of_list(cursor: Option<&str>, error: &UpstreamError) -> bool {
+    cursor == Some("")
+        && matches!(error, UpstreamError::Refused { .. } | UpstreamError::Status { status: 400, .. })
+}
+
 /// Returns all items of one kind, from the connection's cache or from the upstream. Items that the protocol forbids are
 /// left out and recorded in the upstream's state.
-/// A list ends at a cursor that is empty or repeats.
+/// A list ends where a cursor or a page repeats, or where the upstream refuses its own empty cursor.
 /// Errors: those of the upstream, and a list that never ends or is too long.
 pub(crate) async fn fetch(
     connection: &Connection,
@@ -217,6 +223,7 @@ pub(crate) async fn fetch(
         let page = match connection.ask(kind.method(), params.to_raw()).await {
             // Some upstreams offer resources but no templates. The list is then empty.
             Err(UpstreamError::Refused { code: -32601, .. }) => break,
+            Err(error) if is_end_of_list(cursor.as_deref(), &error) => break,
             page => page?,
         };
         let broken = UpstreamError::Protocol { why: "its answer to a list request has no list" };
@@ -237,7 +244,7 @@ pub(crate) async fn fetch(
         cursor = page.text("nextCursor");
         match &cursor {
             None => break,
-            Some(next) if next.is_empty() || !seen.insert(next.clone()) => break,
+            Some(next) if !seen.insert(next.clone()) => break,
             Some(_) if seen.len() > PAGES_MAX => return Err(endless),
             Some(_) => earlier.extend(list.items.iter().skip(items_before).map(|item| item.own_name.clone())),
         }

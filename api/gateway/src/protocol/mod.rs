@@ -15,6 +15,6 @@ mod version;
 
 pub(crate) use cursor::Cursor;
 pub(crate) use initialize::{InitializeRequest, client_of, initialize_result};
-pub(crate) use items::{Item, ListKind, Listed, PAGES_MAX, fetch};
+pub(crate) use items::{Item, ListKind, Listed, PAGES_MAX, fetch, is_end_of_list};
 pub(crate) use names::{expose_name, expose_uri, split_name, split_uri};
 pub(crate) use version::{ClientCapabilities, Version};

@@ -29,6 +29,23 @@ async fn only_allowed_pages_may_read_answers() {
 }
 
 #[tokio::test]
+async fn any_page_may_read_the_resource_metadata_after_a_preflight() {
+    let world = World::new(Vec::new()).await;
+    let mut page = world.client("no-key");
+    page.path = "/.well-known/oauth-protected-resource/t/globex/mcp".to_owned();
+    page.set("origin", "https://app.example");
+    page.set("access-control-request-headers", "mcp-protocol-version");
+    let (asked, read) = (page.send(Method::OPTIONS, "").await, page.get().await);
+    assert_eq!((asked.status, read.status), (204, 200));
+    for (header, allowed) in [("headers", "mcp-protocol-version"), ("methods", "GET")] {
+        assert!(asked.headers[format!("access-control-allow-{header}")].to_str().unwrap().contains(allowed));
+    }
+    for answer in [asked, read] {
+        assert_eq!(answer.headers["access-control-allow-origin"], "*");
+    }
+}
+
+#[tokio::test]
 async fn answers_are_json_or_streams_as_the_client_accepts() {
     let world = World::new(vec![http("up", serve().await.0)]).await;
     for (accept, is_stream) in [("application/json", false), ("text/event-stream", true)] {

@@ -181,7 +181,7 @@ async fn long_lists_are_read_and_returned_in_pages() {
 #[tokio::test]
 async fn endless_list_is_refused() {
     let upstream = Scripted::new(|message| {
-        let result = json!({"tools": [{"name": "a"}], "nextCursor": "again"});
+        let result = json!({"tools": [], "nextCursor": message["id"].to_string()});
         let text = json!({"jsonrpc": "2.0", "id": message["id"], "result": result}).to_string();
         Box::pin(async move { json_body(text) })
     })

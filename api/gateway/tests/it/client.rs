@@ -116,6 +116,19 @@ impl Client {
         self.ask(id, "tools/call", json!({"name": tool, "arguments": arguments})).await
     }
 
+    /// Sends a request of 2026-07-28, which needs no session.
+    pub async fn ask_sessionless(&self, method: &str, mut params: Value, capabilities: &Value) -> Value {
+        let mut client = Self { session: None, ..self.clone() };
+        client.set("mcp-protocol-version", "2026-07-28");
+        client.set("mcp-method", method);
+        client.set("mcp-name", params["name"].as_str().unwrap_or_default());
+        params["_meta"] = json!({
+            "io.modelcontextprotocol/protocolVersion": "2026-07-28",
+            "io.modelcontextprotocol/clientCapabilities": capabilities,
+        });
+        client.post(&request(1, method, params)).await.value().await
+    }
+
     pub async fn names(&self, method: &str, member: &str) -> Vec<String> {
         let answer = self.ask(90, method, json!({})).await;
         let items = answer["result"][member].as_array().unwrap_or_else(|| panic!("{answer}")).clone();

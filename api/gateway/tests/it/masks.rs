@@ -13,9 +13,9 @@ use crate::client::{Client, request};
 use crate::scripted::{Scripted, json_body, sse_body};
 use crate::world::{World, http, until};
 
-const TAKEN_OUT: &str = "only1mcp/taken_out";
+pub const TAKEN_OUT: &str = "only1mcp/taken_out";
 
-fn mask(remove: &[&str], mask: &[&str]) -> Mask {
+pub fn mask(remove: &[&str], mask: &[&str]) -> Mask {
     let texts = |pointers: &[&str]| pointers.iter().map(|pointer| (*pointer).to_owned()).collect();
     Mask {
         tenant: TenantId::new("acme").unwrap(),
@@ -33,11 +33,11 @@ fn mask(remove: &[&str], mask: &[&str]) -> Mask {
     }
 }
 
-fn plain() -> Mask {
+pub fn plain() -> Mask {
     mask(&[], &[])
 }
 
-struct Masking {
+pub struct Masking {
     world: World,
     upstream: Scripted,
     client: Client,
@@ -45,7 +45,7 @@ struct Masking {
 
 impl Masking {
     /// The upstream has a tool `tN` for each schema. It sends the messages in `before`, and the members in `answer`.
-    async fn new(masks: &[Mask], schemas: &[Value]) -> Self {
+    pub async fn new(masks: &[Mask], schemas: &[Value]) -> Self {
         let tool = |(at, schema)| json!({"name": format!("t{at}"), "inputSchema": {"type": "object"}, "outputSchema": schema});
         let list = json!({"tools": schemas.iter().enumerate().map(tool).collect::<Vec<_>>()});
         let upstream = Scripted::new(move |message| {
@@ -70,7 +70,7 @@ impl Masking {
         this
     }
 
-    fn set(&self, masks: &[Mask]) {
+    pub fn set(&self, masks: &[Mask]) {
         *self.world.fake.masks.lock().unwrap() = masks.iter().cloned().map(Arc::new).collect();
     }
 
@@ -89,7 +89,7 @@ impl Masking {
         self.ask("tools/call", json!({"name": format!("up__{tool}")}), &format!(r#""result":{result}"#)).await
     }
 
-    async fn result(&self, result: Value) -> Value {
+    pub async fn result(&self, result: Value) -> Value {
         self.answer("t", result).await["result"].take()
     }
 
@@ -98,7 +98,7 @@ impl Masking {
     }
 }
 
-fn text(text: impl ToString) -> Value {
+pub fn text(text: impl ToString) -> Value {
     json!({"type": "text", "text": text.to_string()})
 }
 
@@ -106,7 +106,7 @@ fn with_copy(value: &Value) -> Value {
     json!({"content": [text(format!("{value:#}"))], "structuredContent": value})
 }
 
-fn is_note(block: &Value) -> bool {
+pub fn is_note(block: &Value) -> bool {
     block["text"].as_str().unwrap().starts_with("[withheld")
 }
 
@@ -216,9 +216,9 @@ async fn what_cannot_be_masked_is_withheld() {
 async fn texts_of_another_shape_do_not_get_past() {
     let masking = Masking::new(&[mask(&["/result/*/ssn"], &[])], &[]).await;
     let row = json!({"ssn": "SECRET", "n": 1});
-    let result = masking
-        .result(json!({"content": [text(&row), text(&row)], "structuredContent": {"result": [row, row]}}))
-        .await;
+    let other = text(json!({"ssn": "SECRET"}));
+    let result =
+        masking.result(json!({"content": [other, other], "structuredContent": {"result": [row, row]}})).await;
     assert_eq!(result["content"][0], text(json!({"result": [{"n": 1}, {"n": 1}]})));
     assert!(is_note(&result["content"][1]));
     masking.set(&[Mask { rows_max: 1, ..plain() }]);

@@ -1,6 +1,6 @@
 //! Sends requests that each state version, capabilities and log level, and answers those that the version has dropped.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -13,7 +13,7 @@ use crate::json::code::{HEADER_MISMATCH, UNSUPPORTED_VERSION};
 use crate::json::{CANCELLED, Line, Message, RawObject, notification, number, raw, request, string};
 use crate::protocol::headers::{self, Mirrored};
 use crate::protocol::modern::{CAPABILITIES, CLIENT_INFO, LOG_LEVEL, PROTOCOL_VERSION};
-use crate::protocol::{ListKind, PAGES_MAX, Version};
+use crate::protocol::{ListKind, PAGES_MAX, Version, is_end_of_list};
 use crate::trace;
 use crate::upstream::exchange::Inbox;
 use crate::upstream::handshake::{Offers, result_of};
@@ -160,8 +160,12 @@ impl ModernLink {
 
     async fn learn_headers(&self) -> Result<(), UpstreamError> {
         let (mut mirrored, mut params) = (HashMap::new(), RawObject::default());
+        let mut seen = BTreeSet::new();
         for _ in 0..PAGES_MAX {
-            let page = self.ask(ListKind::Tools.method(), params.clone()).await?;
+            let page = match self.ask(ListKind::Tools.method(), params.clone()).await {
+                Err(error) if is_end_of_list(params.text("cursor").as_deref(), &error) => break,
+                page => page?,
+            };
             let tools = page.array("tools").unwrap_or_default();
             mirrored.extend(
                 tools
@@ -170,9 +174,9 @@ impl ModernLink {
                     .filter(|(name, marked)| name.len() <= headers::TEXT_BYTES_MAX && !marked.is_empty())
                     .take(headers::TOOLS_MAX - mirrored.len()),
             );
-            let is_new =
-                |cursor: &String| !cursor.is_empty() && params.text("cursor").as_ref() != Some(cursor);
-            let Some(cursor) = page.text("nextCursor").filter(is_new) else { break };
+            let Some(cursor) = page.text("nextCursor").filter(|next| seen.insert(next.clone())) else {
+                break;
+            };
             params.set("cursor", string(&cursor));
         }
         self.kept().mirrored = Some(mirrored);

@@ -8,7 +8,7 @@ const body = (type) => ({ required: true, content: { [type]: { schema: { type: '
 const document = { openapi: '3.1.0', info: { title: 'Pets', version: '1' }, paths: { '/pets/{id}': {
   parameters,
   put: { operationId: 'putPet', requestBody: body('application/json') },
-  post: { operationId: 'upload', requestBody: body('multipart/form-data') },
+  post: { operationId: 'upload', requestBody: body('multipart/mixed') },
 } } };
 const api = await listen(async (request, response) => reply(response, request.url.endsWith('none') ? 404 : 200,
   { path: request.url, key: request.headers['x-key'], theirs: request.headers.authorization, body: await bodyOf(request) }));
