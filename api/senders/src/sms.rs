@@ -36,10 +36,11 @@ impl Sms<'_> {
         }
         let (kind, from) = match phone_number(self.from) {
             Some(number) => ("From", number),
+            // A name may begin with MG too. A service's id is longer than any name.
+            None if is_short_code(self.from) || is_sender_name(self.from) => ("From", self.from.to_owned()),
             None if self.from.starts_with("MG") && is_id(self.from) => {
                 ("MessagingServiceSid", self.from.to_owned())
             }
-            None if is_short_code(self.from) || is_sender_name(self.from) => ("From", self.from.to_owned()),
             None => {
                 let forms = "a number with +, a short code, a name of up to 11 characters, or a service MG…";
                 return Err(refused(format!("write the sender of SMS as {forms}")));

@@ -38,7 +38,9 @@ pub(crate) async fn hand_over(
     } else if !mail.user.is_empty() {
         let credentials = Credentials::new(mail.user.to_owned(), mail.password.to_owned());
         let login = connection.auth(&[Mechanism::Plain, Mechanism::Login], &credentials).await;
-        login.map_err(failed("the login", "check user and password, and that it offers PLAIN or LOGIN; Microsoft 365 needs token_url and client_id"))?;
+        let advice = "check user and password, and that it offers PLAIN or LOGIN; \
+                      Microsoft 365 needs token_url and client_id";
+        login.map_err(failed("the login", advice))?;
     }
     let sent = connection.send(message.envelope(), &message.formatted()).await;
     sent.map_err(failed("the mail", "check sender and recipient, and whether it wants a login"))?;

@@ -47,7 +47,7 @@ impl Failure {
 
     /// Whether the receiver refuses the content, so that repeating it is of no use.
     pub(crate) fn is_final(&self) -> bool {
-        matches!(self.status, 400 | 413 | 422)
+        matches!(self.status, 400 | 413 | 422) && self.retry_after.is_none()
     }
 
     pub(crate) fn advise(self, advice: &str) -> Self {

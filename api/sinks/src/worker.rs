@@ -13,6 +13,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{Duty, DutyId, Webhook};
 use tokio::time::{Instant, sleep};
 
+use self::refused::Lookahead;
 use crate::attempt::{Failure, Tried, in_time};
 use crate::backoff::pause;
 use crate::batch::{Batch, SPAN_MAX};
@@ -57,8 +58,7 @@ pub(crate) struct Worker {
     has_news: bool,
     /// Failed attempts in a row.
     failures: u32,
-    /// Up to this index the receiver has refused every notice after `position`.
-    refused_to: u64,
+    lookahead: Lookahead,
     /// Events in the next attempt: fewer after one that was too large or took too long.
     items_max: usize,
     /// Log index up to which the events of all entries are handled.
@@ -95,7 +95,7 @@ impl Worker {
             position: duty.cursor,
             has_news: duty.attempts > 0,
             failures: 0,
-            refused_to: 0,
+            lookahead: Lookahead::default(),
             items_max: target.link().map_or(1, Link::items_max),
             target,
             read_to: 0,
@@ -180,6 +180,9 @@ impl Worker {
                 return Ok(());
             }
         }
+        if self.skip_overtaken(&batch).await? {
+            return Ok(());
+        }
         let (tried, count, to) = (self.attempt(&batch).await?, batch.items.len(), batch.to);
         drop(batch);
         if let Err(failure) = tried {
@@ -187,13 +190,14 @@ impl Worker {
                 self.items_max = (count / 2).max(1);
             }
             if failure.is_final() && self.target.link().is_some_and(Link::may_skip_refused) {
-                return self.try_later_notices(failure, to).await;
+                return self.handle_refusal(failure, to).await;
             }
             return if failure.status == 413 && count > 1 { Ok(()) } else { self.back_off(failure).await };
         }
         self.target.metrics(&self.shared).delivered(count as u64);
         self.status.busy(false, to);
-        (self.position, self.failures, self.has_news, self.refused_to) = (AuditIndex(to), 0, true, 0);
+        (self.position, self.failures, self.has_news) = (AuditIndex(to), 0, true);
+        self.lookahead.restart();
         self.items_max = most.min(self.items_max + self.items_max / 8 + 1);
         if !is_stream || self.reported_at.is_none_or(|at| at.elapsed() >= POLL_INTERVAL) {
             self.advance(self.position).await?;

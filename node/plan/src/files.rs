@@ -13,12 +13,11 @@ pub const JOIN_SECRET: &str = "/etc/only1mcp/join.secret";
 pub const KEY_FILE: &str = "/var/lib/only1mcp-keys/node.keys";
 pub const ADMINISTRATOR_KEY: &str = "/var/lib/only1mcp-keys/administrator.key";
 pub const CERTIFICATES: &str = "/run/only1mcp/pki";
-
-/// Texts by their relative paths.
-pub type Files = BTreeMap<String, String>;
 /// A minute above the `idle_timeout` of the load balancer in `deploy/terraform`. If a node closed first, clients could get 502.
 const IDLE_TIMEOUT_MS: u64 = 3_660_000;
 
+/// Texts by their relative paths.
+pub type Files = BTreeMap<String, String>;
 type Written<T = String> = Result<T, serde_norway::Error>;
 
 pub fn of(plan: &Plan<'_>) -> Written<Files> {

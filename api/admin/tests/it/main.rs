@@ -29,6 +29,7 @@ mod raw;
 mod records;
 mod retention;
 mod samples;
+mod sink_defaults;
 mod transport;
 mod upstreams;
 mod watch;

@@ -8,6 +8,7 @@
 )]
 
 mod mail;
+mod oauth;
 mod sms;
 
 /// The path of something in the kit of peers.

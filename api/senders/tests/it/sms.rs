@@ -18,9 +18,24 @@ fn a_request_names_a_number_or_a_service() {
     assert_eq!(request.headers()["authorization"], "Basic QUMxOnNlc2FtZQ==");
     assert!(!format!("{request:?}").contains("QUMx"));
     assert_eq!(request.body(), b"To=%2B12025550123&From=%2B12025550100&Body=%C3%B6+%26To%3D1");
-    let request = Sms { url: "http://[::1]:9/sms/", from: "MG2", ..SMS }.request(TO, "Hi").unwrap();
+    let service = format!("MG{}", "2".repeat(32));
+    let request = Sms { url: "http://[::1]:9/sms/", from: &service, ..SMS }.request(TO, "Hi").unwrap();
     assert_eq!(request.uri(), "http://[::1]:9/sms/2010-04-01/Accounts/AC1/Messages.json");
-    assert_eq!(request.body(), b"To=%2B12025550123&MessagingServiceSid=MG2&Body=Hi");
+    assert_eq!(request.body(), format!("To=%2B12025550123&MessagingServiceSid={service}&Body=Hi").as_bytes());
+}
+
+#[test]
+fn a_sender_may_be_a_name_or_a_short_code() {
+    for (from, encoded) in
+        [("894546", "894546"), ("Initech Ops", "Initech+Ops"), ("A&B", "A%26B"), ("MGMT", "MGMT")]
+    {
+        let request = Sms { from, ..SMS }.request(TO, "Hi").unwrap();
+        assert_eq!(request.body(), format!("To=%2B12025550123&From={encoded}&Body=Hi").as_bytes());
+    }
+    for from in ["12", "2025550100", "Initech Corp", "Tür", "---"] {
+        let refused = Sms { from, ..SMS }.request(TO, "Hi");
+        assert!(matches!(refused, Err(SendError::Refused(why)) if why.contains("short code")), "{from}");
+    }
 }
 
 #[test]

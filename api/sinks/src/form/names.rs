@@ -10,6 +10,8 @@ use crate::receiver::Link;
 /// Generated ids end with at least this many hexadecimal digits. Other ids are readable, and can be ordinary words.
 const GENERATED_DIGITS_MIN: usize = 10;
 const NAME_BYTES_MAX: usize = 60;
+/// PagerDuty refuses a longer summary.
+const TITLE_BYTES_MAX: usize = 1_024;
 
 impl Notice {
     /// Puts the name behind each generated id of a person of the sink's tenant, if the sink has `personal: clear`.
@@ -17,15 +19,25 @@ impl Notice {
         if link.sink.personal != "clear" {
             return self;
         }
-        let annotate = |text: &str| -> String {
+        let annotate_word = |text: &str| -> String {
+            // A name would break a link.
+            if text.contains("://") {
+                return text.to_owned();
+            }
             let is_in_id = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-            let word = |part: &str| {
+            let with_name = |part: &str| {
                 let (id, rest) = part.split_at(part.trim_end_matches(|c| !is_in_id(c)).len());
                 name_of(link, id).map_or_else(|| part.to_owned(), |name| format!("{id} ({name}){rest}"))
             };
-            text.split_inclusive(|c| !is_in_id(c)).map(word).collect()
+            text.split_inclusive(|c| !is_in_id(c)).map(with_name).collect()
         };
-        Self { title: annotate(&self.title), text: annotate(&self.text), ..self }
+        let annotate =
+            |text: &str| text.split_inclusive(char::is_whitespace).map(annotate_word).collect::<String>();
+        Self {
+            title: cut(&annotate(&self.title), TITLE_BYTES_MAX).to_owned(),
+            text: annotate(&self.text),
+            ..self
+        }
     }
 }
 

@@ -31,7 +31,7 @@ pub(super) struct Memory {
     remark: (u64, String),
     /// When bucket or table were last looked after.
     pub(super) tended_ms: u64,
-    /// The partitions that exist, or who has the present notice already.
+    /// The partitions that exist, or which recipients have which unfinished notice.
     pub(super) done: BTreeSet<String>,
     pub(super) unacknowledged: Option<super::splunk::Unacknowledged>,
     /// By the key of their matter.
@@ -112,12 +112,12 @@ impl Link {
         self.sink.form() == "text"
     }
 
-    /// Whether the delivery of this batch shows that the receiver accepts new notices. Closing a ticket that does not
-    /// exist succeeds whatever is wrong with the sink.
+    /// Whether the delivery of this batch shows that the receiver accepts new notices. Comments and closings can
+    /// succeed while no ticket can be created.
     pub(crate) fn is_proof_of_health(&self, batch: &Batch) -> bool {
-        let closes =
-            |item: &Item| Notice::of(&item.event).is_some_and(|notice| notice.step == AlertStep::Resolve);
-        !(matches!(self.kind, SinkType::Jira | SinkType::ServiceNow) && batch.items.iter().any(closes))
+        let opens =
+            |item: &Item| Notice::of(&item.event).is_some_and(|notice| notice.step == AlertStep::Raise);
+        !matches!(self.kind, SinkType::Jira | SinkType::ServiceNow) || batch.items.iter().any(opens)
     }
 
     /// Whether each batch must begin where the last one ended.

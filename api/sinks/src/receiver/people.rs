@@ -21,17 +21,20 @@ pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
         (&sender.ok_or_else(|| format!("needs a sender `{kind}` in its tenant"))?, &notice);
     let token = access_token(link, sender).await.map_err(|error| error.to_string())?;
     let token = token.as_deref();
+    // After a refusal, several notices can be unfinished at once.
+    let prefix = &format!("{} {} {} ", notice.key, notice.step.name(), notice.at_ms);
     let tries = link.sink.to.iter().map(|to| async move {
-        if !link.memory().done.contains(to) {
+        let entry = format!("{prefix}{to}");
+        if !link.memory().done.contains(&entry) {
             let tried = timeout(RECIPIENT_TIMEOUT, one(link, (sender, token), to, notice)).await;
             tried.map_err(|_| SendError::NotNow("the service takes too long".to_owned()))??;
-            link.memory().done.insert(to.clone());
+            link.memory().done.insert(entry);
         }
         Ok(())
     });
     let is_old = notice.at_ms + PATIENCE_MS < link.now_ms();
     for (at, tried) in join_all(tries).await.into_iter().enumerate() {
-        let has_somebody = !link.memory().done.is_empty();
+        let has_somebody = link.memory().done.iter().any(|entry| entry.starts_with(prefix));
         match tried {
             Ok(()) => {}
             Err(SendError::Refused(why)) if has_somebody => {
@@ -44,7 +47,7 @@ pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
             Err(SendError::NotNow(why)) => return Err(why.into()),
         }
     }
-    link.memory().done.clear();
+    link.memory().done.retain(|entry| !entry.starts_with(prefix));
     Ok(())
 }
 

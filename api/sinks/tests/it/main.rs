@@ -9,10 +9,14 @@
 )]
 
 mod alerts;
+mod buckets;
 mod delivery;
+mod mail;
 mod memory;
 mod node;
+mod notices;
 mod receiver;
 mod sinks;
 mod standard;
 mod takeover;
+mod vendors;

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{NoSealing, PersonalPort};
+use only1mcp_cluster::{NoSealing, PersonalPort, SinksPort as _};
 use only1mcp_domain::activity::{NoticeKind, Record};
-use only1mcp_domain::apply::AnyRecord;
+use only1mcp_domain::apply::{Alert, AnyRecord, Sink, SinkType, Watch};
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
 use only1mcp_domain::cost::{CostCharge, CostKind, CostPlace, CostRecord};
-use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
+use only1mcp_domain::ids::{AuditIndex, NodeId, RecordId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
@@ -20,12 +20,58 @@ use only1mcp_sinks::ports::{Credentials, HttpPort, Member, NodePort};
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 
-use crate::memory::{HttpClient, Memory, NOW_MS};
+use crate::memory::{HttpClient, Memory, NOW_MS, eventually};
 
 pub const MINUTE_MS: u64 = 60_000;
 pub const HOUR_MS: u64 = 60 * MINUTE_MS;
 
+/// The sink `s` of the tenant `system`.
+pub fn sink(kind: SinkType) -> Sink {
+    Sink::new(TenantId::system(), RecordId::new("s").unwrap(), kind)
+}
+
 impl Memory {
+    /// A cluster at feature level 18 that has this sink. Its duty is not assigned yet.
+    pub fn with_sink(sink: &Sink) -> Arc<Self> {
+        let memory = Self::with_two_nodes();
+        memory.set_level(only1mcp_domain::limits::FEATURE_LEVEL_INTEROP);
+        memory.keep(sink.clone());
+        memory
+    }
+
+    /// Does what `ctl sink test` does.
+    pub async fn test_sink(&self, sink: &Sink) -> Result<(), String> {
+        self.runner(0).test(sink).await
+    }
+
+    /// Fires an alert for the sink `s` once for each title. The titles must be sorted.
+    pub async fn fire(&self, titles: &[&str]) {
+        let alert = Alert {
+            filter: [("action".into(), "node.keys".into())].into(),
+            group_by: vec!["details.detail".into()],
+            title: "{details.detail}".into(),
+            sinks: vec!["s".into()],
+            ..Alert::new(TenantId::system(), RecordId::new("a").unwrap(), Watch::Events)
+        };
+        self.keep(alert.clone());
+        self.say(titles);
+        self.assign_duty(alert.duty(), 1);
+        self.wait_for_notices(titles.len()).await;
+    }
+
+    pub async fn wait_for_notices(&self, count: usize) {
+        // The first event is the alert's creation.
+        eventually("the alert has notified", || self.events_of("a").len() > count).await;
+    }
+
+    /// Assigns the sink's duty, and waits until it has handled all present events. Returns its last error.
+    pub async fn deliver(&self, sink: &Sink) -> String {
+        let head = self.state().chain.index;
+        self.assign_duty(sink.duty(), 1);
+        eventually("the sink has caught up", || self.state().duties[&sink.duty()].cursor >= head).await;
+        self.state().duties[&sink.duty()].last_error.clone()
+    }
+
     pub fn with_two_nodes() -> Arc<Self> {
         let memory = Self::new();
         memory.set_level(only1mcp_domain::limits::FEATURE_LEVEL_SINKS);

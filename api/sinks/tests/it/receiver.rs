@@ -1,4 +1,4 @@
-//! A webhook receiver for tests: a real HTTP server that gives scripted answers and keeps the requests.
+//! A receiver for tests: a real HTTP server that gives scripted or computed answers and keeps the requests.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -21,6 +21,8 @@ pub enum Answer {
     Status(u16),
     /// A status with additional header lines.
     With(u16, String),
+    /// A status with a body, after header lines that each end with CRLF.
+    Body(u16, String, String),
     /// A status after a delay. Units: milliseconds.
     Late(u64, u16),
     /// No answer.
@@ -34,9 +36,17 @@ pub enum Answer {
     Gated,
 }
 
+impl Answer {
+    pub fn text(status: u16, body: impl ToString) -> Self {
+        Self::Body(status, String::new(), body.to_string())
+    }
+}
+
 /// A request that was received.
 #[derive(Clone, Debug)]
 pub struct ReceivedRequest {
+    /// The method and the path, such as `GET /bucket?lifecycle`.
+    pub route: String,
     pub headers: Vec<(String, String)>,
     pub body: String,
 }
@@ -48,6 +58,12 @@ impl ReceivedRequest {
 
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap()
+    }
+
+    /// A field of a form, or nothing if it is absent.
+    pub fn field(&self, name: &str) -> String {
+        let mut fields = url::form_urlencoded::parse(self.body.as_bytes());
+        fields.find(|(key, _)| key == name).map(|(_, value)| value.into_owned()).unwrap_or_default()
     }
 
     pub fn id(&self) -> &str {
@@ -66,8 +82,13 @@ impl ReceivedRequest {
     }
 }
 
+type Handler = Box<dyn FnMut(&ReceivedRequest) -> Answer + Send>;
+
 pub struct Receiver {
     pub url: String,
+    /// The address without a path.
+    pub origin: String,
+    handler: Mutex<Option<Handler>>,
     /// The next answers. After them every request gets `default_answer`.
     script: Mutex<VecDeque<Answer>>,
     default_answer: Mutex<Answer>,
@@ -80,6 +101,8 @@ impl Receiver {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let receiver = Arc::new(Self {
             url: format!("http://{}/hook", listener.local_addr().unwrap()),
+            origin: format!("http://{}", listener.local_addr().unwrap()),
+            handler: Mutex::default(),
             script: Mutex::new(script.iter().cloned().collect()),
             default_answer: Mutex::new(Answer::Status(204)),
             received: watch::Sender::new(Vec::new()),
@@ -91,6 +114,13 @@ impl Receiver {
                 tokio::spawn(own.clone().serve(stream));
             }
         });
+        receiver
+    }
+
+    /// Starts a receiver that computes each answer from its request.
+    pub async fn with(handler: impl FnMut(&ReceivedRequest) -> Answer + Send + 'static) -> Arc<Self> {
+        let receiver = Self::start(&[]).await;
+        *receiver.handler.lock().unwrap() = Some(Box::new(handler));
         receiver
     }
 
@@ -119,13 +149,19 @@ impl Receiver {
     async fn serve(self: Arc<Self>, mut stream: TcpStream) {
         while let Some(received) = read(&mut stream).await {
             let answer = self.script.lock().unwrap().pop_front();
+            let answer =
+                answer.or_else(|| self.handler.lock().unwrap().as_mut().map(|handler| handler(&received)));
             let answer = answer.unwrap_or_else(|| self.default_answer.lock().unwrap().clone());
             self.received.send_modify(|all| all.push(received));
-            let mut more = String::new();
+            let (mut more, mut body) = (String::new(), String::new());
             let status = match answer {
                 Answer::Status(status) => status,
                 Answer::With(status, lines) => {
                     more = lines + "\r\n";
+                    status
+                }
+                Answer::Body(status, lines, text) => {
+                    (more, body) = (lines, text);
                     status
                 }
                 Answer::Late(ms, status) => {
@@ -152,8 +188,9 @@ impl Receiver {
                     204
                 }
             };
-            let head = format!("HTTP/1.1 {status} Scripted\r\n{more}content-length: 0\r\n\r\n");
-            if stream.write_all(head.as_bytes()).await.is_err() {
+            let response =
+                format!("HTTP/1.1 {status} Scripted\r\n{more}content-length: {}\r\n\r\n{body}", body.len());
+            if stream.write_all(response.as_bytes()).await.is_err() {
                 return;
             }
         }
@@ -166,7 +203,7 @@ async fn read(stream: &mut TcpStream) -> Option<ReceivedRequest> {
         if let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") {
             let head = String::from_utf8(bytes[..end].to_vec()).unwrap();
             let mut lines = head.lines();
-            lines.next()?;
+            let route = lines.next()?.rsplit_once(' ')?.0.to_owned();
             let headers: Vec<(String, String)> = lines
                 .filter_map(|line| line.split_once(": "))
                 .map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned()))
@@ -176,8 +213,8 @@ async fn read(stream: &mut TcpStream) -> Option<ReceivedRequest> {
             while bytes.len() < end + 4 + length {
                 more(stream, &mut bytes).await?;
             }
-            let body = String::from_utf8(bytes[end + 4..end + 4 + length].to_vec()).unwrap();
-            return Some(ReceivedRequest { headers, body });
+            let body = String::from_utf8_lossy(&bytes[end + 4..end + 4 + length]).into_owned();
+            return Some(ReceivedRequest { route, headers, body });
         }
         more(stream, &mut bytes).await?;
     }
