@@ -24,13 +24,22 @@ impl IdentityProvider {
 
     fn errors(&self, service: &Service<'_>) -> Vec<String> {
         let mut found: Vec<String> = service.check().err().iter().map(ToString::to_string).collect();
-        if self.wants_signed_requests && service.key.is_none() {
+        if self.lacks_request_key(service) && !self.is_keycloak() {
             found.push("its metadata requires signed requests, and no service key is configured".to_owned());
         }
         if self.certificates.iter().all(|certificate| certificate.verification_key().is_none()) {
             found.push("none of its signing certificates can be used to verify a signature".to_owned());
         }
         found
+    }
+
+    fn lacks_request_key(&self, service: &Service<'_>) -> bool {
+        self.wants_signed_requests && service.key.is_none()
+    }
+
+    /// Keycloak's metadata always asks for signed requests, but each client has its own setting.
+    fn is_keycloak(&self) -> bool {
+        self.sign_on.path().contains("/realms/") && self.sign_on.path().ends_with("/protocol/saml")
     }
 
     /// Dates never make `verify` refuse: a certificate only carries a key here.
@@ -48,6 +57,12 @@ impl IdentityProvider {
         }
         if let Some(until) = self.valid_until.filter(|until| now >= *until) {
             found.push(format!("its metadata was valid until {until}"));
+        }
+        if self.lacks_request_key(service) && self.is_keycloak() {
+            found.push(
+                "no service key is configured: turn off \"Client signature required\" in Keycloak's client"
+                    .to_owned(),
+            );
         }
         if self.sign_on.scheme() != "https" && !is_loopback(&self.sign_on) {
             found.push("its sign-on address is not https, so passwords travel in the clear".to_owned());

@@ -69,3 +69,15 @@ fn reduced_metadata_is_small_and_equivalent() {
         assert_eq!(reduce_metadata(&reduced), Ok(reduced));
     }
 }
+
+#[test]
+fn demand_for_signed_requests_is_only_a_warning_for_keycloak() {
+    let counts = |metadata: &str| {
+        let found =
+            IdentityProvider::parse(metadata).unwrap().problems(&Service { key: None, ..service() }, NOW_MS);
+        (found.errors.len(), found.warnings.iter().filter(|warning| warning.contains("Keycloak")).count())
+    };
+    let metadata = wanting_signatures("HTTP-Redirect");
+    assert_eq!(counts(&metadata), (1, 0));
+    assert_eq!(counts(&metadata.replace("/sso?", "/realms/acme/protocol/saml?")), (0, 1));
+}
