@@ -166,6 +166,17 @@ impl Cluster {
         }
     }
 
+    /// Runs `ctl` as the operator on node 1, and returns the text that a person sees. `line` is split at spaces.
+    pub async fn ctl_text(&self, line: &str) -> String {
+        let (endpoint, key) = (format!("https://127.0.0.1:{}", self.http_port(1) + 2), self.root_key());
+        let ca = self.path("pki/ca.pem").display().to_string();
+        let variables = [("ONLY1MCP_ENDPOINT", &*endpoint), ("ONLY1MCP_CA", &ca), ("ONLY1MCP_KEY", &key)];
+        let args: Vec<&str> = ["ctl"].into_iter().chain(line.split(' ')).collect();
+        let (succeeded, output) = run_in(&args, &variables).await;
+        assert!(succeeded, "ctl {line}: {output}");
+        output
+    }
+
     /// Runs `only1mcp ARGS…`. Returns whether it succeeded, and the output of both streams.
     pub async fn run(&self, args: &[&str]) -> (bool, String) {
         run(args).await

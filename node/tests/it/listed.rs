@@ -4,6 +4,7 @@ mod site;
 
 use std::os::unix::fs::PermissionsExt as _;
 
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::cluster::{BINARY, eventually, run};
@@ -168,4 +169,43 @@ async fn faults_soak_one_cluster_whatever_starts_when() {
         "from the start on an empty disk to three voters: median {:?}, most {:?}",
         healed[5], healed[9]
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_former_names_need_readmission_after_a_restore() {
+    let (mut site, ids) = formed(Site::new(14_850, false).await).await;
+    let (backups, config) = (site.file("backups"), site.file("node-1.yaml"));
+    site.ctl(1, &["backup", "create", "--to", &backups, "--keys", &config]).await.unwrap();
+    site.kill(1);
+    std::fs::remove_dir_all(site.path("disk-1/data")).unwrap();
+    lose_disk(&mut site, 2).await;
+    lose_disk(&mut site, 3).await;
+    let (restored, output) = run(&["restore", "--from", &backups, "--config", &config]).await;
+    assert!(restored, "{output}");
+    (1..=3).for_each(|node| site.start(node));
+    for node in [2, 3] {
+        site.waits(node, &format!("add {} to a member's cluster.readmit", ids[node - 1])).await;
+    }
+    site.configure(1, "127.0.0.1", &format!("readmit: {:?}", &ids[1..]));
+    site.whole().await;
+}
+
+/// A load balancer reuses connections that have been idle for longer than the default of ten seconds.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_idle_connection_stays_open_as_configured() {
+    let mut site = Site::new(14_750, false).await;
+    let alone = site.read("node-1.yaml").replace(&format!(", {:?}, {:?}", site.peer(2), site.peer(3)), "");
+    let config = alone.replace("http: { ", "http: { idle_timeout_ms: 600000, ");
+    std::fs::write(site.path("node-1.yaml"), config).unwrap();
+    site.start(1);
+    eventually("it serves", async || site.ctl(1, &["whoami"]).await.is_ok()).await;
+    let mut connection = tokio::net::TcpStream::connect("127.0.0.1:14760").await.unwrap();
+    sleep(Duration::from_secs(12)).await;
+    connection
+        .write_all(b"GET /health/live HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n")
+        .await
+        .unwrap();
+    let mut response = String::new();
+    connection.read_to_string(&mut response).await.unwrap();
+    assert!(response.starts_with("HTTP/1.1 200"), "{response}");
 }

@@ -6,8 +6,8 @@ use crate::gate::Gate;
 use crate::ledger::lift_quotas;
 use crate::steps::{Steps, step};
 use crate::{
-    bad_input, budget_overrun, budget_refusals, budgets, health, joining, permits, quotas, records, sessions,
-    webhooks, withdrawn_calls,
+    bad_input, budget_overrun, budget_refusals, budgets, call_digests, command_reports, health, joining,
+    mail_addresses, permits, quotas, records, sessions, webhooks, withdrawn_calls,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -61,4 +61,19 @@ async fn webhooks_records_costs_and_quotas() {
     step!(steps, quotas::cost_records_carry_the_allowed_tags(&cluster));
     step!(steps, quotas::tenant_quotas_limit_input_storage_and_processes(&cluster));
     step!(steps, records::specification_file_is_applied_and_enforced(&cluster));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn people_digests_and_command_reports() {
+    let cluster = Cluster::start_at(14_900, &[], &[]).await;
+    let mut steps = Steps::default();
+    step!(steps, mail_addresses::address_names_a_person_and_is_gone_after_erasure(&cluster));
+    step!(steps, mail_addresses::unknown_or_shared_address_is_an_error(&cluster));
+    step!(steps, mail_addresses::file_with_addresses_is_applied_once(&cluster));
+    step!(steps, call_digests::digests_are_keyed_and_checkable_until_erasure(&cluster));
+    step!(steps, command_reports::leaked_key_is_revoked_without_repeating_it(&cluster));
+    step!(steps, command_reports::last_administrator_key_is_kept(&cluster));
+    step!(steps, command_reports::new_tenant_is_told_its_quotas_and_own_tools(&cluster));
+    step!(steps, command_reports::untouched_trail_has_no_missing_signatures(&cluster));
+    step!(steps, command_reports::write_without_an_answer_can_be_repeated_safely(&cluster));
 }

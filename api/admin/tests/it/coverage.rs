@@ -13,9 +13,10 @@ use crate::world::{World, code};
 
 /// RPCs that need only valid credentials. They show the caller's own identity and rights, or the same data to every
 /// tenant.
-const OPEN: [&str; 7] = [
+const OPEN: [&str; 8] = [
     "Tenants/ListTemplates",
     "Principals/WhoAmI",
+    "Principals/GetNames",
     "Decisions/Check",
     "Decisions/Explain",
     "Decisions/CheckMany",
@@ -59,7 +60,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 122);
+    assert_eq!(described.len(), 124);
 }
 
 #[tokio::test]
