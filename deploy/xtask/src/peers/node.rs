@@ -17,6 +17,7 @@ const NODE_MIN: (u32, u32) = (22, 19);
 const NODE_VERSION: &str = "22.23.3";
 const SERVER: &str = "@modelcontextprotocol/server-everything";
 const SERVER_VERSION: &str = "2026.8.31";
+const FILESYSTEM: &str = "@modelcontextprotocol/server-filesystem";
 const INSPECTOR: &str = "@modelcontextprotocol/inspector";
 const INSPECTOR_VERSION: &str = "2.12.0";
 const CONFORMANCE: &str = "@modelcontextprotocol/conformance";
@@ -28,7 +29,8 @@ const BROWSER: [(&str, &str); 2] = [("playwright-core", "1.66.1"), ("@modelconte
 /// Finds or installs Node.js and the packages.
 pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
     let (node, node_peer) = node(kit)?;
-    let specs = [format!("{SERVER}@{SERVER_VERSION}"), format!("{INSPECTOR}@{INSPECTOR_VERSION}")];
+    let specs = [(SERVER, SERVER_VERSION), (FILESYSTEM, SERVER_VERSION), (INSPECTOR, INSPECTOR_VERSION)]
+        .map(|(name, version)| format!("{name}@{version}"));
     let recipe = format!("{} on node {}", specs.join(" "), node_peer.version);
     let packages = kit.install("mcp-node", &recipe, |dir| {
         say("installing the MCP reference server and inspector from the npm registry (about half a minute)");
@@ -36,7 +38,8 @@ pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
     })?;
     let server = package_peer(kit, &packages, &node, SERVER, "mcp-server-everything")?;
     let inspector = package_peer(kit, &packages, &node, INSPECTOR, "mcp-inspector")?;
-    let mut found = vec![node_peer, server, inspector, provider(kit, &node)?];
+    let filesystem = package_peer(kit, &packages, &node, FILESYSTEM, "mcp-server-filesystem")?;
+    let mut found = vec![node_peer, server, filesystem, inspector, provider(kit, &node)?];
     let spec = format!("{CONFORMANCE}@{CONFORMANCE_VERSION}");
     let suite =
         kit.install("conformance", &spec, |dir| npm(dir, std::slice::from_ref(&spec), node.parent()))?;

@@ -10,12 +10,12 @@ use super::kit::Kit;
 use crate::run::{self, Cmd};
 
 /// Versions are pinned, so that tests always run against the same peers.
-const MCP: &str = "mcp==2.3.0 fastmcp-slim[client]==4.2.10";
+const MCP: &str = "mcp==2.3.0 fastmcp-slim[client,server]==4.2.10";
 const MCP_1: &str = "mcp==1.30.0";
 const MOTO: &str = "moto[server]==5.2.1";
 const IDENTITY: &str = "pysaml2==7.5.5 scim2-cli==0.6.0 aiosmtpd==1.4.6";
 
-/// Installs the MCP SDK and fastmcp's client. `bin/mcp-python` is the Python interpreter that has them.
+/// Installs the MCP SDK and fastmcp. `bin/mcp-python` is the Python interpreter that has them.
 pub fn ensure(kit: &Kit) -> Result<Peer> {
     let dir = environment(kit, "mcp-python", MCP)?;
     let python = dir.join("bin").join("python");
