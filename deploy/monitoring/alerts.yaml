@@ -12,14 +12,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'No node gives metrics: the cluster is down, or cannot be scraped'
-          runbook_url: deploy/manual/runbooks.md#clustersilent
+          runbook_url: deploy/manual/operations/runbooks.md#clustersilent
       - alert: Only1mcpNoQuorum
         expr: min by (job, namespace) (only1mcp_freshness_seconds) > 5
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: 'No node of {{ $labels.job }} reaches a majority: calls are refused'
-          runbook_url: deploy/manual/runbooks.md#noquorum
+          runbook_url: deploy/manual/operations/runbooks.md#noquorum
       - alert: Only1mcpQuorumAtRisk
         expr: |
           sum by (job, namespace) (only1mcp_raft_voter * only1mcp_ready)
@@ -29,21 +29,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The next voter that {{ $labels.job }} loses stops all calls'
-          runbook_url: deploy/manual/runbooks.md#quorumatrisk
+          runbook_url: deploy/manual/operations/runbooks.md#quorumatrisk
       - alert: Only1mcpNodeDown
         expr: up{job=~"only1mcp.*"} == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} gives no metrics'
-          runbook_url: deploy/manual/runbooks.md#nodedown
+          runbook_url: deploy/manual/operations/runbooks.md#nodedown
       - alert: Only1mcpNodeNotReady
         expr: only1mcp_ready == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} takes no calls'
-          runbook_url: deploy/manual/runbooks.md#nodenotready
+          runbook_url: deploy/manual/operations/runbooks.md#nodenotready
       - alert: Only1mcpNodeBehind
         expr: |
           max by (job, namespace) (only1mcp_raft_committed_index)
@@ -52,20 +52,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} is {{ $value }} entries behind'
-          runbook_url: deploy/manual/runbooks.md#nodebehind
+          runbook_url: deploy/manual/operations/runbooks.md#nodebehind
       - alert: Only1mcpLeaderUnstable
         expr: max by (job, namespace) (changes(only1mcp_raft_term[15m])) > 5
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.job }} elects again and again'
-          runbook_url: deploy/manual/runbooks.md#leaderunstable
+          runbook_url: deploy/manual/operations/runbooks.md#leaderunstable
       - alert: Only1mcpCommitsSlow
         expr: histogram_quantile(0.99, rate(only1mcp_commit_seconds_bucket[5m])) > 1
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: 'Calls at {{ $labels.instance }} wait more than a second for their record'
-          runbook_url: deploy/manual/runbooks.md#commitsslow
+          runbook_url: deploy/manual/operations/runbooks.md#commitsslow
 
   - name: only1mcp-hosts
     rules:
@@ -75,39 +75,39 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The clock of {{ $labels.instance }} is more than half a second from the cluster's"
-          runbook_url: deploy/manual/runbooks.md#clockstrays
+          runbook_url: deploy/manual/operations/runbooks.md#clockstrays
       - alert: Only1mcpCertificateEnds
         expr: only1mcp_certificate_left_seconds < 14 * 86400
         labels: { severity: warning }
         annotations:
           summary: 'The {{ $labels.kind }} of port {{ $labels.port }} of {{ $labels.instance }} ends within 14 days'
-          runbook_url: deploy/manual/runbooks.md#certificateends
+          runbook_url: deploy/manual/operations/runbooks.md#certificateends
       - alert: Only1mcpDiskFills
         expr: only1mcp_disk_free_bytes < 2 * 2^30 or only1mcp_disk_low == 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} runs out of disk space'
-          runbook_url: deploy/manual/runbooks.md#diskfills
+          runbook_url: deploy/manual/operations/runbooks.md#diskfills
       - alert: Only1mcpDiskDamaged
         expr: only1mcp_scrub_faults_total > 0
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} found damage in its data folder'
-          runbook_url: deploy/manual/runbooks.md#diskdamaged
+          runbook_url: deploy/manual/operations/runbooks.md#diskdamaged
       - alert: Only1mcpKeysNotRenewed
         expr: increase(only1mcp_keys_not_renewed_total[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} could not get a key that was due'
-          runbook_url: deploy/manual/runbooks.md#keysnotrenewed
+          runbook_url: deploy/manual/operations/runbooks.md#keysnotrenewed
       - alert: Only1mcpTenantKeyLocked
         expr: only1mcp_tenant_keys_locked > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} lacks a tenant's key, and refuses its calls"
-          runbook_url: deploy/manual/runbooks.md#tenantkeylocked
+          runbook_url: deploy/manual/operations/runbooks.md#tenantkeylocked
 
   - name: only1mcp-calls
     rules:
@@ -120,7 +120,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'No ready node runs the calls of {{ $labels.tenant }}'
-          runbook_url: deploy/manual/runbooks.md#tenantunavailable
+          runbook_url: deploy/manual/operations/runbooks.md#tenantunavailable
       - alert: Only1mcpPromiseAtRisk
         expr: |
           only1mcp:tenant_left_seconds:month < only1mcp:tenant_down_seconds:month
@@ -128,7 +128,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.tenant }} has had more than half of the downtime that this month allows'
-          runbook_url: deploy/manual/runbooks.md#promiseatrisk
+          runbook_url: deploy/manual/operations/runbooks.md#promiseatrisk
       - alert: Only1mcpCallsRefused
         expr: |
           sum by (job, namespace, reason) (rate(only1mcp_denials_total{
@@ -138,14 +138,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'Calls are refused as {{ $labels.reason }}'
-          runbook_url: deploy/manual/runbooks.md#callsrefused
+          runbook_url: deploy/manual/operations/runbooks.md#callsrefused
       - alert: Only1mcpAnswersWithheld
         expr: rate(only1mcp_calls_total{outcome="withheld"}[2m]) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} keeps back answers of upstreams'
-          runbook_url: deploy/manual/runbooks.md#answerswithheld
+          runbook_url: deploy/manual/operations/runbooks.md#answerswithheld
       - alert: Only1mcpUpstreamFailing
         expr: |
           sum by (job, namespace, tenant, upstream) (rate(only1mcp_upstream_calls_total{outcome=~"upstream_failed|timed_out"}[5m]))
@@ -154,13 +154,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'More than a tenth of the calls of {{ $labels.tenant }} to {{ $labels.upstream }} fail'
-          runbook_url: deploy/manual/runbooks.md#upstreamfailing
+          runbook_url: deploy/manual/operations/runbooks.md#upstreamfailing
       - alert: Only1mcpLedgerBroken
         expr: only1mcp_ledger_broken_total > 0
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.instance }} found a contradiction in the counting of a limit'
-          runbook_url: deploy/manual/runbooks.md#ledgerbroken
+          runbook_url: deploy/manual/operations/runbooks.md#ledgerbroken
 
   - name: only1mcp-records
     rules:
@@ -172,39 +172,39 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.job }} has had no backup for 26 hours'
-          runbook_url: deploy/manual/runbooks.md#backupold
+          runbook_url: deploy/manual/operations/runbooks.md#backupold
       - alert: Only1mcpCheckpointsLate
         expr: only1mcp_audit_checkpoint_age_seconds > 10
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "Audit events at {{ $labels.instance }} wait for a majority's signatures"
-          runbook_url: deploy/manual/runbooks.md#checkpointslate
+          runbook_url: deploy/manual/operations/runbooks.md#checkpointslate
       - alert: Only1mcpSegmentsLacking
         expr: only1mcp_audit_segments_lacking > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.instance }} lacks parts of the audit trail'
-          runbook_url: deploy/manual/runbooks.md#segmentslacking
+          runbook_url: deploy/manual/operations/runbooks.md#segmentslacking
       - alert: Only1mcpDeliveryFailing
         expr: max by (job, namespace, kind, tenant, id) (only1mcp_delivery_failing) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: 'The {{ $labels.kind }} {{ $labels.id }} of {{ $labels.tenant }} takes no events'
-          runbook_url: deploy/manual/runbooks.md#deliveryfailing
+          runbook_url: deploy/manual/operations/runbooks.md#deliveryfailing
       - alert: Only1mcpSinkBehind
         expr: only1mcp_sink_lag > 100000
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: 'A sink of {{ $labels.instance }} is more than 100,000 events behind'
-          runbook_url: deploy/manual/runbooks.md#sinkbehind
+          runbook_url: deploy/manual/operations/runbooks.md#sinkbehind
       - alert: Only1mcpFolderNotApplied
         expr: max by (job, namespace) (only1mcp_folder_failed + only1mcp_folder_differences) > 0
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.job }} differs from the folder that it follows'
-          runbook_url: deploy/manual/runbooks.md#foldernotapplied
+          runbook_url: deploy/manual/operations/runbooks.md#foldernotapplied

@@ -1,5 +1,5 @@
 # Availability by tenant and calendar month (UTC), against the promise. A tenant is available while a ready node runs its
-# calls. Explained in deploy/manual/monitoring.md. A cluster is a pair of `job` and `namespace`.
+# calls. Explained in deploy/manual/operations/monitoring.md. A cluster is a pair of `job` and `namespace`.
 groups:
   - name: only1mcp-availability
     interval: 15s # The rules of the month count each sample as 15 seconds.

@@ -1,5 +1,5 @@
 # Every value of the chart, with its default. RELEASE stands for the release's name; pods are RELEASE-0, RELEASE-1, ...
-# The steps are in deploy/manual/kubernetes.md.
+# The steps are in deploy/manual/operations/kubernetes.md.
 
 image:
   repository: only1mcp        # where you pushed the image of `cargo xtask dist`

@@ -17,7 +17,7 @@ tests:
           - exp_labels: { severity: critical, job: only1mcp }
             exp_annotations:
               summary: 'No node gives metrics: the cluster is down, or cannot be scraped'
-              runbook_url: deploy/manual/runbooks.md#clustersilent
+              runbook_url: deploy/manual/operations/runbooks.md#clustersilent
   - name: NoQuorum
     interval: 1m
     input_series:
@@ -31,7 +31,7 @@ tests:
           - exp_labels: { severity: critical, job: only1mcp }
             exp_annotations:
               summary: 'No node of only1mcp reaches a majority: calls are refused'
-              runbook_url: deploy/manual/runbooks.md#noquorum
+              runbook_url: deploy/manual/operations/runbooks.md#noquorum
   - name: QuorumAtRisk
     interval: 1m
     input_series:
@@ -55,7 +55,7 @@ tests:
           - exp_labels: { severity: critical, job: only1mcp }
             exp_annotations:
               summary: 'The next voter that only1mcp loses stops all calls'
-              runbook_url: deploy/manual/runbooks.md#quorumatrisk
+              runbook_url: deploy/manual/operations/runbooks.md#quorumatrisk
   - name: NodeDown
     interval: 1m
     input_series:
@@ -70,7 +70,7 @@ tests:
           - exp_labels: { severity: warning, job: only1mcp, instance: b }
             exp_annotations:
               summary: 'b gives no metrics'
-              runbook_url: deploy/manual/runbooks.md#nodedown
+              runbook_url: deploy/manual/operations/runbooks.md#nodedown
   - name: NodeNotReady
     interval: 1m
     input_series:
@@ -84,7 +84,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'b takes no calls'
-              runbook_url: deploy/manual/runbooks.md#nodenotready
+              runbook_url: deploy/manual/operations/runbooks.md#nodenotready
   - name: NodeBehind
     interval: 1m
     input_series:
@@ -99,7 +99,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'b is 10001 entries behind'
-              runbook_url: deploy/manual/runbooks.md#nodebehind
+              runbook_url: deploy/manual/operations/runbooks.md#nodebehind
   - name: LeaderUnstable
     interval: 1m
     input_series:
@@ -112,7 +112,7 @@ tests:
           - exp_labels: { severity: warning, job: only1mcp }
             exp_annotations:
               summary: 'only1mcp elects again and again'
-              runbook_url: deploy/manual/runbooks.md#leaderunstable
+              runbook_url: deploy/manual/operations/runbooks.md#leaderunstable
   - name: CommitsSlow
     interval: 1m
     input_series:
@@ -130,7 +130,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'Calls at b wait more than a second for their record'
-              runbook_url: deploy/manual/runbooks.md#commitsslow
+              runbook_url: deploy/manual/operations/runbooks.md#commitsslow
   - name: ClockStrays
     interval: 1m
     input_series:
@@ -144,7 +144,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: "The clock of b is more than half a second from the cluster's"
-              runbook_url: deploy/manual/runbooks.md#clockstrays
+              runbook_url: deploy/manual/operations/runbooks.md#clockstrays
   - name: CertificateEnds
     interval: 1m
     input_series:
@@ -157,7 +157,7 @@ tests:
           - exp_labels: { severity: warning, instance: b, port: peer, kind: certificate }
             exp_annotations:
               summary: 'The certificate of port peer of b ends within 14 days'
-              runbook_url: deploy/manual/runbooks.md#certificateends
+              runbook_url: deploy/manual/operations/runbooks.md#certificateends
   - name: DiskFills
     interval: 1m
     input_series:
@@ -171,7 +171,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'b runs out of disk space'
-              runbook_url: deploy/manual/runbooks.md#diskfills
+              runbook_url: deploy/manual/operations/runbooks.md#diskfills
   - name: DiskFills, with a higher disk_low_bytes
     interval: 1m
     input_series:
@@ -187,7 +187,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'b runs out of disk space'
-              runbook_url: deploy/manual/runbooks.md#diskfills
+              runbook_url: deploy/manual/operations/runbooks.md#diskfills
   - name: DiskDamaged
     interval: 1m
     input_series:
@@ -201,7 +201,7 @@ tests:
           - exp_labels: { severity: critical, instance: b }
             exp_annotations:
               summary: 'b found damage in its data folder'
-              runbook_url: deploy/manual/runbooks.md#diskdamaged
+              runbook_url: deploy/manual/operations/runbooks.md#diskdamaged
   - name: KeysNotRenewed
     interval: 1m
     input_series:
@@ -215,7 +215,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'b could not get a key that was due'
-              runbook_url: deploy/manual/runbooks.md#keysnotrenewed
+              runbook_url: deploy/manual/operations/runbooks.md#keysnotrenewed
   - name: TenantKeyLocked
     interval: 1m
     input_series:
@@ -229,7 +229,7 @@ tests:
           - exp_labels: { severity: critical, instance: b }
             exp_annotations:
               summary: "b lacks a tenant's key, and refuses its calls"
-              runbook_url: deploy/manual/runbooks.md#tenantkeylocked
+              runbook_url: deploy/manual/operations/runbooks.md#tenantkeylocked
   - name: TenantUnavailable
     interval: 1m
     input_series:
@@ -247,7 +247,7 @@ tests:
           - exp_labels: { severity: critical, job: only1mcp, tenant: acme }
             exp_annotations:
               summary: 'No ready node runs the calls of acme'
-              runbook_url: deploy/manual/runbooks.md#tenantunavailable
+              runbook_url: deploy/manual/operations/runbooks.md#tenantunavailable
   - name: PromiseAtRisk
     interval: 1m
     input_series:
@@ -264,7 +264,7 @@ tests:
           - exp_labels: { severity: warning, tenant: acme }
             exp_annotations:
               summary: 'acme has had more than half of the downtime that this month allows'
-              runbook_url: deploy/manual/runbooks.md#promiseatrisk
+              runbook_url: deploy/manual/operations/runbooks.md#promiseatrisk
   - name: CallsRefused
     interval: 1m
     input_series:
@@ -278,7 +278,7 @@ tests:
           - exp_labels: { severity: critical, reason: overloaded }
             exp_annotations:
               summary: 'Calls are refused as overloaded'
-              runbook_url: deploy/manual/runbooks.md#callsrefused
+              runbook_url: deploy/manual/operations/runbooks.md#callsrefused
   - name: AnswersWithheld
     interval: 1m
     input_series:
@@ -292,7 +292,7 @@ tests:
           - exp_labels: { severity: warning, instance: b, outcome: withheld }
             exp_annotations:
               summary: 'b keeps back answers of upstreams'
-              runbook_url: deploy/manual/runbooks.md#answerswithheld
+              runbook_url: deploy/manual/operations/runbooks.md#answerswithheld
   - name: UpstreamFailing
     interval: 1m
     input_series:
@@ -308,7 +308,7 @@ tests:
           - exp_labels: { severity: warning, tenant: acme, upstream: notes }
             exp_annotations:
               summary: 'More than a tenth of the calls of acme to notes fail'
-              runbook_url: deploy/manual/runbooks.md#upstreamfailing
+              runbook_url: deploy/manual/operations/runbooks.md#upstreamfailing
   - name: LedgerBroken
     interval: 1m
     input_series:
@@ -322,7 +322,7 @@ tests:
           - exp_labels: { severity: critical, instance: b }
             exp_annotations:
               summary: 'b found a contradiction in the counting of a limit'
-              runbook_url: deploy/manual/runbooks.md#ledgerbroken
+              runbook_url: deploy/manual/operations/runbooks.md#ledgerbroken
   - name: BackupOld
     interval: 1m
     input_series:
@@ -337,7 +337,7 @@ tests:
           - exp_labels: { severity: warning, job: only1mcp }
             exp_annotations:
               summary: 'only1mcp has had no backup for 26 hours'
-              runbook_url: deploy/manual/runbooks.md#backupold
+              runbook_url: deploy/manual/operations/runbooks.md#backupold
   - name: BackupOld, taken a minute less than 26 hours before the start
     interval: 1m
     input_series:
@@ -350,7 +350,7 @@ tests:
           - exp_labels: { severity: warning, job: only1mcp }
             exp_annotations:
               summary: 'only1mcp has had no backup for 26 hours'
-              runbook_url: deploy/manual/runbooks.md#backupold
+              runbook_url: deploy/manual/operations/runbooks.md#backupold
   - name: CheckpointsLate
     interval: 1m
     input_series:
@@ -364,7 +364,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: "Audit events at b wait for a majority's signatures"
-              runbook_url: deploy/manual/runbooks.md#checkpointslate
+              runbook_url: deploy/manual/operations/runbooks.md#checkpointslate
   - name: SegmentsLacking
     interval: 1m
     input_series:
@@ -378,7 +378,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'b lacks parts of the audit trail'
-              runbook_url: deploy/manual/runbooks.md#segmentslacking
+              runbook_url: deploy/manual/operations/runbooks.md#segmentslacking
   - name: DeliveryFailing
     interval: 1m
     input_series:
@@ -392,7 +392,7 @@ tests:
           - exp_labels: { severity: warning, kind: sink, tenant: acme, id: siem }
             exp_annotations:
               summary: 'The sink siem of acme takes no events'
-              runbook_url: deploy/manual/runbooks.md#deliveryfailing
+              runbook_url: deploy/manual/operations/runbooks.md#deliveryfailing
   - name: SinkBehind
     interval: 1m
     input_series:
@@ -406,7 +406,7 @@ tests:
           - exp_labels: { severity: warning, instance: b }
             exp_annotations:
               summary: 'A sink of b is more than 100,000 events behind'
-              runbook_url: deploy/manual/runbooks.md#sinkbehind
+              runbook_url: deploy/manual/operations/runbooks.md#sinkbehind
   - name: FolderNotApplied
     interval: 1m
     input_series:
@@ -420,4 +420,4 @@ tests:
           - exp_labels: { severity: warning, job: only1mcp }
             exp_annotations:
               summary: 'only1mcp differs from the folder that it follows'
-              runbook_url: deploy/manual/runbooks.md#foldernotapplied
+              runbook_url: deploy/manual/operations/runbooks.md#foldernotapplied

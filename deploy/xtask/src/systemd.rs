@@ -3,7 +3,7 @@
 use std::path::Path;
 
 const UNIT: &str = include_str!("../../systemd/only1mcp.service");
-const PAGE: &str = include_str!("../../manual/deploying.md");
+const PAGE: &str = include_str!("../../manual/operations/packages.md");
 
 /// Returns all values of a directive in the unit.
 fn values_of(directive: &str) -> impl Iterator<Item = &'static str> {

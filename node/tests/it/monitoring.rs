@@ -31,7 +31,7 @@ async fn every_alert_fires_and_has_a_runbook() {
             .map(|name| format!("{SHIPPED}/{name}.yaml"));
     succeed("promtool", &["check", "rules", "--lint-fatal", &alerts, &availability]).await;
     succeed("promtool", &["test", "rules", &alert_tests, &availability_tests, &month_tests]).await;
-    let runbooks = std::fs::read_to_string(format!("{SHIPPED}/../manual/runbooks.md")).unwrap();
+    let runbooks = std::fs::read_to_string(format!("{SHIPPED}/../manual/operations/runbooks.md")).unwrap();
     let (rules, tests) =
         (nested(&alerts, "groups", "rules"), nested(&alert_tests, "tests", "alert_rule_test"));
     assert!(!rules.is_empty());
@@ -45,7 +45,7 @@ async fn every_alert_fires_and_has_a_runbook() {
         );
         assert_eq!(
             rule["annotations"]["runbook_url"],
-            format!("deploy/manual/runbooks.md#{}", name.to_lowercase())
+            format!("deploy/manual/operations/runbooks.md#{}", name.to_lowercase())
         );
         assert!(runbooks.contains(&format!("\n### {name}\n")), "{name} has no runbook");
     }

@@ -101,7 +101,7 @@ fn the_specification_is_planned_and_each_of_its_fields_answered() {
     for said in ["No PostgreSQL", "No Redis", "Of two regions one always holds the majority"] {
         assert!(text.contains(said), "{said}: {text}");
     }
-    let page = std::fs::read_to_string(format!("{DEPLOY}/manual/planning.md")).unwrap();
+    let page = std::fs::read_to_string(format!("{DEPLOY}/manual/operations/cluster-planning.md")).unwrap();
     for line in page.split("```").nth(1).unwrap().lines().skip(2).filter(|line| *line != "…") {
         assert!(text.contains(line), "the page shows: {line}");
     }

@@ -1,4 +1,4 @@
-# Buckets for the archive of the audit trail: see "S3" in deploy/manual/sinks.md.
+# Buckets for the archive of the audit trail: see "S3" in deploy/manual/operations/audit-sinks.md.
 
 locals {
   buckets = { for role, region in { trail = var.region, copy = var.settings.copy_region } : role => region if region != null }

@@ -1,4 +1,4 @@
-# The region's key, and what its nodes may do: see "AWS KMS" in deploy/manual/encryption.md.
+# The region's key, and what its nodes may do: see "AWS KMS" in deploy/manual/security/encryption-at-rest.md.
 
 data "aws_partition" "own" {}
 

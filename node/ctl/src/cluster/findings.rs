@@ -9,7 +9,7 @@ use crate::output::printable;
 
 /// Keeps the page short: lines of one problem, and names in one line. JSON has all.
 const SHOWN_MAX: usize = 5;
-const RUNBOOKS: &str = "deploy/manual/runbooks.md";
+const RUNBOOKS: &str = "deploy/manual/operations/runbooks.md";
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]

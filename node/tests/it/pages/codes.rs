@@ -66,13 +66,13 @@ fn every_error_code_is_documented() {
         let source = std::fs::read_to_string(root().join(&name)).unwrap();
         found.extend(literals(&source).iter().filter_map(code));
     }
-    assert_documented(&Page::read("deploy/manual/errors.md"), "code", &found);
+    assert_documented(&Page::read("deploy/manual/reference/errors.md"), "code", &found);
 }
 
 #[test]
 fn every_refusal_reason_is_documented() {
     let reasons = Reason::ALL.iter().map(|reason| reason.code().to_owned()).collect();
-    assert_documented(&Page::read("deploy/manual/errors.md"), "reason", &reasons);
+    assert_documented(&Page::read("deploy/manual/reference/errors.md"), "reason", &reasons);
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn every_json_rpc_error_number_is_documented() {
     let source = std::fs::read_to_string(root().join("api/gateway/src/json/error.rs")).unwrap();
     let numbers = source.lines().filter_map(|line| line.split_once(": i64 = ")?.1.strip_suffix(';'));
     assert_documented(
-        &Page::read("deploy/manual/errors.md"),
+        &Page::read("deploy/manual/reference/errors.md"),
         "number",
         &numbers.map(str::to_owned).collect(),
     );
@@ -88,7 +88,7 @@ fn every_json_rpc_error_number_is_documented() {
 
 #[test]
 fn every_permission_and_built_in_role_is_documented() {
-    let page = Page::read("deploy/manual/access.md");
+    let page = Page::read("deploy/manual/guides/access-control.md");
     let plain = Permission::PLAIN.iter().map(|permission| permission.name().to_owned());
     let patterned = ["ToolExecute(PATTERN)", "ToolView(PATTERN)"].map(str::to_owned);
     assert_documented(&page, "permission", &plain.chain(patterned).collect());

@@ -10,7 +10,7 @@ use super::page::{Page, Row};
 use crate::peers::peer;
 
 /// The pages that describe the fields.
-const PAGES: [&str; 2] = ["deploy/manual/running.md", "deploy/manual/encryption.md"];
+const PAGES: [&str; 2] = ["deploy/manual/operations/cluster.md", "deploy/manual/security/encryption-at-rest.md"];
 
 /// The required fields, which complete a partial configuration before it is read.
 const REQUIRED: &str = "
@@ -86,7 +86,7 @@ fn every_documented_file_of_records_is_read() {
 fn every_documented_prometheus_file_is_valid() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("prometheus.yaml");
-    let page = Page::read("deploy/manual/monitoring.md");
+    let page = Page::read("deploy/manual/operations/monitoring.md");
     let metrics = page.entries("metric");
     let blocks: Vec<_> = page.blocks.iter().filter(|block| block.kind == "yaml prometheus").collect();
     assert!(blocks.iter().any(|block| block.text.starts_with("groups:")), "the page has no rules");

@@ -29,7 +29,7 @@ fn assert_documented(page: &Page, head: &str, in_program: &BTreeSet<String>) {
 pub fn assert_metrics_documented(exposition: &str) {
     let described = exposition.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     assert_documented(
-        &Page::read("deploy/manual/monitoring.md"),
+        &Page::read("deploy/manual/operations/monitoring.md"),
         "metric",
         &described.map(str::to_owned).collect(),
     );

@@ -1,4 +1,4 @@
-// What deploy/manual/clients.md promises: the blocks of `ctl connect`, wrong keys, the certificate, CORS; and `--from`.
+// What deploy/manual/getting-started/connect-a-client.md promises: the blocks of `ctl connect`, wrong keys, the certificate, CORS; and `--from`.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -9,7 +9,7 @@ import { collector } from '../sinks/real_otlp.mjs';
 import { HOST, beside, bin, homeIn, output, serve as start } from '../sinks/real_process.mjs';
 import { checkRulesAndDashboards, firing, values, watch } from './prometheus.mjs';
 
-const runbooks = readFileSync(beside('../../../../../deploy/manual/runbooks.md'), 'utf8');
+const runbooks = readFileSync(beside('../../../../../deploy/manual/operations/runbooks.md'), 'utf8');
 const admin = (node) => `https://${HOST}:${port(node) + 2}`;
 const call = (node, name, _meta) => ask(at(node, '/mcp'), 'tools/call', { name, _meta });
 const becomes = (get, expected) => eventually(async () => assert.deepEqual(await get(), expected));

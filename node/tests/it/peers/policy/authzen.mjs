@@ -40,7 +40,7 @@ const [proxy, ann, bob] = await Promise.all([...['proxy', 'ann', 'bob'].map(keyO
 const identity = (who) => ({ cert: readFileSync(`${dir}/client-${tenant}-${who}.pem`), key: readFileSync(`${dir}/client-${tenant}-${who}-key.pem`) });
 
 // The manual's configuration, a listener that names callers by their certificates and takes parts of bodies, and three faulty ones.
-const page = readFileSync(new URL('../../../../../deploy/manual/other-software.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../../../../deploy/manual/guides/external-authorization.md', import.meta.url), 'utf8');
 const shown = page.match(/```yaml envoy\n(.*?)```/s)[1].replaceAll('acme', tenant).replace('pki/ca.pem', `${folder}/pki/ca.pem`)
   .replace(/port_value: (\d+)/g, (_, old) => `port_value: ${{ 10000: 0, 9000: new URL(server.url).port }[old] ?? port(old[2]) + 2}`);
 const listener = shown.match(/ {4}- name: mcp\n.*?(?= {2}clusters:)/s)[0];
