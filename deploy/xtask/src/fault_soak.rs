@@ -1,6 +1,6 @@
 //! `soak --faults`: runs every fault test by itself, including the long ones, with far more killed leaders than in
-//! `test --faults`. It builds in release mode unless `--debug` is given. After each test it writes a dated page to
-//! `chaos/results`, with the results, durations and measured times so far. `--resume` continues an interrupted run.
+//! `test --faults`. It builds in release mode unless `--debug` is given. After each test it writes a report to
+//! `target/soak`, with the results, durations and measured times so far. `--resume` continues an interrupted run.
 
 use std::fs;
 use std::path::PathBuf;
@@ -98,7 +98,7 @@ impl FaultSoak<'_> {
             let result =
                 TestResult { name, passed, seconds, commit: commit.clone(), build: build.to_owned() };
             fs::write(&result_file, result.line())?;
-            let page = workspace::root()?.join("chaos/results").join(format!("{date}-faults.md"));
+            let page = workspace::soak_report(&date, "faults")?;
             fs::write(&page, report(&date, &read_results()?))
                 .with_context(|| format!("cannot write {}", page.display()))?;
             say(&format!("{}; written to {}", result.line(), page.display()));

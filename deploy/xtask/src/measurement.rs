@@ -1,4 +1,4 @@
-//! Runs an ignored test that measures something, and writes its marked output lines to a dated page in `chaos/results`.
+//! Runs an ignored test that measures something, and writes its marked output lines to a report in `target/soak`.
 
 use std::fs;
 use std::process::ExitCode;
@@ -40,7 +40,7 @@ impl Measurement<'_> {
         let Some(lines) = marked_lines(&output, self.mark) else {
             bail!("the test printed no line with `{}`:\n{output}", self.mark)
         };
-        let path = workspace::root()?.join("chaos/results").join(format!("{date}-{}.md", self.name));
+        let path = workspace::soak_report(&date, self.name)?;
         fs::write(&path, self.page(&date, &commit, &lines))
             .with_context(|| format!("cannot write {}", path.display()))?;
         run::say(&format!("{lines}\nwritten to {}", path.display()));

@@ -1,5 +1,5 @@
 //! `soak --membership N` and `soak --join EVENTS`: measure membership changes and joins with real consensus nodes in
-//! one process, and write a dated page.
+//! one process, and write a report to `target/soak`.
 
 use std::process::ExitCode;
 

@@ -33,7 +33,7 @@ pub struct SoakArgs {
     #[arg(long)]
     minutes: Option<u64>,
     /// Tests real processes instead of the simulation: kills leaders many times, and runs every other fault test once.
-    /// Needs root and Linux. Writes the measured times to `chaos/results`.
+    /// Needs root and Linux. Writes the measured times to `target/soak`.
     #[arg(long, conflicts_with = "mutants")]
     faults: bool,
     /// With `--faults`: how many leaders are killed.
@@ -52,10 +52,10 @@ pub struct SoakArgs {
     /// table.
     #[arg(long)]
     mutants: bool,
-    /// Makes that many changes of membership under load on real consensus nodes, and writes a dated result.
+    /// Makes that many changes of membership under load on real consensus nodes, and writes a report.
     #[arg(long)]
     membership: Option<u64>,
-    /// Measures the cost of a snapshot and a join after these numbers of past events, and writes a dated result. With a
+    /// Measures the cost of a snapshot and a join after these numbers of past events, and writes a report. With a
     /// `w` after a number, the events are written directly as sealed segments instead of through the cluster.
     #[arg(long, value_name = "EVENTS", num_args = 0..=1, default_missing_value = EVENT_COUNTS)]
     join: Option<String>,
@@ -121,7 +121,7 @@ fn fuzz(args: &SoakArgs) -> Result<ExitCode> {
     // The caller's arguments can override this.
     let first_seed = new_seed(1_000);
     let minutes = args.minutes.unwrap_or(MINUTES).to_string();
-    let summary = workspace::root()?.join("target/soak-told.txt");
+    let summary = workspace::root()?.join("target/soak-summary.txt");
     let summary_path = summary.display().to_string();
     // Removes the summary of an earlier run.
     let _ = std::fs::remove_file(&summary);
@@ -142,7 +142,7 @@ fn fuzz(args: &SoakArgs) -> Result<ExitCode> {
     Ok(run::code_of(status))
 }
 
-/// Writes the fuzzer's summary as a dated page to `chaos/results`. Does nothing if the fuzzer wrote no summary.
+/// Writes the fuzzer's summary as a report to `target/soak`. Does nothing if the fuzzer wrote no summary.
 fn write_result(summary: &Path, args: &SoakArgs, commit: &str, passed: bool) -> Result<()> {
     let SoakArgs { mutants, debug, .. } = *args;
     let Ok(text) = std::fs::read_to_string(summary) else { return Ok(()) };
@@ -157,7 +157,7 @@ fn write_result(summary: &Path, args: &SoakArgs, commit: &str, passed: bool) -> 
     let result = format!(
         "# {title} ({date})\n\n{text}{end}\nMade with a {build} build of commit {commit}: `{how}{debug}`.\n"
     );
-    let path = workspace::root()?.join("chaos/results").join(format!("{date}-{name}.md"));
+    let path = workspace::soak_report(&date, name)?;
     std::fs::write(&path, result).with_context(|| format!("cannot write {}", path.display()))?;
     run::say(&format!("written to {}", path.display()));
     Ok(())

@@ -20,6 +20,13 @@ pub fn root() -> Result<PathBuf> {
     Ok(root.to_path_buf())
 }
 
+/// Returns the path of a soak run's report in `target/soak`, and creates that directory.
+pub fn soak_report(date: &str, name: &str) -> Result<PathBuf> {
+    let dir = root()?.join("target/soak");
+    std::fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
+    Ok(dir.join(format!("{date}-{name}.md")))
+}
+
 /// Returns the cargo that started xtask, so that all commands use the same toolchain.
 pub fn cargo() -> String {
     env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned())
