@@ -14,10 +14,10 @@ use only1mcp_storage::{
 const PAYLOAD_BYTES: usize = 500;
 
 fn main() {
-    // The folder must be on the disk under test, not in a tmpfs.
-    let folder =
+    // The directory must be on the disk under test, not in a tmpfs.
+    let directory =
         tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| "/var/tmp".into())).unwrap();
-    let log = FileRaftLog::open(folder.path().join("log"), RaftLogOptions::default()).unwrap();
+    let log = FileRaftLog::open(directory.path().join("log"), RaftLogOptions::default()).unwrap();
     let mut index = 0;
     let mut append_log = |flushed: Flushed| {
         index += 1;
@@ -28,7 +28,7 @@ fn main() {
     measure_sequential("raft log, one at a time", 2_000, &mut append_log);
     measure_in_flight("raft log, 64 in flight", 20_000, 64, &mut append_log);
 
-    let journal = FileJournal::open(folder.path().join("journal"), JournalOptions::default()).unwrap();
+    let journal = FileJournal::open(directory.path().join("journal"), JournalOptions::default()).unwrap();
     let mut append_journal = |flushed: Flushed| {
         journal.append(Bytes::from(vec![7; PAYLOAD_BYTES]), flushed).unwrap();
     };

@@ -39,12 +39,12 @@ fn print_times(name: &str, bytes: usize, begun: Instant, count: u64) {
 fn main() {
     rows();
     segments();
-    let folder =
+    let directory =
         tempfile::tempdir_in(std::env::var("BENCH_DIR").unwrap_or_else(|_| "/var/tmp".into())).unwrap();
     // The two alternate, so that other load on the machine affects both.
     for turn in 0..3 {
         let open = |name: &str| {
-            FileRaftLog::open(folder.path().join(format!("{name}-{turn}")), RaftLogOptions::default())
+            FileRaftLog::open(directory.path().join(format!("{name}-{turn}")), RaftLogOptions::default())
                 .unwrap()
         };
         appends("log in the clear, 64 in flight", &open("plain"));

@@ -12,7 +12,7 @@ pub type Row = (Vec<u8>, Vec<u8>);
 
 /// An ordered map of bytes on disk, with one writer. Every row carries a checksum that is checked at each read.
 pub trait Engine: Send + Sync + 'static {
-    /// Writes all rows or none. With `durable`, they are on disk at return. Otherwise a later durable write or
+    /// Writes all rows or none. With `durable`, they are on disk on return. Otherwise a later durable write or
     /// [`Engine::sync`] makes them durable, in order.
     /// Errors: `TooLarge` and `Refused` change nothing; after any other the engine is closed.
     fn write(&self, rows: Rows, durable: bool) -> Result<(), StorageError>;
@@ -35,7 +35,7 @@ pub trait Engine: Send + Sync + 'static {
         self.replace_with(Box::new(rows.map(Ok)))
     }
 
-    /// Does the same as [`Engine::replace_all`] for rows whose reading may fail. At the first error nothing is
+    /// Like [`Engine::replace_all`] for rows whose reading may fail. At the first error nothing is
     /// replaced.
     fn replace_with(
         &self,
@@ -52,7 +52,7 @@ pub trait Engine: Send + Sync + 'static {
     /// The approximate size on disk. Units: bytes.
     fn size_bytes(&self) -> u64;
 
-    /// Encrypts again, under the current data key, those of the next `limit` rows after `after` that lie under an older
+    /// Re-encrypts, under the current data key, those of the next `limit` rows after `after` that are under an older
     /// one. The result is durable only after [`Engine::sync`]. A store without encryption has nothing to do.
     fn reseal(&self, after: &[u8], limit: usize) -> Result<Resealed, StorageError> {
         let _ = (after, limit);
@@ -82,7 +82,7 @@ pub struct SealedUnder {
     pub keys: BTreeSet<u32>,
 }
 
-/// One step of encrypting rows again under the current data key.
+/// One step of re-encrypting rows under the current data key.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Resealed {
     /// The row key after which the next step begins; `None` at the end.

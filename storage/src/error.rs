@@ -4,8 +4,8 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-/// An error of a store. `TooLarge` and `Refused` change nothing and leave the store open. Any other error closes the
-/// store and stops the node.
+/// A store error. `TooLarge` and `Refused` change nothing and leave the store open. Any other error closes the store
+/// and stops the node.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum StorageError {
     #[error("{operation} {path}: {source}")]
@@ -18,7 +18,7 @@ pub enum StorageError {
     Refused { operation: &'static str, detail: String },
     #[error("the store is closed after an earlier error")]
     Closed,
-    #[error("{path} has format version {found}; this program reads {known}")]
+    #[error("{path} has format version {found}; this binary reads {known}")]
     Version { path: String, found: u32, known: u32 },
     #[error("{path} is in use by another process")]
     Locked { path: String },

@@ -19,8 +19,8 @@ use crate::panic_safety::lock;
 use crate::raft_log::Flushed;
 use crate::seal::SEALED_BYTES;
 
-/// The file that marks a journal as begun, written when the first journal file is durable. With it, an empty folder is
-/// damage and not a new journal.
+/// The file that marks a journal as begun, written when the first journal file is durable. With it, an empty
+/// directory is damage and not a new journal.
 const FORMAT: CheckedFile = CheckedFile { kind: "journal", version: 1 };
 
 /// Sizes of the journal's files and of its queue.
@@ -41,7 +41,7 @@ impl Default for JournalOptions {
     }
 }
 
-/// A journal in a folder of files.
+/// A journal in a directory of files.
 pub struct FileJournal {
     shared: Arc<Shared>,
     options: JournalOptions,
@@ -50,15 +50,16 @@ pub struct FileJournal {
 }
 
 impl FileJournal {
-    /// Opens the journal in `folder`, or creates one. An unfinished write at its end is cut off and reported by
+    /// Opens the journal in `directory`, or creates one. An unfinished write at its end is cut off and reported by
     /// [`Journal::cut_at_open`].
     /// Errors: `Corrupt` on any other damage.
-    pub fn open(folder: impl AsRef<Path>, options: JournalOptions) -> Result<Self, StorageError> {
-        let folder = folder.as_ref().to_path_buf();
-        std::fs::create_dir_all(&folder).map_err(|e| StorageError::io("create folder", &folder, e))?;
-        let format = folder.join("format");
+    pub fn open(directory: impl AsRef<Path>, options: JournalOptions) -> Result<Self, StorageError> {
+        let directory = directory.as_ref().to_path_buf();
+        std::fs::create_dir_all(&directory)
+            .map_err(|e| StorageError::io("create directory", &directory, e))?;
+        let format = directory.join("format");
         let begun = FORMAT.read(&format)?.is_some();
-        let mut recovered = recover(&folder)?;
+        let mut recovered = recover(&directory)?;
         let file = match recovered.segments.last() {
             Some(active) if begun || active.end == 1 => {
                 let file = open(&active.path)?;
@@ -66,11 +67,16 @@ impl FileJournal {
                 file
             }
             Some(_) => {
-                return Err(StorageError::corrupt(&format, "missing, although the folder holds a journal"));
+                return Err(StorageError::corrupt(
+                    &format,
+                    "missing, although the directory holds a journal",
+                ));
             }
-            None if begun => return Err(StorageError::corrupt(&folder, "the journal's files are missing")),
+            None if begun => {
+                return Err(StorageError::corrupt(&directory, "the journal's files are missing"));
+            }
             None => {
-                let (file, segment) = create(&folder, 1, options.segment_bytes)?;
+                let (file, segment) = create(&directory, 1, options.segment_bytes)?;
                 recovered.segments.push(segment);
                 file
             }
@@ -80,7 +86,7 @@ impl FileJournal {
         }
         let next = recovered.segments.last().map_or(1, |s| s.end);
         let shared = Arc::new(Shared {
-            folder,
+            directory,
             queue: Mutex::new(Queue { next, ..Queue::default() }),
             wake: Condvar::new(),
             segments: Mutex::new(recovered.segments),
@@ -91,7 +97,7 @@ impl FileJournal {
         let writer = std::thread::Builder::new()
             .name("journal-write".to_owned())
             .spawn(move || writer.run())
-            .map_err(|e| StorageError::io("start thread for", &shared.folder, e))?;
+            .map_err(|e| StorageError::io("start thread for", &shared.directory, e))?;
         Ok(Self { shared, options, writer: Some(writer), cut: recovered.cut })
     }
 }
@@ -144,7 +150,7 @@ impl Journal for FileJournal {
         }
         let mut queue = lock(&self.shared.queue)?;
         queue.discard = queue.discard.max(Some(upto.0));
-        // Most of the time no whole file becomes free, and the writer may sleep on.
+        // Usually no whole file is freed, so the writer need not wake.
         if queue.oldest_file_end <= upto.0.saturating_add(1) {
             self.shared.wake.notify_one();
         }

@@ -1,4 +1,4 @@
-//! [`RaftLog`] over the crate raft-log. `raft_log_groups.rs` brings its records to the disk.
+//! [`RaftLog`] over the crate raft-log. `raft_log_groups.rs` implements its group commit.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,8 +19,8 @@ use crate::seal::SEALED_BYTES;
 
 pub(crate) type Log = raft_log::RaftLog<LogTypes>;
 
-/// The file that marks a log as begun, written when the first log file is durable. With it, an empty folder is damage
-/// and not a new node.
+/// The file that marks a log as begun, written when the first log file is durable. With it, an empty directory is
+/// damage and not a new node.
 const FORMAT: CheckedFile = CheckedFile { kind: "raft-log", version: 1 };
 const READ_BUFFER_BYTES: usize = 1 << 20;
 
@@ -37,7 +37,7 @@ impl Default for RaftLogOptions {
     }
 }
 
-/// A Raft log in a folder of files.
+/// A Raft log in a directory of files.
 pub struct FileRaftLog {
     groups: Arc<Groups>,
     helper: Option<JoinHandle<()>>,
@@ -45,30 +45,31 @@ pub struct FileRaftLog {
 }
 
 impl FileRaftLog {
-    /// Opens the log in `folder`, or creates one. An unfinished write at its end is cut off and reported by
+    /// Opens the log in `directory`, or creates one. An unfinished write at its end is cut off and reported by
     /// [`RaftLog::cut_at_open`].
     /// Errors: `Corrupt` on any other damage. This node's vote is lost then.
-    pub fn open(folder: impl AsRef<Path>, options: RaftLogOptions) -> Result<Self, StorageError> {
-        let format = folder.as_ref().join("format");
-        let folder = folder.as_ref().join("wal");
-        std::fs::create_dir_all(&folder).map_err(|e| StorageError::io("create folder", &folder, e))?;
+    pub fn open(directory: impl AsRef<Path>, options: RaftLogOptions) -> Result<Self, StorageError> {
+        let format = directory.as_ref().join("format");
+        let directory = directory.as_ref().join("wal");
+        std::fs::create_dir_all(&directory)
+            .map_err(|e| StorageError::io("create directory", &directory, e))?;
         let begun = FORMAT.read(&format)?.is_some();
-        let scanned = scan_and_cut(&folder, begun)?;
+        let scanned = scan_and_cut(&directory, begun)?;
         if begun && scanned.records == 0 {
-            return Err(StorageError::corrupt(&folder, "the log's files are missing"));
+            return Err(StorageError::corrupt(&directory, "the log's files are missing"));
         }
         if !begun && (scanned.files > 1 || scanned.records > 1) {
-            return Err(StorageError::corrupt(&format, "missing, although the folder holds a log"));
+            return Err(StorageError::corrupt(&format, "missing, although the directory holds a log"));
         }
-        let log = open_log(&folder, options)?;
-        let groups = Groups::new(folder, log, scanned.end, options.chunk_bytes);
+        let log = open_log(&directory, options)?;
+        let groups = Groups::new(directory, log, scanned.end, options.chunk_bytes);
         let helper = std::thread::Builder::new()
             .name("raft-log-helper".to_owned())
             .spawn({
                 let groups = Arc::clone(&groups);
                 move || groups.help()
             })
-            .map_err(|e| StorageError::io("start thread for", &groups.folder, e))?;
+            .map_err(|e| StorageError::io("start thread for", &groups.directory, e))?;
         let opened = Self { groups, helper: Some(helper), cut: if begun { scanned.cut } else { None } };
         if !scanned.marked {
             opened.write_durably(|_| Ok(()))?;
@@ -90,31 +91,31 @@ impl FileRaftLog {
     }
 }
 
-fn open_log(folder: &Path, options: RaftLogOptions) -> Result<Log, StorageError> {
-    let Some(dir) = folder.to_str() else {
+fn open_log(directory: &Path, options: RaftLogOptions) -> Result<Log, StorageError> {
+    let Some(dir) = directory.to_str() else {
         let source = std::io::Error::new(std::io::ErrorKind::InvalidInput, "the path is not UTF-8");
-        return Err(StorageError::io("open", folder, source));
+        return Err(StorageError::io("open", directory, source));
     };
     let mut config = raft_log::Config::new(dir);
     config.wal.truncate_incomplete_record = Some(false);
-    // The worker would wait 1 ms for company before each sync.
+    // The worker would otherwise wait 1 ms to batch before each sync.
     config.wal.flush_batch_wait = Some(Duration::ZERO);
     // The worker hands groups to itself, and must not wait for itself. It has one group at a time.
     config.wal.flush_queue_max_bytes = Some(usize::MAX / 2);
     config.wal.read_buffer_size = Some(READ_BUFFER_BYTES);
     config.wal.chunk_max_size = Some(options.chunk_bytes);
     config.log_cache_capacity = Some(options.cache_bytes_max);
-    Log::open(Arc::new(config)).map_err(|e| failed("open", folder, e))
+    Log::open(Arc::new(config)).map_err(|e| failed("open", directory, e))
 }
 
 /// Converts an error of raft-log, which reports damage as `InvalidData` or `UnexpectedEof`.
-pub(crate) fn failed(operation: &'static str, folder: &Path, e: std::io::Error) -> StorageError {
+pub(crate) fn failed(operation: &'static str, directory: &Path, e: std::io::Error) -> StorageError {
     match e.kind() {
         std::io::ErrorKind::InvalidData | std::io::ErrorKind::UnexpectedEof => {
-            StorageError::corrupt(folder, format!("{operation}: {e}"))
+            StorageError::corrupt(directory, format!("{operation}: {e}"))
         }
         std::io::ErrorKind::InvalidInput => StorageError::Refused { operation, detail: e.to_string() },
-        _ => StorageError::io(operation, folder, e),
+        _ => StorageError::io(operation, directory, e),
     }
 }
 
@@ -130,9 +131,9 @@ impl RaftLog for FileRaftLog {
     }
 
     fn save_vote(&self, vote: SavedVote) -> Result<(), StorageError> {
-        let folder = &self.groups.folder;
+        let directory = &self.groups.directory;
         self.write_durably(|log| {
-            log.save_vote(Vote(vote)).map(drop).map_err(|e| failed("save vote", folder, e))
+            log.save_vote(Vote(vote)).map(drop).map_err(|e| failed("save vote", directory, e))
         })
     }
 
@@ -148,17 +149,17 @@ impl RaftLog for FileRaftLog {
     }
 
     fn read(&self, from: u64, to: u64) -> Result<Vec<LogRecord>, StorageError> {
-        let folder = &self.groups.folder;
+        let directory = &self.groups.directory;
         self.groups.with_log(|log| {
             let mut out: Vec<LogRecord> = Vec::new();
             if from >= to {
                 return Ok(out);
             }
             for entry in log.read(from, to) {
-                let (position, payload) = entry.map_err(|e| failed("read", folder, e))?;
+                let (position, payload) = entry.map_err(|e| failed("read", directory, e))?;
                 if out.last().is_some_and(|l| l.position.index.saturating_add(1) != position.0.index) {
                     let detail = format!("the entry before {} is missing", position.0.index);
-                    return Err(StorageError::corrupt(folder, detail));
+                    return Err(StorageError::corrupt(directory, detail));
                 }
                 out.push(LogRecord { position: position.0, payload: payload.0 });
             }
@@ -167,7 +168,7 @@ impl RaftLog for FileRaftLog {
     }
 
     fn truncate_after(&self, last: Option<LogPosition>) -> Result<(), StorageError> {
-        let folder = &self.groups.folder;
+        let directory = &self.groups.directory;
         self.write_durably(|log| {
             let state = log.log_state();
             let purged = state.purged().map(|p| p.0);
@@ -179,12 +180,12 @@ impl RaftLog for FileRaftLog {
             if let Some(keep) = keep.filter(|k| Some(*k) != purged) {
                 check_stored(log, keep)?;
             }
-            log.truncate(next).map(drop).map_err(|e| failed("truncate", folder, e))
+            log.truncate(next).map(drop).map_err(|e| failed("truncate", directory, e))
         })
     }
 
     fn purge(&self, upto: LogPosition) -> Result<(), StorageError> {
-        let folder = &self.groups.folder;
+        let directory = &self.groups.directory;
         let change = |log: &mut Log| {
             let last = log.log_state().last().map(|p| p.0);
             if log.log_state().purged().is_some_and(|p| p.0.index >= upto.index) {
@@ -193,7 +194,7 @@ impl RaftLog for FileRaftLog {
             if last.is_some_and(|l| l.index >= upto.index || l >= upto) {
                 check_stored(log, upto)?;
             }
-            log.purge(Position(upto)).map(drop).map_err(|e| failed("purge", folder, e))
+            log.purge(Position(upto)).map(drop).map_err(|e| failed("purge", directory, e))
         };
         self.groups.with_log(change)?;
         // Files are removed by the flush that makes the purge durable. Nobody waits for it.
@@ -201,11 +202,11 @@ impl RaftLog for FileRaftLog {
     }
 
     fn scrub(&self, after: Option<u64>) -> Result<Option<(u64, u64)>, StorageError> {
-        self.groups.close_on_failure(scrub_file(&self.groups.folder, after, |_| ()))
+        self.groups.close_on_failure(scrub_file(&self.groups.directory, after, |_| ()))
     }
 
     fn payloads(&self, after: Option<u64>, each: &mut dyn FnMut(&[u8])) -> Result<Option<u64>, StorageError> {
-        let found = scrub_file(&self.groups.folder, after, |record| {
+        let found = scrub_file(&self.groups.directory, after, |record| {
             if let Some(payload) = payload_of(record) {
                 each(payload);
             }

@@ -1,4 +1,4 @@
-//! [`Segments`] in a folder. The file `ADDRESS` is a whole segment; `ADDRESS.part` is one that is being written or
+//! [`Segments`] in a directory. The file `ADDRESS` is a whole segment; `ADDRESS.part` is one that is being written or
 //! fetched.
 
 use std::fs::{File, OpenOptions};
@@ -9,34 +9,35 @@ use std::path::{Path, PathBuf};
 use only1mcp_domain::ids::Digest;
 
 use crate::error::StorageError;
-use crate::files::sync_folder;
+use crate::files::sync_directory;
 use crate::segments::{SegmentCopy, Segments, missing_segment, wrong_offset};
 
 const PART: &str = ".part";
 
-/// Segments in a folder of files.
+/// Segments in a directory of files.
 #[derive(Debug)]
 pub struct FileSegments {
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl FileSegments {
-    /// Opens the segments in `folder`, which is created if it does not exist.
-    pub fn open(folder: impl AsRef<Path>) -> Result<Self, StorageError> {
-        let folder = folder.as_ref().to_path_buf();
-        std::fs::create_dir_all(&folder).map_err(|e| StorageError::io("create folder", &folder, e))?;
-        Ok(Self { folder })
+    /// Opens the segments in `directory`, which is created if it does not exist.
+    pub fn open(directory: impl AsRef<Path>) -> Result<Self, StorageError> {
+        let directory = directory.as_ref().to_path_buf();
+        std::fs::create_dir_all(&directory)
+            .map_err(|e| StorageError::io("create directory", &directory, e))?;
+        Ok(Self { directory })
     }
 
-    /// Opens the segments in `folder` for reading only. Nothing is created, and a missing folder counts as empty.
-    pub fn existing(folder: impl AsRef<Path>) -> Self {
-        Self { folder: folder.as_ref().to_path_buf() }
+    /// Opens the segments in `directory` for reading only. Nothing is created, and a missing directory counts as empty.
+    pub fn existing(directory: impl AsRef<Path>) -> Self {
+        Self { directory: directory.as_ref().to_path_buf() }
     }
 
     fn path(&self, address: &Digest, copy: SegmentCopy) -> PathBuf {
         match copy {
-            SegmentCopy::Whole => self.folder.join(address.to_string()),
-            SegmentCopy::Part => self.folder.join(format!("{address}{PART}")),
+            SegmentCopy::Whole => self.directory.join(address.to_string()),
+            SegmentCopy::Part => self.directory.join(format!("{address}{PART}")),
         }
     }
 }
@@ -111,13 +112,13 @@ impl Segments for FileSegments {
         let (part, whole) = (self.path(address, SegmentCopy::Part), self.path(address, SegmentCopy::Whole));
         File::open(&part).and_then(|f| f.sync_all()).map_err(|e| StorageError::io("fsync", &part, e))?;
         std::fs::rename(&part, &whole).map_err(|e| StorageError::io("rename", &part, e))?;
-        sync_folder(&self.folder)
+        sync_directory(&self.directory)
     }
 
     fn remove(&self, address: &Digest, copy: SegmentCopy) -> Result<(), StorageError> {
         let path = self.path(address, copy);
         if none_if_missing(std::fs::remove_file(&path), "remove", &path)?.is_some() {
-            sync_folder(&self.folder)?;
+            sync_directory(&self.directory)?;
         }
         Ok(())
     }
@@ -133,12 +134,13 @@ impl Segments for FileSegments {
 
 impl FileSegments {
     fn list_addresses(&self, address: impl Fn(&str) -> Option<Digest>) -> Result<Vec<Digest>, StorageError> {
-        let Some(entries) = none_if_missing(std::fs::read_dir(&self.folder), "list", &self.folder)? else {
+        let Some(entries) = none_if_missing(std::fs::read_dir(&self.directory), "list", &self.directory)?
+        else {
             return Ok(Vec::new());
         };
         let mut out = Vec::new();
         for entry in entries {
-            let name = entry.map_err(|e| StorageError::io("list", &self.folder, e))?.file_name();
+            let name = entry.map_err(|e| StorageError::io("list", &self.directory, e))?.file_name();
             out.extend(name.to_str().and_then(&address));
         }
         out.sort_unstable();

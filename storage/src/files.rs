@@ -1,5 +1,5 @@
-//! Small files with a checked header that are replaced as a whole, and helpers that `std::fs` lacks: syncing folders,
-//! and free disk space.
+//! Small files with a checked header that are replaced as a whole, and helpers that `std::fs` lacks: syncing
+//! directories, and free disk space.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _, Write as _};
@@ -8,9 +8,11 @@ use std::path::Path;
 
 use crate::error::StorageError;
 
-/// Makes created, renamed and removed files in `folder` durable.
-pub(crate) fn sync_folder(folder: &Path) -> Result<(), StorageError> {
-    File::open(folder).and_then(|f| f.sync_all()).map_err(|e| StorageError::io("sync folder", folder, e))
+/// Makes created, renamed and removed files in `directory` durable.
+pub(crate) fn sync_directory(directory: &Path) -> Result<(), StorageError> {
+    File::open(directory)
+        .and_then(|f| f.sync_all())
+        .map_err(|e| StorageError::io("sync directory", directory, e))
 }
 
 /// Returns the free space for unprivileged processes on the file system that holds `path`. Units: bytes.
@@ -41,7 +43,7 @@ pub(crate) fn write_atomic(path: &Path, content: &[u8]) -> Result<(), StorageErr
         std::fs::rename(&temporary, path)
     };
     write().map_err(|e| StorageError::io("write", path, e))?;
-    sync_folder(parent)
+    sync_directory(parent)
 }
 
 /// A small file with a header line, by which damage and other versions are noticed: `only1mcp <kind> <version> <crc32

@@ -1,4 +1,4 @@
-//! The interface of the node's journal: its durable record of what it did and has not yet seen applied.
+//! The interface of the node's journal: its durable record of activity that is not yet applied.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Opens, checks and creates the journal's files, and cuts off what a crash left unfinished at their end.
+//! Opens, checks and creates the journal's files, and truncates a torn write at their end.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 
 use crate::error::StorageError;
-use crate::files::sync_folder;
+use crate::files::sync_directory;
 use crate::journal::JournalPosition;
 use crate::journal_format::{
     FILE_HEADER_BYTES, FileHeader, Next, VERSION, decode_file_header, encode_file_header, has_frame_after,
@@ -35,9 +35,9 @@ pub(crate) struct Recovered {
     pub cut: Option<String>,
 }
 
-/// Reads and checks every file of `folder`, and cuts off an unfinished write at the end of the last one.
-pub(crate) fn recover(folder: &Path) -> Result<Recovered, StorageError> {
-    let names = list(folder)?;
+/// Reads and checks every file of `directory`, and cuts off an unfinished write at the end of the last one.
+pub(crate) fn recover(directory: &Path) -> Result<Recovered, StorageError> {
+    let names = list(directory)?;
     let mut recovered = Recovered { segments: Vec::new(), cut: None };
     let last = names.len().saturating_sub(1);
     let mut next = None;
@@ -72,7 +72,7 @@ pub(crate) fn recover(folder: &Path) -> Result<Recovered, StorageError> {
         next = Some(end);
         recovered.segments.push(Segment { path, first, end, len: stop.at });
     }
-    sync_folder(folder)?;
+    sync_directory(directory)?;
     Ok(recovered)
 }
 
@@ -137,8 +137,12 @@ pub(crate) fn read_segment(
 }
 
 /// Creates the file for the records from `first` on, with `reserve_bytes` of disk space reserved, durably.
-pub(crate) fn create(folder: &Path, first: u64, reserve_bytes: u64) -> Result<(File, Segment), StorageError> {
-    let path = folder.join(format!("journal-{first:020}.log"));
+pub(crate) fn create(
+    directory: &Path,
+    first: u64,
+    reserve_bytes: u64,
+) -> Result<(File, Segment), StorageError> {
+    let path = directory.join(format!("journal-{first:020}.log"));
     let file = OpenOptions::new()
         .read(true)
         .write(true)
@@ -148,7 +152,7 @@ pub(crate) fn create(folder: &Path, first: u64, reserve_bytes: u64) -> Result<(F
         .map_err(|e| StorageError::io("create", &path, e))?;
     reserve(&file, &path, reserve_bytes)?;
     let len = write_header(&file, &path, first)?;
-    sync_folder(folder)?;
+    sync_directory(directory)?;
     Ok((file, Segment { path, first, end: first, len }))
 }
 
@@ -194,14 +198,14 @@ fn check_header(path: &Path, bytes: &Bytes, first: u64) -> Result<(), StorageErr
     }
 }
 
-fn list(folder: &Path) -> Result<Vec<(u64, PathBuf)>, StorageError> {
-    let failed = |e| StorageError::io("list", folder, e);
+fn list(directory: &Path) -> Result<Vec<(u64, PathBuf)>, StorageError> {
+    let failed = |e| StorageError::io("list", directory, e);
     let mut out = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(failed)? {
+    for entry in std::fs::read_dir(directory).map_err(failed)? {
         let name = entry.map_err(failed)?.file_name();
         let first =
             name.to_str().and_then(|n| n.strip_prefix("journal-")?.strip_suffix(".log")?.parse().ok());
-        out.extend(first.map(|f: u64| (f, folder.join(&name))));
+        out.extend(first.map(|f: u64| (f, directory.join(&name))));
     }
     out.sort();
     Ok(out)

@@ -11,7 +11,7 @@
 //! of them zero: where one is zero, the write did not get that far.
 //!
 //! The checksum covers a whole frame because a crash may interrupt the writing of a frame. A frame is begun only after
-//! all earlier ones are on disk. So damage in any frame but the last is rot.
+//! all earlier ones are on disk. So damage in any frame but the last is bit rot.
 
 use bytes::Bytes;
 

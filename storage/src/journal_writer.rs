@@ -10,7 +10,7 @@ use std::sync::{Arc, Condvar, Mutex};
 use bytes::Bytes;
 
 use crate::error::StorageError;
-use crate::files::sync_folder;
+use crate::files::sync_directory;
 use crate::journal_files::{Segment, create};
 use crate::journal_format::{FILE_HEADER_BYTES, encode_frame};
 use crate::panic_safety::{call, lock};
@@ -21,7 +21,7 @@ const GROUP_BYTES_MAX: usize = 4 << 20;
 
 /// The state that callers and the writer thread share.
 pub(crate) struct Shared {
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     pub queue: Mutex<Queue>,
     pub wake: Condvar,
     /// The journal's files, oldest first. The last one is being written.
@@ -108,7 +108,7 @@ impl Writer {
     fn begin_segment(&mut self, old: Segment, first: u64) -> Result<Segment, StorageError> {
         // Frees reserved space that was not used. It does not matter if a crash undoes this.
         self.file.set_len(old.len as u64).map_err(|e| StorageError::io("truncate", &old.path, e))?;
-        let (file, segment) = create(&self.shared.folder, first, self.segment_bytes)?;
+        let (file, segment) = create(&self.shared.directory, first, self.segment_bytes)?;
         self.file = file;
         lock(&self.shared.segments)?.push(segment.clone());
         Ok(segment)
@@ -121,7 +121,7 @@ impl Writer {
         let unneeded = segments.iter().take(spare).take_while(|s| s.end <= upto.saturating_add(1)).count();
         for segment in segments.drain(..unneeded) {
             std::fs::remove_file(&segment.path).map_err(|e| StorageError::io("remove", &segment.path, e))?;
-            sync_folder(&self.shared.folder)?;
+            sync_directory(&self.shared.directory)?;
         }
         Ok(())
     }

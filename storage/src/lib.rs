@@ -1,17 +1,17 @@
-//! A node's storage: rows (sled), the Raft log and vote (raft-log), the node's journal, sealed segments of the audit
-//! trail, and the data folder that holds them. For simulations there are versions of all four stores in memory, which
-//! keep only what was synced.
+//! A node's storage: rows (sled), the Raft log and vote (raft-log), the node's journal, closed segments of the audit
+//! trail, and the data directory that holds them. For simulations there are versions of all four stores in memory,
+//! which keep only what was synced.
 //!
 //! Everything can be encrypted at rest: see `seal/`.
 //!
-//! This package decides nothing and contains none of Raft's rules. Start at the interfaces: `engine.rs`, `raft_log.rs`,
-//! `journal.rs`, `segments.rs`. Every store except segments closes itself at its first failure. Each later call returns
-//! `StorageError::Closed`, and the node has to stop.
+//! This crate makes no decisions and contains none of Raft's rules. Start at the interfaces: `engine.rs`,
+//! `raft_log.rs`, `journal.rs`, `segments.rs`. Every store except segments closes itself at its first failure. Each
+//! later call returns `StorageError::Closed`, and the node must stop.
 
+pub mod directory;
 pub mod engine;
 pub mod error;
 pub mod files;
-pub mod folder;
 pub mod journal;
 pub mod memory;
 pub mod raft_log;
@@ -41,13 +41,13 @@ mod sled_rows;
 mod sled_store;
 mod torn_write;
 
+pub use directory::DataFolder;
 pub use engine::{Engine, Resealed, Row, Rows, SealedUnder};
 pub use error::StorageError;
 pub use file_journal::{FileJournal, JournalOptions};
 pub use file_raft_log::{FileRaftLog, RaftLogOptions};
 pub use file_segments::FileSegments;
 pub use files::free_bytes;
-pub use folder::DataFolder;
 pub use journal::{Journal, JournalPosition};
 pub use mem_engine::MemEngine;
 pub use mem_journal::MemJournal;

@@ -7,16 +7,16 @@ use crate::error::StorageError;
 use crate::memory::{Handle, SplitMix};
 use crate::sled_rows::{check_row, checked_rows};
 
-type Content = BTreeMap<Vec<u8>, Vec<u8>>;
+type RowContent = BTreeMap<Vec<u8>, Vec<u8>>;
 type Batch = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 
 /// The rows on a [`MemDisk`](crate::MemDisk).
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EngineDisk {
     /// The content with everything written.
-    live: Content,
+    live: RowContent,
     /// The content with everything synced.
-    durable: Content,
+    durable: RowContent,
     /// Batches that are written and not synced, in order.
     pending: Vec<Batch>,
     incomplete: bool,
@@ -58,7 +58,7 @@ impl EngineDisk {
     }
 }
 
-fn apply(content: &mut Content, batch: &Batch) {
+fn apply(content: &mut RowContent, batch: &Batch) {
     for (key, value) in batch {
         match value {
             Some(value) => content.insert(key.clone(), value.clone()),
@@ -131,7 +131,7 @@ impl Engine for MemEngine {
         rows: Box<dyn Iterator<Item = Result<Row, StorageError>> + Send + '_>,
     ) -> Result<(), StorageError> {
         // The rows are read before the disk is locked, because they may come from this engine.
-        let rows = rows.collect::<Result<Content, _>>()?;
+        let rows = rows.collect::<Result<RowContent, _>>()?;
         rows.iter().try_for_each(|(key, value)| check_row(key, value))?;
         self.handle.write(|disk| {
             disk.write_allowed()?;
@@ -151,12 +151,16 @@ impl Engine for MemEngine {
     }
 
     fn size_bytes(&self) -> u64 {
-        let count = |content: &Content| content.iter().map(|(k, v)| (k.len() + v.len()) as u64).sum();
+        let count = |content: &RowContent| content.iter().map(|(k, v)| (k.len() + v.len()) as u64).sum();
         self.handle.read(|disk| Ok(count(&disk.engine.live))).unwrap_or(0)
     }
 }
 
-fn range<'a>(content: &'a Content, from: &[u8], to: &[u8]) -> impl DoubleEndedIterator<Item = Row> + use<'a> {
+fn range<'a>(
+    content: &'a RowContent,
+    from: &[u8],
+    to: &[u8],
+) -> impl DoubleEndedIterator<Item = Row> + use<'a> {
     // An inverted range would panic.
     let to = to.max(from).to_vec();
     content.range(from.to_vec()..to).map(|(k, v)| (k.clone(), v.clone()))

@@ -1,4 +1,5 @@
-//! A disk in memory for simulations. It keeps what was synced, fails on request, and outlives the node that uses it.
+//! An in-memory disk for simulations. It keeps only synced data across crashes, fails on request, and outlives the
+//! node that uses it.
 //!
 //! It has no threads, clocks or randomness of its own: the same calls and seeds give the same outcome. A test holds the
 //! [`MemDisk`]. A node gets [`MemDisk::engine`], [`MemDisk::log`], [`MemDisk::journal`] and [`MemDisk::segments`], and
@@ -23,7 +24,7 @@ use crate::raft_log::{Flushed, LogState};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MemOptions {
     /// Whether appends to log and journal stay unsynced, without callbacks, until [`MemDisk::pump`] or a later write
-    /// that is durable at return. Otherwise they are synced at once.
+    /// that is durable on return. Otherwise they are synced at once.
     pub unsynced_until_pump: bool,
 }
 
@@ -133,12 +134,12 @@ impl MemDisk {
         }
     }
 
-    /// Does the same as [`MemDisk::rot_log`] to the journal.
+    /// Like [`MemDisk::rot_log`] to the journal.
     pub fn rot_journal(&self, seed: u64) -> bool {
         lock(&self.inner).is_ok_and(|mut inner| inner.journal.rot(&mut SplitMix(seed)))
     }
 
-    /// Does the same as [`MemDisk::corrupt_segment`] to a segment and byte that `seed` selects. Returns the segment's
+    /// Like [`MemDisk::corrupt_segment`] to a segment and byte that `seed` selects. Returns the segment's
     /// address; `None` if there is no segment.
     pub fn rot_some_segment(&self, seed: u64) -> Option<Digest> {
         lock(&self.inner).ok().and_then(|mut inner| inner.segments.rot(&mut SplitMix(seed)))
@@ -174,7 +175,7 @@ impl MemDisk {
         drop(dropped);
     }
 
-    /// Copies everything that is synced, as a backup of the whole folder does.
+    /// Copies everything that is synced, as a backup of the whole directory does.
     pub fn copy(&self) -> Option<MemCopy> {
         lock(&self.inner).ok().map(|inner| MemCopy {
             engine: inner.engine.copy(),
@@ -184,7 +185,7 @@ impl MemDisk {
         })
     }
 
-    /// Restores an older copy of the whole folder. Earlier handles return `Closed`.
+    /// Restores an older copy of the whole directory. Earlier handles return `Closed`.
     pub fn put_back(&self, copy: MemCopy) {
         let Ok(mut inner) = lock(&self.inner) else { return };
         inner.generation += 1;

@@ -49,9 +49,9 @@ pub type Flushed = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
 /// follow the last one, or a truncation into committed or purged entries. An empty log takes any first entry.
 pub trait RaftLog: Send + Sync + 'static {
     fn state(&self) -> Result<LogState, StorageError>;
-    /// Saves the vote, durably at return.
+    /// Saves the vote, durably on return.
     fn save_vote(&self, vote: SavedVote) -> Result<(), StorageError>;
-    /// Appends records, which are readable at return. `flushed` is called, from any thread, when they are durable.
+    /// Appends records, which are readable on return. `flushed` is called, from any thread, when they are durable.
     /// This and [`RaftLog::save_committed`] never wait for a disk; every other call may.
     fn append(&self, records: Vec<LogRecord>, flushed: Flushed) -> Result<(), StorageError>;
     /// Saves how far the log is known to be committed. This is a hint and need not be durable. A position older than
@@ -59,7 +59,7 @@ pub trait RaftLog: Send + Sync + 'static {
     fn save_committed(&self, committed: LogPosition) -> Result<(), StorageError>;
     /// Returns the stored records with `from <= index < to`, without gaps.
     fn read(&self, from: u64, to: u64) -> Result<Vec<LogRecord>, StorageError>;
-    /// Removes all records after `last`; with `None`, all records. Durable at return.
+    /// Removes all records after `last`; with `None`, all records. Durable on return.
     fn truncate_after(&self, last: Option<LogPosition>) -> Result<(), StorageError>;
     /// Removes all records up to and including `upto`, which may lie past the end of the log. The next entry then has
     /// to follow it. Durable with the next durable write.
@@ -77,7 +77,7 @@ pub trait RaftLog: Send + Sync + 'static {
         let _ = (after, each);
         Err(data_keys_unavailable("log"))
     }
-    /// Does the same as [`RaftLog::payloads`], but returns the ids of the data keys that encrypt the payloads.
+    /// Like [`RaftLog::payloads`], but returns the ids of the data keys that encrypt the payloads.
     fn sealed_under(&self, after: Option<u64>) -> Result<Option<(u64, BTreeSet<u32>)>, StorageError> {
         let _ = after;
         Err(data_keys_unavailable("log"))

@@ -1,8 +1,9 @@
-//! Group commits for raft-log, whose worker syncs each request alone: one group is synced, the next gathers meanwhile.
+//! Group commit for raft-log, whose worker syncs each request separately: while one group is synced, the next
+//! accumulates.
 //!
-//! Whoever appends must not wait for a disk, and should wake one thread only. So records are queued, and a group is handed
-//! to raft-log's worker by the thread that is there: the caller, or the worker when it has synced the group before. A helper
-//! thread does it where that could take long: somebody reads the log, or a new file has to be made.
+//! An appender must not block on disk, and should wake only one thread. So records are queued, and the current thread
+//! submits a group to raft-log's worker: either the caller, or the worker after syncing the previous group. A helper
+//! thread submits it when that could block: while the log is being read, or when a new file is needed.
 
 use std::mem::take;
 use std::path::PathBuf;
@@ -19,24 +20,25 @@ use crate::panic_safety::{call, lock};
 use crate::raft_log::{Flushed, LogPosition, LogRecord};
 use crate::raft_log_codec::{GroupMark, Payload, Position};
 
-/// More than a record takes in a file beside its payload. Units: bytes.
+/// An upper bound on a record's size in a file, excluding its payload.
+/// Units: bytes.
 const RECORD_BYTES: usize = 256;
 
 pub(crate) struct Groups {
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     chunk_bytes: usize,
     /// `None` once it is closed. Locked before `queue`.
     log: Mutex<Option<Log>>,
-    queue: Mutex<Queue>,
+    queue: Mutex<GroupQueue>,
     wake_helper: Condvar,
     closed: AtomicBool,
 }
 
 #[derive(Default)]
-struct Queue {
-    /// What raft-log has not been given yet.
+struct GroupQueue {
+    /// Records not yet submitted to raft-log.
     queued: Queued,
-    /// Who waits for the next group.
+    /// The callbacks waiting for the next group.
     flushed: Vec<Flushed>,
     /// The end of the log, with what is queued.
     last: Option<LogPosition>,
@@ -44,8 +46,8 @@ struct Queue {
     /// The offset at which the next group begins.
     offset: u64,
     /// At least this much is left of the open file, after what is queued. Units: bytes.
-    room: usize,
-    /// Whether something was written for which nobody waits.
+    remaining_bytes: usize,
+    /// Whether something was written without a waiting callback.
     unwaited: bool,
     /// The thread that is in a callback.
     calling_back: Option<ThreadId>,
@@ -68,13 +70,13 @@ enum Turn {
 
 impl Groups {
     /// `end`: the offset at which `log` ends.
-    pub fn new(folder: PathBuf, log: Log, end: u64, chunk_bytes: usize) -> Arc<Self> {
-        let queue = Mutex::new(Queue { last: last_of(&log), offset: end, ..Queue::default() });
+    pub fn new(directory: PathBuf, log: Log, end: u64, chunk_bytes: usize) -> Arc<Self> {
+        let queue = Mutex::new(GroupQueue { last: last_of(&log), offset: end, ..GroupQueue::default() });
         let (log, closed) = (Mutex::new(Some(log)), AtomicBool::new(false));
-        Arc::new(Self { folder, chunk_bytes, log, queue, wake_helper: Condvar::new(), closed })
+        Arc::new(Self { directory, chunk_bytes, log, queue, wake_helper: Condvar::new(), closed })
     }
 
-    fn queue(&self) -> MutexGuard<'_, Queue> {
+    fn queue(&self) -> MutexGuard<'_, GroupQueue> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -97,7 +99,7 @@ impl Groups {
         check_follows(queue.last, &records)?;
         queue.last = records.last().map(|record| record.position).or(queue.last);
         // A vote, truncation or purge may have come before, and a mark follows.
-        queue.room = queue.room.saturating_sub(bytes_of(&records) + 2 * RECORD_BYTES);
+        queue.remaining_bytes = queue.remaining_bytes.saturating_sub(bytes_of(&records) + 2 * RECORD_BYTES);
         queue.queued.records.extend(records);
         queue.flushed.push(flushed);
         self.begin_next(queue);
@@ -109,7 +111,7 @@ impl Groups {
         let mut queue = self.queue();
         if Some(committed) <= queue.last {
             queue.queued.committed = queue.queued.committed.max(Some(committed));
-            queue.room = queue.room.saturating_sub(RECORD_BYTES);
+            queue.remaining_bytes = queue.remaining_bytes.saturating_sub(RECORD_BYTES);
             queue.unwaited = true;
         }
         Ok(())
@@ -133,7 +135,8 @@ impl Groups {
         self.close_on_failure(result)
     }
 
-    /// Gives raft-log what was queued. Its callers were told that it is appended, so any error closes the log.
+    /// Submits the queued records to raft-log. Their appends have already returned success, so any error closes the
+    /// log.
     fn give(&self, log: &mut Log, Queued { records, committed }: Queued) -> Result<(), StorageError> {
         let give = || {
             if !records.is_empty() {
@@ -146,17 +149,17 @@ impl Groups {
         };
         give().map_err(|error| {
             self.closed.store(true, Ordering::Release);
-            failed("append", &self.folder, error)
+            failed("append", &self.directory, error)
         })
     }
 
     /// Begins the next group if somebody waits for it and none is being synced. Never waits.
-    fn begin_next(self: &Arc<Self>, mut queue: MutexGuard<'_, Queue>) {
+    fn begin_next(self: &Arc<Self>, mut queue: MutexGuard<'_, GroupQueue>) {
         if queue.turn != Turn::Idle {
             return;
         }
         if !queue.flushed.is_empty() {
-            if queue.room > 0
+            if queue.remaining_bytes > 0
                 && let Ok(mut log) = self.log.try_lock()
             {
                 return self.begin(log.as_mut(), queue);
@@ -169,7 +172,7 @@ impl Groups {
         }
     }
 
-    fn begin(self: &Arc<Self>, log: Option<&mut Log>, mut queue: MutexGuard<'_, Queue>) {
+    fn begin(self: &Arc<Self>, log: Option<&mut Log>, mut queue: MutexGuard<'_, GroupQueue>) {
         (queue.turn, queue.unwaited) = (Turn::Syncing, false);
         let (queued, mark) = (take(&mut queue.queued), GroupMark(queue.offset));
         let flushed = take(&mut queue.flushed);
@@ -181,7 +184,7 @@ impl Groups {
         // record after a mark proves that the mark's group is on disk, and damage in that group was not caused by a
         // crash.
         let marked = self.give(log, queued).and_then(|()| {
-            log.save_user_data(Some(mark)).map_err(|error| failed("mark", &self.folder, error))
+            log.save_user_data(Some(mark)).map_err(|error| failed("mark", &self.directory, error))
         });
         match marked {
             Ok(marked) => {
@@ -197,8 +200,9 @@ impl Groups {
     /// The helper thread. It also closes the log, which raft-log's own worker could not.
     pub fn help(self: &Arc<Self>) {
         loop {
-            let rests =
-                |queue: &mut Queue| queue.turn == Turn::Syncing || (queue.turn == Turn::Idle && !queue.stop);
+            let rests = |queue: &mut GroupQueue| {
+                queue.turn == Turn::Syncing || (queue.turn == Turn::Idle && !queue.stop)
+            };
             drop(self.wake_helper.wait_while(self.queue(), rests));
             let mut log = self.log.lock().unwrap_or_else(|poisoned| {
                 self.closed.store(true, Ordering::Release);
@@ -212,12 +216,13 @@ impl Groups {
                 return drop(log.take());
             }
             let left = self.chunk_bytes.saturating_sub(used.unwrap_or(usize::MAX));
-            queue.room = left.saturating_sub(bytes_of(&queue.queued.records) + 2 * RECORD_BYTES);
+            queue.remaining_bytes = left.saturating_sub(bytes_of(&queue.queued.records) + 2 * RECORD_BYTES);
             self.begin(log.as_mut(), queue);
         }
     }
 
-    /// Tells the helper to end once everything is on disk. Returns false in a callback, which cannot wait for that.
+    /// Signals the helper to stop once everything is on disk. Returns false in a callback, which cannot wait for
+    /// that.
     pub fn stop(&self) -> bool {
         let mut queue = self.queue();
         queue.stop = true;
@@ -234,7 +239,7 @@ fn bytes_of(records: &[LogRecord]) -> usize {
     records.iter().map(|record| record.payload.len() + RECORD_BYTES).sum()
 }
 
-/// A group on its way to the disk. Its callers are told when it is dropped: also by a worker that stopped at an error.
+/// A group being written. Its callers are notified when it is dropped, even by a worker that stopped on an error.
 pub(crate) struct Group {
     groups: Arc<Groups>,
     flushed: Vec<Flushed>,
@@ -245,7 +250,7 @@ pub(crate) struct Group {
 
 impl raft_log::Callback for Group {
     fn send(mut self, result: std::io::Result<()>) {
-        self.result = result.map_err(|error| StorageError::io("fdatasync", &self.groups.folder, error));
+        self.result = result.map_err(|error| StorageError::io("fdatasync", &self.groups.directory, error));
     }
 }
 

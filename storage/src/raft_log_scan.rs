@@ -1,20 +1,20 @@
-//! Checks every file of the Raft log before raft-log opens them. An unfinished write at the end is cut off, and any
-//! other damage is refused.
+//! Checks every Raft log file before raft-log opens them. A torn write at the end is truncated, and any other damage
+//! is an error.
 //!
 //! raft-log itself removes a last file whose first record is incomplete, whatever its settings, and reports all
-//! checksum failures alike. Both could hide rot behind a crash. So this check comes first. A crash leaves only a record
-//! that runs past the end of the last file, or zeros where sectors were not written yet. Both are cut off and reported.
+//! checksum failures alike. Both could mask bit rot as a crash, so this check runs first. A crash leaves only a
+//! record that extends past the end of the last file, or zeros in unwritten sectors. Both are truncated and reported.
 //! All other damage is `Corrupt`.
 //!
-//! Sectors reach a disk in any order, so whole records may follow a hole of unwritten sectors. They must belong to the
-//! same group as the hole, because the next group is written only after this one is synced. The marks at the ends of
-//! groups show this. The group's own mark is the very last record, and names a beginning before the hole. Any other
-//! mark after the hole, or any record after a mark, means that the missing bytes were synced: that is rot.
+//! Sectors reach a disk in any order, so complete records may follow a hole of unwritten sectors. They must belong to
+//! the same group as the hole, because the next group is written only after this one is synced. The marks that end
+//! groups prove this: the group's own mark is the very last record, and names a start before the hole. Any other mark
+//! after the hole, or any record after a mark, means that the missing bytes were synced, which is bit rot.
 //!
-//! Two cases look the same: a sector of the last group that was never written, and one that was synced and later rotted
-//! to zeros. The end is cut off in both, as P6 in DESIGN.md says. Where the last group's mark is missing too, the hole
-//! may also contain the end of the group before, if rot and a power failure met there. A log of an earlier version has
-//! no marks, so no whole record may follow a hole in it.
+//! Two cases are indistinguishable: a sector of the last group that was never written, and one that was synced and
+//! later zeroed by bit rot. The tail is truncated in both (P6 in DESIGN.md). If the last group's mark is missing too,
+//! the hole may also cover the end of the previous group, should bit rot and a power failure coincide. A log from an
+//! earlier version has no marks, so no complete record may follow a hole in it.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -24,7 +24,7 @@ use raft_log::codeq::Decode as _;
 use raft_log::{RaftLogAction, WALRecord};
 
 use crate::error::StorageError;
-use crate::files::sync_folder;
+use crate::files::sync_directory;
 use crate::raft_log::LogPosition;
 use crate::raft_log_codec::{GroupMark, Position, Record};
 use crate::torn_write::{has_unwritten_sector, lacks_sector};
@@ -42,10 +42,10 @@ pub(crate) struct Scanned {
     pub cut: Option<String>,
 }
 
-/// Checks all files in `folder`, cuts off an unfinished write at the end, and makes the rest durable. `begun`: whether
+/// Checks all files in `directory`, cuts off an unfinished write at the end, and makes the rest durable. `begun`: whether
 /// the log existed before this start.
-pub(crate) fn scan_and_cut(folder: &Path, begun: bool) -> Result<Scanned, StorageError> {
-    let mut chunks = chunks(folder)?;
+pub(crate) fn scan_and_cut(directory: &Path, begun: bool) -> Result<Scanned, StorageError> {
+    let mut chunks = chunks(directory)?;
     let mut scanned = Scanned { files: chunks.len(), ..Scanned::default() };
     if let Some((start, path)) = remove_unfinished_file(&mut chunks, begun)? {
         scanned.cut = Some(format!("the file {} begun at {start} and not finished", path.display()));
@@ -83,8 +83,8 @@ pub(crate) fn scan_and_cut(folder: &Path, begun: bool) -> Result<Scanned, Storag
         sync(path)?;
         end = Some(start.saturating_add(sound as u64));
     }
-    replay.check(folder)?;
-    sync_folder(folder)?;
+    replay.check(directory)?;
+    sync_directory(directory)?;
     scanned.end = end.unwrap_or_default();
     scanned.marked = replay.marked;
     Ok(scanned)
@@ -94,11 +94,11 @@ pub(crate) fn scan_and_cut(folder: &Path, begun: bool) -> Result<Scanned, Storag
 /// end of the last file may be being written, and so may the end of the file before it until that is finished.
 /// Unreadable bytes there are damage only if whole records follow.
 pub(crate) fn scrub_file(
-    folder: &Path,
+    directory: &Path,
     after: Option<u64>,
     mut each: impl FnMut(&Record),
 ) -> Result<Option<(u64, u64)>, StorageError> {
-    let chunks = chunks(folder)?;
+    let chunks = chunks(directory)?;
     let mut from = chunks.iter().enumerate().skip_while(|(_, (start, _))| Some(*start) <= after);
     let Some((at, (start, path))) = from.next() else { return Ok(None) };
     let bytes = match std::fs::read(path) {
@@ -154,15 +154,15 @@ fn read(path: &Path) -> Result<Vec<u8>, StorageError> {
 }
 
 /// Lists the log's files with their offsets, in order.
-fn chunks(folder: &Path) -> Result<Vec<(u64, PathBuf)>, StorageError> {
-    let failed = |e| StorageError::io("list", folder, e);
+fn chunks(directory: &Path) -> Result<Vec<(u64, PathBuf)>, StorageError> {
+    let failed = |e| StorageError::io("list", directory, e);
     let mut out = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(failed)? {
+    for entry in std::fs::read_dir(directory).map_err(failed)? {
         let name = entry.map_err(failed)?.file_name();
         if let Some(start) =
             name.to_str().and_then(|n| raft_log::chunked_wal::Config::parse_chunk_file_name(n).ok())
         {
-            out.push((start, folder.join(&name)));
+            out.push((start, directory.join(&name)));
         }
     }
     out.sort();
@@ -325,9 +325,9 @@ impl LogReplay {
         Ok(())
     }
 
-    fn check(&self, folder: &Path) -> Result<(), StorageError> {
+    fn check(&self, directory: &Path) -> Result<(), StorageError> {
         if self.before > self.purged {
-            return Err(StorageError::corrupt(folder, "the oldest file is missing"));
+            return Err(StorageError::corrupt(directory, "the oldest file is missing"));
         }
         let Some(last) = self.last.filter(|l| self.purged.is_none_or(|p| p.index < l.index)) else {
             return Ok(());
@@ -342,6 +342,6 @@ impl LogReplay {
         }
         let detail =
             format!("entries after {:?} up to {} are missing", self.purged.map(|p| p.index), last.index);
-        Err(StorageError::corrupt(folder, detail))
+        Err(StorageError::corrupt(directory, detail))
     }
 }

@@ -1,4 +1,4 @@
-//! Writes, reads and checks one sealed segment on any [`Segments`] store.
+//! Writes, reads and checks one closed segment on any [`Segments`] store.
 //!
 //! Only a segment's table and a few records are held in memory. Checking goes in steps, so that other work on the same
 //! thread can run in between.
@@ -32,7 +32,7 @@ pub struct SegmentDraft {
     hasher: Sha3_256,
     offsets: Vec<u64>,
     end: u64,
-    /// Room for one record.
+    /// A buffer for one record.
     record: Vec<u8>,
     /// `None`: marks for dropped payloads are not allowed. Otherwise whether there is one.
     marks: Option<bool>,
@@ -232,7 +232,7 @@ impl Records {
             let length = left.min(STEP_BYTES.max(wanted));
             let read = files.read(&self.address, self.copy, self.offset, length)?;
             if read.is_empty() {
-                return Err(corrupt(&self.address, "a record is cut off"));
+                return Err(corrupt(&self.address, "a record is truncated"));
             }
             self.offset = self.offset.saturating_add(len64(&read));
             self.buffer.extend_from_slice(&read);
@@ -321,7 +321,7 @@ pub fn read_segment(
     let table = files.read(&name.address, SegmentCopy::Whole, at, entries.saturating_mul(8))?;
     let (entries_read, _) = table.as_chunks::<8>();
     let begin = entries_read.first().map(|entry| u64::from_le_bytes(*entry));
-    let begin = begin.ok_or_else(|| corrupt(&name.address, "its table is cut off"))?;
+    let begin = begin.ok_or_else(|| corrupt(&name.address, "its table is truncated"))?;
     let end = entries_read.get(count).map_or(header.records_end(), |entry| u64::from_le_bytes(*entry));
     if begin < FIRST_RECORD || begin >= end || end > header.records_end() {
         return Err(corrupt(&name.address, "its table does not match its records"));
@@ -411,7 +411,7 @@ impl SegmentCheck {
         let header = read_header(files, &self.address, self.copy)?;
         let head = files.read(&self.address, self.copy, HEADER_BYTES as u64, INNER_HEAD_BYTES)?;
         let inner = parse_inner_head(&head);
-        let (first, events, before) = inner.ok_or_else(|| corrupt(&self.address, "it is cut off"))?;
+        let (first, events, before) = inner.ok_or_else(|| corrupt(&self.address, "it is truncated"))?;
         if (first, events) != (header.first, header.events) {
             return Err(corrupt(&self.address, "its header does not fit its content"));
         }

@@ -1,4 +1,4 @@
-//! The file format of a sealed segment.
+//! The file format of a closed segment.
 //!
 //! ```text
 //! header   magic 8 | version u32 | events u32 | first u64 | inner bytes u64 | address 32 | crc32 of these u32   (LE)
@@ -98,7 +98,7 @@ impl Header {
     }
 
     /// Parses a header.
-    /// Errors: `Corrupt`; `Version` when a later program wrote it.
+    /// Errors: `Corrupt`; `Version` when a later version wrote it.
     pub fn decode(address: &Digest, bytes: &[u8]) -> Result<Self, StorageError> {
         let mut front = Front(bytes);
         let mut parse = || {
@@ -111,7 +111,7 @@ impl Header {
             Some((magic, version, Self { first, events, inner_bytes, address: own, expired }, crc))
         };
         let (magic, version, header, crc) =
-            parse().ok_or_else(|| corrupt(address, "its header is cut off"))?;
+            parse().ok_or_else(|| corrupt(address, "its header is truncated"))?;
         if magic != MAGIC {
             return Err(corrupt(address, "it is not a segment"));
         }

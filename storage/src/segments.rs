@@ -1,4 +1,4 @@
-//! The interface to a node's sealed segments. Whole segments are immutable files named by the hash of their content.
+//! The interface to a node's closed segments. Whole segments are immutable files named by the hash of their content.
 //! Parts are copies that are not whole yet. A snapshot that is being received is stored as a part too.
 
 use std::collections::BTreeSet;
@@ -37,7 +37,7 @@ pub trait Segments: Send + Sync + 'static {
     /// Errors: `Refused` when the part has another length.
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError>;
 
-    /// Makes the part the whole copy, which replaces an existing one; durable at return.
+    /// Makes the part the whole copy, which replaces an existing one; durable on return.
     fn finish(&self, address: &Digest) -> Result<(), StorageError>;
 
     /// Removes a copy if it exists.
@@ -46,7 +46,7 @@ pub trait Segments: Send + Sync + 'static {
     /// Returns the addresses of all whole copies, ascending.
     fn addresses(&self) -> Result<Vec<Digest>, StorageError>;
 
-    /// Encrypts a whole copy again if it lies under an older data key; durable at return. Returns the number of bytes
+    /// Re-encrypts a whole copy if it is under an older data key; durable on return. Returns the number of bytes
     /// written, 0 if there was nothing to do.
     fn reseal(&self, address: &Digest) -> Result<u64, StorageError> {
         let _ = address;

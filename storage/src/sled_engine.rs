@@ -1,6 +1,6 @@
-//! [`Engine`] over sled, and the choice of the current database in a state folder.
+//! [`Engine`] over sled, and the choice of the current database in a state directory.
 //!
-//! A state folder holds the file `current` and the database that it names, `rows-<generation>/`.
+//! A state directory holds the file `current` and the database that it names, `rows-<generation>/`.
 //! [`Engine::replace_all`] fills a new generation and then names it in `current`. So a crash leaves either the old
 //! content or the new one, whole. Other generations are leftovers, and are removed at open.
 //!
@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, RwLock};
 
 use crate::engine::{Engine, Row, Rows};
 use crate::error::StorageError;
-use crate::files::{CheckedFile, sync_folder};
+use crate::files::{CheckedFile, sync_directory};
 use crate::panic_safety::lock;
 use crate::seal::RowGuard;
 use crate::sled_rows::{TALLY_KEY, Tally, check_row, checked_rows, open_value, stored_key, stored_value};
@@ -25,9 +25,9 @@ const REPLACE_BATCH_ROWS: usize = 256;
 
 /// A row store in sled databases.
 pub struct SledEngine {
-    folder: PathBuf,
+    directory: PathBuf,
     store: RwLock<Arc<Store>>,
-    writer: Mutex<Writer>,
+    writer: Mutex<WriterState>,
     closed: AtomicU8,
     guard: RowGuard,
 }
@@ -42,7 +42,7 @@ const DAMAGED: u8 = 1;
 const FAILED: u8 = 2;
 
 /// The state that only the writer changes.
-struct Writer {
+struct WriterState {
     current: Current,
     tally: Tally,
 }
@@ -55,44 +55,47 @@ struct Current {
 }
 
 impl SledEngine {
-    /// Opens the rows in `folder`, and reads and checks every one of them.
+    /// Opens the rows in `directory`, and reads and checks every one of them.
     /// Errors: `Corrupt` when the rows are damaged: [`SledEngine::discard`] them and rebuild.
-    pub fn open(folder: impl AsRef<Path>) -> Result<Self, StorageError> {
-        Self::open_guarded(folder, RowGuard::plain())
+    pub fn open(directory: impl AsRef<Path>) -> Result<Self, StorageError> {
+        Self::open_guarded(directory, RowGuard::plain())
     }
 
-    /// Does the same as [`SledEngine::open`] with a guard for the tally of rows. A folder always needs the same guard.
-    pub fn open_guarded(folder: impl AsRef<Path>, guard: RowGuard) -> Result<Self, StorageError> {
-        let folder = folder.as_ref().to_path_buf();
-        std::fs::create_dir_all(&folder).map_err(|e| StorageError::io("create folder", &folder, e))?;
-        let (current, store, tally) = match Current::read(&folder)? {
+    /// Like [`SledEngine::open`] with a guard for the tally of rows. A directory always needs the same guard.
+    pub fn open_guarded(directory: impl AsRef<Path>, guard: RowGuard) -> Result<Self, StorageError> {
+        let directory = directory.as_ref().to_path_buf();
+        std::fs::create_dir_all(&directory)
+            .map_err(|e| StorageError::io("create directory", &directory, e))?;
+        let (current, store, tally) = match Current::read(&directory)? {
             Some(current) if current.complete => {
-                let (store, tally) = Store::open(&rows_folder(&folder, current.generation), &guard)?;
+                let (store, tally) = Store::open(&rows_directory(&directory, current.generation), &guard)?;
                 (current, store, tally)
             }
-            Some(current) => (current, create_empty(&folder, current.generation, &guard)?, Tally::default()),
+            Some(current) => {
+                (current, create_empty(&directory, current.generation, &guard)?, Tally::default())
+            }
             None => {
-                refuse_unnamed_rows(&folder, &guard)?;
+                refuse_unnamed_rows(&directory, &guard)?;
                 let current = Current { generation: 1, complete: true };
-                let store = create_empty(&folder, current.generation, &guard)?;
-                current.write(&folder)?;
+                let store = create_empty(&directory, current.generation, &guard)?;
+                current.write(&directory)?;
                 (current, store, Tally::default())
             }
         };
-        remove_generations(&folder, Some(current.generation))?;
-        let writer = Mutex::new(Writer { current, tally });
+        remove_generations(&directory, Some(current.generation))?;
+        let writer = Mutex::new(WriterState { current, tally });
         let closed = AtomicU8::new(OPEN);
-        Ok(Self { folder, store: RwLock::new(Arc::new(store)), writer, closed, guard })
+        Ok(Self { directory, store: RwLock::new(Arc::new(store)), writer, closed, guard })
     }
 
-    /// Removes all rows in `folder`, because they are damaged or ahead of the log. The next open returns an empty
+    /// Removes all rows in `directory`, because they are damaged or ahead of the log. The next open returns an empty
     /// engine that is incomplete until [`Engine::replace_all`].
-    pub fn discard(folder: impl AsRef<Path>) -> Result<(), StorageError> {
-        let folder = folder.as_ref();
-        std::fs::create_dir_all(folder).map_err(|e| StorageError::io("create folder", folder, e))?;
-        let generation = generations(folder)?.into_iter().max().unwrap_or(0).saturating_add(1);
-        Current { generation, complete: false }.write(folder)?;
-        remove_generations(folder, None)
+    pub fn discard(directory: impl AsRef<Path>) -> Result<(), StorageError> {
+        let directory = directory.as_ref();
+        std::fs::create_dir_all(directory).map_err(|e| StorageError::io("create directory", directory, e))?;
+        let generation = generations(directory)?.into_iter().max().unwrap_or(0).saturating_add(1);
+        Current { generation, complete: false }.write(directory)?;
+        remove_generations(directory, None)
     }
 
     fn store(&self) -> Result<Arc<Store>, StorageError> {
@@ -122,11 +125,11 @@ impl SledEngine {
 
     fn replace(
         &self,
-        writer: &mut Writer,
+        writer: &mut WriterState,
         rows: Box<dyn Iterator<Item = Result<Row, StorageError>> + Send + '_>,
     ) -> Result<(), StorageError> {
         let next = Current { generation: writer.current.generation.saturating_add(1), complete: true };
-        let store = create_empty(&self.folder, next.generation, &self.guard)?;
+        let store = create_empty(&self.directory, next.generation, &self.guard)?;
         let mut tally = Tally::default();
         let mut batch = sled::Batch::default();
         let mut batched = 0;
@@ -157,15 +160,15 @@ impl SledEngine {
         store.apply(batch)?;
         store.sync(tally)?;
         // INVARIANT: P6
-        next.write(&self.folder)?;
-        *writer = Writer { current: next, tally };
+        next.write(&self.directory)?;
+        *writer = WriterState { current: next, tally };
         let old = {
             let mut current = self.store.write().map_err(|_| StorageError::Closed)?;
             std::mem::replace(&mut *current, Arc::new(store))
         };
-        let old_folder = old.folder().to_path_buf();
+        let old_directory = old.directory().to_path_buf();
         drop(old);
-        remove_folder(&old_folder)
+        remove_directory(&old_directory)
     }
 }
 
@@ -260,8 +263,8 @@ impl Engine for SledEngine {
 }
 
 impl Current {
-    fn read(folder: &Path) -> Result<Option<Self>, StorageError> {
-        let path = folder.join("current");
+    fn read(directory: &Path) -> Result<Option<Self>, StorageError> {
+        let path = directory.join("current");
         let Some(content) = CURRENT.read(&path)? else { return Ok(None) };
         let text = std::str::from_utf8(&content).unwrap_or_default().trim_end();
         let parsed = text.split_once(' ').and_then(|(generation, complete)| {
@@ -275,29 +278,29 @@ impl Current {
         parsed.map(Some).ok_or_else(|| StorageError::corrupt(&path, "cannot be read"))
     }
 
-    fn write(self, folder: &Path) -> Result<(), StorageError> {
+    fn write(self, directory: &Path) -> Result<(), StorageError> {
         let word = if self.complete { "complete" } else { "incomplete" };
-        CURRENT.write(&folder.join("current"), format!("{} {word}\n", self.generation).as_bytes())
+        CURRENT.write(&directory.join("current"), format!("{} {word}\n", self.generation).as_bytes())
     }
 }
 
-fn rows_folder(folder: &Path, generation: u64) -> PathBuf {
-    folder.join(format!("rows-{generation}"))
+fn rows_directory(directory: &Path, generation: u64) -> PathBuf {
+    directory.join(format!("rows-{generation}"))
 }
 
 /// Creates an empty database, in place of anything that an interrupted attempt left there.
-fn create_empty(folder: &Path, generation: u64, guard: &RowGuard) -> Result<Store, StorageError> {
-    let path = rows_folder(folder, generation);
-    remove_folder(&path)?;
+fn create_empty(directory: &Path, generation: u64, guard: &RowGuard) -> Result<Store, StorageError> {
+    let path = rows_directory(directory, generation);
+    remove_directory(&path)?;
     let store = Store::create(&path, guard)?;
-    sync_folder(folder)?;
+    sync_directory(directory)?;
     Ok(store)
 }
 
-/// Refuses a folder that holds rows but no `current`. That file is written before the first row, so it was lost.
-fn refuse_unnamed_rows(folder: &Path, guard: &RowGuard) -> Result<(), StorageError> {
-    let unnamed = generations(folder)?;
-    let path = rows_folder(folder, 1);
+/// Refuses a directory that holds rows but no `current`. That file is written before the first row, so it was lost.
+fn refuse_unnamed_rows(directory: &Path, guard: &RowGuard) -> Result<(), StorageError> {
+    let unnamed = generations(directory)?;
+    let path = rows_directory(directory, 1);
     let unfinished_start = match unnamed.as_slice() {
         [] => true,
         [1] => !Store::holds_rows(&path, guard)?,
@@ -306,27 +309,27 @@ fn refuse_unnamed_rows(folder: &Path, guard: &RowGuard) -> Result<(), StorageErr
     if unfinished_start {
         return Ok(());
     }
-    Err(StorageError::corrupt(folder.join("current"), "missing, but there are rows"))
+    Err(StorageError::corrupt(directory.join("current"), "missing, but there are rows"))
 }
 
-fn generations(folder: &Path) -> Result<Vec<u64>, StorageError> {
-    let failed = |e| StorageError::io("list", folder, e);
+fn generations(directory: &Path) -> Result<Vec<u64>, StorageError> {
+    let failed = |e| StorageError::io("list", directory, e);
     let mut out = Vec::new();
-    for entry in std::fs::read_dir(folder).map_err(failed)? {
+    for entry in std::fs::read_dir(directory).map_err(failed)? {
         let name = entry.map_err(failed)?.file_name();
         out.extend(name.to_str().and_then(|n| n.strip_prefix("rows-")).and_then(|n| n.parse::<u64>().ok()));
     }
     Ok(out)
 }
 
-fn remove_generations(folder: &Path, keep: Option<u64>) -> Result<(), StorageError> {
-    for generation in generations(folder)?.into_iter().filter(|g| Some(*g) != keep) {
-        remove_folder(&rows_folder(folder, generation))?;
+fn remove_generations(directory: &Path, keep: Option<u64>) -> Result<(), StorageError> {
+    for generation in generations(directory)?.into_iter().filter(|g| Some(*g) != keep) {
+        remove_directory(&rows_directory(directory, generation))?;
     }
     Ok(())
 }
 
-fn remove_folder(path: &Path) -> Result<(), StorageError> {
+fn remove_directory(path: &Path) -> Result<(), StorageError> {
     match std::fs::remove_dir_all(path) {
         Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(StorageError::io("remove", path, e)),
         _ => Ok(()),
@@ -337,8 +340,8 @@ fn remove_folder(path: &Path) -> Result<(), StorageError> {
 mod tests {
     use super::*;
 
-    fn engine(folder: &Path) -> SledEngine {
-        let engine = SledEngine::open(folder).unwrap();
+    fn engine(directory: &Path) -> SledEngine {
+        let engine = SledEngine::open(directory).unwrap();
         let rows = [b"a", b"b"].map(|key| (key.to_vec(), Some(vec![7; 40])));
         engine.write(rows.into(), true).unwrap();
         engine
@@ -360,8 +363,8 @@ mod tests {
 
     #[test]
     fn rotten_row_closes_engine_until_rows_are_replaced() {
-        let folder = tempfile::tempdir().unwrap();
-        let engine = engine(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let engine = engine(directory.path());
         rot(&engine, b"b");
         assert!(matches!(engine.scan(b"", b"~", 9), Err(StorageError::Corrupt { .. })));
         assert!(matches!(engine.get(b"a"), Err(StorageError::Closed)));
@@ -370,14 +373,14 @@ mod tests {
         assert_eq!(engine.scan(b"", b"~", 9).unwrap(), vec![(b"c".to_vec(), vec![8])]);
         engine.write(vec![(b"d".to_vec(), Some(vec![9]))], true).unwrap();
         drop(engine);
-        assert_eq!(SledEngine::open(folder.path()).unwrap().scan(b"", b"~", 9).unwrap().len(), 2);
+        assert_eq!(SledEngine::open(directory.path()).unwrap().scan(b"", b"~", 9).unwrap().len(), 2);
     }
 
     /// The rows that replace all others may be read from the same engine.
     #[test]
     fn rot_found_while_replacing_keeps_engine_closed() {
-        let folder = tempfile::tempdir().unwrap();
-        let engine = engine(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let engine = engine(directory.path());
         rot(&engine, b"b");
         let own = engine.scan(b"a", b"a~", 9).unwrap().into_iter().map(Ok);
         let rotten = std::iter::once_with(|| engine.get(b"b").map(|_| (b"b".to_vec(), Vec::new())));
@@ -392,15 +395,15 @@ mod tests {
 
     #[test]
     fn engine_stays_closed_after_disk_failure() {
-        let folder = tempfile::tempdir().unwrap();
-        let engine = engine(folder.path());
-        let failed = StorageError::io("flush", folder.path(), std::io::Error::other("EIO"));
+        let directory = tempfile::tempdir().unwrap();
+        let engine = engine(directory.path());
+        let failed = StorageError::io("flush", directory.path(), std::io::Error::other("EIO"));
         assert!(engine.run::<()>(|_| Err(failed)).is_err());
         assert!(matches!(engine.replace_all(replacement_rows()), Err(StorageError::Closed)));
         // Damage that is found afterwards does not change this.
-        assert!(engine.close_on_failure::<()>(Err(StorageError::corrupt(folder.path(), "rot"))).is_err());
+        assert!(engine.close_on_failure::<()>(Err(StorageError::corrupt(directory.path(), "rot"))).is_err());
         assert!(matches!(engine.replace_all(replacement_rows()), Err(StorageError::Closed)));
         drop(engine);
-        assert_eq!(SledEngine::open(folder.path()).unwrap().get(b"a").unwrap(), Some(vec![7; 40]));
+        assert_eq!(SledEngine::open(directory.path()).unwrap().get(b"a").unwrap(), Some(vec![7; 40]));
     }
 }

@@ -1,4 +1,4 @@
-//! One sled database in one folder, with workarounds for sled's known defects:
+//! One sled database in one directory, with workarounds for sled's known defects:
 //!
 //! - `flush()` ends in `sync_file_range`, which is not durable. [`Store::sync`] adds `fdatasync` of the file `db`.
 //! - `flush_async` deadlocks, so it is not used, and the timer that would call `flush` is off.
@@ -9,7 +9,7 @@
 //!   that place. So after each sync the number of the last synced batch is written to a separate file, `synced`. A
 //!   database that opens at an earlier batch is `Corrupt`.
 //! - A dropped database is not closed at once: its writes run on separate threads, which keep the file and its lock
-//!   until they finish. So opening the folder again waits for the lock.
+//!   until they finish. So opening the directory again waits for the lock.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt as _;
@@ -21,7 +21,7 @@ use only1mcp_domain::limits::ENGINE_CACHE_BYTES_MAX;
 
 use crate::engine::Row;
 use crate::error::StorageError;
-use crate::files::sync_folder;
+use crate::files::sync_directory;
 use crate::seal::RowGuard;
 use crate::sled_rows::{TALLY_KEY, Tally, open_value, rows_end, stored_key};
 
@@ -30,7 +30,7 @@ const SEGMENT_BYTES: usize = 8 << 20;
 const MARK_BYTES: usize = 16;
 /// How often opening a locked database is tried.
 const LOCK_TRIES_MAX: u32 = 500;
-/// The pause between two tries.
+/// The delay between two tries.
 const LOCK_RETRY: Duration = Duration::from_millis(10);
 
 /// An open sled database.
@@ -39,14 +39,14 @@ pub(crate) struct Store {
     /// Opened before anything is written, so that a failed write-back is reported to its `fdatasync`.
     file: File,
     mark: File,
-    folder: PathBuf,
+    directory: PathBuf,
     guard: RowGuard,
 }
 
 impl Store {
-    /// Opens the database in `folder` or creates one, and writes an empty tally, durably.
-    pub fn create(folder: &Path, guard: &RowGuard) -> Result<Self, StorageError> {
-        let store = Self::open_unchecked(folder, guard)?;
+    /// Opens the database in `directory` or creates one, and writes an empty tally, durably.
+    pub fn create(directory: &Path, guard: &RowGuard) -> Result<Self, StorageError> {
+        let store = Self::open_unchecked(directory, guard)?;
         let mut batch = sled::Batch::default();
         batch.insert(TALLY_KEY, Tally::default().encode(guard)?);
         store.apply(batch)?;
@@ -57,22 +57,22 @@ impl Store {
 
     /// Opens an existing database, reads every row and compares the tally.
     /// Errors: `Corrupt`, also when the database does not exist.
-    pub fn open(folder: &Path, guard: &RowGuard) -> Result<(Self, Tally), StorageError> {
-        if !folder.join("db").is_file() {
-            return Err(StorageError::corrupt(folder, "the file `db` is missing"));
+    pub fn open(directory: &Path, guard: &RowGuard) -> Result<(Self, Tally), StorageError> {
+        if !directory.join("db").is_file() {
+            return Err(StorageError::corrupt(directory, "the file `db` is missing"));
         }
-        let store = Self::open_unchecked(folder, guard)?;
+        let store = Self::open_unchecked(directory, guard)?;
         let tally = store.read_tally()?;
         let found = store.count()?;
         if !found.same_rows(tally) {
             let detail = format!("rows were lost or are outdated: {found:?} found, {tally:?} written");
-            return Err(StorageError::corrupt(folder, detail));
+            return Err(StorageError::corrupt(directory, detail));
         }
         let synced = store.read_mark()?;
         if tally.batch < synced {
             let detail =
                 format!("the database returned to batch {}, although batch {synced} was synced", tally.batch);
-            return Err(StorageError::corrupt(folder, detail));
+            return Err(StorageError::corrupt(directory, detail));
         }
         // Data that a killed process wrote may be in memory only. It is synced because it is relied on from here on.
         store.sync(tally)?;
@@ -81,23 +81,24 @@ impl Store {
     }
 
     /// Whether the database holds any row, regardless of the stored tally.
-    pub fn holds_rows(folder: &Path, guard: &RowGuard) -> Result<bool, StorageError> {
+    pub fn holds_rows(directory: &Path, guard: &RowGuard) -> Result<bool, StorageError> {
         let empty = Tally::default();
-        Ok(folder.join("db").is_file() && !Self::open_unchecked(folder, guard)?.count()?.same_rows(empty))
+        Ok(directory.join("db").is_file()
+            && !Self::open_unchecked(directory, guard)?.count()?.same_rows(empty))
     }
 
-    fn open_unchecked(folder: &Path, guard: &RowGuard) -> Result<Self, StorageError> {
+    fn open_unchecked(directory: &Path, guard: &RowGuard) -> Result<Self, StorageError> {
         let config = sled::Config::new()
-            .path(folder)
+            .path(directory)
             .mode(sled::Mode::HighThroughput)
             .cache_capacity(ENGINE_CACHE_BYTES_MAX)
             .segment_size(SEGMENT_BYTES)
             .flush_every_ms(None)
             .use_compression(false);
-        let db = catch_panic(folder, "open", || open_when_unlocked(&config))?;
-        let path = folder.join("db");
+        let db = catch_panic(directory, "open", || open_when_unlocked(&config))?;
+        let path = directory.join("db");
         let file = File::open(&path).map_err(|e| StorageError::io("open", &path, e))?;
-        let path = folder.join("synced");
+        let path = directory.join("synced");
         let mark = OpenOptions::new()
             .read(true)
             .write(true)
@@ -105,12 +106,12 @@ impl Store {
             .truncate(false)
             .open(&path)
             .map_err(|e| StorageError::io("open", &path, e))?;
-        Ok(Self { db, file, mark, folder: folder.to_path_buf(), guard: guard.clone() })
+        Ok(Self { db, file, mark, directory: directory.to_path_buf(), guard: guard.clone() })
     }
 
     /// Reads the number of the last batch known to be synced.
     fn read_mark(&self) -> Result<u64, StorageError> {
-        let path = self.folder.join("synced");
+        let path = self.directory.join("synced");
         let mut bytes = [0; MARK_BYTES];
         self.mark.read_exact_at(&mut bytes, 0).map_err(|e| match e.kind() {
             std::io::ErrorKind::UnexpectedEof => StorageError::corrupt(&path, "too short"),
@@ -123,7 +124,7 @@ impl Store {
     }
 
     fn read_tally(&self) -> Result<Tally, StorageError> {
-        let missing = || StorageError::corrupt(&self.folder, "the tally of rows is missing");
+        let missing = || StorageError::corrupt(&self.directory, "the tally of rows is missing");
         Tally::decode(&self.guard, &self.get(TALLY_KEY)?.ok_or_else(missing)?)
     }
 
@@ -142,11 +143,11 @@ impl Store {
         operation: &'static str,
         call: impl FnOnce() -> sled::Result<T>,
     ) -> Result<T, StorageError> {
-        catch_panic(&self.folder, operation, call)
+        catch_panic(&self.directory, operation, call)
     }
 
-    pub fn folder(&self) -> &Path {
-        &self.folder
+    pub fn directory(&self) -> &Path {
+        &self.directory
     }
 
     pub fn get(&self, stored_key: &[u8]) -> Result<Option<sled::IVec>, StorageError> {
@@ -185,20 +186,20 @@ impl Store {
     // INVARIANT: P6
     pub fn sync(&self, tally: Tally) -> Result<(), StorageError> {
         self.call("flush", || self.db.flush())?;
-        self.file.sync_data().map_err(|e| StorageError::io("fdatasync", self.folder.join("db"), e))?;
+        self.file.sync_data().map_err(|e| StorageError::io("fdatasync", self.directory.join("db"), e))?;
         // The mark is written after the rows, never before. It lies within one sector, so it is written whole or not at
         // all.
         self.mark
             .write_all_at(&encode_mark(tally.batch), 0)
             .and_then(|()| self.mark.sync_data())
-            .map_err(|e| StorageError::io("write", self.folder.join("synced"), e))
+            .map_err(|e| StorageError::io("write", self.directory.join("synced"), e))
     }
 
     /// Makes the names of this database's files durable, and sled's configuration file, which sled never syncs.
     fn sync_names(&self) -> Result<(), StorageError> {
-        let path = self.folder.join("conf");
+        let path = self.directory.join("conf");
         File::open(&path).and_then(|f| f.sync_all()).map_err(|e| StorageError::io("fsync", &path, e))?;
-        sync_folder(&self.folder)
+        sync_directory(&self.directory)
     }
 
     pub fn size_bytes(&self) -> u64 {
@@ -235,14 +236,14 @@ fn is_locked(error: &std::io::Error) -> bool {
 }
 
 fn catch_panic<T>(
-    folder: &Path,
+    directory: &Path,
     operation: &'static str,
     call: impl FnOnce() -> sled::Result<T>,
 ) -> Result<T, StorageError> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(Ok(value)) => Ok(value),
-        Ok(Err(sled::Error::Io(e))) => Err(StorageError::io(operation, folder, e)),
-        Ok(Err(other)) => Err(StorageError::corrupt(folder, format!("{operation}: {other}"))),
-        Err(_) => Err(StorageError::corrupt(folder, format!("{operation}: sled panicked"))),
+        Ok(Err(sled::Error::Io(e))) => Err(StorageError::io(operation, directory, e)),
+        Ok(Err(other)) => Err(StorageError::corrupt(directory, format!("{operation}: {other}"))),
+        Err(_) => Err(StorageError::corrupt(directory, format!("{operation}: sled panicked"))),
     }
 }

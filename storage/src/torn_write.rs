@@ -1,7 +1,8 @@
-//! Distinguishes a torn write, which a crash cut short, from bytes that rotted later.
+//! Distinguishes a torn write, which a crash interrupted, from later bit rot.
 //!
 //! A disk writes whole sectors. After an interrupted write some sectors are on disk. The others still hold their old
-//! content: zeros in a fresh part of a file, or they lie past the end of the file. Damage that shows neither is rot.
+//! content: zeros in a fresh part of a file, or they lie past the end of the file. Damage that shows neither is bit
+//! rot.
 
 pub(crate) const SECTOR_BYTES: usize = 512;
 

@@ -1,5 +1,5 @@
-//! Where slow work runs. Consensus and what feeds it share one thread, and heartbeats stop while that thread waits for a
-//! disk or computes for long.
+//! The executor for slow work. Consensus and its inputs share one thread, and heartbeats stop while that thread
+//! blocks on disk or computation.
 
 use tokio::runtime::Handle;
 
@@ -12,12 +12,12 @@ impl Background {
         Self(Some(runtime))
     }
 
-    /// Returns the runtime for tasks that may take long between two waits.
+    /// Returns the runtime for tasks that may run long between two awaits.
     pub fn runtime(&self) -> Handle {
         self.0.clone().unwrap_or_else(Handle::current)
     }
 
-    /// Runs `work`, and returns its result. It runs to its end even if nobody waits any more.
+    /// Runs `work` and returns its result. It runs to completion even if the caller is cancelled.
     pub async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
         let Some(runtime) = &self.0 else { return work() };
         match runtime.spawn_blocking(work).await.map_err(tokio::task::JoinError::try_into_panic) {
@@ -28,7 +28,7 @@ impl Background {
         }
     }
 
-    /// Runs `work`, for which nobody waits.
+    /// Runs `work` without waiting for it.
     pub fn start(&self, work: impl FnOnce() + Send + 'static) {
         match &self.0 {
             Some(runtime) => drop(runtime.spawn_blocking(work)),

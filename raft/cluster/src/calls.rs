@@ -1,4 +1,4 @@
-//! What enforcement says about a call, what it is told of its end, and what it gives back of the limits lent to it.
+//! The types that enforcement exchanges about a call: receipts, refusals, usage, and recalled allowances.
 
 use std::collections::BTreeMap;
 
@@ -29,9 +29,9 @@ pub struct Refused {
     pub reason: Reason,
     pub decision: DecisionId,
     pub revision: Revision,
-    /// One sentence for the caller: the cause, and what to ask for. Contains no secrets and no internals.
+    /// One sentence for the caller: the cause and the remedy. Contains no secrets or internals.
     pub message: String,
-    /// The limit that left no room, and when its next period begins.
+    /// The exhausted limit, and when its next period begins.
     pub limit: Option<(AccountKey, TimestampMs)>,
 }
 
@@ -51,12 +51,12 @@ impl Used {
     }
 }
 
-/// What a node returned of its allowances because an operator wants them on other nodes, once that is applied.
+/// The allowances that a node returned on an operator's recall, once that is applied.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recalled {
     /// Units: those of the measure.
     pub amounts: BTreeMap<Measure, i128>,
     pub accounts: u64,
-    /// More is in hand than is returned at one time.
+    /// The node holds more allowances than one recall returns.
     pub more: bool,
 }

@@ -1,8 +1,8 @@
-//! The interface between the cluster and the packages above it: what proposals, reads and changes of the membership give
-//! or why they give nothing, what an applied entry changed, and what a call gets from enforcement.
+//! The interface between the cluster and the crates above it: results and errors of proposals, reads and membership
+//! changes, notifications of applied entries, and the results of enforcement.
 //!
-//! Data, the ports to personal data and sinks, and where slow work runs. Consensus, enforcement and the gateway fill it in, and
-//! none of them is known here.
+//! It contains data types, the ports for personal data and sinks, and the executor for slow work. It depends on
+//! neither consensus, enforcement nor the gateway, which implement them.
 
 mod background;
 mod calls;

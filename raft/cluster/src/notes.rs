@@ -1,4 +1,4 @@
-//! What the rest of a node hears of each applied entry.
+//! Notifications of applied entries for the rest of the node.
 
 use only1mcp_domain::ids::{Incarnation, NodeId};
 use only1mcp_domain::outcome::{Effect, Outcome, Rejection};

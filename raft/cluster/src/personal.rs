@@ -1,5 +1,5 @@
-//! The one port to everything that protects personal data: generations of persons' keys, and the keys of tenants whose
-//! data stays in a region. Most clusters have neither, and none of it is known elsewhere.
+//! The port for protecting personal data: generations of personal keys, and the keys of tenants whose data stays in a
+//! region. It hides both from all other crates; most clusters use neither.
 
 use std::borrow::Cow;
 use std::pin::Pin;
@@ -12,16 +12,16 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{Slot, SlotPart, Tags, Upstream};
 
-/// The result of opening a sealed part of a record.
+/// The result of decrypting part of a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Opened {
     Open {
         /// Names and values.
         fields: Vec<(String, String)>,
-        /// Attributes of a principal whose data stays in a region. Those of other principals are not sealed.
+        /// Attributes of a principal whose data stays in a region. Those of other principals are not encrypted.
         attributes: Tags,
     },
-    /// The key was destroyed, so nobody can read the data any more.
+    /// The key was destroyed, so nobody can read the data anymore.
     Erased,
     /// The data stays in the named region, and this node is in another one.
     Elsewhere(String),
@@ -48,7 +48,7 @@ pub struct WrappedGenerationKey {
     pub wrapped: Vec<u8>,
 }
 
-/// Why the personal data of an entry is not sealed, so that the entry must not be proposed.
+/// Why an entry's personal data could not be encrypted. The entry must not be proposed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum NotSealed {
     #[error("the tenant's data stays in region {region}")]
@@ -59,24 +59,25 @@ pub enum NotSealed {
     NoKey,
 }
 
-/// Resolves once an entry is sealed.
+/// Resolves once an entry is encrypted.
 pub type Sealing<'a> = Pin<Box<dyn Future<Output = Result<(), NotSealed>> + Send + 'a>>;
 
-/// Seals personal data before anything of it is written, and opens it for those who may read it.
+/// Encrypts personal data before it is written, and decrypts it for authorized readers.
 pub trait PersonalPort: Send + Sync + 'static {
-    /// Seals the caller's address and user agent. They are removed if records have to be sealed and these cannot be.
+    /// Encrypts the caller's address and user agent. They are removed if records have to be encrypted and these
+    /// cannot be.
     fn seal(&self, caller: &mut Caller);
 
-    /// Seals the personal data in an entry that is to be proposed.
+    /// Encrypts the personal data in an entry that is to be proposed.
     fn seal_entry<'a>(&'a self, entry: &'a mut Entry) -> Sealing<'a>;
 
     /// Checks whether this node may serve a tenant's calls. It may not if the tenant's data stays in another region.
     fn serves(&self, state: &State, tenant: &TenantId) -> Result<(), Reason>;
 
-    /// Returns the attributes of a principal if they are sealed in its record.
+    /// Returns the attributes of a principal if they are encrypted in its record.
     fn attributes(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> Option<Tags>;
 
-    /// Opens a sealed part with the keys of `state`. Data that is erased there does not open.
+    /// Decrypts a part with the keys of `state`. Data that is erased in that state cannot be decrypted.
     fn open(&self, state: &State, part: SlotPart, slot: &Slot) -> Opened;
 
     /// Returns the key for the digests of a person's calls; `None` if the person has none, or this node cannot open it.
@@ -96,7 +97,7 @@ pub trait PersonalPort: Send + Sync + 'static {
     ) -> Result<WrappedGenerationKey, String>;
 }
 
-/// Seals nothing. For clusters whose records are not sealed.
+/// Encrypts nothing. For clusters without encrypted records.
 pub struct NoSealing;
 
 impl PersonalPort for NoSealing {
@@ -123,6 +124,6 @@ impl PersonalPort for NoSealing {
     }
 
     fn wrap_generation_key(&self, _: &State, _: &str) -> Result<WrappedGenerationKey, String> {
-        Err("nothing is sealed in this cluster".to_owned())
+        Err("personal data is not encrypted in this cluster".to_owned())
     }
 }

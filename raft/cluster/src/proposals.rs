@@ -1,4 +1,4 @@
-//! The result of offering an entry, or a change of its membership, to the cluster.
+//! Results and errors of proposals and membership changes.
 
 use only1mcp_domain::outcome::{Outcome, Rejection};
 

@@ -1,4 +1,4 @@
-//! What reading the cluster's state and its audit trail gives, or why it gives nothing.
+//! Results and errors of reading the cluster's state and audit trail.
 
 use only1mcp_domain::audit::RetentionClass;
 use only1mcp_domain::model::PayloadDrop;
@@ -34,10 +34,10 @@ pub struct RetentionDue {
     pub counts: Vec<(RetentionClass, u32)>,
 }
 
-/// Progress of the search for damage on disk, counted since the node started.
+/// The scrubber's progress since the node started.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Scrub {
-    /// How many times everything was read.
+    /// The number of completed passes.
     pub rounds: u64,
     pub bytes: u64,
     /// Cases of damage found.

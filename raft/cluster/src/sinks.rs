@@ -1,4 +1,4 @@
-//! What administration asks of a node's sinks. Errors are words for the caller, without secrets.
+//! The port through which administration calls a node's sinks. Errors are messages for the caller, without secrets.
 
 use std::ops::RangeInclusive;
 use std::pin::Pin;
@@ -9,9 +9,9 @@ pub type SinkAnswer<'a, T> = Pin<Box<dyn Future<Output = Result<T, String>> + Se
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Lag {
-    /// Events in the trail from the oldest one on that waits for the sink.
+    /// The number of events since the oldest one that the sink has not received.
     pub events: u64,
-    /// How long that one is overdue.
+    /// How long that event is overdue.
     pub ms: u64,
 }
 
@@ -28,17 +28,17 @@ pub struct Reconciled {
     pub compared: u64,
     /// Audit indexes.
     pub missing: Vec<u64>,
-    /// The last index that was looked at.
+    /// The last index that was checked.
     pub to: u64,
 }
 
 pub trait SinksPort: Send + Sync + 'static {
     fn lag<'a>(&'a self, sink: &'a Sink) -> SinkAnswer<'a, Lag>;
 
-    /// What is promised of its deliveries.
+    /// The sink's delivery guarantee.
     fn guarantee(&self, sink: &Sink) -> &'static str;
 
-    /// Sends something that is marked as a test.
+    /// Sends a message that is marked as a test.
     fn test<'a>(&'a self, sink: &'a Sink) -> SinkAnswer<'a, ()>;
 
     /// Compares the beginning of a range of audit indexes, from the log time `from_ms` on, with what the receiver has.

@@ -1,4 +1,4 @@
-//! How the gateway asks for the token of an upstream with OAuth.
+//! The gateway's request for an OAuth token for an upstream.
 
 use std::sync::Arc;
 
@@ -13,20 +13,20 @@ pub struct TokenRequest {
     pub challenge: Option<Challenge>,
 }
 
-/// An upstream's refusal of a request, for its token or for the lack of one.
+/// An upstream's rejection of a request because its token is invalid or missing.
 #[derive(Clone)]
 pub struct Challenge {
     /// `WWW-Authenticate`.
     pub header: String,
     pub token: Option<String>,
     pub lacks_scope: bool,
-    /// The token was the answer to an earlier challenge.
+    /// The token was issued in response to an earlier challenge.
     pub is_repeated: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum NoToken {
-    /// The person has to open this address.
+    /// The user must open this URL.
     LogIn(String),
     /// The reason, as text for the caller.
     Failed(String),

@@ -1,4 +1,4 @@
-//! What a node provides for a backup: its state at one log index, and the audit segments.
+//! A node's input to a backup: its state at one log index, and the audit segments.
 
 use bytes::Bytes;
 use only1mcp_cluster::ReadError;

@@ -1,6 +1,5 @@
-//! Checks that the nodes' states agree. At regular log indexes each node computes a digest of its state and asks the
-//! voters for theirs. A node whose state differs from that of a majority stops: whatever caused the difference, nothing
-//! it answers can be trusted.
+//! Detects state divergence. At regular log indexes each node computes a digest of its state and requests those of
+//! the voters. A node whose state differs from the majority's stops, because none of its output can be trusted.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -62,7 +61,7 @@ impl Digests {
     }
 }
 
-/// Runs until Raft ends.
+/// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
     let Some(handle) = weak.upgrade() else { return };
     let mut digest_points = handle.digest_points();
@@ -159,7 +158,7 @@ fn check_agreement(handle: &Handle, voters: &VoterDigests) {
         if at().any(|(_, theirs)| theirs != own && count(theirs) >= majority) {
             handle.fail(format!(
                 "STATE_DIVERGED: after entry {index} this node's state is not that of most voters. Keep a copy of its \
-                 folder, then move `state` away and start it: it rebuilds its rows"
+                 directory, then move `state` away and start it: it rebuilds its rows"
             ));
             return;
         }

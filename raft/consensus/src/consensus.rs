@@ -39,7 +39,7 @@ pub enum StartError {
     #[error(transparent)]
     Open(#[from] OpenError),
     #[error(
-        "the timing {configured:?} is not the cluster's {replicated:?}: a voter with other times would break leases"
+        "the timing {configured:?} is not the cluster's {replicated:?}: a voter with different timing would break leases"
     )]
     Timing { configured: Timing, replicated: Timing },
     #[error("the timing {configured:?} is invalid: {problem}")]
@@ -71,7 +71,7 @@ impl Consensus {
         stores: Stores,
         connector: Arc<dyn Connector>,
     ) -> BoxFuture<'static, Result<Self, StartError>> {
-        // Boxed, so that all of Raft is compiled in this package and not again in every package that starts a member.
+        // Boxed, so that all of Raft is compiled in this crate and not again in every crate that starts a member.
         Box::pin(Self::start_inner(options, stores, connector))
     }
 
@@ -198,8 +198,8 @@ fn config(options: &Options) -> Result<Config, StartError> {
         max_payload_entries: 256,
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
-        // `network/raft_network.rs` decides which node's log may go back. openraft's own answer to a follower whose log
-        // went back is to end the leader's process.
+        // `network/raft_network.rs` decides which node's log may revert. openraft would otherwise terminate the
+        // leader when a follower's log reverts.
         allow_log_reversion: Some(true),
         quorum_loss_probe_interval: Some(election_ms_max.saturating_mul(2)),
         removed_leader_step_down: StepDownPolicy::After(heartbeat_ms.saturating_mul(2)),
@@ -227,7 +227,7 @@ fn check_timing(options: &Options, state: &only1mcp_domain::State) -> Result<(),
     }
 }
 
-/// Asks one member after the other for its applied state and installs the first that reaches `purged`.
+/// Asks one member after another for its applied state and installs the first that reaches `purged`.
 async fn restore_rows(
     options: &Options,
     stores: &Stores,

@@ -1,5 +1,5 @@
-//! Finishes removals that a former leader began. A removal is an entry, which bars the node's name, and then a change
-//! of Raft's membership. If the leader dies between the two, the barred node is still a member and counts in quorums.
+//! Finishes removals that a former leader began. A removal is an entry that bars the node's name, followed by a Raft
+//! membership change. If the leader dies between the two, the barred node still counts in quorums.
 
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
@@ -13,10 +13,10 @@ use crate::membership::{Change, ChangeOutcome};
 
 /// The longest time for one attempt.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause between attempts, because there may be no quorum.
+/// The delay between attempts, because there may be no quorum.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
-/// Runs until Raft ends. Checks whenever leadership, membership or a node's record changes.
+/// Runs until Raft stops. Checks whenever leadership, membership or a node's record changes.
 pub async fn run(weak: WeakHandle) {
     let Some(handle) = weak.upgrade() else { return };
     let (mut metrics, mut changes) = (handle.raft().server_metrics(), handle.changes());
@@ -74,6 +74,6 @@ async fn finish_removal(handle: &Handle, node: NodeId) {
         ChangeOutcome::NotLeader { .. } => "this node no longer leads".to_owned(),
         ChangeOutcome::Unknown { detail } | ChangeOutcome::Refused { detail } => detail,
     };
-    tracing::info!(%node, why, "a removed node is still a member; removing it is tried again");
+    tracing::info!(%node, why, "a removed node is still a member; retrying its removal");
     sleep(RETRY_PAUSE).await;
 }

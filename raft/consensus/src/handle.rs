@@ -53,7 +53,7 @@ pub(crate) struct Shared {
     pub tasks: Mutex<JoinSet<()>>,
 }
 
-/// A handle for tasks that run beside Raft and must not keep it alive.
+/// A handle for tasks that run alongside Raft and must not keep it alive.
 #[derive(Clone)]
 pub(crate) struct WeakHandle {
     shared: Weak<Shared>,
@@ -160,7 +160,7 @@ impl Handle {
         metrics.current_leader == Some(node) && metrics.membership_config.nodes().all(|(id, _)| *id == node)
     }
 
-    /// Whether the end of this node's log was cut when it started.
+    /// Whether the end of this node's log was truncated when it started.
     pub fn log_was_cut(&self) -> bool {
         self.shared.log_was_cut
     }
@@ -176,7 +176,7 @@ impl Handle {
         self.shared.published.changes()
     }
 
-    /// Returns audit events from `from` on, as stored here, sealed or not: at most `limit` of them.
+    /// Returns audit events from `from` on, as stored here, in segments or rows: at most `limit` of them.
     pub fn audit_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<SealedEvent>, TrailError> {
         self.shared.trail.events(from, limit)
     }
@@ -213,7 +213,7 @@ impl Handle {
         self.shared.published.digest_points()
     }
 
-    /// Stops this node for good, for the reason `why`.
+    /// Stops this node permanently, for the reason `why`.
     pub(crate) fn fail(&self, why: String) {
         self.shared.published.fail(why);
     }
@@ -282,7 +282,7 @@ impl Handle {
         self.raft().metrics().borrow_watched().running_state.as_ref().err().map(ToString::to_string)
     }
 
-    /// Waits until this node has stopped for good, and returns the reason: an I/O error, an entry that cannot be
+    /// Waits until this node has stopped permanently, and returns the reason: an I/O error, an entry that cannot be
     /// applied, or [`Handle::shutdown`].
     pub async fn stopped(&self) -> String {
         // These metrics end with Raft, and unlike the others do not change with each entry.
@@ -302,13 +302,13 @@ impl Handle {
         }
     }
 
-    /// Keeps the tasks that run beside Raft, so that [`Handle::shutdown`] can end them.
+    /// Keeps the tasks that run alongside Raft, so that [`Handle::shutdown`] can end them.
     pub(crate) fn keep_tasks(&self, tasks: JoinSet<()>) {
         *self.shared.tasks.lock().unwrap_or_else(PoisonError::into_inner) = tasks;
     }
 
     /// Stops Raft and makes the rows durable. Hand leadership over first. After it returns, this node writes nothing
-    /// more, so its folder can be opened again.
+    /// more, so its directory can be opened again.
     pub async fn shutdown(&self) -> Result<(), only1mcp_storage::StorageError> {
         if let Err(error) = self.raft().shutdown().await {
             tracing::warn!(%error, "raft did not shut down cleanly");

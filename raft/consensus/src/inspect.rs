@@ -57,9 +57,9 @@ pub fn inspect(engine: &dyn Engine, files: &dyn Segments) -> Inspected {
             return out;
         }
     }
-    let mut sealed = ChainHead::default();
+    let mut closed = ChainHead::default();
     for name in &out.segments {
-        if let Err(error) = SegmentCheck::of(*name, sealed.hash, SegmentCopy::Whole).run(files) {
+        if let Err(error) = SegmentCheck::of(*name, closed.hash, SegmentCopy::Whole).run(files) {
             out.faults.push(InspectFault::Segment {
                 first: name.first,
                 last: name.last,
@@ -67,9 +67,9 @@ pub fn inspect(engine: &dyn Engine, files: &dyn Segments) -> Inspected {
                 detail: error.to_string(),
             });
         }
-        sealed = name.head();
+        closed = name.head();
     }
-    if let Err(detail) = check_unsealed_events(engine, sealed, out.head) {
+    if let Err(detail) = check_open_events(engine, closed, out.head) {
         out.faults.push(InspectFault::Chain { detail });
     }
     match files.addresses() {
@@ -83,8 +83,8 @@ pub fn inspect(engine: &dyn Engine, files: &dyn Segments) -> Inspected {
 }
 
 /// Verifies the events that are still rows, from the last segment to the head.
-fn check_unsealed_events(engine: &dyn Engine, sealed: ChainHead, head: ChainHead) -> Result<(), String> {
-    let mut verifier = Verifier::after(sealed).expecting_head(head);
+fn check_open_events(engine: &dyn Engine, closed: ChainHead, head: ChainHead) -> Result<(), String> {
+    let mut verifier = Verifier::after(closed).expecting_head(head);
     loop {
         let next = AuditIndex(verifier.head().index.0.saturating_add(1));
         let events = rows::audit_events(engine, next, EVENTS_PER_READ).map_err(|error| error.to_string())?;

@@ -1,5 +1,5 @@
-//! Moves leadership to the preferred region and zone: the leader hands over to a voter there that has kept up for a
-//! while. Reads and writes go through the leader, so it belongs where most of them come from.
+//! Moves leadership to the preferred region and zone, once a voter there has kept up for a while. Reads and writes go
+//! through the leader, so it should be close to most clients.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::membership::{Change, ChangeOutcome};
 
 const CHECK_PERIOD: Duration = Duration::from_millis(250);
 const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause before the same member is tried again. It doubles each time, because a member that gives the leadership
+/// The delay before the same member is retried. It doubles each time, because a member that gives the leadership
 /// back has a reason.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 const PAUSE_DOUBLINGS_MAX: u32 = 5;
@@ -35,7 +35,7 @@ impl TransferAttempts {
     }
 }
 
-/// Runs until Raft ends.
+/// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
     let mut attempts = TransferAttempts::default();
     loop {

@@ -1,15 +1,15 @@
-//! The Raft consensus of a node: openraft over our own log, rows and peer transport, behind an interface that names
-//! none of them.
+//! Raft consensus for a node: openraft over our own log, rows and peer transport, behind an interface that hides all
+//! of them.
 //!
-//! Owns proposals, reads, membership, snapshots, the audit trail's segments and the peer service. Knows when an entry
-//! is committed, never what it means.
+//! Owns proposals, reads, membership, snapshots, audit segments and the peer service. It commits entries but never
+//! interprets them.
 //!
 //! Start at [`Consensus::start`], then [`Handle`]. `store/` is what openraft writes to. `trail/` holds the audit events
-//! that are no part of the state. `network/` sends messages to peers, `service/` receives theirs. `vote_gate.rs`
+//! that are not part of the state. `network/` sends messages to peers, `service/` receives theirs. `vote_gate.rs`
 //! explains why a restarted voter does not vote at once.
 //!
-//! All timing goes through tokio, and no thread is started here, so that a simulator can run many nodes in one thread.
-//! What may wait for a disk runs in [`Options::background`], which in a simulation is the caller's thread.
+//! All timing goes through tokio, and no thread is spawned here, so that a simulator can run many nodes on one
+//! thread. Work that may block on disk runs in [`Options::background`], which in a simulation is the caller's thread.
 
 mod backup;
 mod compare_states;

@@ -1,5 +1,5 @@
-//! Measures how long each member has kept up with this node as leader. A member that comes and goes must not become a
-//! voter, because it would count in quorums, and must not be handed the leadership.
+//! Measures how long each member has kept up with this leader. A flapping member must not become a voter, because it
+//! would count in quorums, and must not become the leader.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

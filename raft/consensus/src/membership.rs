@@ -294,8 +294,8 @@ impl Handle {
         matches!(answer, Ok(Ok(status)) if !status.get_ref().votes_withheld)
     }
 
-    /// Waits until `to` leads. A transfer takes at most one election time; after that it has failed, and the result is
-    /// `None`.
+    /// Waits until `to` leads. A transfer takes at most one election timeout; after that it has failed, and the
+    /// result is `None`.
     async fn wait_for_leader(&self, to: NodeId, deadline: Instant) -> Option<ChangeOutcome> {
         let patience = deadline.min(Instant::now() + Duration::from_millis(self.timing().election_ms_max));
         while Instant::now() < patience {

@@ -1,4 +1,4 @@
-//! Deliberate faults in consensus for the simulator (feature `mutants`).
+//! Deliberate bugs in consensus for the simulator (feature `mutants`).
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

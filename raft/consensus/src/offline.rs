@@ -1,6 +1,6 @@
-//! Turns the stores of a stopped node into those of a cluster of one. The state comes from a backup's image, or from a
-//! node that is left after the majority was lost. Started with [`NoPeers`], the node then leads, and the first entry it
-//! proposes records what was done.
+//! Converts the stores of a stopped node into those of a single-node cluster. The state comes from a backup image, or
+//! from a node that survived the loss of the majority. Started with [`NoPeers`], the node becomes the leader, and its
+//! first entry records the operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

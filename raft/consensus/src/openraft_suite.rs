@@ -101,16 +101,16 @@ struct OnFiles;
 
 impl StoreBuilder<TypeConfig, LogStore, StateMachine, tempfile::TempDir> for OnFiles {
     async fn build(&self) -> Result<(tempfile::TempDir, LogStore, StateMachine), StorageError<TypeConfig>> {
-        let folder = tempfile::tempdir().unwrap();
-        let log = FileRaftLog::open(folder.path().join("log"), RaftLogOptions::default()).unwrap();
-        let engine = SledEngine::open(folder.path().join("state")).unwrap();
-        let segments = Arc::new(FileSegments::open(folder.path().join("segments")).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let log = FileRaftLog::open(directory.path().join("log"), RaftLogOptions::default()).unwrap();
+        let engine = SledEngine::open(directory.path().join("state")).unwrap();
+        let segments = Arc::new(FileSegments::open(directory.path().join("segments")).unwrap());
         let (log, machine) = stores_to_adapters(&Stores {
             log: ToleratesEarlyPurge::over(log),
             engine: Arc::new(engine),
             segments,
         });
-        Ok((folder, log, machine))
+        Ok((directory, log, machine))
     }
 }
 

@@ -21,7 +21,8 @@ pub trait Clock: Send + Sync + 'static {
     }
 }
 
-/// Raft's times. They are replicated cluster settings, equal on all voters. Units: milliseconds.
+/// Raft timing. It is a replicated cluster setting, equal on all voters.
+/// Units: milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Timing {
     pub heartbeat_ms: u64,
@@ -68,7 +69,7 @@ pub struct Options {
     /// The longest `timing.election_ms_max` this node ever ran with. The promises it made before a restart may last
     /// that long.
     pub promised_ms_max: u64,
-    /// The newest feature level this program knows. An entry that sets a higher one stops the node before it is
+    /// The newest feature level this binary knows. An entry that sets a higher one stops the node before it is
     /// applied.
     pub feature_level_max: u32,
     pub clock: Arc<dyn Clock>,
@@ -79,7 +80,7 @@ pub struct Options {
     pub snapshot_every_entries: u64,
     /// Entries kept in the log before a snapshot point, so that a node that was away briefly needs no snapshot.
     pub keep_entries: u64,
-    /// Audit events per sealed segment. Must be the same on every node.
+    /// Audit events per closed segment. Must be the same on every node.
     pub segment_events: usize,
     /// Entries between two comparisons of the nodes' states. Must be the same on every node.
     pub digest_every_entries: u64,
@@ -87,7 +88,7 @@ pub struct Options {
     pub signer: Option<Arc<SigningKey>>,
     /// How fast the scrubber reads this node's disk to find damage; 0 turns it off. Units: bytes per second.
     pub scrub_bytes_per_second: u64,
-    /// Where slow work runs. Raft itself runs where it is started.
+    /// The executor for slow work. Raft itself runs on the runtime that starts it.
     pub background: Background,
 }
 

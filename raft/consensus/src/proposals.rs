@@ -21,7 +21,7 @@ use crate::network::{Lane, never_sent};
 use crate::types::EntryBytes;
 use crate::{Committed, ProposeError};
 
-/// The longest wait before checking for a leader again.
+/// The maximum wait before checking for a leader again.
 const LEADER_POLL: Duration = Duration::from_millis(25);
 
 /// The result of one attempt on this node.

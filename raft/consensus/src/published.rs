@@ -14,7 +14,7 @@ use crate::compare_states::DigestPoint;
 pub struct Published {
     state: ArcSwap<State>,
     applied: watch::Sender<u64>,
-    /// The same, but it moves only with entries that are more than activity or a tick.
+    /// The same index, but not updated by activity or ticks.
     administered: watch::Sender<u64>,
     notes: broadcast::Sender<Arc<AppliedNote>>,
     /// The same notes, but only those of entries that changed more than activity. Most of a busy node's entries did not,
@@ -22,7 +22,7 @@ pub struct Published {
     changes: broadcast::Sender<Arc<AppliedNote>>,
     /// The latest state to compare with those of other nodes.
     digest_points: watch::Sender<Option<DigestPoint>>,
-    /// Why this node stopped applying entries for good.
+    /// Why this node stopped applying entries permanently.
     fault: SetOnce<String>,
 }
 

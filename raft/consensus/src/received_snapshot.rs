@@ -142,8 +142,8 @@ mod tests {
 
     #[test]
     fn damaged_snapshots_are_refused_and_leave_no_files() {
-        let folder = tempfile::tempdir().unwrap();
-        let files = Arc::new(FileSegments::open(folder.path()).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let files = Arc::new(FileSegments::open(directory.path()).unwrap());
         let (state, frames) = sample();
         let verified = receive(&files, &frames).unwrap();
         assert_eq!(verified.state, state);
@@ -163,15 +163,15 @@ mod tests {
         }
         let twice: Vec<Bytes> = frames.iter().chain(frames.last()).cloned().collect();
         assert!(receive(&files, &twice).is_err());
-        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
+        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 0);
     }
 
     #[test]
     fn changed_bytes_on_disk_are_detected() {
-        let folder = tempfile::tempdir().unwrap();
-        let files = Arc::new(FileSegments::open(folder.path()).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let files = Arc::new(FileSegments::open(directory.path()).unwrap());
         let verified = receive(&files, &sample().1).unwrap();
-        let path = std::fs::read_dir(folder.path()).unwrap().next().unwrap().unwrap().path();
+        let path = std::fs::read_dir(directory.path()).unwrap().next().unwrap().unwrap().path();
         let mut bytes = std::fs::read(&path).unwrap();
         let at = bytes.len() / 2;
         bytes[at] ^= 1;
@@ -181,8 +181,8 @@ mod tests {
 
     #[test]
     fn snapshot_bytes_max() {
-        let folder = tempfile::tempdir().unwrap();
-        let files = Arc::new(FileSegments::open(folder.path()).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let files = Arc::new(FileSegments::open(directory.path()).unwrap());
         let (_, frames) = sample();
         let bytes: usize = frames.iter().map(Bytes::len).sum();
         for (less, fits) in [(0, true), (1, false)] {

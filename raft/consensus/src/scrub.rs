@@ -1,8 +1,8 @@
-//! The scrubber: reads everything on this node's disk again and again, slowly. It finds damage while other members
-//! still have the lost data, and not only when the data is needed.
+//! The scrubber: continuously reads this node's disk at a limited rate. It finds corruption while other members still
+//! have the data, rather than when the data is needed.
 //!
-//! A damaged segment is fetched again. Damaged rows stop the node, which rebuilds them when it starts. A damaged log
-//! stops it for good, because its voter id must be retired.
+//! A corrupt segment is fetched again. Corrupt rows stop the node, which rebuilds them at startup. A corrupt log
+//! stops it permanently, because its voter id must be retired.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,7 +18,7 @@ use crate::handle::{Handle, WeakHandle};
 const ITEMS_PER_READ: usize = 128;
 /// The approximate size of a step in which a segment is read.
 const SEGMENT_STEP_BYTES: u64 = 256 << 10;
-/// The pause between two rounds, so that a disk with little data is not read all the time.
+/// The delay between two rounds, so that a disk with little data is not read all the time.
 const ROUND_PAUSE: Duration = Duration::from_secs(60);
 
 /// The progress, shared between the scrubber and its readers.
@@ -52,7 +52,7 @@ impl ScrubState {
     }
 }
 
-/// Runs until Raft ends, or until it finds damage that stops the node. `rate`: bytes per second; 0 turns it off.
+/// Runs until Raft stops, or until it finds damage that stops the node. `rate`: bytes per second; 0 turns it off.
 pub async fn run(weak: WeakHandle, log: Arc<dyn RaftLog>, rate: u64) {
     if rate == 0 {
         return;
@@ -195,7 +195,7 @@ impl Reader {
         self.stop_node(
             "LOG_DAMAGED",
             error,
-            "do not start it again: remove it with `ctl cluster remove`, and let it join again with an empty folder",
+            "do not start it again: remove it with `ctl cluster remove`, and rejoin it with an empty directory",
         )
     }
 

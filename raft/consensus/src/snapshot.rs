@@ -1,4 +1,4 @@
-//! Snapshots: all rows of the state at one log index, the names of the sealed segments, and the audit events after
+//! Snapshots: all rows of the state at one log index, the names of the closed segments, and the audit events after
 //! them.
 //!
 //! A snapshot of this node's own is a clone of shared maps. Its frames are made one at a time while they are sent. A
@@ -6,7 +6,7 @@
 //! is checked: see `received_snapshot.rs`.
 //!
 //! A longer history does not make a snapshot larger: the segments themselves are fetched afterwards, and only those
-//! that are lacking.
+//! that are missing.
 
 use std::sync::Arc;
 
@@ -32,10 +32,10 @@ use crate::types::SnapshotMeta;
 /// Segment names in one frame.
 const NAMES_PER_FRAME: usize = 1_024;
 
-/// Why received bytes are no valid snapshot, or why none could be made.
+/// Why received bytes are not a valid snapshot, or why none could be made.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum SnapshotError {
-    #[error("the snapshot is cut off after {frames} frames")]
+    #[error("the snapshot is truncated after {frames} frames")]
     Cut { frames: usize },
     #[error("frame {frame}: {problem}")]
     Frame { frame: usize, problem: String },
@@ -43,7 +43,7 @@ pub enum SnapshotError {
     Mismatch { what: &'static str },
     #[error("the snapshot is larger than {max} bytes")]
     TooLarge { max: u64 },
-    #[error("a snapshot could not be kept on disk: {0}")]
+    #[error("a snapshot could not be stored on disk: {0}")]
     Spool(#[from] StorageError),
     #[error(transparent)]
     Rows(#[from] rows::LoadError),
@@ -69,7 +69,7 @@ pub struct SnapshotPoint {
     pub state: State,
     pub meta: SnapshotMeta,
     pub trail: Arc<Trail>,
-    /// Names of the segments that were sealed at that index, as they were then. If payloads were dropped from a segment
+    /// Names of the segments that were closed at that index, as they were then. If payloads were dropped from a segment
     /// since, its name has changed, but this state has no record of the drop.
     pub names: Vec<SegmentName>,
 }
@@ -130,16 +130,16 @@ fn stream_frames(point: Arc<SnapshotPoint>) -> FrameStream {
 pub fn frames(point: &SnapshotPoint) -> Frames<'_> {
     // Already in key order.
     let state = point.state.each_row().filter_map(|change| Some((change.key.0, change.value?)));
-    // Events that are sealed from here on are still read and sent as rows.
+    // Events whose segment is closed from here on are still read and sent as rows.
     let segments = point.trail.sealed_until(point.state.chain.index);
     let last = segments.checked_sub(1).and_then(|place| point.trail.names(place, 1).pop());
-    let sealed = last.map_or(AuditIndex(0), |name| name.last);
+    let closed = last.map_or(AuditIndex(0), |name| name.last);
     let state: Box<dyn Iterator<Item = (Vec<u8>, RowValue)> + Send + '_> = Box::new(state);
     Frames {
         stage: Stage::Header,
         segments: 0..segments,
         state: state.peekable(),
-        side_rows: SideTableRows::new(Arc::clone(&point.trail), SIDE_TABLES, sealed, point.state.chain.index),
+        side_rows: SideTableRows::new(Arc::clone(&point.trail), SIDE_TABLES, closed, point.state.chain.index),
         digest: Sha3_256::new(),
         rows: 0,
         point,
@@ -195,7 +195,7 @@ impl Frames<'_> {
         let limit = self.segments.len().min(NAMES_PER_FRAME);
         let names = match known.get(place..) {
             Some(names) if !names.is_empty() => names.iter().take(limit).copied().collect(),
-            // Sealed since the snapshot point.
+            // In a segment closed since the snapshot point.
             _ => self.point.trail.names(place, limit),
         };
         self.segments.start = self.segments.start.saturating_add(names.len());

@@ -67,7 +67,7 @@ pub struct Status {
     pub votes_withheld: bool,
     pub audit_index: AuditIndex,
     pub now_ms: u64,
-    /// The Raft times this node runs with.
+    /// The Raft timing this node runs with.
     pub timing: Timing,
     pub feature_level_max: u32,
     /// Why this node stopped, if it did.

@@ -1,5 +1,5 @@
-//! Detects that this host was suspended. `Instant` stands still meanwhile, but the leases of the other nodes run out:
-//! acknowledgements from before a suspension prove nothing after it.
+//! Detects host suspension. `Instant` does not advance meanwhile, but other nodes' leases expire, so acknowledgements
+//! from before a suspension are invalid after it.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use crate::options::Clock;
 
-/// The two clocks are not read at the same moment, so a difference up to this is no suspension.
+/// The two clocks are not read at the same moment, so a difference up to this is not a suspension.
 const READ_APART_MS: u64 = 2;
 
 pub struct SuspendDetector {

@@ -1,9 +1,9 @@
-//! Keeps a restarted voter out of elections. It has forgotten which leader it promised not to disturb, so until every
-//! such promise has run out it neither grants a vote nor stands for election.
+//! Keeps a restarted voter out of elections. It has forgotten its lease promise to the leader, so it neither grants
+//! votes nor campaigns until any such promise has expired.
 //!
-//! Both are needed, because a leader's lease rests on a quorum. If one of that quorum restarts and votes for another
-//! node or for itself, it can form a majority with a node that promised nothing, while the old leader still answers
-//! lease reads.
+//! Both are needed, because a leader's lease depends on a quorum. A restarted member of that quorum that votes for
+//! another node, or for itself, could form a majority with a node that promised nothing, while the old leader still
+//! serves lease reads.
 
 use std::sync::Mutex;
 use std::sync::PoisonError;
@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The number of election times that a node whose log was cut waits for a leader to catch up with.
+/// The number of election timeouts that a node whose log was truncated waits for a leader to catch up with.
 const CUT_ELECTIONS: u32 = 10;
 
 /// Whether this node may take part in elections yet.
@@ -20,9 +20,9 @@ const CUT_ELECTIONS: u32 = 10;
 pub struct VoteGate {
     /// `None` if this node has never voted: the gate is open from the start.
     opens_at: Option<Instant>,
-    /// The latest end of the wait after a cut log. `None` once the log has caught up with a leader.
+    /// The latest end of the wait after a truncated log. `None` once the log has caught up with a leader.
     cut_until: Mutex<Option<Instant>>,
-    /// Whether the log was cut at open and has not caught up since. Unlike `cut_until` this has no time limit.
+    /// Whether the log was truncated at open and has not caught up since. Unlike `cut_until` this has no time limit.
     cut_not_restored: AtomicBool,
 }
 
@@ -58,7 +58,7 @@ impl VoteGate {
         self.opens_at.into_iter().chain(cut).max().filter(|at| *at > now)
     }
 
-    /// Returns whether the log was cut at open and has not caught up with a leader since.
+    /// Returns whether the log was truncated at open and has not caught up with a leader since.
     pub fn log_was_cut(&self) -> bool {
         self.cut_not_restored.load(Ordering::Relaxed)
     }

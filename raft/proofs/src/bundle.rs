@@ -1,4 +1,4 @@
-//! Proof files: that one event is in the chain, or that one checkpoint is the beginning of another.
+//! Proof files: inclusion of one event in the chain, and consistency of two checkpoints.
 
 use only1mcp_domain::audit::merkle::{PROOF_HASHES_MAX, is_consistent, leaf, root_by_inclusion};
 use only1mcp_domain::audit::{AuditEvent, decode, event_digest, link};
@@ -134,7 +134,7 @@ impl Bundle {
     }
 }
 
-/// Two checkpoints, and the proof that the older is the beginning of the newer.
+/// Two checkpoints, and the proof that the older is a prefix of the newer.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Consistency {
     pub format: String,
@@ -154,8 +154,8 @@ impl Consistency {
         }
     }
 
-    /// Verifies that the older checkpoint is the beginning of the newer.
-    /// Errors: the first fault found, in the order in which `FORMAT.md` lists the checks.
+    /// Verifies that the older checkpoint is a prefix of the newer.
+    /// Errors: the first failed check, in the order of `FORMAT.md`.
     pub fn verify(&self, trust: &impl Trust, witnesses: &[VerifierKey]) -> Result<(Signed, Signed), Fault> {
         let path = path(&self.path)?;
         let old = trust.check(&self.old)?;
@@ -170,7 +170,7 @@ impl Consistency {
             return Err(Fault::new("FORKED", detail));
         }
         if !is_consistent(before, after, &path) {
-            let detail = "the path does not show that the older checkpoint is the beginning of the newer";
+            let detail = "the path does not show that the older checkpoint is a prefix of the newer";
             return Err(Fault::new("CONSISTENCY_INVALID", detail));
         }
         witnessed_at(&self.new, witnesses)?;

@@ -1,4 +1,4 @@
-//! The faults that a verifier can find. Codes are stable and the same as those of the verifier in Python.
+//! Verification failures. Their codes are stable, and the same as those of the Python verifier.
 
 /// Why a proof, a checkpoint or a file is not valid.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]

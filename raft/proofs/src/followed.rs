@@ -1,9 +1,9 @@
-//! Tracks who signs checkpoints, from the pinned keys along the events of the chain: over changes of voters and keys,
-//! and into new epochs.
+//! Tracks the checkpoint signers from the pinned keys along the chain, across changes of voters and keys and into new
+//! epochs.
 //!
-//! Within an epoch, new signers are in force once a checkpoint signed by the previous ones covers the event that names
-//! them. A new epoch begins because the previous signers are lost, so none of them can vouch for it. It is accepted
-//! because its event says so, and the user of the verifier is shown where it began.
+//! Within an epoch, new signers take effect once a checkpoint signed by the previous ones covers the event that names
+//! them. A new epoch begins because the previous signers are lost, so none of them can attest it. It is accepted on
+//! its own event, and the verifier reports where it began.
 
 use only1mcp_domain::audit::{AuditEvent, Signers, epoch_begun};
 

@@ -139,7 +139,7 @@ fn cosigned(text: &str, seconds: u64) -> String {
     format!("cosignature/v1\ntime {seconds}\n{text}")
 }
 
-/// The error for text that is no signed note.
+/// The error for text that is not a signed note.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("not a signed note: {0}")]
 pub struct NoteFault(pub &'static str);

@@ -1,6 +1,5 @@
-//! Credentials, region and endpoints for AWS, from where its own tools take them. Credentials come from the
-//! environment, a profile (keys, `credential_process`, single sign-on, roles), a web identity, a container, or the
-//! machine.
+//! Resolves AWS credentials, region and endpoints like the AWS tools do. Credentials come from the environment, a
+//! profile (keys, `credential_process`, single sign-on, roles), a web identity, a container, or the instance.
 
 use std::error::Error;
 use std::fmt;
@@ -20,7 +19,7 @@ use zeroize::Zeroizing;
 use crate::provider::KeyError;
 
 const NAME: &str = "AWS";
-/// The timeout for finding credentials. It is long because a program that provides them may ask another service.
+/// The timeout for resolving credentials. It is long because a credential process may call another service.
 pub(crate) const CREDENTIALS_TIMEOUT: Duration = Duration::from_secs(15);
 /// The region when neither environment nor profile names one.
 const DEFAULT_REGION: &str = "us-east-1";
@@ -70,9 +69,9 @@ fn explain(error: &CredentialsError, profile: &str) -> String {
             "no credentials: neither the environment (AWS_ACCESS_KEY_ID) nor profile {profile} (AWS_PROFILE) nor the machine \
              has any"
         ),
-        CredentialsError::ProviderTimedOut(_) => format!(
-            "no credentials in time: see whether the program or service that profile {profile} names answers"
-        ),
+        CredentialsError::ProviderTimedOut(_) => {
+            format!("no credentials in time: check the credential process or service of profile {profile}")
+        }
         _ => format!(
             "profile {profile} gives no credentials: try `aws sts get-caller-identity --profile {profile}`, and with single \
              sign-on `aws sso login --profile {profile}` first; {why}"
@@ -153,9 +152,12 @@ mod tests {
     #[test]
     fn credentials_error_names_profile_and_remedy() {
         let expired = CredentialsError::provider_error("the token has expired");
-        let said = explain(&expired, "work");
-        assert!(said.contains("profile work") && said.contains("aws sso login --profile work"), "{said}");
-        assert!(said.contains("the token has expired"), "{said}");
+        let message = explain(&expired, "work");
+        assert!(
+            message.contains("profile work") && message.contains("aws sso login --profile work"),
+            "{message}"
+        );
+        assert!(message.contains("the token has expired"), "{message}");
         let none = explain(&CredentialsError::not_loaded_no_source(), "work");
         assert!(none.contains("AWS_ACCESS_KEY_ID") && none.contains("profile work"), "{none}");
         assert!(no_credentials(&std::io::Error::other("reset")).is_none());

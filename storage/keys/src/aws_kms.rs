@@ -1,7 +1,7 @@
 //! Key-encryption keys in AWS KMS. GenerateDataKey, Decrypt and Encrypt are each bound to the key's context.
 //!
-//! Places (a region with a key, and perhaps its own endpoint) are tried in order. The next one is tried when one does
-//! not answer or refuses. A multi-region key can unwrap in every region what it wrapped in one.
+//! Locations (a region with a key, and optionally an endpoint) are tried in order, moving on when one is unreachable
+//! or refuses. A multi-region key can unwrap in every region what it wrapped in one.
 //!
 //! `kms_calls.rs` has the calls for data keys. `kms_dedicated_keys.rs` creates and deletes KMS keys, `kms_key_list.rs`
 //! finds them, and `kms_errors.rs` converts errors.
@@ -128,7 +128,7 @@ impl AwsKms {
         self.options.operation.saturating_mul(2).saturating_add(CREDENTIALS_TIMEOUT)
     }
 
-    /// Sends a request to one place after the other, until one succeeds. Skips places for which `of` returns `None`.
+    /// Sends a request to one place after another, until one succeeds. Skips places for which `of` returns `None`.
     async fn try_places<'a, T, F>(&'a self, of: F) -> Result<T, KeyError>
     where
         F: Fn(&'a KmsPlace, &'a Client) -> Option<BoxFuture<'a, Result<T, KeyError>>>,

@@ -18,7 +18,7 @@ pub struct KeysConfig {
     pub file: Option<PathBuf>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aws_kms: Option<AwsKmsConfig>,
-    /// Turns encryption off: everything is written to disk in the clear.
+    /// Turns encryption off: everything is written to disk in plaintext.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub plaintext: bool,
     /// The cluster's name. New data keys are bound to it besides the node's name, so that policies on the KMS key can
@@ -26,7 +26,7 @@ pub struct KeysConfig {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cluster: String,
     /// The public part of a recovery key (PEM). Every data key is also wrapped for it, existing ones from the next
-    /// start on. Generations of persons' keys are not. After changing it, run `only1mcp keys rewrap`.
+    /// start on. Generations of personal keys are not. After changing it, run `only1mcp keys rewrap`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<PathBuf>,
     /// A key file with the keys of tenants whose data stays in this node's region. It is the same on each node of the
@@ -39,11 +39,11 @@ pub struct KeysConfig {
     /// The maximum amount that a data key encrypts. Units: GiB.
     #[serde(default = "default_rotate_gib")]
     pub rotate_gib: u32,
-    /// How often key-encryption keys are renewed: a key file gets a new key, and everything is wrapped again under the
+    /// How often key-encryption keys are renewed: a key file gets a new key, and everything is rewrapped under the
     /// newest. 0: only on request. Units: days.
     #[serde(default = "default_renew_days")]
     pub renew_days: u32,
-    /// How fast data under older data keys is encrypted again. 0: not at all.
+    /// How fast data under older data keys is re-encrypted. 0: not at all.
     #[serde(default = "default_reseal_bytes_per_second")]
     pub reseal_bytes_per_second: u64,
 }
@@ -127,12 +127,15 @@ impl KeysConfig {
             return Err(("keys", "give one of file, aws_kms, and plaintext: true"));
         }
         if self.file.as_ref().is_some_and(|file| file.starts_with(data_dir)) {
-            return Err(("keys.file", "it may not lie in data_dir, which it protects: name another place"));
+            return Err((
+                "keys.file",
+                "it must not be inside data_dir, which it protects: choose another path",
+            ));
         }
         if self.tenants.as_ref().is_some_and(|file| file.starts_with(data_dir)) {
             return Err((
                 "keys.tenants",
-                "it may not lie in data_dir, whose content it protects: name another place",
+                "it must not be inside data_dir, whose content it protects: choose another path",
             ));
         }
         if self.rotate_days == 0 || self.rotate_gib == 0 {
@@ -148,7 +151,10 @@ impl KeysConfig {
             ));
         }
         if self.plaintext && self.recovery.is_some() {
-            return Err(("keys.recovery", "there is nothing to recover in a folder that is not encrypted"));
+            return Err((
+                "keys.recovery",
+                "there is nothing to recover in a directory that is not encrypted",
+            ));
         }
         Ok(())
     }
@@ -170,7 +176,7 @@ impl KeysConfig {
     }
 }
 
-/// Which KMS key wraps a generation of persons' keys.
+/// Which KMS key wraps a generation of personal keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GenerationKeys {
@@ -201,19 +207,19 @@ mod tests {
             cluster: cluster.into(),
             ..KeysConfig::default()
         };
-        let folder = Path::new("/data");
-        assert!(of("Zürich 2/a", GenerationKeys::Own).check(folder).is_ok());
-        let (field, problem) = of("prod,eu", GenerationKeys::Own).check(folder).unwrap_err();
+        let directory = Path::new("/data");
+        assert!(of("Zürich 2/a", GenerationKeys::Own).check(directory).is_ok());
+        let (field, problem) = of("prod,eu", GenerationKeys::Own).check(directory).unwrap_err();
         assert!(field == "keys.cluster" && problem.contains("_ . : / = + - @"), "{field}: {problem}");
         let (field, _) = of("", GenerationKeys::Own).check_name("node*1").unwrap_err();
         assert_eq!(field, "name");
         assert!(of("", GenerationKeys::Own).check_name("node-1.example.org").is_ok());
         // Without tagged keys, any name is allowed.
         let shared = of("prod,eu", GenerationKeys::Shared);
-        assert!(shared.check(folder).is_ok() && shared.check_name("node*1").is_ok());
+        assert!(shared.check(directory).is_ok() && shared.check_name("node*1").is_ok());
         let file =
             KeysConfig { file: Some("/keys".into()), cluster: "prod,eu".into(), ..KeysConfig::default() };
-        assert!(file.check(folder).is_ok());
+        assert!(file.check(directory).is_ok());
     }
 
     #[test]

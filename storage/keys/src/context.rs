@@ -11,7 +11,7 @@ pub struct KeyContext {
     pub cluster: String,
     /// The node's name, as in its certificate. For a tenant's key, the tenant's id.
     pub node: String,
-    /// The id of the key ring, one for each data folder. For a tenant's key, the key's own id.
+    /// The id of the key ring, one for each data directory. For a tenant's key, the key's own id.
     pub ring: [u8; 16],
     /// The key's number within the ring.
     pub id: u32,

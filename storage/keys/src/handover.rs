@@ -1,11 +1,11 @@
-//! Hands a generation's key from one member to another, encrypted end to end for the member that asked.
+//! Transfers a generation key between members, encrypted end to end for the requester.
 //!
-//! The asking member draws an X25519 key pair for one request and signs the public half with the node's signing key
-//! ([`question`]). The answering member checks that signature and draws a pair too. The key is wrapped under a key
-//! derived by HKDF from the shared secret and bound to the request. Both pairs are dropped afterwards. So nobody can
-//! decrypt a recorded answer later, not even with the nodes' certificates or signing keys.
+//! The requester generates an X25519 key pair for one request and signs the public key with the node's signing key
+//! ([`question`]). The responder verifies the signature and generates a pair too. The generation key is wrapped under
+//! a key that HKDF derives from the shared secret, bound to the request. Both pairs are then dropped. This gives
+//! forward secrecy: a recorded response cannot be decrypted later, even with the nodes' certificates or signing keys.
 //!
-//! An answer consists of the answering member's public half (32 bytes) and the wrapped key as in `wrap.rs`.
+//! A response is the responder's public key (32 bytes) and the wrapped key, as in `wrap.rs`.
 
 use aws_lc_rs::agreement::{EphemeralPrivateKey, UnparsedPublicKey, X25519, agree_ephemeral};
 use aws_lc_rs::hkdf;
@@ -23,7 +23,7 @@ fn wrong(detail: &str) -> KeyError {
     KeyError::Wrong { provider: NAME, detail: detail.to_owned() }
 }
 
-/// A request of one member to another for the key of a generation.
+/// A request of one member to another for a generation key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Handover {
     pub from: NodeId,
@@ -31,14 +31,14 @@ pub struct Handover {
     pub generation: u32,
 }
 
-/// The asking member's state for one request, with its private half.
+/// The requester's state for one request, with its private key.
 pub struct Asking {
     handover: Handover,
     private: EphemeralPrivateKey,
     public: Vec<u8>,
 }
 
-/// Returns the bytes that the asking member signs.
+/// Returns the bytes that the requester signs.
 pub fn question(handover: &Handover, public: &[u8]) -> Vec<u8> {
     let mut out = b"only1mcp fetch generation 1".to_vec();
     out.extend(handover.from.0.to_be_bytes());
@@ -84,7 +84,7 @@ impl Asking {
         Ok(Self { handover, private, public })
     }
 
-    /// Returns the public half that is sent with the request, signed in [`question`].
+    /// Returns the public key that is sent with the request, signed in [`question`].
     pub fn public(&self) -> &[u8] {
         &self.public
     }
@@ -93,7 +93,7 @@ impl Asking {
     /// Errors: `Wrong` for the answer to another request, and for one that was changed.
     pub fn open(self, answer: &[u8]) -> Result<Key32, KeyError> {
         let (theirs, wrapped) =
-            answer.split_at_checked(PUBLIC_BYTES).ok_or_else(|| wrong("its answer is cut off"))?;
+            answer.split_at_checked(PUBLIC_BYTES).ok_or_else(|| wrong("its answer is truncated"))?;
         let context = context(&self.handover, &self.public, theirs);
         let outer = agreed(self.private, theirs, &context)?;
         wrap::unwrap(&outer, wrapped, &context)

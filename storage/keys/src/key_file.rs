@@ -1,8 +1,7 @@
 //! Key-encryption keys in a file on the node's host, for small installations and `dev`.
 //!
-//! The file protects data on a disk that is taken away without it, so it belongs on another disk than the data. Only
-//! its owner may read it; otherwise it is refused. It holds several keys. The current one wraps, and the others still
-//! unwrap what they wrapped.
+//! The file protects against theft of the data disk, so it belongs on a different disk. It is rejected unless only
+//! its owner can read it. It holds several keys: the current one wraps, and the others still unwrap.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read as _, Write as _};
@@ -27,7 +26,7 @@ const FORMAT: u32 = 1;
 const FILE_BYTES_MAX: u64 = 64 << 10;
 /// The capacity of the buffer for a file's text. Units: bytes.
 const FILE_CAPACITY: usize = 64 << 10;
-/// How often locking the folder is tried. A process that changes the file locks it only briefly.
+/// How often locking the directory is tried. A process that changes the file locks it only briefly.
 const LOCK_TRIES: u32 = 50;
 const LOCK_PAUSE: Duration = Duration::from_millis(20);
 const NAME: &str = "the key file";
@@ -41,18 +40,18 @@ struct Content {
     format: u32,
     /// The id of the key that wraps.
     current: String,
-    keys: Vec<Entry>,
+    keys: Vec<KeyFileEntry>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Entry {
+struct KeyFileEntry {
     id: String,
     /// 32 bytes, base64.
     key: String,
 }
 
-impl Drop for Entry {
+impl Drop for KeyFileEntry {
     fn drop(&mut self) {
         self.key.zeroize();
     }
@@ -107,7 +106,7 @@ impl KeyFile {
         Self::parse(path, &content)
     }
 
-    /// Removes a key for ever. What it wrapped can never be opened again.
+    /// Removes a key forever. What it wrapped can never be opened again.
     /// Errors: `Refused` for the current key.
     pub fn remove_key(path: &Path, id: &str) -> Result<Self, KeyError> {
         let content = change(path, |content| {
@@ -196,7 +195,7 @@ impl KeyFile {
         let entry = new_entry(&self.path)?;
         let id = format!("{DEDICATED_PREFIX}{}", entry.id);
         let added = change(&self.path, |content| {
-            content.keys.push(Entry { id: id.clone(), key: entry.key.clone() });
+            content.keys.push(KeyFileEntry { id: id.clone(), key: entry.key.clone() });
             Ok(())
         });
         match added.and_then(|content| Self::parse(&self.path, &content)) {
@@ -244,23 +243,23 @@ impl KeyFile {
     }
 }
 
-/// Locks the file's folder. The lock ends when `folder` is dropped.
+/// Locks the file's directory. The lock ends when `directory` is dropped.
 /// Errors: `File` when another process keeps it locked.
-fn lock_folder(path: &Path, folder: &File) -> Result<(), KeyError> {
+fn lock_directory(path: &Path, directory: &File) -> Result<(), KeyError> {
     for _ in 0..LOCK_TRIES {
-        match folder.try_lock() {
+        match directory.try_lock() {
             Ok(()) => return Ok(()),
             Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_PAUSE),
             Err(TryLockError::Error(error)) => return Err(failed(path, error)),
         }
     }
-    Err(failed(path, "another process keeps its folder locked: end that one, or try again"))
+    Err(failed(path, "another process keeps its directory locked: stop it, or try again"))
 }
 
 /// Reads the file, changes it and replaces it durably. Only one process does so at a time.
 fn change(path: &Path, with: impl FnOnce(&mut Content) -> Result<(), KeyError>) -> Result<Content, KeyError> {
-    let folder = File::open(parent(path)).map_err(|error| failed(path, error))?;
-    lock_folder(path, &folder)?;
+    let directory = File::open(parent(path)).map_err(|error| failed(path, error))?;
+    lock_directory(path, &directory)?;
     let mut content = read(path)?;
     with(&mut content)?;
     let text = render(path, &content)?;
@@ -289,13 +288,13 @@ fn no_randomness() -> KeyError {
     KeyError::Unavailable { provider: NAME, detail: "the system's random source failed".into() }
 }
 
-fn new_entry(path: &Path) -> Result<Entry, KeyError> {
+fn new_entry(path: &Path) -> Result<KeyFileEntry, KeyError> {
     let random = |_| failed(path, "the system's random source failed");
     let key = wrap::random_key().map_err(random)?;
     let mut id = [0; 8];
     aws_lc_rs::rand::fill(&mut id).map_err(random)?;
     let id = id.iter().map(|byte| format!("{byte:02x}")).collect();
-    Ok(Entry { id, key: STANDARD.encode(key.bytes()) })
+    Ok(KeyFileEntry { id, key: STANDARD.encode(key.bytes()) })
 }
 
 fn render(path: &Path, content: &Content) -> Result<Zeroizing<Vec<u8>>, KeyError> {
@@ -308,13 +307,13 @@ fn read(path: &Path) -> Result<Content, KeyError> {
     let mut file = File::open(path).map_err(|error| failed(path, error))?;
     let meta = file.metadata().map_err(|error| failed(path, error))?;
     if meta.mode() & 0o077 != 0 {
-        return Err(failed(path, "others than its owner may read or change it: chmod 600"));
+        return Err(failed(path, "it is accessible to other users: chmod 600"));
     }
     if meta.uid() != rustix::process::geteuid().as_raw() {
-        return Err(failed(path, "it belongs to another user than the one this runs as"));
+        return Err(failed(path, "it belongs to another user than the current one"));
     }
     if !meta.is_file() || meta.len() > FILE_BYTES_MAX {
-        return Err(failed(path, "it is no key file"));
+        return Err(failed(path, "it is not a key file"));
     }
     // The buffer has the file's length from the start, because growing it would leave copies of keys in memory.
     let length = usize::try_from(meta.len()).unwrap_or_default();
@@ -322,9 +321,9 @@ fn read(path: &Path) -> Result<Content, KeyError> {
     file.read_to_end(&mut bytes).map_err(|error| failed(path, error))?;
     let text = only1mcp_text::decode(&bytes).map_err(|fault| failed(path, fault))?;
     // The parser's message is dropped, because it could contain a key.
-    let content: Content = serde_json::from_str(&text).map_err(|_| failed(path, "it is no key file"))?;
+    let content: Content = serde_json::from_str(&text).map_err(|_| failed(path, "it is not a key file"))?;
     if content.format != FORMAT {
-        return Err(failed(path, format!("it has format {}; this program reads {FORMAT}", content.format)));
+        return Err(failed(path, format!("it has format {}; this binary reads {FORMAT}", content.format)));
     }
     Ok(content)
 }
@@ -336,7 +335,7 @@ fn parent(path: &Path) -> PathBuf {
 
 fn sync_parent(path: &Path) -> Result<(), KeyError> {
     let parent = parent(path);
-    File::open(&parent).and_then(|folder| folder.sync_all()).map_err(|error| failed(&parent, error))
+    File::open(&parent).and_then(|directory| directory.sync_all()).map_err(|error| failed(&parent, error))
 }
 
 impl KeyProvider for KeyFile {

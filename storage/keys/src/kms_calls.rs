@@ -23,7 +23,7 @@ fn check_key_id(expected: &str, answered: Option<&str>) -> Result<String, KeyErr
     }
     Err(KeyError::Wrong {
         provider: NAME,
-        detail: "the answer is about another key than was asked for".into(),
+        detail: "the response names a different key than requested".into(),
     })
 }
 

@@ -43,7 +43,7 @@ pub(crate) async fn create(
     let once = aws_sdk_kms::config::Config::builder().retry_config(RetryConfig::disabled());
     let made = request.customize().config_override(once).send().await.map_err(|error| {
         let may_exist = !matches!(error, SdkError::ServiceError(_) | SdkError::ConstructionFailure(_));
-        let hint = "a node makes a KMS key for each generation of persons' keys: allow kms:CreateKey and kms:TagResource, or \
+        let hint = "a node makes a KMS key for each generation of personal keys: allow kms:CreateKey and kms:TagResource, or \
                     set `generation_keys: shared`";
         CreateKeyError { error: with_hint(key_error(place, &error), hint), may_exist }
     })?;
@@ -55,7 +55,7 @@ pub(crate) async fn create(
 }
 
 /// Schedules a key's deletion. From then on it cannot be used; an administrator can cancel the deletion for a week.
-/// Returns when the key is deleted, or 0 if it does not exist any more. `is_new`: KMS may not know the key yet. Units:
+/// Returns when the key is deleted, or 0 if it does not exist anymore. `is_new`: KMS may not know the key yet. Units:
 /// milliseconds since the epoch.
 pub(crate) async fn schedule_deletion(
     place: &KmsPlace,

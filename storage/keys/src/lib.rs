@@ -2,11 +2,11 @@
 //!
 //! A provider ([`KeyProvider`]) makes a data key and returns it both plain and wrapped. Later it unwraps the key again,
 //! but only for the same context. There are two providers: [`KeyFile`], a file on the node's host, and [`AwsKms`]. The
-//! [`KeyRing`] is stored in the data folder and holds wrapped keys only. Opened, it gives what
+//! [`KeyRing`] is stored in the data directory and holds wrapped keys only. Opened, it gives what
 //! [`only1mcp_storage::Sealer`] needs. Each key may also be wrapped for an offline recovery key ([`RecoveryKey`]).
 //!
 //! `aws_access.rs` finds credentials for AWS, for KMS and other services. `config.rs` is the section `keys:` of
-//! configurations. `source.rs` creates a provider from it and opens the ring. This package never decides who may use a
+//! configurations. `source.rs` creates a provider from it and opens the ring. This crate never decides who may use a
 //! key. Start at `provider.rs`, then `ring.rs`.
 
 mod aws_access;

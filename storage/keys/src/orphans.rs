@@ -22,7 +22,7 @@ impl KeyRing {
     }
 
     /// Destroys the keys in `made` that the ring does not name. A key for an id above the ring's newest one stays:
-    /// after a folder was restored from a backup, a newer copy of the ring may need it. Returns the lowest such id.
+    /// after a directory was restored from a backup, a newer copy of the ring may need it. Returns the lowest such id.
     /// Once the ring has reached that id, it is clear whether the key is an orphan.
     pub async fn destroy_orphaned_keys(
         &self,

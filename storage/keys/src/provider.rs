@@ -16,7 +16,7 @@ pub enum Purpose {
     Data,
     /// Hides names in row keys, and protects the tally of rows.
     Names,
-    /// Wraps persons' keys. It belongs to the whole cluster and is the same on each member.
+    /// Wraps personal keys. It belongs to the whole cluster and is the same on each member.
     Generation,
     /// Encrypts data that stays in a tenant's region. It is stored in the replicated state, not in a ring.
     Tenant,
@@ -84,7 +84,7 @@ pub enum KeyError {
     File { path: String, detail: String },
 }
 
-/// An error of [`KeyProvider::make_dedicated_key`].
+/// An error from [`KeyProvider::make_dedicated_key`].
 #[derive(Debug)]
 pub struct CreateKeyError {
     pub error: KeyError,
@@ -150,7 +150,7 @@ pub trait KeyProvider: Send + Sync + 'static {
     /// How long after its creation a key may be unknown to the provider or missing from its list.
     fn settles_in(&self) -> Duration;
 
-    /// Whether a dedicated key does not exist any more or is scheduled for deletion.
+    /// Whether a dedicated key does not exist anymore or is scheduled for deletion.
     fn is_gone<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Result<bool, KeyError>>;
 
     /// Destroys a dedicated key. Repeating this does no harm. Returns until when the deletion can be cancelled; 0: it

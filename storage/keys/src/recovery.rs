@@ -1,5 +1,5 @@
 //! The offline recovery key, an RSA key pair. Nodes have its public part, and also wrap every data key for it. The
-//! private part is kept offline until the provider is lost for good.
+//! private part is kept offline until the provider is lost permanently.
 //!
 //! Algorithm: RSA-3072 with OAEP and SHA-256, so common tools can unwrap the keys too. The OAEP label is the key's
 //! context.

@@ -1,7 +1,7 @@
-//! The key ring of one data folder: all its data keys, wrapped, and which of them encrypts.
+//! The key ring of one data directory: all its wrapped data keys, and which of them is current.
 //!
-//! The file is always replaced as a whole and synced before a new key in it is used. Each key also has a check value.
-//! So a provider that returns another key is noticed before anything is read or written with it.
+//! The file is always replaced atomically, and synced before a new key is used. Each key has a check value, so a
+//! provider that returns the wrong key is detected before any read or write.
 
 mod dedicated_keys;
 mod generations;
@@ -48,7 +48,7 @@ impl RingError {
     }
 }
 
-/// The owner of a data folder, to which its keys are bound.
+/// The owner of a data directory, to which its keys are bound.
 #[derive(Clone, Debug)]
 pub struct Owner {
     pub cluster: String,
@@ -70,18 +70,18 @@ struct Entry {
     /// The same key wrapped for the recovery key; never set for a generation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     recovery: Option<String>,
-    /// The generation's number, for a key that wraps persons' keys.
+    /// The generation's number, for a key that wraps personal keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     generation: Option<u32>,
     /// Whether its key-encryption key is dedicated: it wraps nothing else, and is destroyed with this key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     own: bool,
-    /// When it was last wrapped again; absent if never.
+    /// When it was last rewrapped; absent if never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     wrapped_ms: Option<u64>,
 }
 
-/// The wrapped keys of one data folder.
+/// The wrapped keys of one data directory.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct KeyRing {
@@ -95,7 +95,7 @@ pub struct KeyRing {
     /// Until when the deletion of destroyed generations' key-encryption keys can be cancelled; absent when it is final.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     destroyed_at_ms: Option<u64>,
-    /// Key-encryption keys that wrap nothing any more and still have to be destroyed.
+    /// Key-encryption keys that wrap nothing anymore and still have to be destroyed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     destroying: Vec<String>,
     /// Dedicated key-encryption keys that were requested and wrap nothing yet.
@@ -116,16 +116,16 @@ fn decoded(text: &str) -> Result<Vec<u8>, RingError> {
 }
 
 impl KeyRing {
-    /// Reads a folder's ring; `None` if it has none.
-    pub fn read(folder: &DataFolder) -> Result<Option<Self>, RingError> {
-        folder.key_ring()?.map(|bytes| Self::decode(&bytes)).transpose()
+    /// Reads a directory's ring; `None` if it has none.
+    pub fn read(directory: &DataFolder) -> Result<Option<Self>, RingError> {
+        directory.key_ring()?.map(|bytes| Self::decode(&bytes)).transpose()
     }
 
     /// Parses the output of [`KeyRing::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, RingError> {
         let ring: Self = serde_json::from_slice(bytes).map_err(damaged)?;
         if ring.format != FORMAT {
-            return Err(damaged(format!("format {}; this program reads {FORMAT}", ring.format)));
+            return Err(damaged(format!("format {}; this binary reads {FORMAT}", ring.format)));
         }
         Ok(ring)
     }
@@ -138,14 +138,14 @@ impl KeyRing {
     /// Creates and stores a ring with a data key and a key for names. Both are checked by unwrapping them through the
     /// provider.
     pub async fn create(
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
         owner: &Owner,
         recovery: Option<&RecoveryPublic>,
         now_ms: u64,
     ) -> Result<(Self, SealerKeys), RingError> {
         let (mut ring, keys) = Self::begin(provider, owner, recovery, now_ms).await?;
-        ring.write(folder)?;
+        ring.write(directory)?;
         Ok((ring, keys))
     }
 
@@ -273,11 +273,11 @@ impl KeyRing {
         Ok(SealerKeys { ring: self.id()?, data, current: self.current, names, generations })
     }
 
-    /// Adds a data key that encrypts from now on. The ring is stored at return; pass the key to
+    /// Adds a data key that encrypts from now on. The ring is stored on return; pass the key to
     /// [`only1mcp_storage::Sealer::use_key`].
     pub async fn rotate(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
         recovery: Option<&RecoveryPublic>,
         now_ms: u64,
@@ -286,29 +286,33 @@ impl KeyRing {
         let id = next.next_id();
         let key = next.add(provider, recovery, (id, Purpose::Data), now_ms).await?;
         next.current = id;
-        next.write(folder)?;
+        next.write(directory)?;
         *self = next;
         Ok((id, key))
     }
 
-    /// Removes data keys that no stored data needs any more, for ever. The ring is stored at return.
+    /// Removes data keys that no stored data needs anymore, forever. The ring is stored on return.
     /// Errors: `Damaged` when the current key is among them. Nothing is removed then.
-    pub fn drop_data_keys(&mut self, folder: &DataFolder, unused: &BTreeSet<u32>) -> Result<(), RingError> {
+    pub fn drop_data_keys(
+        &mut self,
+        directory: &DataFolder,
+        unused: &BTreeSet<u32>,
+    ) -> Result<(), RingError> {
         if unused.contains(&self.current) {
             return Err(damaged(format!("its current key {} was to be dropped", self.current)));
         }
         let mut next = self.clone();
         next.keys.retain(|entry| entry.purpose != Purpose::Data || !unused.contains(&entry.id));
-        next.write(folder)?;
+        next.write(directory)?;
         *self = next;
         Ok(())
     }
 
     /// Wraps for the recovery key all keys that are not yet. Stores the ring only if it changed. Returns whether the
-    /// ring still had a generation wrapped for the recovery key, as older programs did.
+    /// ring still had a generation wrapped for the recovery key, as older versions did.
     pub fn wrap_for_recovery(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         keys: &SealerKeys,
         recovery: Option<&RecoveryPublic>,
     ) -> Result<bool, RingError> {
@@ -326,7 +330,7 @@ impl KeyRing {
         let had_generation =
             next.keys.iter().any(|entry| entry.generation.is_some() && entry.recovery.is_some());
         if lacked || had_generation {
-            next.write(folder)?;
+            next.write(directory)?;
             *self = next;
         }
         Ok(had_generation)
@@ -423,11 +427,11 @@ impl KeyRing {
         })
     }
 
-    fn write(&mut self, folder: &DataFolder) -> Result<(), RingError> {
-        // Older programs also wrapped generations for the recovery key.
+    fn write(&mut self, directory: &DataFolder) -> Result<(), RingError> {
+        // Older versions also wrapped generations for the recovery key.
         let generations = self.keys.iter_mut().filter(|entry| entry.purpose == Purpose::Generation);
         generations.for_each(|entry| entry.recovery = None);
-        folder.write_key_ring(&self.encode()?)?;
+        directory.write_key_ring(&self.encode()?)?;
         Ok(())
     }
 }

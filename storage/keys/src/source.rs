@@ -1,4 +1,4 @@
-//! Creates a provider from a configuration, and opens the key ring of a data folder or of a place of backups.
+//! Creates a provider from a configuration, and opens the key ring of a data directory or of a backup location.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,11 +21,11 @@ pub struct Source {
     pub recovery: Option<Arc<RecoveryPublic>>,
 }
 
-/// A folder's key ring with its unwrapped keys.
+/// A directory's key ring with its unwrapped keys.
 pub struct Opened {
     pub ring: KeyRing,
     pub sealer: Arc<Sealer>,
-    /// The keys that wrap persons' keys, by generation.
+    /// The keys that wrap personal keys, by generation.
     pub generations: BTreeMap<u32, Key32>,
 }
 
@@ -67,8 +67,8 @@ fn missing(error: KeyError, file: &std::path::Path) -> KeyError {
     }
     let path = file.display().to_string();
     let detail = format!(
-        "the file does not exist. For a new node create it with `only1mcp keys init --file {path}`. A data folder that was \
-         encrypted with it needs this very file: restore it from its copy"
+        "the file does not exist. For a new node create it with `only1mcp keys init --file {path}`. A data directory that was \
+         encrypted with it needs the original file: restore it from its copy"
     );
     KeyError::File { path, detail }
 }
@@ -84,34 +84,33 @@ pub fn table_context(generation: u32) -> KeyContext {
     }
 }
 
-/// Opens the key ring of `folder`. A folder without data gets a new one.
+/// Opens the key ring of `directory`. A directory without data gets a new one.
 pub async fn open(
-    folder: &DataFolder,
+    directory: &DataFolder,
     source: &Source,
     owner: &Owner,
     now_ms: u64,
 ) -> Result<Opened, RingError> {
-    let (ring, keys) = match KeyRing::read(folder)? {
+    let (ring, keys) = match KeyRing::read(directory)? {
         Some(mut ring) => {
             let keys = ring.open(source.provider.as_ref()).await?;
-            if ring.wrap_for_recovery(folder, &keys, source.recovery.as_deref())? {
+            if ring.wrap_for_recovery(directory, &keys, source.recovery.as_deref())? {
                 tracing::warn!(
                     code = "GENERATION_WAS_RECOVERABLE",
-                    "whoever has the recovery key and a copy of the file `key-ring` from before this start can read persons' \
-                     data after its erasure: destroy those copies"
+                    "anyone with the recovery key and a copy of the file `key-ring` from before this start can read personal data after its erasure: destroy those copies"
                 );
             }
             (ring, keys)
         }
-        None if folder.holds_data() => {
-            let detail = "the data folder was begun without encryption, or has lost its file `key-ring`. Restore that file \
-                          from a backup; or, to encrypt a node, have it join again with an empty folder; or set \
+        None if directory.holds_data() => {
+            let detail = "the data directory was created without encryption, or has lost its file `key-ring`. Restore that file \
+                          from a backup; or, to encrypt a node, rejoin it with an empty directory; or set \
                           `keys: { plaintext: true }`";
             return Err(RingError::Damaged { detail: detail.to_owned() });
         }
         None => {
             let recovery = source.recovery.as_deref();
-            KeyRing::create(folder, source.provider.as_ref(), owner, recovery, now_ms).await?
+            KeyRing::create(directory, source.provider.as_ref(), owner, recovery, now_ms).await?
         }
     };
     let generations = keys.generations.clone();

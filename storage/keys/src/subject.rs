@@ -1,4 +1,4 @@
-//! Encrypts persons' data under a key for each person, and wraps these keys under a generation's key.
+//! Encrypts personal data under a key for each person, and wraps these keys under a generation's key.
 //!
 //! A slot is encrypted under a key derived from the person's key and the commitment. The commitment is an HMAC under
 //! the person's key of a random salt of 16 bytes and the fields. So a derived key never encrypts twice, equal data
@@ -84,7 +84,7 @@ impl Inner {
     }
 }
 
-/// Wraps a person's key under the key of a generation.
+/// Wraps a person's key under a generation key.
 pub fn wrap_subject(
     (generation, by): (u32, &Key32),
     (tenant, principal): (&TenantId, &PrincipalId),

@@ -101,8 +101,8 @@ mod tests {
 
     #[tokio::test]
     async fn tenants_key_opens_only_for_its_tenant() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("tenants.keys");
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("tenants.keys");
         let first = KeyFile::create(&file).unwrap().current();
         let second = KeyFile::add_key(&file).unwrap().current();
         let config = KeysConfig { tenants: Some(file.clone()), ..KeysConfig::default() };

@@ -46,7 +46,7 @@ pub fn key_from_bytes(bytes: &[u8]) -> Result<Key32, Unspecified> {
     Ok(Key32::take(&mut key))
 }
 
-/// Does the same as [`wrap()`] for bytes, such as a key that is already wrapped by another.
+/// Like [`wrap()`] for bytes, such as a key that is already wrapped by another.
 pub fn wrap_bytes(outer: &Key32, inner: &[u8], context: &[u8]) -> Result<Vec<u8>, Unspecified> {
     let mut salt = [0; SALT_BYTES];
     rand::fill(&mut salt)?;

@@ -31,16 +31,15 @@ impl fmt::Debug for Key32 {
 /// The unwrapped keys of a node's key ring, for a [`super::Sealer`].
 #[derive(Clone, Debug)]
 pub struct SealerKeys {
-    /// The id of the key ring, and so of the data folder. Data that is encrypted here cannot be decrypted in another
-    /// folder.
+    /// The id of the key ring, and so of the data directory. Data that is encrypted here cannot be decrypted in another
+    /// directory.
     pub ring: [u8; 16],
     /// Data keys by id. All but the current one only decrypt.
     pub data: BTreeMap<u32, Key32>,
     pub current: u32,
     /// The key that hides names in row keys and protects the tally of rows. It never changes while the rows exist.
     pub names: Key32,
-    /// The cluster's keys that wrap persons' keys. They are stored in the same ring, but encrypt nothing in this
-    /// package.
+    /// The cluster's keys that wrap personal keys. They are stored in the same ring, but encrypt nothing in this crate.
     pub generations: BTreeMap<u32, Key32>,
 }
 

@@ -1,9 +1,9 @@
-//! Encryption at rest. A node's data is encrypted under keys that are never stored in the clear.
+//! Encryption at rest. A node's data is encrypted under keys that are never stored in plaintext.
 //!
 //! Encrypted data, each kind by a wrapper around the plain store, and all through one [`Sealer`]:
 //! - Raft's log: the payload of every record ([`SealedLog`]). Positions, the vote, and how far the log is purged or
 //!   committed stay readable. They are numbers only, protected by a CRC. Anyone who can write to the disk can change
-//!   them, as he could erase them.
+//!   them, just as they could erase them.
 //! - Rows: every value ([`SealedEngine`]). Row keys stay readable because rows are scanned in their order; they hold
 //!   ids, numbers and times. In tables whose keys name persons (`rows::HIDDEN`) the key is replaced by an HMAC and
 //!   encrypted with the value. The tally of all rows is keyed and encrypted too, so that an old value put back is
@@ -18,7 +18,7 @@
 //! and signatures that are public), `sealed-bytes` (one number), `format` files, and the operator's own files:
 //! configuration, certificates, tokens.
 //!
-//! Keys: the node's data keys are stored in its key ring (`key-ring` in the data folder), each wrapped by a
+//! Keys: the node's data keys are stored in its key ring (`key-ring` in the data directory), each wrapped by a
 //! key-encryption key that a provider holds (`only1mcp-keys`). They are in memory while the node runs, and are wiped
 //! when it ends.
 //!

@@ -11,8 +11,8 @@ use crate::engine::{Engine, Resealed, Row, Rows, SealedUnder};
 use crate::error::StorageError;
 use crate::panic_safety::lock;
 
-/// Tables whose keys hold ids of principals, which may be mail addresses. Their rows are stored in no meaningful order:
-/// see [`SealedEngine::scan`].
+/// Tables whose keys hold ids of principals, which may be email addresses. Their rows are stored in no meaningful
+/// order: see [`SealedEngine::scan`].
 const HIDDEN: &[Table] = &[Table::Principals, Table::Accounts, Table::Subjects];
 
 /// A key after all stored keys: no table has this number.
@@ -23,7 +23,7 @@ const END_OF_ROWS: &[u8] = &[0xff];
 pub struct SealedEngine<E> {
     inner: E,
     sealer: Arc<Sealer>,
-    /// Held while rows are written, so that a row that is encrypted again does not replace a newer one.
+    /// Held while rows are written, so that a row that is re-encrypted does not replace a newer one.
     writing: Mutex<()>,
     closed: AtomicBool,
 }

@@ -43,7 +43,7 @@ type KeyName = (u32, [u8; SALT_BYTES]);
 /// Encrypts under the current data key and decrypts under all of them. Algorithm: see the documentation of `seal/`.
 pub struct Sealer {
     ring: [u8; 16],
-    keys: RwLock<Keys>,
+    keys: RwLock<DataKeys>,
     names: hmac::Key,
     draw: Draw,
     derived_keys: Mutex<BTreeMap<KeyName, Arc<LessSafeKey>>>,
@@ -54,7 +54,7 @@ pub struct Sealer {
 }
 
 /// The data keys, and the stream that encrypts.
-struct Keys {
+struct DataKeys {
     data: BTreeMap<u32, Key32>,
     current: u32,
     /// Encrypts everything that is not a file of its own.
@@ -105,7 +105,7 @@ impl SealedHead {
 pub(crate) fn data_key_of(sealed: &[u8], what: &str) -> Result<u32, StorageError> {
     let head = SealedHead::of(sealed).ok_or_else(|| StorageError::Corrupt {
         what: what.to_owned(),
-        detail: "it is not encrypted, or is cut off".into(),
+        detail: "it is not encrypted, or is truncated".into(),
     })?;
     Ok(head.data_key)
 }
@@ -190,7 +190,7 @@ impl Sealer {
             live_streams: Mutex::new(vec![Arc::downgrade(&stream)]),
             ring: keys.ring,
             names: hmac::Key::new(hmac::HMAC_SHA256, keys.names.bytes()),
-            keys: RwLock::new(Keys { data: keys.data, current: keys.current, stream }),
+            keys: RwLock::new(DataKeys { data: keys.data, current: keys.current, stream }),
             draw,
             derived_keys: Mutex::default(),
             sealed_bytes: AtomicU64::new(0),
@@ -214,8 +214,9 @@ impl Sealer {
     }
 
     /// Returns how much was encrypted under the current data key, as far as this process knows
-    /// ([`Sealer::add_sealed_bytes`]). Data that was only encrypted again does not count. Otherwise a store larger than the
-    /// limit for changing keys would cause one change after another. Units: bytes.
+    /// ([`Sealer::add_sealed_bytes`]). Data that was only re-encrypted does not count. Otherwise a store larger than
+    /// the limit for changing keys would cause one change after another.
+    /// Units: bytes.
     pub fn sealed_bytes(&self) -> u64 {
         self.sealed_bytes.load(Ordering::Relaxed)
     }
@@ -318,12 +319,12 @@ impl Sealer {
     pub(crate) fn open(&self, kind: Kind, position: &[u8], sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
         let corrupt = |detail: String| StorageError::Corrupt { what: format!("sealed {kind:?}"), detail };
         let head =
-            SealedHead::of(sealed).ok_or_else(|| corrupt("it is not encrypted, or is cut off".into()))?;
+            SealedHead::of(sealed).ok_or_else(|| corrupt("it is not encrypted, or is truncated".into()))?;
         let derived_key = self.derived_key(&head)?.ok_or_else(|| {
             corrupt(format!("its data key {} is not in this node's key ring", head.data_key))
         })?;
         let (clear, body) =
-            sealed.split_at_checked(HEAD_BYTES).ok_or_else(|| corrupt("it is cut off".into()))?;
+            sealed.split_at_checked(HEAD_BYTES).ok_or_else(|| corrupt("it is truncated".into()))?;
         let aad = associated(clear, &self.ring, kind, position);
         let mut plain = body.to_vec();
         let length = derived_key
@@ -350,7 +351,7 @@ impl Sealer {
         Ok(Some(key))
     }
 
-    /// Returns a pseudonym for `name`, which reveals nothing about it. It is always the same within one data folder.
+    /// Returns a pseudonym for `name`, which reveals nothing about it. It is always the same within one data directory.
     pub(crate) fn pseudonym(&self, name: &[u8]) -> [u8; 16] {
         self.keyed_hash(b"name", name).first_chunk::<16>().copied().unwrap_or_default()
     }

@@ -29,7 +29,7 @@ pub struct SealedSegments<S> {
     parts: Mutex<BTreeMap<Digest, Part>>,
     /// The frame positions of whole files.
     frame_cache: Mutex<BTreeMap<Digest, Arc<Frames>>>,
-    /// Held while a file is encrypted again and while one is removed, so that a removed file does not come back.
+    /// Held while a file is re-encrypted and while one is removed, so that a removed file does not come back.
     replacing: Mutex<()>,
 }
 

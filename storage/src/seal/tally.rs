@@ -1,9 +1,9 @@
-//! [`RowGuard`]: protects the tally of all rows by a key, so that an old row put back is noticed.
+//! [`RowGuard`]: authenticates the tally of all rows with a key, to detect the rollback of a row.
 //!
-//! An encrypted row is bound to its position but not to a time. The tally adds up a keyed fingerprint of every stored
-//! row, and is encrypted itself. Without the key nobody can compute the sum for other rows, or see how a change
-//! affected it. An attacker could only put back all rows together with their tally. That shows in the log, and in the
-//! cluster's records of this node.
+//! An encrypted row is bound to its position but not to a time. The tally sums a keyed fingerprint of every stored
+//! row, and is itself encrypted. Without the key nobody can compute the sum for other rows, or see how a change
+//! affected it. An attacker could only roll back all rows together with their tally, which the log and the cluster's
+//! records of this node reveal.
 
 use std::fmt;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ impl fmt::Debug for RowGuard {
 }
 
 impl RowGuard {
-    /// Returns a guard without a key, which protects against rot only.
+    /// Returns a guard without a key, which protects against bit rot only.
     pub fn plain() -> Self {
         Self(None)
     }

@@ -34,8 +34,8 @@ fn rows(engine: &dyn Engine) {
 
 #[test]
 fn row_bytes_max_and_row_key_bytes_max() {
-    let folder = tempfile::tempdir().unwrap();
-    rows(&SledEngine::open(folder.path()).unwrap());
+    let directory = tempfile::tempdir().unwrap();
+    rows(&SledEngine::open(directory.path()).unwrap());
     rows(&MemDisk::new(MemOptions::default()).engine());
 }
 
@@ -52,11 +52,11 @@ fn log_record(log: &dyn RaftLog) {
 
 #[test]
 fn log_record_bytes_max() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = FileRaftLog::open(folder.path(), RaftLogOptions::default()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let log = FileRaftLog::open(directory.path(), RaftLogOptions::default()).unwrap();
     log_record(&log);
     drop(log);
-    let log = FileRaftLog::open(folder.path(), RaftLogOptions::default()).unwrap();
+    let log = FileRaftLog::open(directory.path(), RaftLogOptions::default()).unwrap();
     assert_eq!(log.read(0, 1).unwrap()[0].payload.len(), LOG_RECORD_BYTES_MAX + SEALED_BYTES);
     log_record(&MemDisk::new(MemOptions::default()).log());
 }
@@ -64,9 +64,9 @@ fn log_record_bytes_max() {
 /// The log starts a new file when the current one has reached this size.
 #[test]
 fn log_chunk_bytes() {
-    let folder = tempfile::tempdir().unwrap();
-    let log =
-        FileRaftLog::open(folder.path(), RaftLogOptions { chunk_bytes: 1_000, cache_bytes_max: 0 }).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let log = FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 1_000, cache_bytes_max: 0 })
+        .unwrap();
     for index in 0..40 {
         let position = LogPosition { term: 1, node: 1, index };
         durably(|flushed| {
@@ -74,7 +74,7 @@ fn log_chunk_bytes() {
         });
     }
     drop(log);
-    for chunk in files(&folder.path().join("wal"), ".wal") {
+    for chunk in files(&directory.path().join("wal"), ".wal") {
         assert!(std::fs::metadata(chunk).unwrap().len() < 1_000 + 100);
     }
 }
@@ -90,8 +90,8 @@ fn journal_record(journal: &dyn Journal) {
 
 #[test]
 fn journal_record_bytes_max() {
-    let folder = tempfile::tempdir().unwrap();
-    journal_record(&FileJournal::open(folder.path(), JournalOptions::default()).unwrap());
+    let directory = tempfile::tempdir().unwrap();
+    journal_record(&FileJournal::open(directory.path(), JournalOptions::default()).unwrap());
     journal_record(&MemDisk::new(MemOptions::default()).journal());
 }
 
@@ -118,9 +118,9 @@ fn journal_queue_bytes_max_and_journal_queue_records_max() {
 /// A callback blocks the writer, so that the queue fills up.
 #[test]
 fn full_journal_queue_refuses_and_recovers() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let options = JournalOptions { queue_records_max: 3, queue_bytes_max: 10, ..JournalOptions::default() };
-    let journal = FileJournal::open(folder.path(), options).unwrap();
+    let journal = FileJournal::open(directory.path(), options).unwrap();
     let (entered, writer_in) = std::sync::mpsc::channel();
     let (release, held) = std::sync::mpsc::channel::<()>();
     let hold = Box::new(move |_| {
@@ -143,9 +143,9 @@ fn full_journal_queue_refuses_and_recovers() {
 
 #[test]
 fn journal_segment_bytes() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let options = JournalOptions { segment_bytes: 1_000, ..JournalOptions::default() };
-    let journal = FileJournal::open(folder.path(), options).unwrap();
+    let journal = FileJournal::open(directory.path(), options).unwrap();
     // The header has 32 bytes, and each record needs 40 more. Two records of 444 fill a file exactly, and the third
     // begins the next.
     for len in [444, 444, 444, 2_000] {
@@ -153,6 +153,6 @@ fn journal_segment_bytes() {
     }
     drop(journal);
     let sizes: Vec<u64> =
-        files(folder.path(), ".log").iter().map(|p| std::fs::metadata(p).unwrap().len()).collect();
+        files(directory.path(), ".log").iter().map(|p| std::fs::metadata(p).unwrap().len()).collect();
     assert_eq!(sizes, [1_000, 516, 2_072]);
 }

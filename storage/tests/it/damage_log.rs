@@ -7,7 +7,7 @@ use only1mcp_storage::{
     FileRaftLog, LogPosition, LogRecord, RaftLog, RaftLogOptions, SavedVote, StorageError,
 };
 
-use crate::support::{copy_folder, durably, files, is_corrupt};
+use crate::support::{copy_directory, durably, files, is_corrupt};
 
 const OPTIONS: RaftLogOptions = RaftLogOptions { chunk_bytes: 2_500, cache_bytes_max: 0 };
 /// Type, position, length, payload, checksum.
@@ -23,28 +23,28 @@ fn record(index: u64) -> LogRecord {
 }
 
 /// Writes twenty entries and a vote to two files.
-fn write(folder: &Path) {
-    let log = FileRaftLog::open(folder, OPTIONS).unwrap();
+fn write(directory: &Path) {
+    let log = FileRaftLog::open(directory, OPTIONS).unwrap();
     log.save_vote(SavedVote { term: 1, node: 1, committed: true }).unwrap();
     for index in 0..20 {
         durably(|flushed| log.append(vec![record(index)], flushed));
     }
 }
 
-fn open(folder: &Path) -> Result<FileRaftLog, StorageError> {
-    FileRaftLog::open(folder, OPTIONS)
+fn open(directory: &Path) -> Result<FileRaftLog, StorageError> {
+    FileRaftLog::open(directory, OPTIONS)
 }
 
-fn chunks(folder: &Path) -> Vec<PathBuf> {
-    files(&folder.join("wal"), ".wal")
+fn chunks(directory: &Path) -> Vec<PathBuf> {
+    files(&directory.join("wal"), ".wal")
 }
 
 #[test]
 fn torn_record_is_cut_off_and_reported() {
-    let folder = tempfile::tempdir().unwrap();
-    write(folder.path());
-    assert_eq!(chunks(folder.path()).len(), 2);
-    let path = chunks(folder.path()).pop().unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    write(directory.path());
+    assert_eq!(chunks(directory.path()).len(), 2);
+    let path = chunks(directory.path()).pop().unwrap();
     let whole = std::fs::read(&path).unwrap();
     let start = whole.len() - LAST_GROUP_BYTES;
     let mark = start + RECORD_BYTES;
@@ -55,7 +55,7 @@ fn torn_record_is_cut_off_and_reported() {
             torn.resize(end, 0);
             std::fs::write(&path, torn).unwrap();
             // The first four bytes of the checksum are zero anyway, so they can be missing without loss.
-            let log = open(folder.path()).unwrap_or_else(|e| panic!("cut at {len}, filled to {end}: {e}"));
+            let log = open(directory.path()).unwrap_or_else(|e| panic!("cut at {len}, filled to {end}: {e}"));
             let kept = if len < mark { 19 } else { 20 };
             let seam = if len < mark { start } else { mark };
             assert_eq!(log.cut_at_open().is_some(), end > seam, "cut at {len}, filled to {end}");
@@ -65,7 +65,7 @@ fn torn_record_is_cut_off_and_reported() {
             assert_eq!(log.read(0, 99).unwrap(), (0..kept).map(record).collect::<Vec<_>>());
             durably(|flushed| log.append(vec![record(kept)], flushed));
             drop(log);
-            let log = open(folder.path()).unwrap();
+            let log = open(directory.path()).unwrap();
             assert_eq!(log.cut_at_open(), None);
             assert_eq!(log.read(0, 99).unwrap().len() as u64, kept + 1);
         }
@@ -74,17 +74,17 @@ fn torn_record_is_cut_off_and_reported() {
 
 #[test]
 fn flipped_bit_is_noticed_or_reported_as_cut() {
-    let folder = tempfile::tempdir().unwrap();
-    write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    write(directory.path());
     let scratch = tempfile::tempdir().unwrap();
-    let newest = chunks(folder.path()).pop().unwrap();
-    for path in chunks(folder.path()) {
+    let newest = chunks(directory.path()).pop().unwrap();
+    for path in chunks(directory.path()) {
         let good = std::fs::read(&path).unwrap();
         for bit in (0..good.len() * 8).step_by(29) {
             let mut bad = good.clone();
             bad[bit / 8] ^= 1 << (bit % 8);
             let copy = scratch.path().join("copy");
-            copy_folder(folder.path(), &copy);
+            copy_directory(directory.path(), &copy);
             std::fs::write(copy.join("wal").join(path.file_name().unwrap()), bad).unwrap();
             match open(&copy) {
                 Err(e) => assert!(matches!(e, StorageError::Corrupt { .. }), "bit {bit}: {e}"),
@@ -102,12 +102,12 @@ fn flipped_bit_is_noticed_or_reported_as_cut() {
 /// A running log answers from memory, so its files are read separately.
 #[test]
 fn scrub_finds_flipped_bits_in_a_running_log() {
-    let folder = tempfile::tempdir().unwrap();
-    write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    write(directory.path());
     let options = RaftLogOptions { cache_bytes_max: 1 << 20, ..OPTIONS };
-    let log = FileRaftLog::open(folder.path(), options).unwrap();
+    let log = FileRaftLog::open(directory.path(), options).unwrap();
     (20..66).for_each(|index| durably(|flushed| log.append(vec![record(index)], flushed)));
-    let paths = chunks(folder.path());
+    let paths = chunks(directory.path());
     let round = |log: &FileRaftLog| -> Result<u64, StorageError> {
         let (mut after, mut files) = (None, 0);
         while let Some((start, _)) = log.scrub(after)? {
@@ -122,7 +122,7 @@ fn scrub_finds_flipped_bits_in_a_running_log() {
     drop(log);
     std::fs::write(&paths[1], &good).unwrap();
     for path in &paths {
-        let log = FileRaftLog::open(folder.path(), options).unwrap();
+        let log = FileRaftLog::open(directory.path(), options).unwrap();
         let good = std::fs::read(path).unwrap();
         let mut bad = good.clone();
         bad[good.len() / 3] ^= 8;
@@ -137,47 +137,47 @@ fn scrub_finds_flipped_bits_in_a_running_log() {
 
 #[test]
 fn missing_files_are_noticed() {
-    let folder = tempfile::tempdir().unwrap();
-    write(folder.path());
-    let log = open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    write(directory.path());
+    let log = open(directory.path()).unwrap();
     (20..40).for_each(|index| durably(|flushed| log.append(vec![record(index)], flushed)));
     drop(log);
-    let count = chunks(folder.path()).len();
+    let count = chunks(directory.path()).len();
     assert!(count >= 3);
     for gone in 0..count - 1 {
         let copy = tempfile::tempdir().unwrap();
-        copy_folder(folder.path(), copy.path());
+        copy_directory(directory.path(), copy.path());
         std::fs::remove_file(&chunks(copy.path())[gone]).unwrap();
         assert!(is_corrupt(&open(copy.path())), "file {gone}");
     }
     let copy = tempfile::tempdir().unwrap();
-    copy_folder(folder.path(), copy.path());
+    copy_directory(directory.path(), copy.path());
     chunks(copy.path()).iter().for_each(|c| std::fs::remove_file(c).unwrap());
     assert!(is_corrupt(&open(copy.path())), "all files");
-    std::fs::remove_file(folder.path().join("format")).unwrap();
-    assert!(is_corrupt(&open(folder.path())), "the format file");
+    std::fs::remove_file(directory.path().join("format")).unwrap();
+    assert!(is_corrupt(&open(directory.path())), "the format file");
 }
 
 #[test]
 fn emptied_log_is_damage_and_not_a_new_log() {
     for content in [vec![], vec![0; 100], b"half a rec".to_vec()] {
-        let folder = tempfile::tempdir().unwrap();
-        drop(open(folder.path()).unwrap());
-        std::fs::write(&chunks(folder.path())[0], &content).unwrap();
-        assert!(is_corrupt(&open(folder.path())), "{content:?}");
+        let directory = tempfile::tempdir().unwrap();
+        drop(open(directory.path()).unwrap());
+        std::fs::write(&chunks(directory.path())[0], &content).unwrap();
+        assert!(is_corrupt(&open(directory.path())), "{content:?}");
     }
 }
 
 #[test]
 fn unfinished_next_file_is_removed() {
-    let folder = tempfile::tempdir().unwrap();
-    write(folder.path());
-    let newest = chunks(folder.path()).pop().unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    write(directory.path());
+    let newest = chunks(directory.path()).pop().unwrap();
     let start: u64 = newest.file_stem().unwrap().to_str().unwrap()[2..].replace('_', "").parse().unwrap();
     let next = start + std::fs::metadata(&newest).unwrap().len();
-    let path = folder.path().join("wal").join(raft_log_name(next));
+    let path = directory.path().join("wal").join(raft_log_name(next));
     std::fs::write(&path, b"").unwrap();
-    let log = open(folder.path()).unwrap();
+    let log = open(directory.path()).unwrap();
     assert!(log.cut_at_open().is_some());
     assert!(!path.exists());
     assert_eq!(log.read(0, 99).unwrap().len(), 20);
@@ -190,12 +190,12 @@ fn raft_log_name(offset: u64) -> String {
 #[test]
 fn crash_in_the_first_start_gives_a_new_log() {
     for content in [None, Some(vec![]), Some(vec![0, 0, 0, 5, 1])] {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         if let Some(content) = content {
-            std::fs::create_dir(folder.path().join("wal")).unwrap();
-            std::fs::write(folder.path().join("wal").join(raft_log_name(0)), content).unwrap();
+            std::fs::create_dir(directory.path().join("wal")).unwrap();
+            std::fs::write(directory.path().join("wal").join(raft_log_name(0)), content).unwrap();
         }
-        let log = open(folder.path()).unwrap();
+        let log = open(directory.path()).unwrap();
         assert_eq!(log.cut_at_open(), None);
         assert_eq!(log.state().unwrap().last, None);
     }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use only1mcp_storage::{Engine, SledEngine, StorageError};
 
-use crate::support::{copy_folder, is_corrupt};
+use crate::support::{copy_directory, is_corrupt};
 
 /// Returns a batch of rows with the batch's number in them, so that half a batch is noticed.
 fn batch(number: u32) -> Vec<(Vec<u8>, Option<Vec<u8>>)> {
@@ -25,8 +25,8 @@ fn shown(engine: &SledEngine) -> Option<u32> {
     numbers.first().copied()
 }
 
-fn database(folder: &Path) -> PathBuf {
-    let mut found: Vec<_> = std::fs::read_dir(folder).unwrap().map(|e| e.unwrap().path()).collect();
+fn database(directory: &Path) -> PathBuf {
+    let mut found: Vec<_> = std::fs::read_dir(directory).unwrap().map(|e| e.unwrap().path()).collect();
     found.retain(|p| p.join("db").exists());
     assert_eq!(found.len(), 1);
     found[0].join("db")
@@ -34,14 +34,14 @@ fn database(folder: &Path) -> PathBuf {
 
 #[test]
 fn synced_rows_survive_later_writes() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     for number in 0..60 {
         engine.write(batch(number), number % 20 == 0).unwrap();
         if number % 7 == 0 {
             // The copy is what a crash at this moment leaves, had all unsynced data reached the disk.
             let copy = tempfile::tempdir().unwrap();
-            copy_folder(folder.path(), copy.path());
+            copy_directory(directory.path(), copy.path());
             let found = shown(&SledEngine::open(copy.path()).unwrap());
             assert!(found >= Some(number / 20 * 20) && found <= Some(number), "{found:?} at {number}");
         }
@@ -52,19 +52,19 @@ fn synced_rows_survive_later_writes() {
 /// last sync.
 #[test]
 fn torn_database_has_whole_batches_since_the_last_sync() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     (0..40).for_each(|number| engine.write(batch(number), number == 9).unwrap());
     // Dropping the engine writes the rest, but does not update the mark.
     drop(engine);
     let copy = tempfile::tempdir().unwrap();
-    copy_folder(folder.path(), copy.path());
+    copy_directory(directory.path(), copy.path());
     let whole = std::fs::read(database(copy.path())).unwrap();
     let used = whole.len() - whole.iter().rev().take_while(|b| **b == 0).count();
     let (mut opened, mut corrupt) = (0, 0);
     for i in 0..30 {
         let torn = tempfile::tempdir().unwrap();
-        copy_folder(copy.path(), torn.path());
+        copy_directory(copy.path(), torn.path());
         std::fs::write(database(torn.path()), &whole[..used * i / 30]).unwrap();
         match SledEngine::open(torn.path()) {
             Ok(engine) => {
@@ -83,17 +83,17 @@ fn torn_database_has_whole_batches_since_the_last_sync() {
 
 #[test]
 fn flipped_bit_is_noticed_or_harmless() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     (0..40).for_each(|number| engine.write(batch(number), false).unwrap());
     engine.sync().unwrap();
     drop(engine);
-    let whole = std::fs::read(database(folder.path())).unwrap();
+    let whole = std::fs::read(database(directory.path())).unwrap();
     let used = whole.len() - whole.iter().rev().take_while(|b| **b == 0).count();
     let (mut harmless, mut corrupt) = (0, 0);
     for i in 0..60 {
         let copy = tempfile::tempdir().unwrap();
-        copy_folder(folder.path(), copy.path());
+        copy_directory(directory.path(), copy.path());
         let mut bad = whole.clone();
         bad[used * i / 60 + i % 7] ^= 1 << (i % 8);
         std::fs::write(database(copy.path()), &bad).unwrap();
@@ -114,68 +114,68 @@ fn flipped_bit_is_noticed_or_harmless() {
 
 #[test]
 fn mark_of_the_last_sync_is_checked() {
-    let folder = tempfile::tempdir().unwrap();
-    SledEngine::open(folder.path()).unwrap().write(batch(0), true).unwrap();
-    let mark = database(folder.path()).with_file_name("synced");
+    let directory = tempfile::tempdir().unwrap();
+    SledEngine::open(directory.path()).unwrap().write(batch(0), true).unwrap();
+    let mark = database(directory.path()).with_file_name("synced");
     let good = std::fs::read(&mark).unwrap();
     for bit in 0..good.len() * 8 {
         let mut bad = good.clone();
         bad[bit / 8] ^= 1 << (bit % 8);
         std::fs::write(&mark, bad).unwrap();
-        assert!(is_corrupt(&SledEngine::open(folder.path())), "bit {bit}");
+        assert!(is_corrupt(&SledEngine::open(directory.path())), "bit {bit}");
     }
     std::fs::remove_file(&mark).unwrap();
-    assert!(is_corrupt(&SledEngine::open(folder.path())));
+    assert!(is_corrupt(&SledEngine::open(directory.path())));
     std::fs::write(&mark, good).unwrap();
-    SledEngine::open(folder.path()).unwrap();
+    SledEngine::open(directory.path()).unwrap();
 }
 
 #[test]
 fn lost_database_is_damage_and_not_an_empty_one() {
-    let folder = tempfile::tempdir().unwrap();
-    drop(SledEngine::open(folder.path()).unwrap());
-    let database = database(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    drop(SledEngine::open(directory.path()).unwrap());
+    let database = database(directory.path());
     std::fs::remove_file(&database).unwrap();
-    assert!(is_corrupt(&SledEngine::open(folder.path())));
+    assert!(is_corrupt(&SledEngine::open(directory.path())));
     std::fs::write(&database, b"").unwrap();
-    assert!(is_corrupt(&SledEngine::open(folder.path())));
+    assert!(is_corrupt(&SledEngine::open(directory.path())));
 
-    let folder = tempfile::tempdir().unwrap();
-    SledEngine::open(folder.path()).unwrap().write(batch(0), true).unwrap();
-    std::fs::remove_file(folder.path().join("current")).unwrap();
-    assert!(is_corrupt(&SledEngine::open(folder.path())));
+    let directory = tempfile::tempdir().unwrap();
+    SledEngine::open(directory.path()).unwrap().write(batch(0), true).unwrap();
+    std::fs::remove_file(directory.path().join("current")).unwrap();
+    assert!(is_corrupt(&SledEngine::open(directory.path())));
 }
 
 #[test]
 fn discarded_rows_stay_incomplete_until_replaced() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     engine.write(batch(3), true).unwrap();
     drop(engine);
-    SledEngine::discard(folder.path()).unwrap();
+    SledEngine::discard(directory.path()).unwrap();
     for _ in 0..2 {
-        let engine = SledEngine::open(folder.path()).unwrap();
+        let engine = SledEngine::open(directory.path()).unwrap();
         assert!(!engine.is_complete().unwrap());
         assert_eq!(engine.scan(b"", b"~", 9).unwrap(), vec![]);
         assert!(matches!(engine.write(batch(1), true), Err(StorageError::Refused { .. })));
     }
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     engine.replace_all(Box::new([(b"a".to_vec(), b"b".to_vec())].into_iter())).unwrap();
     assert!(engine.is_complete().unwrap());
     drop(engine);
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     assert_eq!(engine.get(b"a").unwrap(), Some(b"b".to_vec()));
 }
 
 #[test]
 fn crash_while_replacing_keeps_the_old_rows() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     engine.write(batch(0), true).unwrap();
     let copy = tempfile::tempdir().unwrap();
     let rows = (0..2_000u32).map(|i| {
         if i == 1_500 {
-            copy_folder(folder.path(), copy.path());
+            copy_directory(directory.path(), copy.path());
         }
         (i.to_be_bytes().to_vec(), vec![1; 100])
     });
@@ -188,21 +188,21 @@ fn crash_while_replacing_keeps_the_old_rows() {
 
 #[test]
 fn rows_can_be_replaced_by_themselves() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     engine.write(batch(0), true).unwrap();
     let rows = engine.scan(b"row-", b"row-~", 99).unwrap();
     engine.replace_all(Box::new(rows.into_iter().rev())).unwrap();
     drop(engine);
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     assert_eq!(engine.scan(b"", b"~", 99).unwrap().len(), 10);
 }
 
 /// Larger values than a quarter of sled's segment would go to files that sled never syncs.
 #[test]
 fn largest_rows_stay_in_the_synced_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     let max = only1mcp_storage::STORED_ROW_BYTES_MAX;
     for round in 0..3u8 {
         for start in (0..120u16).step_by(30) {
@@ -211,17 +211,17 @@ fn largest_rows_stay_in_the_synced_file() {
             engine.write(rows, true).unwrap();
         }
     }
-    let blobs = database(folder.path()).with_file_name("blobs");
+    let blobs = database(directory.path()).with_file_name("blobs");
     assert_eq!(std::fs::read_dir(blobs).unwrap().count(), 0);
     drop(engine);
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     assert_eq!(engine.scan(b"", &[255], usize::MAX).unwrap().len(), 120);
 }
 
 #[test]
 fn unreadable_rows_replace_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     engine.write(batch(0), true).unwrap();
     let unreadable = || Err(StorageError::Refused { operation: "read", detail: "gone".to_owned() });
     let rows =
@@ -229,7 +229,7 @@ fn unreadable_rows_replace_nothing() {
     assert!(matches!(engine.replace_with(Box::new(rows)), Err(StorageError::Refused { .. })));
     assert_eq!(shown(&engine), Some(0));
     drop(engine);
-    let engine = SledEngine::open(folder.path()).unwrap();
+    let engine = SledEngine::open(directory.path()).unwrap();
     assert_eq!(shown(&engine), Some(0));
     let memory = only1mcp_storage::MemDisk::new(only1mcp_storage::MemOptions::default()).engine();
     memory.write(batch(0), true).unwrap();

@@ -84,8 +84,8 @@ proptest! {
 
     #[test]
     fn sled_is_a_map(ops in prop::collection::vec(op(), 1..25)) {
-        let folder = tempfile::tempdir().unwrap();
-        check(&ops, || Box::new(SledEngine::open(folder.path()).unwrap()));
+        let directory = tempfile::tempdir().unwrap();
+        check(&ops, || Box::new(SledEngine::open(directory.path()).unwrap()));
     }
 }
 
@@ -141,15 +141,15 @@ proptest! {
 /// Under load, sled's own threads still held the lock when a dropped database was opened again.
 #[test]
 fn opening_waits_for_a_locked_database() {
-    let folder = tempfile::tempdir().unwrap();
-    let first = SledEngine::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let first = SledEngine::open(directory.path()).unwrap();
     first.write(vec![(b"k".to_vec(), Some(b"v".to_vec()))], true).unwrap();
     std::thread::scope(|threads| {
-        let second = threads.spawn(|| SledEngine::open(folder.path()).unwrap());
+        let second = threads.spawn(|| SledEngine::open(directory.path()).unwrap());
         std::thread::sleep(std::time::Duration::from_millis(200));
         drop(first);
         let second = second.join().unwrap();
         assert_eq!(second.get(b"k").unwrap(), Some(b"v".to_vec()));
-        assert!(SledEngine::open(folder.path()).is_err(), "the database is still open");
+        assert!(SledEngine::open(directory.path()).is_err(), "the database is still open");
     });
 }

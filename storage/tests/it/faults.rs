@@ -112,14 +112,14 @@ fn same_seed_gives_the_same_crash() {
     assert!(outcomes.iter().any(|o| o.0 != o.1), "each store loses its own part");
 }
 
-/// Without its folder a store cannot create its next file.
+/// Without its directory a store cannot create its next file.
 #[test]
 fn failed_journal_reports_to_callers_and_closes() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let options = JournalOptions { segment_bytes: 100, ..JournalOptions::default() };
-    let journal = FileJournal::open(folder.path(), options).unwrap();
+    let journal = FileJournal::open(directory.path(), options).unwrap();
     durably(|flushed| journal.append(Bytes::from(vec![1; 90]), flushed));
-    std::fs::remove_dir_all(folder.path()).unwrap();
+    std::fs::remove_dir_all(directory.path()).unwrap();
     let (flushed, wait) = waiter();
     journal.append(Bytes::from(vec![1; 90]), flushed).unwrap();
     assert!(matches!(wait.recv().unwrap(), Err(StorageError::Io { .. })));
@@ -129,11 +129,11 @@ fn failed_journal_reports_to_callers_and_closes() {
 
 #[test]
 fn failed_log_closes() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let log =
-        FileRaftLog::open(folder.path(), RaftLogOptions { chunk_bytes: 200, cache_bytes_max: 0 }).unwrap();
+        FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 200, cache_bytes_max: 0 }).unwrap();
     durably(|flushed| log.append(entry(0), flushed));
-    std::fs::remove_dir_all(folder.path()).unwrap();
+    std::fs::remove_dir_all(directory.path()).unwrap();
     let failed = (1..9).find_map(|index| {
         let (flushed, wait) = waiter();
         log.append(entry(index), flushed).and_then(|()| wait.recv().unwrap()).err()
@@ -147,16 +147,16 @@ fn failed_log_closes() {
 
 #[test]
 fn panicking_callback_does_not_affect_others() {
-    let folder = tempfile::tempdir().unwrap();
-    let journal = FileJournal::open(folder.path().join("journal"), JournalOptions::default()).unwrap();
-    let log = FileRaftLog::open(folder.path().join("log"), RaftLogOptions::default()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let journal = FileJournal::open(directory.path().join("journal"), JournalOptions::default()).unwrap();
+    let log = FileRaftLog::open(directory.path().join("log"), RaftLogOptions::default()).unwrap();
     journal.append(Bytes::new(), Box::new(|_| panic!("on purpose"))).unwrap();
     log.append(entry(0), Box::new(|_| panic!("on purpose"))).unwrap();
     durably(|flushed| journal.append(Bytes::new(), flushed));
     durably(|flushed| log.append(entry(1), flushed));
 }
 
-/// Restoring a folder brings back everything as it was copied, and closes earlier handles.
+/// Restoring a directory brings back everything as it was copied, and closes earlier handles.
 #[test]
 fn restored_copy_is_the_disk_as_it_was() {
     let disk = MemDisk::new(MemOptions::default());

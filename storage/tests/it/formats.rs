@@ -1,4 +1,4 @@
-//! Golden files of a node's encrypted disk, byte for byte: whole small folders with their files' names and headers.
+//! Golden files of a node's encrypted disk, byte for byte: whole small directories with their files' names and headers.
 //! Keys and salts are fixed, so that every run writes the same bytes.
 
 use std::collections::BTreeMap;
@@ -30,8 +30,8 @@ fn fixed_sealer() -> Arc<Sealer> {
     Arc::new(Sealer::new(keys(7), Box::new(draw)).unwrap())
 }
 
-fn read_all(folder: &Path, under: &str, out: &mut BTreeMap<String, Vec<u8>>) {
-    for entry in std::fs::read_dir(folder).unwrap() {
+fn read_all(directory: &Path, under: &str, out: &mut BTreeMap<String, Vec<u8>>) {
+    for entry in std::fs::read_dir(directory).unwrap() {
         let entry = entry.unwrap();
         let name = format!("{under}{}", entry.file_name().to_str().unwrap());
         if entry.path().is_dir() {
@@ -42,15 +42,15 @@ fn read_all(folder: &Path, under: &str, out: &mut BTreeMap<String, Vec<u8>>) {
     }
 }
 
-/// Returns every file of a folder as text: a line with its name, then its bytes.
-fn folder_text(folder: &Path) -> String {
+/// Returns every file of a directory as text: a line with its name, then its bytes.
+fn directory_text(directory: &Path) -> String {
     let mut files = BTreeMap::new();
-    read_all(folder, "", &mut files);
+    read_all(directory, "", &mut files);
     files.iter().map(|(name, bytes)| format!("file {name}\n{}", hex(bytes))).collect()
 }
 
-/// Creates a folder from the content of a golden file.
-fn folder_from(text: Vec<u8>) -> tempfile::TempDir {
+/// Creates a directory from the content of a golden file.
+fn directory_from(text: Vec<u8>) -> tempfile::TempDir {
     let text = String::from_utf8(text).unwrap();
     let stored = tempfile::tempdir().unwrap();
     for file in text.split("file ").skip(1) {
@@ -64,11 +64,11 @@ fn folder_from(text: Vec<u8>) -> tempfile::TempDir {
 
 #[test]
 fn raft_log() {
-    let folder = tempfile::tempdir().unwrap();
-    let open = |folder: &Path| FileRaftLog::open(folder, RaftLogOptions::default()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let open = |directory: &Path| FileRaftLog::open(directory, RaftLogOptions::default()).unwrap();
     let place = |index| LogPosition { term: 3, node: 2, index };
     let vote = SavedVote { term: 3, node: 2, committed: true };
-    let log = SealedLog::new(open(folder.path()), fixed_sealer());
+    let log = SealedLog::new(open(directory.path()), fixed_sealer());
     log.save_vote(vote).unwrap();
     for (index, payload) in [(1, "one"), (2, "two"), (3, "three"), (4, "cut off again")] {
         let record = LogRecord { position: place(index), payload: Bytes::from_static(payload.as_bytes()) };
@@ -81,7 +81,7 @@ fn raft_log() {
     durably(|flushed| log.append(vec![last], flushed));
     drop(log);
     // The places of marks depend on when syncs ended, so the stored log is read and not compared.
-    let stored = folder_from(read_golden("log.v1.txt", folder_text(folder.path()).as_bytes()));
+    let stored = directory_from(read_golden("log.v1.txt", directory_text(directory.path()).as_bytes()));
     let log = SealedLog::new(open(stored.path()), sealer(7));
     let state = log.state().unwrap();
     assert_eq!((state.vote, state.last, state.purged), (Some(vote), Some(place(4)), Some(place(1))));
@@ -91,20 +91,20 @@ fn raft_log() {
 
 #[test]
 fn journal() {
-    let folder = tempfile::tempdir().unwrap();
-    let open = |folder: &Path| FileJournal::open(folder, JournalOptions::default()).unwrap();
-    let journal = SealedJournal::new(open(folder.path()), fixed_sealer());
+    let directory = tempfile::tempdir().unwrap();
+    let open = |directory: &Path| FileJournal::open(directory, JournalOptions::default()).unwrap();
+    let journal = SealedJournal::new(open(directory.path()), fixed_sealer());
     for record in ["one", "two"] {
         durably(|flushed| journal.append(Bytes::from_static(record.as_bytes()), flushed));
     }
     drop(journal);
     // The reserved space, which is all zeros, is cut off.
-    for path in files(folder.path(), ".log") {
+    for path in files(directory.path(), ".log") {
         let bytes = std::fs::read(&path).unwrap();
         let end = bytes.iter().rposition(|byte| *byte != 0).unwrap() + 1;
         std::fs::write(path, &bytes[..end]).unwrap();
     }
-    let stored = folder_from(golden("journal.v1.txt", folder_text(folder.path()).as_bytes()));
+    let stored = directory_from(golden("journal.v1.txt", directory_text(directory.path()).as_bytes()));
     let journal = SealedJournal::new(open(stored.path()), sealer(7));
     let read = journal.read_after(JournalPosition(0)).unwrap();
     assert_eq!(read, [(JournalPosition(1), "one".into()), (JournalPosition(2), "two".into())]);
@@ -113,9 +113,9 @@ fn journal() {
 /// A segment with a payload that retention dropped.
 #[test]
 fn segments() {
-    let folder = tempfile::tempdir().unwrap();
-    let open = |folder: &Path, sealer| SealedSegments::new(FileSegments::open(folder).unwrap(), sealer);
-    let files = open(folder.path(), fixed_sealer());
+    let directory = tempfile::tempdir().unwrap();
+    let open = |directory: &Path, sealer| SealedSegments::new(FileSegments::open(directory).unwrap(), sealer);
+    let files = open(directory.path(), fixed_sealer());
     let mut head = ChainHead::default();
     let mut events: Vec<_> = (1..=4_u8).map(|number| head.append(vec![number; 40])).collect();
     events[1].bytes = Expired { class: RetentionClass::Authentication, number: 1 }.bytes();
@@ -124,7 +124,7 @@ fn segments() {
     let mut writer = SegmentWriter::begin(&files, draft.finish().unwrap()).unwrap();
     events.iter().for_each(|event| writer.add(event).unwrap());
     let name = writer.finish().unwrap();
-    let stored = folder_from(golden("segments.v1.txt", folder_text(folder.path()).as_bytes()));
+    let stored = directory_from(golden("segments.v1.txt", directory_text(directory.path()).as_bytes()));
     let files = open(stored.path(), sealer(7));
     assert_eq!(files.addresses().unwrap(), [name.address]);
     assert_eq!(read_segment(&files, &name, AuditIndex(1), 9).unwrap(), events);
@@ -158,8 +158,8 @@ fn rows() {
 /// Rows in sled: checksums, the tally under its key, and the files beside the database.
 #[test]
 fn rows_in_sled() {
-    let folder = tempfile::tempdir().unwrap();
-    let state = folder.path().join("state");
+    let directory = tempfile::tempdir().unwrap();
+    let state = directory.path().join("state");
     let sealer = fixed_sealer();
     let open = |sealer: &Arc<Sealer>| {
         let rows = SledEngine::open_guarded(&state, RowGuard::keyed(sealer.clone())).unwrap();
@@ -182,9 +182,9 @@ fn rows_in_sled() {
 
 /// Small files with their headers, one of them with a secret.
 #[test]
-fn data_folder() {
-    let folder = tempfile::tempdir().unwrap();
-    let data = DataFolder::open(folder.path()).unwrap();
+fn data_directory() {
+    let directory = tempfile::tempdir().unwrap();
+    let data = DataFolder::open(directory.path()).unwrap();
     data.write_node_id(1001).unwrap();
     data.write_identity(b"{}").unwrap();
     data.write_checkpoints(b"{}").unwrap();
@@ -193,7 +193,7 @@ fn data_folder() {
     let seed = [9; 32];
     data.write_signing_key(&fixed_sealer().seal_file("signing-key", &seed).unwrap()).unwrap();
     drop(data);
-    let stored = folder_from(golden("folder.v1.txt", folder_text(folder.path()).as_bytes()));
+    let stored = directory_from(golden("folder.v1.txt", directory_text(directory.path()).as_bytes()));
     let data = DataFolder::existing(stored.path()).unwrap();
     assert_eq!(data.node_id().unwrap(), Some(1001));
     let files = [data.identity(), data.checkpoints(), data.key_ring(), data.generations()];

@@ -69,9 +69,9 @@ proptest! {
 
     #[test]
     fn files_are_a_journal(ops in prop::collection::vec(op(), 1..60)) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let options = JournalOptions { segment_bytes: 700, ..JournalOptions::default() };
-        check(&ops, || Box::new(FileJournal::open(folder.path(), options).unwrap()));
+        check(&ops, || Box::new(FileJournal::open(directory.path(), options).unwrap()));
     }
 }
 
@@ -107,25 +107,25 @@ proptest! {
 
 #[test]
 fn positions_continue_after_discarded_files() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let options = JournalOptions { segment_bytes: 1_000, ..JournalOptions::default() };
-    let journal = FileJournal::open(folder.path(), options).unwrap();
+    let journal = FileJournal::open(directory.path(), options).unwrap();
     for _ in 0..50 {
         durably(|flushed| journal.append(Bytes::from(vec![1; 200]), flushed));
     }
-    let before = files(folder.path(), ".log").len();
+    let before = files(directory.path(), ".log").len();
     assert!(before > 8, "{before}");
     journal.discard(JournalPosition(50)).unwrap();
     drop(journal);
-    assert_eq!(files(folder.path(), ".log").len(), 1);
-    let journal = FileJournal::open(folder.path(), options).unwrap();
+    assert_eq!(files(directory.path(), ".log").len(), 1);
+    let journal = FileJournal::open(directory.path(), options).unwrap();
     assert_eq!(durably(|flushed| journal.append(Bytes::new(), flushed)), JournalPosition(51));
 }
 
 #[test]
 fn many_callers_share_one_sync() {
-    let folder = tempfile::tempdir().unwrap();
-    let journal = FileJournal::open(folder.path(), JournalOptions::default()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let journal = FileJournal::open(directory.path(), JournalOptions::default()).unwrap();
     std::thread::scope(|scope| {
         for caller in 0..8u8 {
             let journal = &journal;

@@ -144,10 +144,10 @@ proptest! {
 
     #[test]
     fn files_are_a_log(ops in prop::collection::vec(op(), 1..50)) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         // Small files and no cache cause rotation and reads from disk.
         let options = RaftLogOptions { chunk_bytes: 600, cache_bytes_max: 0 };
-        check(&ops, || Box::new(FileRaftLog::open(folder.path(), options).unwrap()));
+        check(&ops, || Box::new(FileRaftLog::open(directory.path(), options).unwrap()));
     }
 }
 
@@ -208,23 +208,23 @@ pub fn refusals(log: &dyn RaftLog) {
 
 #[test]
 fn invalid_changes_are_refused_without_effect() {
-    let folder = tempfile::tempdir().unwrap();
-    refusals(&FileRaftLog::open(folder.path(), RaftLogOptions::default()).unwrap());
+    let directory = tempfile::tempdir().unwrap();
+    refusals(&FileRaftLog::open(directory.path(), RaftLogOptions::default()).unwrap());
     refusals(&MemDisk::new(MemOptions::default()).log());
 }
 
 #[test]
 fn purged_files_are_removed() {
-    let folder = tempfile::tempdir().unwrap();
-    let log =
-        FileRaftLog::open(folder.path(), RaftLogOptions { chunk_bytes: 1_000, cache_bytes_max: 0 }).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let log = FileRaftLog::open(directory.path(), RaftLogOptions { chunk_bytes: 1_000, cache_bytes_max: 0 })
+        .unwrap();
     for index in 0..100 {
         let position = LogPosition { term: 1, node: 1, index };
         durably(|flushed| {
             log.append(vec![LogRecord { position, payload: Bytes::from(vec![1; 100]) }], flushed)
         });
     }
-    let count = || std::fs::read_dir(folder.path().join("wal")).unwrap().count();
+    let count = || std::fs::read_dir(directory.path().join("wal")).unwrap().count();
     let before = count();
     log.purge(LogPosition { term: 1, node: 1, index: 90 }).unwrap();
     log.save_vote(SavedVote { term: 2, node: 1, committed: false }).unwrap();

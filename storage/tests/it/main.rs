@@ -13,9 +13,9 @@ mod bounds;
 mod damage_journal;
 mod damage_log;
 mod damage_rows;
+mod directory;
 mod engine_suite;
 mod faults;
-mod folder;
 mod formats;
 #[path = "../../../proto/tests/it/golden_file.rs"]
 mod golden_file;

@@ -82,12 +82,12 @@ fn rows_under_an_older_key_are_resealed_in_steps() {
 
 #[test]
 fn resealed_segment_keeps_its_frame_positions() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let sealer = sealer(7);
     // A node uses segments through a trait object.
-    let segments = SealedSegments::new(FileSegments::open(folder.path()).unwrap(), sealer.clone());
+    let segments = SealedSegments::new(FileSegments::open(directory.path()).unwrap(), sealer.clone());
     let segments: Arc<dyn Segments> = Arc::new(segments);
-    let raw = FileSegments::open(folder.path()).unwrap();
+    let raw = FileSegments::open(directory.path()).unwrap();
     let (address, absent) = (Digest([3; 32]), Digest([4; 32]));
     let inside: Vec<u8> = (0..100_000_u32).map(|n| n as u8).collect();
     let (first, second) = inside.split_at(70_001);
@@ -109,7 +109,7 @@ fn resealed_segment_keeps_its_frame_positions() {
     assert!(matches!(raw.read(&address, SegmentCopy::Part, 0, 1), Err(StorageError::Refused { .. })));
 }
 
-/// A store that calls `midway` while a segment is being encrypted again. The test uses it to remove the segment from
+/// A store that calls `midway` while a segment is being re-encrypted. The test uses it to remove the segment from
 /// another thread.
 struct Midway {
     inner: FileSegments,
@@ -154,12 +154,12 @@ impl Segments for Midway {
     }
 }
 
-/// Retention removed a segment while it was encrypted again, and the file came back.
+/// Retention removed a segment while it was re-encrypted, and the file came back.
 #[test]
 fn segment_removed_while_resealing_does_not_come_back() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let sealer = sealer(7);
-    let inner = FileSegments::open(folder.path()).unwrap();
+    let inner = FileSegments::open(directory.path()).unwrap();
     let midway = Arc::new(Midway { inner, midway: Mutex::default() });
     let segments = Arc::new(SealedSegments::new(midway.clone(), sealer.clone()));
     let address = Digest([3; 32]);
@@ -188,8 +188,8 @@ fn segment_removed_while_resealing_does_not_come_back() {
 /// A journal that is seldom written would keep its first data key for years.
 #[test]
 fn a_new_data_key_begins_a_new_journal_file() {
-    let (folder, sealer) = (tempfile::tempdir().unwrap(), sealer(7));
-    let open = || only1mcp_storage::stores::journal(folder.path(), Some(&sealer)).unwrap();
+    let (directory, sealer) = (tempfile::tempdir().unwrap(), sealer(7));
+    let open = || only1mcp_storage::stores::journal(directory.path(), Some(&sealer)).unwrap();
     let journal = open();
     let append = || crate::support::durably(|flushed| journal.append("x".into(), flushed));
     append();

@@ -15,9 +15,9 @@ use crate::support::{durably, ignore, sealer};
 use crate::{engine_suite, journal_suite, log_suite, segments};
 
 /// Opens encrypted rows with a new sealer, as each process does.
-fn sled(folder: &std::path::Path) -> SealedEngine<SledEngine> {
+fn sled(directory: &std::path::Path) -> SealedEngine<SledEngine> {
     let sealer = sealer(7);
-    SealedEngine::new(SledEngine::open_guarded(folder, RowGuard::keyed(sealer.clone())).unwrap(), sealer)
+    SealedEngine::new(SledEngine::open_guarded(directory, RowGuard::keyed(sealer.clone())).unwrap(), sealer)
 }
 
 /// Moves keys out of hidden tables. Those have no meaningful order, which the suite relies on.
@@ -40,18 +40,18 @@ proptest! {
 
     #[test]
     fn sealed_rows_are_a_map(ops in prop::collection::vec(engine_suite::op().prop_map(out_of_hidden), 1..25)) {
-        let folder = tempfile::tempdir().unwrap();
-        engine_suite::check(&ops, || Box::new(sled(folder.path())));
+        let directory = tempfile::tempdir().unwrap();
+        engine_suite::check(&ops, || Box::new(sled(directory.path())));
         let disk = MemDisk::new(MemOptions::default());
         engine_suite::check(&ops, || Box::new(SealedEngine::new(disk.engine(), sealer(7))));
     }
 
     #[test]
     fn sealed_files_are_a_log(ops in prop::collection::vec(log_suite::op(), 1..40)) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let options = RaftLogOptions { chunk_bytes: 600, cache_bytes_max: 0 };
         log_suite::check(&ops, || {
-            Box::new(SealedLog::new(FileRaftLog::open(folder.path(), options).unwrap(), sealer(7)))
+            Box::new(SealedLog::new(FileRaftLog::open(directory.path(), options).unwrap(), sealer(7)))
         });
         let disk = MemDisk::new(MemOptions::default());
         log_suite::check(&ops, || Box::new(SealedLog::new(disk.log(), sealer(7))));
@@ -59,10 +59,10 @@ proptest! {
 
     #[test]
     fn sealed_files_are_a_journal(ops in prop::collection::vec(journal_suite::op(), 1..40)) {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let options = JournalOptions { segment_bytes: 900, ..JournalOptions::default() };
         journal_suite::check(&ops, || {
-            Box::new(SealedJournal::new(FileJournal::open(folder.path(), options).unwrap(), sealer(7)))
+            Box::new(SealedJournal::new(FileJournal::open(directory.path(), options).unwrap(), sealer(7)))
         });
         let disk = MemDisk::new(MemOptions::default());
         journal_suite::check(&ops, || Box::new(SealedJournal::new(disk.journal(), sealer(7))));
@@ -77,14 +77,15 @@ fn sealed_log_refuses_invalid_changes() {
 #[test]
 fn sealed_segments_have_equal_plain_bytes_on_every_node() {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let open = |folder: &tempfile::TempDir, ring| {
-        SealedSegments::new(FileSegments::open(folder.path()).unwrap(), sealer(ring))
+    let open = |directory: &tempfile::TempDir, ring| {
+        SealedSegments::new(FileSegments::open(directory.path()).unwrap(), sealer(ring))
     };
     let (first, second) = (open(&one, 7), open(&other, 8));
     let (before, sealed, name) = segments::sample(&first);
     assert_eq!(segments::sample(&second).2, name, "the address is that of the bytes inside");
-    let bytes =
-        |folder: &tempfile::TempDir| std::fs::read(folder.path().join(name.address.to_string())).unwrap();
+    let bytes = |directory: &tempfile::TempDir| {
+        std::fs::read(directory.path().join(name.address.to_string())).unwrap()
+    };
     assert_ne!(bytes(&one), bytes(&other), "the files are not");
     drop(first);
     let again = open(&one, 7);
@@ -102,8 +103,8 @@ fn sealed_segments_have_equal_plain_bytes_on_every_node() {
 fn part_can_be_continued_after_a_restart() {
     use only1mcp_domain::ids::Digest;
     use only1mcp_storage::{SegmentCopy, Segments};
-    let folder = tempfile::tempdir().unwrap();
-    let open = || SealedSegments::new(FileSegments::open(folder.path()).unwrap(), sealer(7));
+    let directory = tempfile::tempdir().unwrap();
+    let open = || SealedSegments::new(FileSegments::open(directory.path()).unwrap(), sealer(7));
     let address = Digest([9; 32]);
     let content: Vec<u8> = (0..200_000u32).map(|i| u8::try_from(i % 251).unwrap()).collect();
     let mut files = open();
@@ -135,7 +136,7 @@ fn part_can_be_continued_after_a_restart() {
     let torn = Digest([8; 32]);
     files.append(&torn, 0, &content[..1_000]).unwrap();
     drop(files);
-    let path = folder.path().join(format!("{torn}.part"));
+    let path = directory.path().join(format!("{torn}.part"));
     let bytes = std::fs::read(&path).unwrap();
     std::fs::write(&path, &bytes[..bytes.len() - 1]).unwrap();
     let files = open();
@@ -147,15 +148,15 @@ fn part_can_be_continued_after_a_restart() {
 /// Rows of a hidden table are found by key and listed in pages, in any order.
 #[test]
 fn rows_of_hidden_tables_are_found_and_listed() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let table = Table::Principals.number();
     let key = |i: u16| [[table].as_slice(), format!("acme\0person-{i}@example.org\0").as_bytes()].concat();
-    let engine = sled(folder.path());
+    let engine = sled(directory.path());
     let rows = (0..50).map(|i| (key(i), Some(i.to_be_bytes().to_vec()))).collect();
     engine.write(rows, true).unwrap();
     engine.write(vec![(key(7), None), (key(8), Some(b"new".to_vec()))], true).unwrap();
     drop(engine);
-    let engine = sled(folder.path());
+    let engine = sled(directory.path());
     assert_eq!(engine.get(&key(7)).unwrap(), None);
     assert_eq!(engine.get(&key(8)).unwrap().unwrap(), b"new");
     let (mut from, mut found) = (vec![table], Vec::new());
@@ -177,21 +178,21 @@ fn rows_of_hidden_tables_are_found_and_listed() {
 #[test]
 fn size_limits_apply_to_plain_data() {
     let too_large = |error| assert!(matches!(error, StorageError::TooLarge { .. }), "{error}");
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let journal = SealedJournal::new(
-        FileJournal::open(folder.path().join("j"), JournalOptions::default()).unwrap(),
+        FileJournal::open(directory.path().join("j"), JournalOptions::default()).unwrap(),
         sealer(7),
     );
     durably(|flushed| journal.append(vec![1; JOURNAL_RECORD_BYTES_MAX].into(), flushed));
     too_large(journal.append(vec![1; JOURNAL_RECORD_BYTES_MAX + 1].into(), ignore()).unwrap_err());
-    let log = FileRaftLog::open(folder.path().join("l"), RaftLogOptions::default()).unwrap();
+    let log = FileRaftLog::open(directory.path().join("l"), RaftLogOptions::default()).unwrap();
     let log = SealedLog::new(log, sealer(7));
     let record = |index, length| {
         vec![LogRecord { position: LogPosition { term: 1, node: 1, index }, payload: vec![1; length].into() }]
     };
     durably(|flushed| log.append(record(0, LOG_RECORD_BYTES_MAX), flushed));
     too_large(log.append(record(1, LOG_RECORD_BYTES_MAX + 1), ignore()).unwrap_err());
-    let engine = sled(&folder.path().join("r"));
+    let engine = sled(&directory.path().join("r"));
     for table in [Table::Roles.number(), Table::Accounts.number()] {
         let row = |key, value| vec![(vec![table; key], Some(vec![1; value]))];
         engine.write(row(ROW_KEY_BYTES_MAX, ROW_BYTES_MAX), true).unwrap();

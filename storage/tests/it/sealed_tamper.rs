@@ -13,7 +13,7 @@ use only1mcp_storage::{
 };
 
 use crate::segments::{check, events, seal};
-use crate::support::{copy_folder, durably, is_corrupt, sealer};
+use crate::support::{copy_directory, durably, is_corrupt, sealer};
 
 const WORDS: &[&[u8]] = &[b"mary.shelley@example.org", b"sk-live-0123456789", b"o1k_thesecretofakey"];
 
@@ -25,40 +25,40 @@ fn text() -> Vec<u8> {
     WORDS.concat()
 }
 
-fn log(folder: &Path, ring: u8) -> SealedLog<FileRaftLog> {
+fn log(directory: &Path, ring: u8) -> SealedLog<FileRaftLog> {
     let options = RaftLogOptions { chunk_bytes: 2_000, cache_bytes_max: 0 };
-    SealedLog::new(FileRaftLog::open(folder.join("log"), options).unwrap(), sealer(ring))
+    SealedLog::new(FileRaftLog::open(directory.join("log"), options).unwrap(), sealer(ring))
 }
 
-fn journal(folder: &Path, ring: u8) -> SealedJournal<FileJournal> {
-    let journal = FileJournal::open(folder.join("journal"), JournalOptions::default()).unwrap();
+fn journal(directory: &Path, ring: u8) -> SealedJournal<FileJournal> {
+    let journal = FileJournal::open(directory.join("journal"), JournalOptions::default()).unwrap();
     SealedJournal::new(journal, sealer(ring))
 }
 
-fn rows(folder: &Path, ring: u8) -> Result<SealedEngine<SledEngine>, StorageError> {
+fn rows(directory: &Path, ring: u8) -> Result<SealedEngine<SledEngine>, StorageError> {
     let sealer = sealer(ring);
-    let rows = SledEngine::open_guarded(folder.join("state"), RowGuard::keyed(sealer.clone()))?;
+    let rows = SledEngine::open_guarded(directory.join("state"), RowGuard::keyed(sealer.clone()))?;
     Ok(SealedEngine::new(rows, sealer))
 }
 
-fn segments(folder: &Path, ring: u8) -> SealedSegments<FileSegments> {
-    SealedSegments::new(FileSegments::open(folder.join("segments")).unwrap(), sealer(ring))
+fn segments(directory: &Path, ring: u8) -> SealedSegments<FileSegments> {
+    SealedSegments::new(FileSegments::open(directory.join("segments")).unwrap(), sealer(ring))
 }
 
 /// Writes data of each kind that contains the words, also in row keys that name persons.
-fn write_all(folder: &Path, index: u64) {
-    let log = log(folder, 7);
+fn write_all(directory: &Path, index: u64) {
+    let log = log(directory, 7);
     durably(|flushed| {
         log.append(vec![LogRecord { position: place(index), payload: text().into() }], flushed)
     });
-    durably(|flushed| journal(folder, 7).append(text().into(), flushed));
-    let engine = rows(folder, 7).unwrap();
+    durably(|flushed| journal(directory, 7).append(text().into(), flushed));
+    let engine = rows(directory, 7).unwrap();
     let key = |table: Table| [&[table.number()], WORDS[0], &index.to_be_bytes()].concat();
     let tables = [Table::Principals, Table::Accounts];
     let mut named: Vec<_> = tables.into_iter().map(|table| (key(table), Some(text()))).collect();
     named.push((vec![Table::Webhooks.number()], Some(text())));
     engine.write(named, true).unwrap();
-    let files = segments(folder, 7);
+    let files = segments(directory, 7);
     let mut head = ChainHead::default();
     let event = [text(), index.to_be_bytes().to_vec()].concat();
     let sealed: Vec<_> = (0..9).map(|_| head.append(event.clone())).collect();
@@ -67,8 +67,8 @@ fn write_all(folder: &Path, index: u64) {
     files.append(&only1mcp_domain::ids::Digest([part; 32]), 0, &text()).unwrap();
 }
 
-fn every_file(folder: &Path, each: &mut dyn FnMut(&Path, &[u8])) {
-    for entry in std::fs::read_dir(folder).unwrap() {
+fn every_file(directory: &Path, each: &mut dyn FnMut(&Path, &[u8])) {
+    for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() { every_file(&path, each) } else { each(&path, &std::fs::read(&path).unwrap()) }
     }
@@ -76,11 +76,11 @@ fn every_file(folder: &Path, each: &mut dyn FnMut(&Path, &[u8])) {
 
 #[test]
 fn no_file_shows_what_was_written() {
-    let folder = tempfile::tempdir().unwrap();
-    write_all(folder.path(), 0);
-    write_all(folder.path(), 1);
+    let directory = tempfile::tempdir().unwrap();
+    write_all(directory.path(), 0);
+    write_all(directory.path(), 1);
     let mut bytes = 0;
-    every_file(folder.path(), &mut |path, content| {
+    every_file(directory.path(), &mut |path, content| {
         bytes += content.len();
         for word in WORDS {
             let shown = content.windows(word.len()).any(|window| window == *word);
@@ -102,18 +102,18 @@ fn no_file_shows_what_was_written() {
 /// Data encrypted by another node, and data that is not encrypted, is refused.
 #[test]
 fn data_of_another_node_cannot_be_opened() {
-    let folder = tempfile::tempdir().unwrap();
-    write_all(folder.path(), 0);
-    assert!(is_corrupt(&log(folder.path(), 8).read(0, 9)));
-    assert!(is_corrupt(&journal(folder.path(), 8).read_after(JournalPosition(0))));
-    assert!(is_corrupt(&rows(folder.path(), 8)), "already the tally");
-    let files = segments(folder.path(), 8);
+    let directory = tempfile::tempdir().unwrap();
+    write_all(directory.path(), 0);
+    assert!(is_corrupt(&log(directory.path(), 8).read(0, 9)));
+    assert!(is_corrupt(&journal(directory.path(), 8).read_after(JournalPosition(0))));
+    assert!(is_corrupt(&rows(directory.path(), 8)), "already the tally");
+    let files = segments(directory.path(), 8);
     let address = files.addresses().unwrap()[0];
     assert!(is_corrupt(&files.read(&address, SegmentCopy::Whole, 0, 9)));
-    let plain = FileJournal::open(folder.path().join("journal"), JournalOptions::default()).unwrap();
+    let plain = FileJournal::open(directory.path().join("journal"), JournalOptions::default()).unwrap();
     durably(|flushed| plain.append(Bytes::from_static(b"in the clear"), flushed));
     drop(plain);
-    let sealed = journal(folder.path(), 7);
+    let sealed = journal(directory.path(), 7);
     assert!(is_corrupt(&sealed.read_after(JournalPosition(0))), "nothing that was not sealed counts");
     assert!(matches!(sealed.read_after(JournalPosition(0)), Err(StorageError::Closed)));
 }
@@ -170,23 +170,23 @@ fn journal_records_open_only_at_their_position() {
 
 #[test]
 fn moved_or_older_rows_are_noticed() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let (key, other) = (vec![Table::Roles.number(), 1], vec![Table::Roles.number(), 2]);
-    let engine = rows(folder.path(), 7).unwrap();
+    let engine = rows(directory.path(), 7).unwrap();
     engine
         .write(vec![(key.clone(), Some(b"old".to_vec())), (other.clone(), Some(b"2".to_vec()))], true)
         .unwrap();
     drop(engine);
-    let state = folder.path().join("state");
+    let state = directory.path().join("state");
     // Returns the stored value without its checksum.
     let stored = |key: &[u8]| {
         let copy = tempfile::tempdir().unwrap();
-        copy_folder(&state, copy.path());
+        copy_directory(&state, copy.path());
         let db = sled::Config::new().path(copy.path().join("rows-1")).segment_size(8 << 20).open().unwrap();
         db.get([b"r", key].concat()).unwrap().unwrap()[4..].to_vec()
     };
     let (old, moved) = (stored(&key), stored(&other));
-    rows(folder.path(), 7).unwrap().write(vec![(key.clone(), Some(b"new".to_vec()))], true).unwrap();
+    rows(directory.path(), 7).unwrap().write(vec![(key.clone(), Some(b"new".to_vec()))], true).unwrap();
     let db = || MemDisk::new(MemOptions::default());
     let opens = |value: &[u8]| {
         let disk = db();
@@ -200,7 +200,7 @@ fn moved_or_older_rows_are_noticed() {
     let plain = SledEngine::open(&state);
     assert!(is_corrupt(&plain), "the tally cannot be read without the key");
     put_back(&state.join("rows-1"), &key, &old);
-    let found = rows(folder.path(), 7);
+    let found = rows(directory.path(), 7);
     assert!(is_corrupt(&found), "an older row was put back");
 }
 
@@ -219,16 +219,17 @@ fn put_back(db: &Path, key: &[u8], value: &[u8]) {
 
 #[test]
 fn segment_opens_only_under_its_address() {
-    let folder = tempfile::tempdir().unwrap();
-    let files = segments(folder.path(), 7);
+    let directory = tempfile::tempdir().unwrap();
+    let files = segments(directory.path(), 7);
     let mut head = ChainHead::default();
     let first = events(&mut head, 900);
     let middle = head;
     let second = events(&mut head, 900);
     let one = seal(&files, ChainHead::default(), &first);
     let other = seal(&files, middle, &second);
-    let path =
-        |name: &only1mcp_storage::SegmentName| folder.path().join("segments").join(name.address.to_string());
+    let path = |name: &only1mcp_storage::SegmentName| {
+        directory.path().join("segments").join(name.address.to_string())
+    };
     let (good, second) = (std::fs::read(path(&one)).unwrap(), std::fs::read(path(&other)).unwrap());
     std::fs::write(path(&one), &second).unwrap();
     assert!(check(&files, one, ChainHead::default()).is_err(), "another segment in its place");

@@ -1,4 +1,4 @@
-//! Tests of sealed segments, in files and in memory: writing and reading, damage in every place, and copies that were
+//! Tests of closed segments, in files and in memory: writing and reading, damage in every place, and copies that were
 //! cut off and continued.
 
 use only1mcp_domain::audit::{ChainHead, Expired, RetentionClass, SealedEvent};
@@ -27,8 +27,8 @@ pub fn seal(files: &dyn Segments, before: ChainHead, events: &[SealedEvent]) -> 
 }
 
 fn both(test: impl Fn(&dyn Segments)) {
-    let folder = tempfile::tempdir().unwrap();
-    test(&FileSegments::open(folder.path().join("segments")).unwrap());
+    let directory = tempfile::tempdir().unwrap();
+    test(&FileSegments::open(directory.path().join("segments")).unwrap());
     test(&MemDisk::new(MemOptions::default()).segments());
 }
 
@@ -89,12 +89,12 @@ fn every_node_writes_the_same_bytes() {
 /// The check finds a flipped bit in any byte, and readers never get changed events.
 #[test]
 fn flipped_bit_is_found_anywhere() {
-    let folder = tempfile::tempdir().unwrap();
-    let files = FileSegments::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let files = FileSegments::open(directory.path()).unwrap();
     let mut head = ChainHead::default();
     let sealed = events(&mut head, 12);
     let name = seal(&files, ChainHead::default(), &sealed);
-    let path = folder.path().join(name.address.to_string());
+    let path = directory.path().join(name.address.to_string());
     let good = std::fs::read(&path).unwrap();
     for byte in 0..good.len() {
         let mut bad = good.clone();
@@ -124,11 +124,11 @@ fn flipped_bit_is_found_anywhere() {
 
 #[test]
 fn later_version_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let files = FileSegments::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let files = FileSegments::open(directory.path()).unwrap();
     let mut head = ChainHead::default();
     let name = seal(&files, head, &events(&mut head, 3));
-    let path = folder.path().join(name.address.to_string());
+    let path = directory.path().join(name.address.to_string());
     let mut bytes = std::fs::read(&path).unwrap();
     bytes[8] = 3;
     let crc = crc32(&bytes[..64]);

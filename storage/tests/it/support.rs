@@ -1,4 +1,4 @@
-//! Helpers of the tests: waiting for callbacks, and copying folders.
+//! Helpers of the tests: waiting for callbacks, and copying directories.
 
 use std::path::Path;
 use std::sync::mpsc::{Receiver, channel};
@@ -25,13 +25,13 @@ pub fn durably<T>(append: impl FnOnce(Flushed) -> Result<T, StorageError>) -> T 
     out
 }
 
-pub fn copy_folder(from: &Path, to: &Path) {
+pub fn copy_directory(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
         let target = to.join(entry.file_name());
         if entry.file_type().unwrap().is_dir() {
-            copy_folder(&entry.path(), &target);
+            copy_directory(&entry.path(), &target);
         } else {
             std::fs::copy(entry.path(), target).unwrap();
         }
@@ -42,9 +42,9 @@ pub fn is_corrupt<T>(result: &Result<T, StorageError>) -> bool {
     matches!(result, Err(StorageError::Corrupt { .. }))
 }
 
-/// Returns the files in `folder` whose names end with `suffix`, in order.
-pub fn files(folder: &Path, suffix: &str) -> Vec<std::path::PathBuf> {
-    let mut out: Vec<_> = std::fs::read_dir(folder).unwrap().map(|e| e.unwrap().path()).collect();
+/// Returns the files in `directory` whose names end with `suffix`, in order.
+pub fn files(directory: &Path, suffix: &str) -> Vec<std::path::PathBuf> {
+    let mut out: Vec<_> = std::fs::read_dir(directory).unwrap().map(|e| e.unwrap().path()).collect();
     out.retain(|p| p.to_str().unwrap().ends_with(suffix));
     out.sort();
     out

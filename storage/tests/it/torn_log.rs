@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use only1mcp_storage::{FileRaftLog, LogPosition, LogRecord, RaftLog, RaftLogOptions, SavedVote};
 
-use crate::support::{copy_folder, durably, files, is_corrupt};
+use crate::support::{copy_directory, durably, files, is_corrupt};
 
 const SECTOR: usize = 512;
 const OPTIONS: RaftLogOptions = RaftLogOptions { chunk_bytes: 1 << 20, cache_bytes_max: 0 };
@@ -33,20 +33,20 @@ fn group(seed: u64, from: u64, to: u64) -> Vec<LogRecord> {
     (from..to).map(|index| record(seed, index)).collect()
 }
 
-fn newest(folder: &Path) -> PathBuf {
-    files(&folder.join("wal"), ".wal").pop().unwrap()
+fn newest(directory: &Path) -> PathBuf {
+    files(&directory.join("wal"), ".wal").pop().unwrap()
 }
 
 /// A log written in groups. For each group: where it ends in its file, and the number of entries up to there.
 struct Written {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     groups: Vec<(usize, u64)>,
 }
 
 /// Writes five groups, the last of which is large.
 fn write(seed: u64) -> Written {
-    let folder = tempfile::tempdir().unwrap();
-    let log = FileRaftLog::open(folder.path(), OPTIONS).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
     log.save_vote(VOTE).unwrap();
     let mut random = Random(seed);
     let mut groups = Vec::new();
@@ -55,15 +55,15 @@ fn write(seed: u64) -> Written {
         let entries = if last { 20 + random.below(30) } else { 1 + random.below(6) };
         durably(|flushed| log.append(group(seed, next, next + entries), flushed));
         next += entries;
-        groups.push((std::fs::metadata(newest(folder.path())).unwrap().len() as usize, next));
+        groups.push((std::fs::metadata(newest(directory.path())).unwrap().len() as usize, next));
     }
     drop(log);
-    Written { folder, groups }
+    Written { directory, groups }
 }
 
 /// Checks that the log has all synced entries and a prefix of the rest, and can be continued.
-fn assert_synced_is_kept(folder: &Path, seed: u64, synced: u64, what: &str) {
-    let log = FileRaftLog::open(folder, OPTIONS).unwrap_or_else(|e| panic!("{what}: {e}"));
+fn assert_synced_is_kept(directory: &Path, seed: u64, synced: u64, what: &str) {
+    let log = FileRaftLog::open(directory, OPTIONS).unwrap_or_else(|e| panic!("{what}: {e}"));
     assert!(log.cut_at_open().is_some(), "{what}");
     assert_eq!(log.state().unwrap().vote, Some(VOTE));
     let found = log.read(0, 999).unwrap();
@@ -72,7 +72,7 @@ fn assert_synced_is_kept(folder: &Path, seed: u64, synced: u64, what: &str) {
     assert_eq!(found, group(seed, 0, count), "{what}");
     durably(|flushed| log.append(vec![record(seed, count)], flushed));
     drop(log);
-    let log = FileRaftLog::open(folder, OPTIONS).unwrap();
+    let log = FileRaftLog::open(directory, OPTIONS).unwrap();
     assert_eq!(log.cut_at_open(), None, "{what}");
     assert_eq!(log.read(0, 999).unwrap().len() as u64, count + 1);
 }
@@ -81,9 +81,9 @@ fn assert_synced_is_kept(folder: &Path, seed: u64, synced: u64, what: &str) {
 #[test]
 fn power_failure_keeps_all_synced_records() {
     for seed in 1..=20 {
-        let Written { folder, groups } = write(seed);
+        let Written { directory, groups } = write(seed);
         let [.., (before, synced), (after, _)] = groups[..] else { panic!("{groups:?}") };
-        let path = newest(folder.path());
+        let path = newest(directory.path());
         let whole = std::fs::read(&path).unwrap();
         assert_eq!(whole.len(), after);
         let mut random = Random(seed);
@@ -103,7 +103,7 @@ fn power_failure_keeps_all_synced_records() {
                 continue;
             }
             let copy = tempfile::tempdir().unwrap();
-            copy_folder(folder.path(), copy.path());
+            copy_directory(directory.path(), copy.path());
             std::fs::write(newest(copy.path()), &torn).unwrap();
             assert_synced_is_kept(copy.path(), seed, synced, &format!("seed {seed}, round {round}"));
         }
@@ -114,15 +114,15 @@ fn power_failure_keeps_all_synced_records() {
 #[test]
 fn zeroed_sector_is_noticed_before_the_last_group() {
     for seed in 1..=4 {
-        let Written { folder, groups } = write(seed);
+        let Written { directory, groups } = write(seed);
         let [.., (before, synced), (after, _)] = groups[..] else { panic!("{groups:?}") };
-        let whole = std::fs::read(newest(folder.path())).unwrap();
+        let whole = std::fs::read(newest(directory.path())).unwrap();
         for sector in 0..after.div_ceil(SECTOR) {
             let (from, to) = (sector * SECTOR, after.min((sector + 1) * SECTOR));
             let mut rotten = whole.clone();
             rotten[from..to].fill(0);
             let copy = tempfile::tempdir().unwrap();
-            copy_folder(folder.path(), copy.path());
+            copy_directory(directory.path(), copy.path());
             std::fs::write(newest(copy.path()), &rotten).unwrap();
             if from < before {
                 let opened = FileRaftLog::open(copy.path(), OPTIONS);
@@ -135,17 +135,17 @@ fn zeroed_sector_is_noticed_before_the_last_group() {
     }
 }
 
-/// The entries that a start kept from a torn group are synced by it. So later damage in them is rot.
+/// The entries that a start kept from a torn group are synced by it. So later damage in them is bit rot.
 #[test]
 fn kept_part_of_a_torn_group_counts_as_synced() {
-    let Written { folder, groups } = write(7);
+    let Written { directory, groups } = write(7);
     let [.., (before, _), (after, _)] = groups[..] else { panic!("{groups:?}") };
-    let path = newest(folder.path());
+    let path = newest(directory.path());
     let mut torn = std::fs::read(&path).unwrap();
     let hole = (before + (after - before) / 2) / SECTOR * SECTOR;
     torn[hole..hole + SECTOR].fill(0);
     std::fs::write(&path, &torn).unwrap();
-    let log = FileRaftLog::open(folder.path(), OPTIONS).unwrap();
+    let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
     let kept = log.state().unwrap().last.unwrap().index + 1;
     durably(|flushed| log.append(group(7, kept, kept + 30), flushed));
     drop(log);
@@ -154,42 +154,42 @@ fn kept_part_of_a_torn_group_counts_as_synced() {
     assert!(inside + SECTOR <= hole);
     rotten[inside..inside + SECTOR].fill(0);
     std::fs::write(&path, &rotten).unwrap();
-    assert!(is_corrupt(&FileRaftLog::open(folder.path(), OPTIONS)));
+    assert!(is_corrupt(&FileRaftLog::open(directory.path(), OPTIONS)));
 }
 
 /// The torn group had started a new file, whose beginning was not written although later parts were.
 #[test]
 fn file_without_its_beginning_is_removed() {
     let options = RaftLogOptions { chunk_bytes: 6_000, cache_bytes_max: 0 };
-    let folder = tempfile::tempdir().unwrap();
-    let log = FileRaftLog::open(folder.path(), options).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let log = FileRaftLog::open(directory.path(), options).unwrap();
     log.save_vote(VOTE).unwrap();
     durably(|flushed| log.append(group(3, 0, 3), flushed));
     durably(|flushed| log.append(group(3, 3, 40), flushed));
     drop(log);
-    let paths = files(&folder.path().join("wal"), ".wal");
+    let paths = files(&directory.path().join("wal"), ".wal");
     let last = paths.last().unwrap();
     let mut torn = std::fs::read(last).unwrap();
     assert!(paths.len() >= 2 && torn.len() > 2 * SECTOR);
     torn[..SECTOR].fill(0);
     std::fs::write(last, &torn).unwrap();
-    let log = FileRaftLog::open(folder.path(), options).unwrap();
+    let log = FileRaftLog::open(directory.path(), options).unwrap();
     assert!(log.cut_at_open().is_some() && !last.exists());
     let found = log.read(0, 99).unwrap();
     assert!(found.len() > 3 && found.len() < 40);
     assert_eq!(found, group(3, 0, found.len() as u64));
     durably(|flushed| log.append(group(3, found.len() as u64, 60), flushed));
     drop(log);
-    // After further writes, the same damage is rot.
-    let log = FileRaftLog::open(folder.path(), options).unwrap();
+    // After further writes, the same damage is bit rot.
+    let log = FileRaftLog::open(directory.path(), options).unwrap();
     durably(|flushed| log.append(group(3, 60, 61), flushed));
     drop(log);
-    let newest = newest(folder.path());
+    let newest = newest(directory.path());
     let mut rotten = std::fs::read(&newest).unwrap();
-    assert!(rotten.len() > 2 * SECTOR && files(&folder.path().join("wal"), ".wal").len() >= 2);
+    assert!(rotten.len() > 2 * SECTOR && files(&directory.path().join("wal"), ".wal").len() >= 2);
     rotten[..SECTOR].fill(0);
     std::fs::write(&newest, &rotten).unwrap();
-    assert!(is_corrupt(&FileRaftLog::open(folder.path(), options)));
+    assert!(is_corrupt(&FileRaftLog::open(directory.path(), options)));
 }
 
 /// A log of an earlier version has no marks for groups, so a hole in it is never taken for a torn write. Opening it
@@ -198,17 +198,17 @@ fn file_without_its_beginning_is_removed() {
 fn log_without_marks_gets_one_when_opened() {
     let fixture =
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../raft/consensus/tests/fixtures/version-1/log");
-    let folder = tempfile::tempdir().unwrap();
-    copy_folder(&fixture, folder.path());
-    let path = newest(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    copy_directory(&fixture, directory.path());
+    let path = newest(directory.path());
     let whole = std::fs::read(&path).unwrap();
     let mut rotten = whole.clone();
     let at = whole.len() / 2 / SECTOR * SECTOR;
     rotten[at..at + SECTOR].fill(0);
     std::fs::write(&path, &rotten).unwrap();
-    assert!(is_corrupt(&FileRaftLog::open(folder.path(), OPTIONS)));
+    assert!(is_corrupt(&FileRaftLog::open(directory.path(), OPTIONS)));
     std::fs::write(&path, &whole).unwrap();
-    let log = FileRaftLog::open(folder.path(), OPTIONS).unwrap();
+    let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
     let last = log.state().unwrap().last.unwrap();
     let marked = std::fs::metadata(&path).unwrap().len() as usize;
     assert!(marked > whole.len());
@@ -223,17 +223,17 @@ fn log_without_marks_gets_one_when_opened() {
     let at = (marked / SECTOR + 3) * SECTOR;
     torn[at..at + SECTOR].fill(0);
     std::fs::write(&path, &torn).unwrap();
-    let log = FileRaftLog::open(folder.path(), OPTIONS).unwrap();
+    let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
     assert!(log.cut_at_open().is_some() && log.state().unwrap().last > Some(last));
 }
 
 /// The committed position is saved without a sync. Closing the log syncs and marks it.
 #[test]
 fn closed_log_ends_with_a_mark() {
-    let folder = tempfile::tempdir().unwrap();
-    let log = FileRaftLog::open(folder.path(), OPTIONS).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
     durably(|flushed| log.append(group(1, 0, 30), flushed));
-    let path = newest(folder.path());
+    let path = newest(directory.path());
     let synced = std::fs::metadata(&path).unwrap().len() as usize;
     log.save_committed(record(1, 29).position).unwrap();
     drop(log);
@@ -243,5 +243,5 @@ fn closed_log_ends_with_a_mark() {
     let at = (synced - SECTOR) / SECTOR * SECTOR;
     rotten[at..synced].fill(0);
     std::fs::write(&path, &rotten).unwrap();
-    assert!(is_corrupt(&FileRaftLog::open(folder.path(), OPTIONS)));
+    assert!(is_corrupt(&FileRaftLog::open(directory.path(), OPTIONS)));
 }

@@ -40,8 +40,8 @@ fn read_up_to(path: &Path, bytes_max: u64) -> Result<Zeroizing<String>, TextErro
     // The buffer has the file's length from the start, because growing it would leave copies in memory. A pipe has no
     // known length.
     let length = file.metadata().map_err(failed)?.len().min(bytes_max);
-    let room = usize::try_from(length).unwrap_or_default().saturating_add(1);
-    let mut bytes = Zeroizing::new(Vec::with_capacity(room));
+    let capacity = usize::try_from(length).unwrap_or_default().saturating_add(1);
+    let mut bytes = Zeroizing::new(Vec::with_capacity(capacity));
     file.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes).map_err(failed)?;
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > bytes_max {
         return Err(no_text(TextFault::TooLong { bytes_max }));
@@ -95,8 +95,8 @@ mod tests {
 
     #[test]
     fn unreadable_file_is_named_in_the_error() {
-        let folder = tempfile::tempdir().unwrap();
-        for path in [folder.path().join("none"), folder.path().to_owned()] {
+        let directory = tempfile::tempdir().unwrap();
+        for path in [directory.path().join("none"), directory.path().to_owned()] {
             let error = read(&path).unwrap_err().to_string();
             assert!(error.starts_with(&format!("cannot read {}: ", path.display())), "{error}");
         }

@@ -1,10 +1,10 @@
-//! Text files as people save them: configurations, certificates, keys, tokens, price maps.
+//! Decodes user-edited text files: configurations, certificates, keys, tokens, price maps.
 //!
-//! Editors and spreadsheets add byte order marks, write UTF-16, or end lines as Windows does. Every file that a person
-//! may have saved is read here. It either gives the same text as its clean form, or is refused with the cause and what
-//! to do. Start at [`read`], and at [`from_yaml_or_json`] for structured content.
+//! Editors and spreadsheets add byte order marks, write UTF-16, or use Windows line endings. Every user-supplied file
+//! is read here, and is either normalized or rejected with the cause and a remedy. Start at [`read`], and at
+//! [`from_yaml_or_json`] for structured content.
 //!
-//! The other way, [`visible`] shows a stranger's text to a person so that nothing in it hides.
+//! For output, [`visible`] escapes untrusted text so that no character is hidden.
 
 mod aliases;
 mod csv;

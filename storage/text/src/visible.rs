@@ -1,14 +1,14 @@
-//! Shows what a stranger wrote to the person who decides by it, so that nothing in it moves the cursor, turns the
-//! direction of writing, or hides.
+//! Escapes untrusted text for an approver, so that it cannot move the cursor, change the text direction, or hide
+//! content.
 
 /// Deeper values are not indented further, so that they stay on the screen.
 const INDENTS_MAX: usize = 8;
-/// Letters and signs that count as printable, and show nothing.
+/// Characters that count as printable but are invisible.
 const BLANKS: [char; 5] = ['\u{115f}', '\u{1160}', '\u{2800}', '\u{3164}', '\u{ffa0}'];
 
 /// Appends the character, or its escape as JSON writes it.
 fn push(shown: &mut String, c: char, ascii: bool) {
-    // `escape_debug` knows what is a control, a format, a separator, unassigned, or laid over its neighbour.
+    // `escape_debug` detects control, format, separator, unassigned and combining characters.
     let is_plain = if c.is_ascii() {
         !c.is_control()
     } else {
@@ -31,9 +31,9 @@ pub fn visible(text: &str) -> String {
 
 #[derive(Clone, Copy, Debug)]
 pub struct Layout {
-    /// One line for each value; else one line in all.
+    /// One line per value, instead of a single line.
     pub indented: bool,
-    /// Escapes all that is not ASCII, because letters of other scripts can look like ours.
+    /// Escapes all non-ASCII characters, because letters of other scripts can be homoglyphs.
     pub ascii: bool,
 }
 

@@ -2,8 +2,8 @@
 
 use std::fmt::Display;
 
-/// Returns a parser's error, and adds the first line that holds what no YAML editor writes: indentation with a tab, a
-/// special space copied from a web page, or the fence of a code block.
+/// Returns a parser's error, with the first line that has a common mistake: tab indentation, a special space copied
+/// from a web page, or a code fence.
 pub fn yaml_fault(text: &str, error: impl Display) -> String {
     let found = text.lines().enumerate().find_map(|(index, line)| Some((index + 1, line_fault(line)?)));
     match found {

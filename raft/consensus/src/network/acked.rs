@@ -1,6 +1,5 @@
-//! Records which log entries each peer has acknowledged to this node as leader. openraft treats a peer that lacks what
-//! it acknowledged as a broken promise and ends the leader's process. But it is the peer that is damaged, so the leader
-//! must go on.
+//! Records which log entries each peer has acknowledged to this leader. openraft terminates the leader's process if a
+//! peer lacks entries it acknowledged. But the peer is the damaged one, so the leader must keep running.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

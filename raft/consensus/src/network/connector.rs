@@ -1,5 +1,5 @@
-//! The interface to the network: a connected, authenticated byte stream to a named peer. This crate needs nothing else
-//! of it.
+//! The network interface: a connected, authenticated byte stream to a named peer. This crate needs nothing else from
+//! the network.
 
 use std::io;
 
@@ -25,6 +25,6 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin + 'static> PeerIo for T {}
 /// Opens connections to peers. Implementations do TLS and check the peer's identity.
 pub trait Connector: Send + Sync + 'static {
     /// Connects to `target`.
-    /// Errors: any. The attempt is repeated with growing pauses.
+    /// Errors: any. The attempt is repeated with backoff.
     fn connect(&self, target: PeerTarget) -> BoxFuture<'static, io::Result<Box<dyn PeerIo>>>;
 }

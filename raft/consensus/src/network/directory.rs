@@ -21,7 +21,7 @@ pub enum Standing {
         name: String,
         peer_address: String,
     },
-    /// Removed for good. Its id is never used again.
+    /// Removed permanently. Its id is never used again.
     Removed,
     Unknown,
 }

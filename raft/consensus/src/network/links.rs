@@ -1,5 +1,5 @@
-//! Connections to peers: one HTTP/2 connection per peer and lane. It is opened at its first use, and opened again, with
-//! growing pauses, when it breaks.
+//! Connections to peers: one HTTP/2 connection per peer and lane. It is opened at its first use, and opened again,
+//! with backoff, when it breaks.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -92,7 +92,7 @@ impl Links {
     }
 
     /// Records whether a call passed its deadline. After `OVERDUE_MAX` such calls in a row the connection is closed:
-    /// after a partition its stream may be stuck for good, while a new one would work.
+    /// after a partition its stream may be stuck permanently, while a new one would work.
     pub fn report(&self, target: &PeerTarget, lane: Lane, overdue: bool) {
         let key = (target.clone(), lane);
         let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
@@ -152,7 +152,7 @@ async fn connect_once(
     result
 }
 
-/// The pause between attempts to connect. It doubles after each failure, up to a maximum.
+/// The delay between attempts to connect. It doubles after each failure, up to a maximum.
 #[derive(Default)]
 struct Backoff {
     length: Duration,

@@ -130,9 +130,10 @@ impl RaftPeer {
 
     /// Records what the peer acknowledges, and detects a peer that lacks entries it acknowledged.
     ///
-    /// If the peer reports that its log was cut, it does not vote until it has caught up, and it is sent what it lacks:
-    /// this leader has all of it. If the peer does not know of its loss, it might vote for a node that lacks the
-    /// entries too, so its answers are ignored. INVARIANT: P6
+    /// A peer that reports a truncated log does not vote until it has caught up, so this leader resends the missing
+    /// entries. A peer that is unaware of its loss might vote for a node that also lacks them, so its responses are
+    /// ignored.
+    /// INVARIANT: P6
     fn check_append_answer(
         &self,
         vote: &RaftVote,
@@ -172,7 +173,7 @@ impl RaftPeer {
             tracing::error!(
                 node = self.to,
                 index,
-                "a node lost entries that it had acknowledged: its disk lost them, or its folder is an old copy. Its \
+                "a node lost entries that it had acknowledged: its disk lost them, or its directory is an old copy. Its \
                  answers are ignored. Stop it and remove it with `ctl cluster remove`. If it is needed for a quorum, \
                  restart this node instead, which then sends it everything it lacks"
             );

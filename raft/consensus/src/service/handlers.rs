@@ -52,7 +52,7 @@ pub trait CheckpointHandler: Send + Sync + 'static {
     ) -> BoxFuture<'_, Result<peer::SignCheckpointResponse, Status>>;
 }
 
-/// Sends a member the key of a generation, which wraps persons' keys.
+/// Sends a member a generation key, which wraps personal keys.
 pub trait GenerationHandler: Send + Sync + 'static {
     fn fetch(
         &self,

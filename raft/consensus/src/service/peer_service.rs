@@ -189,7 +189,7 @@ impl Peer for PeerService {
         &self,
         request: Request<peer::VouchRequest>,
     ) -> Result<Response<peer::VouchResponse>, Status> {
-        // Not `check_member`: two nodes that do not know each other would ask each other for ever. A certified name
+        // Not `check_member`: two nodes that do not know each other would ask each other forever. A certified name
         // that claims a registered node's id must still be that node's.
         let identity: PeerIdentity = Authorizer::identity(&request)?;
         let request = request.into_inner();

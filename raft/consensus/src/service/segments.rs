@@ -30,8 +30,8 @@ pub async fn read_chunk(trail: &Trail, request: &peer::FetchSegmentRequest) -> R
     let read = files.read(&name.address, SegmentCopy::Whole, request.offset, limits::SEGMENT_CHUNK_BYTES_MAX);
     let chunk = read.map_err(damaged)?;
     if chunk.is_empty() && request.offset < name.bytes && trail.is_current(&name) {
-        trail.mark_damaged(&name, "the file is cut off");
-        return Err(Status::data_loss("the segment is cut off here"));
+        trail.mark_damaged(&name, "the file is truncated");
+        return Err(Status::data_loss("the segment is truncated here"));
     }
     Ok(Bytes::from(chunk))
 }

@@ -211,7 +211,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         }
     }
 
-    /// Returns at most the last entry: the stored index may be past it if the end of the log was cut.
+    /// Returns at most the last entry: the stored index may be past it if the end of the log was truncated.
     async fn read_committed(&mut self) -> Result<Option<LogId>, io::Error> {
         let state = self.state().await?;
         let last = state.last.max(state.purged);
@@ -242,7 +242,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         };
         // The tail comes first, because the entries may be durable, and read, before the log returns.
         entries.into_iter().for_each(|entry| self.tail().push(entry));
-        // A refused append never reports, and the state machine would wait for it for ever.
+        // A refused append never reports, and the state machine would wait for it forever.
         self.log
             .append(records, Box::new(flushed))
             .map_err(io::Error::other)

@@ -1,8 +1,8 @@
-//! Opens a node's stores at start, and decides whether the rows can be trusted beside the log.
+//! Opens a node's stores at startup, and checks that the rows are consistent with the log.
 //!
-//! The log's entries count in quorums, so they are left alone. The only exception are entries that an installed
-//! snapshot shows to have been displaced; those never counted. Rows can always be rebuilt: from the log if it reaches
-//! back to the beginning, otherwise from another member's snapshot.
+//! Log entries count in quorums, so they are left alone, except those that an installed snapshot shows to have been
+//! overwritten; those were never committed. Rows can always be rebuilt: from the log if it is complete, otherwise
+//! from another member's snapshot.
 
 use only1mcp_storage::{Engine, LogPosition, LogState, RaftLog, StorageError};
 use tokio::time::Instant;
@@ -120,7 +120,7 @@ fn trusted_rows(stores: &Stores, log: &LogState) -> Result<Result<Loaded, String
     let last = log.last.max(log.purged);
     if last.is_none_or(|last| last.index < applied.index) {
         return Ok(Err(format!(
-            "they stand at {}, ahead of the log's {:?}",
+            "they are at {}, ahead of the log's {:?}",
             applied.index,
             last.map(|l| l.index)
         )));
@@ -159,8 +159,8 @@ mod tests {
         LogPosition { term, node: 1, index }
     }
 
-    /// Simulated world 51739: a node had restored damaged rows from the others, and its log still had entries from its
-    /// own time as leader.
+    /// Regression for seed 51739: a node had rebuilt damaged rows from its peers, while its log still had entries
+    /// from its own term as leader.
     #[test]
     fn only_displaced_entries_are_cut() {
         let log = MemDisk::new(MemOptions::default()).log();

@@ -31,7 +31,7 @@ pub enum LoadError {
     Storage(#[from] StorageError),
     #[error("row {key}: {problem}")]
     Row { key: String, problem: String },
-    #[error("the rows do not fit together: {problem}")]
+    #[error("the rows are inconsistent: {problem}")]
     State { problem: String },
 }
 
@@ -46,7 +46,7 @@ pub struct Loaded {
     pub state: State,
     pub meta: SnapshotMeta,
     pub installed: Option<LogId>,
-    /// Names of the sealed segments, in order.
+    /// Names of the closed segments, in order.
     pub segments: Vec<SegmentName>,
 }
 
@@ -118,7 +118,7 @@ pub fn load(engine: &dyn Engine) -> Result<Loaded, LoadError> {
     let applied = meta.last_log_id.as_ref().map_or(0, |id| id.index);
     if state.last_applied > applied {
         return Err(LoadError::State {
-            problem: format!("the state stands at {}, its log position at {applied}", state.last_applied),
+            problem: format!("the state is at {}, its log position at {applied}", state.last_applied),
         });
     }
     let segments = crate::trail::segments(engine)?;
@@ -180,7 +180,7 @@ mod tests {
 
     use super::*;
 
-    /// Covers tables before and after the audit events: accounts were once lost at every start.
+    /// Covers the tables both before and after the audit events, so that accounts survive a restart.
     #[test]
     fn a_state_is_loaded_from_all_its_tables() {
         let account = RowValue::Account {

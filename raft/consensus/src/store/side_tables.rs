@@ -1,4 +1,4 @@
-//! The side tables: tables in the row store that are no part of the replicated state. `apply` only ever adds rows to
+//! The side tables: tables in the row store that are not part of the replicated state. `apply` only ever adds rows to
 //! them.
 //!
 //! A snapshot carries their rows. It may include rows written by entries after its index: the receiver applies those
@@ -44,13 +44,13 @@ pub struct SideTableRows {
 }
 
 impl SideTableRows {
-    /// Of the audit events, only those after `sealed` and up to `head` are included.
-    pub fn new(trail: Arc<Trail>, tables: &'static [Table], sealed: AuditIndex, head: AuditIndex) -> Self {
+    /// Of the audit events, only those after `closed` and up to `head` are included.
+    pub fn new(trail: Arc<Trail>, tables: &'static [Table], closed: AuditIndex, head: AuditIndex) -> Self {
         let mut rows = Self {
             trail,
             tables: tables.iter(),
             table: None,
-            events: (AuditIndex(sealed.0.saturating_add(1)), head),
+            events: (AuditIndex(closed.0.saturating_add(1)), head),
             from: Vec::new(),
             page: Vec::new().into_iter(),
         };

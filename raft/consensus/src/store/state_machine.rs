@@ -38,7 +38,7 @@ pub struct StateMachine {
     published: Arc<Published>,
     /// `None`: every entry counts as durable, because openraft's test suite has no log beside its state machine.
     durable: Option<Durable>,
-    /// The newest feature level this program knows.
+    /// The newest feature level this binary knows.
     level_max: u32,
     /// The latest snapshot point.
     current: Option<Arc<SnapshotPoint>>,
@@ -96,7 +96,7 @@ impl StateMachine {
         Self { digest_every: every.max(1), ..self }
     }
 
-    /// Sets the newest feature level that this program supports.
+    /// Sets the newest feature level that this binary supports.
     pub fn with_feature_level_max(mut self, level_max: u32) -> Self {
         self.level_max = level_max;
         self

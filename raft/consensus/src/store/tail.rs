@@ -1,4 +1,4 @@
-//! The newest entries of the log, plain and in memory. `apply` and the followers read these, and not what was just encrypted.
+//! An unencrypted in-memory cache of the newest log entries, so that `apply` and replication need not decrypt them.
 
 use std::collections::VecDeque;
 

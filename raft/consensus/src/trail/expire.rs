@@ -1,10 +1,9 @@
-//! Drops the payloads that entries in the log order to be dropped. A segment's file is written again without them, the
-//! same on every node, and the old file is removed. The hash chain across it does not change, so proofs and checkpoints
-//! stay valid.
+//! Drops payloads as ordered by log entries. The segment's file is rewritten without them, identically on every node,
+//! and the old file is removed. The hash chain does not change, so proofs and checkpoints stay valid.
 //!
-//! The entry is not trusted: its statements about the segment are computed again from the events, and where they differ
-//! the payloads stay. The new file is synced and read back completely before it counts, and only then is the old one
-//! removed. After a crash the work starts again.
+//! The entry is not trusted: its claims about the segment are recomputed from the events, and on a mismatch the
+//! payloads are kept. The old file is removed only after the new one is synced and fully read back. After a crash the
+//! work restarts.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,9 +26,9 @@ use crate::store::rows::LoadError;
 
 /// Events read at a time.
 const EVENTS_PER_READ: usize = 128;
-/// The pause while a segment is not here yet.
+/// The delay while a segment is not here yet.
 const WAIT_PAUSE: Duration = Duration::from_millis(200);
-/// The pause after a failure, in which a full disk may get free space.
+/// The delay after a failure, in which a full disk may get free space.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// A segment as it will be after a drop.
@@ -116,7 +115,7 @@ fn matches_drop(rewritten: &Rewrite, drop: &PayloadDrop) -> bool {
         && rewritten.newest <= drop.newest
 }
 
-/// Runs until Raft ends.
+/// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
     let Some(handle) = weak.upgrade() else { return };
     let (mut administered, mut lacking) = (handle.administered(), handle.trail().watch_lacking());
@@ -136,7 +135,7 @@ pub async fn run(weak: WeakHandle) {
         if finished.as_ref().is_none_or(|(before, finished)| *before != changes || !drops.ptr_eq(finished)) {
             let result = dropper.apply_drops(&trail, drops.values()).await;
             match result {
-                // A segment that is not sealed here yet is checked again in a moment.
+                // A segment that is not closed on this node yet is checked again shortly.
                 Ok(all) => finished = all.then_some((changes, drops)),
                 Err(TrailError::Rows(LoadError::Storage(StorageError::Closed))) => return,
                 Err(error) => {

@@ -51,8 +51,8 @@ fn event(number: u64) -> AuditEvent {
     }
 }
 
-/// Writes the segment as it was when it was sealed.
-fn seal(disk: &MemDisk) -> SegmentName {
+/// Writes the segment as it was when it was closed.
+fn close_segment(disk: &MemDisk) -> SegmentName {
     let mut head = ChainHead::default();
     let events: Vec<SealedEvent> = (1..=EVENTS).map(|n| head.append(audit::encode(&event(n)))).collect();
     let mut draft = SegmentDraft::after(ChainHead::default(), 4).unwrap();
@@ -76,7 +76,7 @@ struct World {
 /// A trail of one segment, and an entry that drops all its payloads.
 async fn world() -> World {
     let disk = MemDisk::new(MemOptions::default());
-    let name = seal(&disk);
+    let name = close_segment(&disk);
     let trail = Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 4, vec![name]);
     let old = ChainedSegment { name, before: Digest::default() };
     let rule = DropRule { classes: vec![RetentionClass::Default], held: Vec::new() };
@@ -118,7 +118,7 @@ async fn payloads_restored_by_a_snapshot_are_dropped_again() {
         assert!(dropper.apply_drops(&world.trail, world.drops.iter()).await.unwrap());
         world.assert_dropped();
         // From a member that had not dropped the payloads yet.
-        seal(&world.disk);
+        close_segment(&world.disk);
         world.trail.replace(&world.new, world.old.name).unwrap();
     }
 }
@@ -131,7 +131,7 @@ async fn partly_fetched_old_files_are_removed() {
     assert!(PayloadDropper::default().apply_drops(&world.trail, world.drops.iter()).await.unwrap());
     world.assert_dropped();
     // A fetch of the old file ends only now.
-    seal(&world.disk);
+    close_segment(&world.disk);
     remove_if_replaced(&world.trail, &world.old);
     world.assert_dropped();
     // The current file is not removed.

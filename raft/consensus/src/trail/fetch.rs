@@ -1,5 +1,5 @@
-//! Fetches segments that this node lacks from any member, in chunks. After an interruption the next attempt continues
-//! where the last one stopped. A copy counts only once it is checked completely and synced.
+//! Fetches missing segments from any member, in chunks, and resumes after an interruption. A copy is used only once
+//! it is fully verified and synced.
 
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
@@ -13,7 +13,7 @@ use crate::network::{Lane, PeerTarget};
 
 /// The longest time for one chunk.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause after a round in which a segment could not be fetched.
+/// The delay after a round in which a segment could not be fetched.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Why a segment could not be fetched from a member.
@@ -31,7 +31,7 @@ enum FetchError {
     Here(#[from] StorageError),
 }
 
-/// Runs until Raft ends.
+/// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
     let Some(handle) = weak.upgrade() else { return };
     let mut lacking = handle.trail().watch_lacking();
@@ -61,8 +61,8 @@ pub async fn run(weak: WeakHandle) {
                     segment = %left.name.address,
                     first = left.name.first.0,
                     last = left.name.last.0,
-                    "no other member gives a segment of the audit trail; it is asked for again and again. Where no \
-                     member has it, put the file of that name back into this node's `segments` folder"
+                    "no other member provides a segment of the audit trail; retrying. If no member has it, \
+                     restore the file of that name to this node's `segments` directory"
                 );
                 warned = true;
             }
@@ -71,7 +71,7 @@ pub async fn run(weak: WeakHandle) {
     }
 }
 
-/// Tries to fetch each lacking segment once. Returns the first one that is still lacking.
+/// Tries to fetch each missing segment once. Returns the first one that is still missing.
 async fn fetch_all(handle: &Handle, trail: &Trail) -> Option<ChainedSegment> {
     let mut left = None;
     let mut from = AuditIndex(1);

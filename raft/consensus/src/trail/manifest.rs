@@ -25,10 +25,10 @@ const ROWS_PER_DELETE: usize = 256;
 pub enum TrailError {
     #[error(transparent)]
     Rows(#[from] LoadError),
-    /// Worth trying again.
+    /// Retryable.
     #[error("events {first} to {last} are not on this node yet: they are fetched from another member")]
     Lacking { first: AuditIndex, last: AuditIndex },
-    /// Worth trying again, where another member has the events.
+    /// Retryable, where another member has the events.
     #[error("the segment of events {first} to {last} is damaged on this node, and fetched again: {detail}")]
     Damaged { first: AuditIndex, last: AuditIndex, detail: String },
 }
@@ -75,17 +75,17 @@ pub struct Trail {
     manifest: RwLock<Manifest>,
     /// Set while a snapshot replaces all rows. Nothing can be read meanwhile.
     installing: AtomicBool,
-    /// Counts changes of the set of lacking segments.
+    /// Counts changes of the set of missing segments.
     lacking: watch::Sender<u64>,
     dropped: AtomicU64,
     pub(super) unstored: Mutex<Unstored>,
     /// Held while the state's rows or the names of segments are written. Locked before `manifest`.
     pub(super) storing: Mutex<()>,
-    /// Told when there is something to seal or store.
+    /// Notified when there is a segment to close or rows to store.
     pub(super) due: Arc<Notify>,
     /// The last event.
     pub(super) head: watch::Sender<AuditIndex>,
-    /// Why the row store takes no more.
+    /// Why the row store no longer accepts writes.
     pub(super) failed: OnceLock<StorageError>,
 }
 
@@ -104,7 +104,7 @@ impl Manifest {
         Self { lacking: lacking.collect(), names, rows_deleted: false }
     }
 
-    fn sealed(&self) -> ChainHead {
+    fn closed(&self) -> ChainHead {
         self.names.last().map(SegmentName::head).unwrap_or_default()
     }
 
@@ -121,7 +121,7 @@ impl Manifest {
 }
 
 impl Trail {
-    /// `names`: the sealed segments according to the rows of `engine`.
+    /// `names`: the closed segments according to the rows of `engine`.
     pub fn new(
         engine: Arc<dyn Engine>,
         files: Arc<dyn Segments>,
@@ -172,8 +172,8 @@ impl Trail {
     }
 
     /// Returns the chain's head at the end of the last segment.
-    pub fn sealed(&self) -> ChainHead {
-        self.read().sealed()
+    pub fn closed(&self) -> ChainHead {
+        self.read().closed()
     }
 
     /// Returns the number of segments that end at or before `head`.
@@ -210,7 +210,7 @@ impl Trail {
         manifest.at(place)
     }
 
-    /// Watches a counter that changes whenever the set of lacking segments may have changed.
+    /// Watches a counter that changes whenever the set of missing segments may have changed.
     pub fn watch_lacking(&self) -> watch::Receiver<u64> {
         self.lacking.subscribe()
     }
@@ -231,7 +231,7 @@ impl Trail {
     }
 
     /// Replaces `old` by `new`, which holds the same events without some payloads. If `new` is not on this node, it
-    /// counts as lacking. Does nothing if `old` is no longer in the list.
+    /// counts as missing. Does nothing if `old` is no longer in the list.
     pub fn replace(&self, old: &SegmentName, new: SegmentName) -> Result<(), StorageError> {
         let storing = self.storing();
         let place = self.read().position_of(old.first);
@@ -366,7 +366,7 @@ impl Trail {
     }
 
     /// Replaces all rows and names with those of a verified snapshot, durably. Its segments that are not on this node
-    /// count as lacking.
+    /// count as missing.
     pub fn install(&self, meta: &SnapshotMeta, verified: &VerifiedSnapshot) -> Result<(), StorageError> {
         let _storing = self.storing();
         self.installing.store(true, Ordering::Release);
@@ -390,7 +390,7 @@ impl Trail {
     // INVARIANT: P6 (rows go only after this is durable)
     pub fn add_segment(&self, after: ChainHead, name: SegmentName) -> Result<(), StorageError> {
         let storing = self.storing();
-        if self.sealed() != after {
+        if self.closed() != after {
             return Ok(());
         }
         self.store_with(&storing, Some(name.last), Some(&name), || {
@@ -401,12 +401,12 @@ impl Trail {
     }
 
     /// Deletes some of the rows whose events are in segments. Returns true when none is left.
-    pub fn delete_sealed_rows(&self) -> Result<bool, StorageError> {
+    pub fn delete_closed_rows(&self) -> Result<bool, StorageError> {
         if self.read().rows_deleted {
             return Ok(true);
         }
         let _storing = self.storing();
-        let end = RowKey::audit(AuditIndex(self.sealed().index.0.saturating_add(1))).0;
+        let end = RowKey::audit(AuditIndex(self.closed().index.0.saturating_add(1))).0;
         let found = self.engine.scan(&[Table::Audit.number()], &end, ROWS_PER_DELETE)?;
         if found.is_empty() {
             self.write().rows_deleted = true;

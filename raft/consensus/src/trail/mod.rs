@@ -1,13 +1,14 @@
-//! The audit trail of this node: sealed segments, then some events as rows, then the rest in memory. Readers see one chain.
+//! The audit trail of this node: closed segments, then some events as rows, then the rest in memory. Readers see one
+//! chain.
 //!
-//! `manifest.rs` keeps the list of segments and which of them this node lacks. `unstored.rs` holds what `apply` produced,
-//! `seal.rs` writes its events as a segment, and `store.rs` its rows.
-//! `retention_due.rs` finds payloads that are past their retention days, and `expire.rs` drops them. `fetch.rs` gets
-//! lacking segments from other members. `tree.rs` keeps the Merkle tree over the trail. `names.rs` defines how segments
-//! are named in rows and snapshots.
+//! `manifest.rs` lists the segments and tracks which are missing on this node. `unstored.rs` buffers the output of
+//! `apply`, `close_segment.rs` writes its events as a segment, and `store.rs` writes its rows. `retention_due.rs`
+//! finds payloads past their retention, and `expire.rs` drops them. `fetch.rs` fetches missing segments from other
+//! members. `tree.rs` maintains the Merkle tree. `names.rs` encodes segment names in rows and snapshots.
 //!
-//! A segment ends after a fixed number of events. So every node makes the same segments, whatever else it was doing.
+//! A segment has a fixed number of events, so every node creates identical segments.
 
+mod close_segment;
 mod expire;
 #[cfg(test)]
 mod expire_tests;
@@ -15,7 +16,6 @@ mod fetch;
 mod manifest;
 mod names;
 mod retention_due;
-mod seal;
 mod store;
 mod tree;
 mod unstored;
@@ -30,9 +30,9 @@ use tokio::task::JoinSet;
 
 use crate::handle::Handle;
 
-/// Starts the tasks that maintain the trail. They end with the node.
+/// Starts the tasks that maintain the trail. They stop with the node.
 pub fn spawn_tasks(tasks: &mut JoinSet<()>, handle: &Handle) {
-    tasks.spawn(seal::run(handle.downgrade()));
+    tasks.spawn(close_segment::run(handle.downgrade()));
     tasks.spawn(tree::run(handle.downgrade()));
     tasks.spawn(expire::run(handle.downgrade()));
     tasks.spawn(fetch::run(handle.downgrade()));

@@ -1,4 +1,4 @@
-//! Finds the next segment with payloads that are past their retention days, for the node that has the retention duty.
+//! Finds the next segment with payloads past their retention, for the node that owns the retention job.
 
 use only1mcp_cluster::RetentionDue;
 use only1mcp_domain::State;
@@ -47,7 +47,7 @@ impl Handle {
                 yield_now().await;
                 continue;
             }
-            // Legal holds on persons were lifted again and again. What is left in this segment must not delay the
+            // Legal holds on persons were lifted repeatedly. What is left in this segment must not delay the
             // others.
             if usize::try_from(number).is_ok_and(|number| number > limits::RETENTION_DROPS_PER_SEGMENT_MAX) {
                 tracing::warn!(

@@ -1,5 +1,5 @@
-//! Takes what `apply` produced, and brings it into the row store: with a full segment, or earlier where that is needed.
-//! Only then do events become rows, until their segment is sealed.
+//! Writes the output of `apply` to the row store: with each full segment, or earlier when required. Only an early
+//! write stores events as rows, until their segment is closed.
 
 use std::collections::BTreeMap;
 use std::sync::{MutexGuard, PoisonError};
@@ -25,9 +25,9 @@ impl Trail {
         self.storing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Goes on from rows that stand at `meta` and `head`.
+    /// Continues from rows that are at `meta` and `head`.
     pub fn begin_at(&self, meta: &SnapshotMeta, head: AuditIndex) {
-        let empty = Unstored::after((meta.last_log_id, head), self.sealed().index, self.segment_events());
+        let empty = Unstored::after((meta.last_log_id, head), self.closed().index, self.segment_events());
         *self.unstored() = empty;
         self.head.send_replace(head);
         self.due.notify_one();

@@ -26,7 +26,7 @@ const RECENT_TILES: usize = 32;
 const EVENTS_PER_READ: usize = 256;
 /// How long new events are gathered before they are added, so that not each entry wakes a thread.
 const GATHER_PAUSE: Duration = Duration::from_millis(500);
-/// The pause after a failure, in which a lacking segment may arrive.
+/// The delay after a failure, in which a missing segment may arrive.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// The beginning of a tile's key. The tile's number follows, 8 bytes, big-endian. Table 0 is this crate's.
 const KEY: [u8; 2] = [0, b'm'];
@@ -37,7 +37,7 @@ const KEY_END: [u8; 2] = [0, b'n'];
 pub enum TreeError {
     #[error(transparent)]
     Trail(#[from] TrailError),
-    /// Worth trying again.
+    /// Retryable.
     #[error("this node's tree has {have} events, not yet {asked}")]
     Behind { asked: u64, have: u64 },
 }
@@ -138,9 +138,9 @@ impl Tree {
     /// Adds the events up to `head` while they are still in memory. A tree that is further behind reads segments anyway,
     /// and its own task reports errors.
     pub(super) fn add_unsealed(&self, head: AuditIndex) {
-        let unsealed = self.trail.sealed().index.0..head.0;
+        let open_range = self.trail.closed().index.0..head.0;
         let size = || self.kept().size();
-        while unsealed.contains(&size()) && self.add_events().unwrap_or(false) {}
+        while open_range.contains(&size()) && self.add_events().unwrap_or(false) {}
     }
 
     /// Writes the rows of new tiles, or of all if a snapshot has replaced the rows. A tile waits until its events are on
@@ -240,7 +240,7 @@ impl Nodes for NodeReader<'_> {
     }
 }
 
-/// Runs until Raft ends.
+/// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
     let Some(handle) = weak.upgrade() else { return };
     let mut head = handle.trail().head.subscribe();

@@ -1,8 +1,8 @@
-//! What `apply` produced and only memory holds: the events of the open segment, and the rows that changed with them.
+//! The output of `apply` that is only in memory: the events of the open segment, and the rows that changed with them.
 //!
-//! The log keeps the entries that they came from, and a start applies those again. So events can wait until their segment
-//! is full and are written once, and a row that every entry changes is encoded once for each segment. Rows are gathered
-//! in *spans* that end where segments do: a span is stored in one batch, with its log position and its segment's name.
+//! The log keeps the source entries, and startup reapplies them. So events can wait until their segment is full and
+//! are written once, and a row that every entry changes is encoded once per segment. Rows are grouped into *spans*
+//! that end at segment boundaries. A span is stored in one batch, with its log position and its segment's name.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
@@ -15,7 +15,8 @@ use only1mcp_domain::row::{RowChange, RowKey, RowValue, Table};
 
 use crate::types::{LogId, SnapshotMeta};
 
-/// What a row takes in memory, roughly, beside what its entry brought. Units: bytes.
+/// The approximate memory overhead of a row, beyond its entry's size.
+/// Units: bytes.
 const ROW_BYTES: usize = 1 << 10;
 
 /// The events of one entry or a few.
@@ -68,23 +69,23 @@ pub(super) struct Unstored {
     segment_events: u64,
     /// Whether a row changed that is read before the log is applied: at a start, or by a command for stopped nodes.
     is_urgent: bool,
-    /// Where the rows on disk stand in the log, and in the chain.
+    /// The log and chain positions of the rows on disk.
     pub stored: (Option<LogId>, AuditIndex),
 }
 
 impl Unstored {
-    /// `sealed`: the last event of the last segment.
-    pub fn after(stored: (Option<LogId>, AuditIndex), sealed: AuditIndex, segment_events: usize) -> Self {
+    /// `closed`: the last event of the last segment.
+    pub fn after(stored: (Option<LogId>, AuditIndex), closed: AuditIndex, segment_events: usize) -> Self {
         let segment_events = u64::try_from(segment_events).unwrap_or(u64::MAX).max(1);
         Self {
             stored,
             segment_events,
-            segment_end: sealed.0.saturating_add(segment_events),
+            segment_end: closed.0.saturating_add(segment_events),
             ..Self::default()
         }
     }
 
-    /// Takes what the entries up to `meta` produced. Returns whether there is something to seal or store now.
+    /// Takes what the entries up to `meta` produced. Returns whether there is something to close or store now.
     pub fn push(&mut self, produced: Produced, meta: SnapshotMeta, head: AuditIndex) -> bool {
         let Produced { rows, events, bytes } = produced;
         for row in rows {

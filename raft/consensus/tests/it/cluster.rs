@@ -29,7 +29,7 @@ async fn a_cluster_survives_the_loss_of_its_leader() {
     assert_eq!(status.members.iter().filter(|member| member.voter).count(), 3);
     assert!(status.members.iter().all(|member| member.lag_entries.is_some()));
 
-    // The leader dies. The others elect a new one within a few election times.
+    // The leader dies. The others elect a new one within a few election timeouts.
     world.kill(1).await;
     let died = Instant::now();
     let leader = world.wait_leader(&[2, 3]).await;

@@ -94,7 +94,7 @@ async fn a_node_that_differs_from_the_majority_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_nodes_that_differ_both_go_on() {
+async fn two_nodes_that_differ_both_continue() {
     let mut world = World::new(2).await;
     world.digest_every = 8;
     world.form().await;

@@ -29,7 +29,7 @@ async fn lost_rows_are_rebuilt_from_log_or_member() {
     world.tick(1).await;
     world.agree(&[1, 2]).await;
 
-    // It does not need to be told the members either: its own log names them.
+    // It needs no configured members either: its own log names them.
     world.handle(1).transfer_leader(NodeId(2), soon()).await.unwrap();
     world.kill(1).await;
     world.row_disks.insert(1, MemDisk::new(MemOptions::default()));

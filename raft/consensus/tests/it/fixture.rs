@@ -1,5 +1,5 @@
-//! Tests that this version reads what earlier versions stored. Each `tests/fixtures/version-N` is a node's folder as
-//! that version left it: the Raft log and the sealed segments unchanged, and the rows as text, because sled's files are
+//! Tests that this version reads what earlier versions stored. Each `tests/fixtures/version-N` is a node's directory as
+//! that version left it: the Raft log and the closed segments unchanged, and the rows as text, because sled's files are
 //! large and depend on its version.
 //!
 //! A fixture is never changed. A version that stores something new adds one, with the commit that wrote it in
@@ -55,7 +55,7 @@ const VERSIONS: [&str; 15] = [
     "version-15",
 ];
 
-fn folder_of(version: &str) -> PathBuf {
+fn directory_of(version: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures").join(version)
 }
 
@@ -106,22 +106,22 @@ async fn stored_data_of_earlier_versions_is_readable() {
 }
 
 async fn open_fixture(version: &str, with_rows: bool) {
-    let fixture = folder_of(version);
+    let fixture = directory_of(version);
     let expected = std::fs::read_to_string(fixture.join("state.txt")).unwrap();
     let expected: Vec<&str> = expected.lines().collect();
-    let folder = tempfile::tempdir().unwrap();
-    copy(&fixture.join("log"), &folder.path().join("log"));
-    copy(&fixture.join("segments"), &folder.path().join("segments"));
-    let engine = SledEngine::open(folder.path().join("state")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    copy(&fixture.join("log"), &directory.path().join("log"));
+    copy(&fixture.join("segments"), &directory.path().join("segments"));
+    let engine = SledEngine::open(directory.path().join("state")).unwrap();
     if with_rows {
         let rows = std::fs::read_to_string(fixture.join("rows.txt")).unwrap();
         let rows = rows.lines().map(|line| line.split_once(' ').unwrap());
         engine.replace_all(Box::new(rows.map(|(key, value)| (unhex(key), unhex(value))))).unwrap();
     }
     let stores = Stores {
-        log: Arc::new(FileRaftLog::open(folder.path().join("log"), RaftLogOptions::default()).unwrap()),
+        log: Arc::new(FileRaftLog::open(directory.path().join("log"), RaftLogOptions::default()).unwrap()),
         engine: Arc::new(engine),
-        segments: Arc::new(FileSegments::open(folder.path().join("segments")).unwrap()),
+        segments: Arc::new(FileSegments::open(directory.path().join("segments")).unwrap()),
     };
     let world = World::new(1).await;
     let connector = Arc::new(PlainConnector { name: name(1) });
@@ -150,7 +150,7 @@ async fn open_fixture(version: &str, with_rows: bool) {
     handle.shutdown().await.unwrap();
 }
 
-/// Adds what feature level 3 introduced: signing keys, generations, and persons whose names are sealed, erased or on
+/// Adds what feature level 3 introduced: signing keys, generations, and persons whose names are encrypted, erased or on
 /// hold.
 async fn add_sealed_persons(world: &mut World) {
     let (node, check) = (NodeId(1), Digest([0xc1; 32]));
@@ -574,15 +574,15 @@ async fn add_people(world: &mut World) {
 
 /// Writes the fixture `version-N`. Run it once, with the version whose formats it keeps.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "writes a fixture: only when formats were added, into a new folder"]
+#[ignore = "writes a fixture: only when formats were added, into a new directory"]
 async fn write() {
-    let to = folder_of(&std::env::var("ONLY1MCP_FIXTURE").unwrap());
+    let to = directory_of(&std::env::var("ONLY1MCP_FIXTURE").unwrap());
     assert!(!to.exists(), "a fixture is never changed");
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut world = World::new(1).await;
     world.snapshot_every = 20;
     world.keep = 1_000;
-    world.folders.insert(1, folder.path().to_owned());
+    world.directories.insert(1, directory.path().to_owned());
     // From the next feature level on a drop must be signed, which these tests do not do.
     world.level = limits::FEATURE_LEVEL_RETENTION;
     world.form().await;
@@ -623,13 +623,13 @@ async fn write() {
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
     retention::until("dropped", || handle.payloads_dropped() == dropped).await;
-    retention::wait_until_sealed(&world, 1).await;
+    retention::wait_until_closed(&world, 1).await;
     let (digest, chain) = (handle.state_digest().digest, handle.state().chain);
     drop(handle);
     world.kill(1).await;
     let engine = loop {
         // A task of the stopped node may still hold the database for a moment.
-        match SledEngine::open(folder.path().join("state")) {
+        match SledEngine::open(directory.path().join("state")) {
             Ok(engine) => break engine,
             Err(_) => tokio::time::sleep(std::time::Duration::from_millis(50)).await,
         }
@@ -637,8 +637,8 @@ async fn write() {
     let rows = engine.scan(&[], &[0xff; 64], usize::MAX).unwrap();
     let rows: Vec<String> =
         rows.iter().map(|(key, value)| format!("{} {}\n", hex(key), hex(value))).collect();
-    copy(&folder.path().join("log"), &to.join("log"));
-    copy(&folder.path().join("segments"), &to.join("segments"));
+    copy(&directory.path().join("log"), &to.join("log"));
+    copy(&directory.path().join("segments"), &to.join("segments"));
     std::fs::write(to.join("rows.txt"), rows.concat()).unwrap();
     let text = format!("{index}\n{}\n{}\n{dropped}\n", hex(&digest.0), hex(&chain.hash.0));
     std::fs::write(to.join("state.txt"), text).unwrap();

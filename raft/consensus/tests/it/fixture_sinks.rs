@@ -1,4 +1,4 @@
-//! Adds to the fixture what feature level 15 introduced: a sink, and an alert with a matter.
+//! Adds to the fixture what feature level 15 introduced: a sink, and a firing alert.
 
 use only1mcp_domain::apply::{Alert, AlertStep, Findings, Matter, Sink, SinkType, Watch};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};

@@ -63,7 +63,7 @@ pub async fn add(world: &mut World) {
     }
     let principal = world.handle(1).state().principals_of(&tenant).next().unwrap().id.clone();
     let secrets = Some(Confidential::new("tokens".to_owned()));
-    let told = TokenChange {
+    let change = TokenChange {
         tenant: tenant.clone(),
         principal,
         upstream: id,
@@ -71,7 +71,7 @@ pub async fn add(world: &mut World) {
         revision: 0,
         secrets,
     };
-    world.command(1, Command::KeepTokens(Box::new(told)), Via::Node(NodeId(1))).await;
+    world.command(1, Command::KeepTokens(Box::new(change)), Via::Node(NodeId(1))).await;
     let plain = &world.handle(1).state().plain;
     assert_eq!((plain.tool_pins.len(), plain.upstream_logins.len(), plain.catalogues.len()), (2, 1, 1));
 }

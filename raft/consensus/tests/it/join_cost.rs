@@ -2,9 +2,9 @@
 //! The results are printed and not judged. Segments are reported separately, because a joiner fetches them while it
 //! already takes part.
 //!
-//! Histories of up to a million events are made by the cluster, in batches as nodes make them. A longer one is written
-//! by the code that seals segments, into the folder of a stopped node. The number of events after the last segment is
-//! always the same, so only the sealed history differs.
+//! Histories of up to a million events are made by the cluster, in batches as nodes make them. A longer one is
+//! written by the code that closes segments, into the directory of a stopped node. The number of events after the last
+//! segment is always the same, so only the closed history differs.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::world::World;
 
-/// The variable with the numbers of events, separated by commas. Those marked `w` are written by the sealing code.
+/// The variable with the numbers of events, separated by commas. Those marked `w` are written by the closing code.
 const PASTS: &str = "ONLY1MCP_JOIN_EVENTS";
 const PASTS_SHORT: &str = "40000,40000w";
 /// Events after the last segment.
@@ -40,7 +40,7 @@ const BATCH: u64 = 500;
 /// About as long as the details of a call.
 const DETAIL_BYTES: usize = 160;
 const PATIENCE: Duration = Duration::from_secs(3_600);
-/// Commits that are timed one after the other before the node joins.
+/// Commits that are timed one at a time before the node joins.
 const QUIET: usize = 50;
 
 fn segment() -> u64 {
@@ -65,11 +65,11 @@ async fn until(what: &str, mut done: impl FnMut() -> bool) {
     }
 }
 
-async fn world(folder: &Path) -> World {
+async fn world(directory: &Path) -> World {
     let mut world = World::new(2).await;
     world.segment_events = SEGMENT_EVENTS;
     (world.snapshot_every, world.keep) = (100, 20);
-    world.folders = [1, 2].map(|id| (id, folder.join(format!("n{id}")))).into();
+    world.directories = [1, 2].map(|id| (id, directory.join(format!("n{id}")))).into();
     world.form().await;
     world
 }
@@ -119,7 +119,7 @@ impl Events {
     }
 }
 
-/// Writes a segment in two passes, as the sealing code does, and returns its name.
+/// Writes a segment in two passes, as the closing code does, and returns its name.
 fn seal(files: &FileSegments, events: &mut Events) -> SegmentName {
     let (after, template, rows) = (events.head, events.template.clone(), events.rows.clone());
     let mut draft = SegmentDraft::after(after, SEGMENT_EVENTS).unwrap();
@@ -146,16 +146,16 @@ fn segment_row(name: &SegmentName) -> (Vec<u8>, Option<Vec<u8>>) {
     (key, Some(row.encode_to_vec()))
 }
 
-/// Writes a history into the folder of a stopped node: full segments, then rows, and the head of the chain.
-fn write_past(folder: &Path, events: u64) {
+/// Writes a history into the directory of a stopped node: full segments, then rows, and the head of the chain.
+fn write_past(directory: &Path, events: u64) {
     let engine = loop {
         // A task of the stopped node may still hold the database for a moment.
-        match SledEngine::open(folder.join("state")) {
+        match SledEngine::open(directory.join("state")) {
             Ok(engine) => break engine,
             Err(_) => std::thread::sleep(Duration::from_millis(50)),
         }
     };
-    let files = FileSegments::open(folder.join("segments")).unwrap();
+    let files = FileSegments::open(directory.join("segments")).unwrap();
     let audit = |(key, value): (Vec<u8>, Vec<u8>)| match decode_row(Table::Audit, &value).unwrap() {
         RowValue::Audit(event) => (key, event),
         _ => panic!("no event"),
@@ -188,7 +188,7 @@ fn write_past(folder: &Path, events: u64) {
     engine.write(vec![(key.0, Some(encode_row(&RowValue::Head(head))))], true).unwrap();
 }
 
-/// Commits entries one after the other on a node until it is stopped, and measures each.
+/// Commits entries one at a time on a node until it is stopped, and measures each.
 struct Commits {
     stop: Arc<AtomicBool>,
     task: tokio::task::JoinHandle<Vec<Duration>>,
@@ -225,8 +225,8 @@ fn median_and_slowest(times: Vec<Duration>) -> String {
     format!("{:.1} / {:.0}", ms(times[times.len() / 2]), ms(times[times.len() - 1]))
 }
 
-/// Returns the processor time of this process, which runs all nodes. Units: milliseconds.
-fn processor_ms() -> u64 {
+/// Returns the CPU time of this process, which runs all nodes. Units: milliseconds.
+fn cpu_ms() -> u64 {
     // The fields after the name in parentheses. Two of them count user and system time, in hundredths of a second.
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let fields = stat.rsplit(") ").next().unwrap_or_default();
@@ -278,19 +278,19 @@ async fn join(world: &mut World, events: u64, how: &str) -> String {
     let quiet = Commits::start(handle.clone(), tick.clone(), QUIET).task.await.unwrap();
     world.register(2).await;
     let commits = Commits::start(handle.clone(), tick, usize::MAX);
-    let (began, worked) = (Instant::now(), processor_ms());
+    let (began, worked) = (Instant::now(), cpu_ms());
     world.start(2).await;
     handle.add_learner(NodeId(2), distant_deadline()).await.unwrap();
     let index = handle.read_index(distant_deadline()).await.unwrap();
     world.handle(2).wait_applied(index, distant_deadline()).await.unwrap();
-    let (joined, worked) = (began.elapsed(), processor_ms() - worked);
+    let (joined, worked) = (began.elapsed(), cpu_ms() - worked);
     let busy = commits.end().await;
     wait_for_segments(world, 2).await;
     let whole = began.elapsed();
     wait_for_tree(world, 2).await;
     let tree = began.elapsed();
     world.agree(&[1, 2]).await;
-    let fetched: u64 = std::fs::read_dir(world.folders[&2].join("segments"))
+    let fetched: u64 = std::fs::read_dir(world.directories[&2].join("segments"))
         .unwrap()
         .map(|file| file.unwrap().metadata().unwrap().len())
         .sum();
@@ -315,14 +315,14 @@ async fn what_a_join_costs_by_how_long_the_past_is() {
     for past in pasts.split(',') {
         let (number, written) = past.strip_suffix('w').map_or((past, false), |number| (number, true));
         let events = rounded(number.parse().unwrap());
-        let folder = tempfile::tempdir().unwrap();
-        let mut world = world(folder.path()).await;
+        let directory = tempfile::tempdir().unwrap();
+        let mut world = world(directory.path()).await;
         let began = Instant::now();
         if written {
             // Makes events for the written ones to copy.
             write_through_cluster(&mut world, 100).await;
             world.kill(1).await;
-            let path = world.folders[&1].clone();
+            let path = world.directories[&1].clone();
             tokio::task::spawn_blocking(move || write_past(&path, events)).await.unwrap();
             world.start(1).await;
             world.wait_leader(&[1]).await;

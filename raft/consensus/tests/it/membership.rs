@@ -140,7 +140,7 @@ async fn three_to_five_to_three_under_load_while_purging() {
     assert!(removed(3) && removed(4));
 }
 
-/// Repeats such changes, with new members each time. Half of the removed nodes are dead, and now and then leadership is
+/// Repeats such changes, with new members each time. Half of the removed nodes are dead, and occasionally leadership is
 /// transferred. Node 1 stays, so that there is always one to ask.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "a second or so a change: cargo xtask soak --membership"]

@@ -64,7 +64,7 @@ pub async fn pass_retention_days(world: &mut World, nodes: u64) {
     for id in 1..=nodes {
         world.tick_of(1, id).await;
     }
-    wait_until_sealed(world, nodes).await;
+    wait_until_closed(world, nodes).await;
 }
 
 /// Adds a configuration event whose payload may be dropped.
@@ -74,7 +74,7 @@ pub async fn add_droppable_event(world: &mut World) {
     world.command(1, Command::AssignDuty { duty, node: NodeId(1), after }, Via::Node(NodeId(1))).await;
 }
 
-pub async fn wait_until_sealed(world: &World, nodes: u64) {
+pub async fn wait_until_closed(world: &World, nodes: u64) {
     for id in 1..=nodes {
         let handle = world.handle(id);
         until("all segments are sealed and on this node", || {
@@ -85,7 +85,7 @@ pub async fn wait_until_sealed(world: &World, nodes: u64) {
     }
 }
 
-/// Drops all payloads that are due, as the node with the retention duty does. Returns what was dropped.
+/// Drops all payloads that are due, as the node with the retention job does. Returns what was dropped.
 pub async fn drop_due_payloads(world: &mut World) -> Vec<RetentionDue> {
     let (mut done, mut from) = (Vec::new(), AuditIndex(1));
     while let Some(due) = world.handle(1).retention_due(from).await.unwrap() {
@@ -169,7 +169,7 @@ async fn expired_payloads_are_dropped_on_every_node() {
     for id in 1..=3 {
         wait_until_dropped(&world, id).await;
     }
-    wait_until_sealed(&world, 3).await;
+    wait_until_closed(&world, 3).await;
     assert_ne!(files(&world, 1), files_before);
     assert_eq!(files(&world, 1), files(&world, 2));
     assert_eq!(files(&world, 1), files(&world, 3));
@@ -197,7 +197,7 @@ async fn expired_payloads_are_dropped_on_every_node() {
     })
     .await;
     wait_until_dropped(&world, 4).await;
-    wait_until_sealed(&world, 3).await;
+    wait_until_closed(&world, 3).await;
     assert_eq!(files(&world, 4), files(&world, 1), "{}", name(4));
     assert_eq!(events(&world, 4), events(&world, 1));
     assert_eq!(tree(&world, 4, head.index.0).await, root);
@@ -236,7 +236,7 @@ async fn drops_interrupted_by_a_crash_are_repeated() {
     }
     drop_due_payloads(&mut world).await;
     world.agree(&[1, 2]).await;
-    wait_until_sealed(&world, 2).await;
+    wait_until_closed(&world, 2).await;
     for id in 1..=2 {
         wait_until_dropped(&world, id).await;
     }
@@ -403,7 +403,7 @@ async fn a_snapshot_names_the_segments_of_its_own_state() {
     world.start(4).await;
     handle.add_learner(NodeId(4), soon()).await.unwrap();
     world.agree(&[1, 4]).await;
-    wait_until_sealed(&world, 1).await;
+    wait_until_closed(&world, 1).await;
     let joiner = world.handle(4);
     until("all segments are on this node", || joiner.audit_segments() == handle.audit_segments()).await;
     wait_until_dropped(&world, 4).await;

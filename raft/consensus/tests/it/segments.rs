@@ -1,4 +1,4 @@
-//! Tests of the audit trail's segments: sealing, fetching, damage and repair.
+//! Tests of the audit trail's segments: closing, fetching, damage and repair.
 
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ async fn until(what: &str, mut done: impl FnMut() -> bool) {
     }
 }
 
-/// Waits until node `id` has sealed or fetched all segments of its chain.
+/// Waits until node `id` has closed or fetched all segments of its chain.
 async fn wait_for_segments(world: &World, id: u64) {
     let handle = world.handle(id);
     until("all segments are sealed and on this node", || {
@@ -114,7 +114,7 @@ async fn all_nodes_make_the_same_segments() {
         let read = world.handle(2).audit_events(AuditIndex(from as u64), limit).unwrap();
         assert_eq!(read, all[from - 1..all.len().min(from - 1 + limit)], "{limit} from {from}");
     }
-    // The same holds after a power loss of all nodes at any stage of sealing.
+    // The same holds after a power loss of all nodes at any stage of closing.
     events(&mut world, 4).await;
     for (id, seed) in [(1, 5), (2, 6), (3, 7)] {
         world.power_loss(id, seed).await;
@@ -316,16 +316,16 @@ async fn segments_are_sent_to_members_in_bounded_chunks() {
     assert_eq!(chain(&world, 1)[0].index, AuditIndex(ChainHead::default().index.0 + 1));
 }
 
-/// On real files: after a join both folders are equal byte for byte, and damaged files are restored.
+/// On real files: after a join both directories are equal byte for byte, and damaged files are restored.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn segment_folders_are_equal_on_every_node() {
+async fn segment_directories_are_equal_on_every_node() {
     let root = tempfile::tempdir().unwrap();
-    let folder = |id: u64| root.path().join(name(id));
+    let directory = |id: u64| root.path().join(name(id));
     let mut world = World::new(2).await;
     world.segment_events = SEGMENT;
     world.snapshot_every = 30;
     world.keep = 5;
-    world.folders = [(1, folder(1)), (2, folder(2))].into();
+    world.directories = [(1, directory(1)), (2, directory(2))].into();
     world.form().await;
     events(&mut world, 60).await;
     wait_for_segments(&world, 1).await;
@@ -336,7 +336,7 @@ async fn segment_folders_are_equal_on_every_node() {
     let all = chain(&world, 1);
     assert_eq!(chain(&world, 2), all);
     let content = |id: u64| {
-        let files = std::fs::read_dir(folder(id).join("segments")).unwrap();
+        let files = std::fs::read_dir(directory(id).join("segments")).unwrap();
         let mut files: Vec<_> = files
             .map(|file| file.unwrap())
             .map(|file| (file.file_name(), std::fs::read(file.path()).unwrap()))
@@ -351,18 +351,18 @@ async fn segment_folders_are_equal_on_every_node() {
     for (place, (file, bytes)) in good.iter().enumerate() {
         let mut bad = bytes.clone();
         bad[(place * 37 + 120) % bytes.len()] ^= 0x10;
-        std::fs::write(folder(2).join("segments").join(file), bad).unwrap();
+        std::fs::write(directory(2).join("segments").join(file), bad).unwrap();
     }
     let handle = world.handle(2);
     until("all events are readable", || {
         handle.audit_events(AuditIndex(1), 1_000).is_ok_and(|read| read == all)
     })
     .await;
-    let files = only1mcp_storage::FileSegments::open(folder(2).join("segments")).unwrap();
+    let files = only1mcp_storage::FileSegments::open(directory(2).join("segments")).unwrap();
     for (file, bytes) in &good {
         let address = Digest::parse_hex(file.to_str().unwrap()).unwrap();
         SegmentCheck::of_file(address).run(&files).unwrap();
-        assert!(std::fs::read(folder(2).join("segments").join(file)).unwrap() == *bytes);
+        assert!(std::fs::read(directory(2).join("segments").join(file)).unwrap() == *bytes);
     }
 }
 
@@ -374,7 +374,7 @@ async fn a_node_writes_nothing_after_shutdown() {
     let role = Command::SetNodeRole { node: NodeId(1), role: NodeRole::Voter };
     let entries: Vec<_> = (0..200).map(|_| world.entry(role.clone(), Via::Node(NodeId(1)))).collect();
     let handle = world.handle(1);
-    // Many entries at once leave many segments to seal.
+    // Many entries at once leave many segments to close.
     join_all(entries.into_iter().map(|entry| handle.propose(entry, soon()))).await;
     let files = world.disks[&1].segments();
     while files.addresses().unwrap().is_empty() {

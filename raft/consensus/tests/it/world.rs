@@ -45,7 +45,7 @@ pub fn soon() -> Instant {
     Instant::now() + Duration::from_secs(30)
 }
 
-/// A wall clock that stands still, with a settable time for which the host was suspended.
+/// A wall clock that stops, with a settable time for which the host was suspended.
 struct FixedClock {
     suspended_ms: Arc<AtomicU64>,
 }
@@ -167,8 +167,8 @@ pub struct World {
     pub disks: BTreeMap<u64, MemDisk>,
     /// New disks for the rows of nodes that lost theirs.
     pub row_disks: BTreeMap<u64, MemDisk>,
-    /// Nodes whose disk is a folder.
-    pub folders: BTreeMap<u64, PathBuf>,
+    /// Nodes whose disk is a directory.
+    pub directories: BTreeMap<u64, PathBuf>,
     pub addresses: BTreeMap<u64, SocketAddr>,
     held_ports: Vec<TcpSocket>,
     pub seeds: Vec<Seed>,
@@ -180,7 +180,7 @@ pub struct World {
     pub segment_events: usize,
     pub digest_every: u64,
     pub scrub: u64,
-    /// The longest election time that members started from now on ever ran with. Units: milliseconds.
+    /// The longest election timeout that members started from now on ever ran with. Units: milliseconds.
     pub promised_ms: u64,
     /// Region and zone of nodes that are not in region `eu`, zone `a`.
     pub locations: BTreeMap<u64, (&'static str, &'static str)>,
@@ -214,7 +214,7 @@ impl World {
         let mut world = Self {
             disks: BTreeMap::new(),
             row_disks: BTreeMap::new(),
-            folders: BTreeMap::new(),
+            directories: BTreeMap::new(),
             addresses: BTreeMap::new(),
             held_ports: Vec::new(),
             seeds: Vec::new(),
@@ -241,12 +241,12 @@ impl World {
     }
 
     pub fn stores(&self, id: u64) -> Stores {
-        if let Some(folder) = self.folders.get(&id) {
-            let rows = SledEngine::open(folder.join("state")).unwrap();
+        if let Some(directory) = self.directories.get(&id) {
+            let rows = SledEngine::open(directory.join("state")).unwrap();
             return Stores {
-                log: Arc::new(FileRaftLog::open(folder.join("log"), RaftLogOptions::default()).unwrap()),
+                log: Arc::new(FileRaftLog::open(directory.join("log"), RaftLogOptions::default()).unwrap()),
                 engine: Arc::new(rows),
-                segments: Arc::new(FileSegments::open(folder.join("segments")).unwrap()),
+                segments: Arc::new(FileSegments::open(directory.join("segments")).unwrap()),
             };
         }
         let disk = &self.disks[&id];
@@ -361,7 +361,7 @@ impl World {
         self.command(at, role, Via::Node(NodeId(at))).await;
     }
 
-    /// Removes a node for good, and gives up what its journal held.
+    /// Removes a node permanently, and gives up what its journal held.
     pub async fn remove_node(&mut self, at: u64, id: u64) {
         let remove = Command::RemoveNode { node: NodeId(id), lose_journal: true };
         self.command(at, remove, Via::ApiKey).await;
@@ -393,7 +393,7 @@ impl World {
         self.command(at, Command::SetSettings { settings, if_revision: None }, Via::ApiKey).await;
     }
 
-    /// Does the same as `start_learner`, and then makes the node a voter.
+    /// Like `start_learner`, and then makes the node a voter.
     pub async fn join(&mut self, id: u64) {
         self.start_learner(id).await;
         self.promote(1, id).await;

@@ -521,7 +521,7 @@ fn exports(world: &World) -> Vec<Case> {
 /// Returns the path of the Python interpreter that `cargo xtask test` installs.
 fn python() -> PathBuf {
     let kit = match std::env::var_os("ONLY1MCP_PEERS") {
-        Some(folder) => PathBuf::from(folder),
+        Some(directory) => PathBuf::from(directory),
         None => PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../.peers"),
     };
     let path = kit.join("bin/mcp-python");
@@ -540,9 +540,9 @@ fn both_verifiers_refuse_forgeries_and_accept_valid_files() {
         super::epoch_tests::cases(),
     ];
     let cases: Vec<Case> = cases.into_iter().flatten().collect();
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let write = |name: String, content: &str| {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         std::fs::write(&path, content).unwrap();
         path.display().to_string()
     };

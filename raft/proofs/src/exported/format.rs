@@ -1,7 +1,7 @@
 //! The format of an exported file: a header line, then one line per event, in order. Bytes are hexadecimal.
 //!
-//! An event of another tenant is only a place: index, digest and hash, without `bytes` and `event`. `event` repeats the
-//! content of `bytes` for reading; the digest covers `bytes`.
+//! An event of another tenant is a placeholder: index, digest and hash, without `bytes` and `event`. `event` is a
+//! readable copy of `bytes`; the digest covers `bytes`.
 
 use only1mcp_domain::audit::{AuditEvent, ChainHead, EventActor};
 use only1mcp_domain::ids::{AuditIndex, Digest};
@@ -54,7 +54,7 @@ fn first_epoch() -> u64 {
     1
 }
 
-/// A place in the chain: an index and the hash there.
+/// A position in the chain: an index and its hash.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Head {
     pub index: u64,
@@ -73,8 +73,8 @@ pub struct Line {
     pub expired: Option<Expired>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<Value>,
-    /// What the exporting node could read of the event's sealed parts, or that they are erased. Only that node vouches
-    /// for it, because the digest covers the sealed form.
+    /// What the exporting node could read of the event's encrypted parts, or that they are erased. Only that node
+    /// vouches for it, because the digest covers the encrypted form.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub personal: Option<Value>,
 }

@@ -17,7 +17,7 @@ pub enum FileFault {
     Io(#[from] std::io::Error),
     #[error("the file has no header line")]
     NoHeader,
-    #[error("the header is of format {found:?}; this program reads {FORMAT:?}")]
+    #[error("the header is of format {found:?}; this binary reads {FORMAT:?}")]
     Format { found: String },
     #[error("there are more lines after the exporter's signature, which must be the last line")]
     AfterTheEnd,
@@ -32,7 +32,7 @@ pub struct Record {
     pub index: u64,
     pub digest: Digest,
     pub hash: Digest,
-    /// `None` if the record is only a place.
+    /// `None` if the record is only a placeholder.
     pub bytes: Option<Vec<u8>>,
     pub event: Option<serde_json::Value>,
     /// Index of the event that records the drop of the payload.

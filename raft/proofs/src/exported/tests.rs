@@ -101,7 +101,7 @@ fn every_kind_of_tampering_is_named() {
     type Tamper = fn(&mut Vec<String>);
     let cases: [(&str, Tamper); 9] = [
         ("event 2 was edited", |f| f[2] = f[2].replacen("75736572", "75736573", 1)),
-        ("reads otherwise than its bytes say", |f| f[2] = f[2].replace("user-2", "user-3")),
+        ("differs from its canonical bytes", |f| f[2] = f[2].replace("user-2", "user-3")),
         ("event 3 was deleted", |f| drop(f.remove(3))),
         ("event 2 was moved", |f| f.swap(2, 3)),
         ("event 2 was inserted", |f| f.insert(3, f[2].clone())),

@@ -25,7 +25,7 @@ pub enum Fault {
     OutOfOrder { line: u64, code: &'static str, previous: u64, found: u64 },
     #[error(transparent)]
     Proof(#[from] crate::Fault),
-    #[error("line {line}: event {index} reads otherwise than its bytes say: the text was edited")]
+    #[error("line {line}: event {index} differs from its canonical bytes: the text was edited")]
     TextDiffers { line: u64, index: u64 },
     #[error("line {line}: event {index} has text but no bytes that it could be checked against")]
     TextWithoutBytes { line: u64, index: u64 },
@@ -43,7 +43,7 @@ fn out_of_order(code: &str, previous: u64, found: u64) -> String {
     let next = previous.saturating_add(1);
     match code {
         MOVED => format!("event {next} was moved, it comes later in the file"),
-        INSERTED => format!("event {found} was inserted, or stands there twice"),
+        INSERTED => format!("event {found} was inserted, or appears twice"),
         _ => format!("event {next} was deleted"),
     }
 }
@@ -95,7 +95,7 @@ pub struct Asked {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Report {
     pub events: u64,
-    /// Events of which the file has only the place.
+    /// Events that are only placeholders in the file.
     pub places: u64,
     pub start: Head,
     pub end: Head,

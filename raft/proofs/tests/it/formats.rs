@@ -95,7 +95,7 @@ fn record(dropped: &SealedEvent) -> AuditEvent {
     }
 }
 
-/// A chain whose last event has a sealed part.
+/// A chain whose last event has an encrypted part.
 fn chain() -> Vec<SealedEvent> {
     let mut head = ChainHead::default();
     let mut events: Vec<SealedEvent> = Vec::new();

@@ -11,7 +11,8 @@ use super::{KeyRing, RingError};
 use crate::context::KeyContext;
 use crate::provider::{CreateKeyError, KeyError, KeyProvider, ProviderKind, Wrapped};
 
-/// A key is lost for good when the provider still does not know it after this many times [`KeyProvider::settles_in`].
+/// A key is lost permanently when the provider still does not know it after this many times
+/// [`KeyProvider::settles_in`].
 const LOST_AFTER_SETTLE_TIMES: u64 = 12;
 /// The maximum difference between the provider's clock and the node's.
 const CLOCK_DIFFERENCE_MAX_MS: u64 = 5 * 60_000;
@@ -47,19 +48,19 @@ impl KeyRing {
     /// [`KeyRing::remove_pending`]. After an error, a key that was created stays recorded for the next attempt.
     pub(super) async fn wrap_generation(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
         (plain, context): (&Key32, &KeyContext),
         now_ms: u64,
     ) -> Result<WrappedGeneration, RingError> {
-        let Some(key) = self.dedicated_key(folder, provider, context, now_ms).await? else {
+        let Some(key) = self.dedicated_key(directory, provider, context, now_ms).await? else {
             return Ok(WrappedGeneration { wrapped: provider.wrap(plain, context).await?, own: false });
         };
         match provider.wrap_under(&key, plain, context).await {
             Ok(wrapped) => Ok(WrappedGeneration { wrapped, own: true }),
             Err(error) => {
                 if let Err(check_error) =
-                    self.drop_pending_if_lost(folder, provider, context.id, now_ms).await
+                    self.drop_pending_if_lost(directory, provider, context.id, now_ms).await
                 {
                     tracing::debug!(%check_error, "whether the new key-encryption key still exists is not known");
                 }
@@ -78,19 +79,19 @@ impl KeyRing {
         self.making.iter().any(|making| making.id == id && making.key.is_none())
     }
 
-    fn save_pending(&mut self, folder: &DataFolder, making: PendingKey) -> Result<(), RingError> {
+    fn save_pending(&mut self, directory: &DataFolder, making: PendingKey) -> Result<(), RingError> {
         let mut next = self.clone();
         next.remove_pending(making.id);
         next.making.push(making);
-        next.write(folder)?;
+        next.write(directory)?;
         *self = next;
         Ok(())
     }
 
-    fn drop_pending(&mut self, folder: &DataFolder, id: u32) -> Result<(), RingError> {
+    fn drop_pending(&mut self, directory: &DataFolder, id: u32) -> Result<(), RingError> {
         let mut next = self.clone();
         next.remove_pending(id);
-        next.write(folder)?;
+        next.write(directory)?;
         *self = next;
         Ok(())
     }
@@ -98,7 +99,7 @@ impl KeyRing {
     /// Returns the dedicated key for `context`, which is created if necessary; `None` if the provider creates none.
     async fn dedicated_key(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
         context: &KeyContext,
         now_ms: u64,
@@ -115,26 +116,26 @@ impl KeyRing {
             Some(PendingKey { key: Some(key), .. }) => return Ok(Some(key)),
             Some(before) if before.provider == provider.kind() => {
                 if let Some(key) = self.find_pending(provider, &before, now_ms).await? {
-                    self.save_pending(folder, PendingKey { key: Some(key.clone()), ..before })?;
+                    self.save_pending(directory, PendingKey { key: Some(key.clone()), ..before })?;
                     return Ok(Some(key));
                 }
             }
             Some(_) | None => {}
         }
         let asked = PendingKey { id, provider: provider.kind(), asked_ms: now_ms, key: None };
-        self.save_pending(folder, asked.clone())?;
+        self.save_pending(directory, asked.clone())?;
         match provider.make_dedicated_key(context).await {
             Ok(Some(key)) => {
-                self.save_pending(folder, PendingKey { key: Some(key.clone()), ..asked })?;
+                self.save_pending(directory, PendingKey { key: Some(key.clone()), ..asked })?;
                 Ok(Some(key))
             }
             Ok(None) => {
-                self.drop_pending(folder, id)?;
+                self.drop_pending(directory, id)?;
                 Ok(None)
             }
             Err(CreateKeyError { error, may_exist }) => {
                 if !may_exist {
-                    self.drop_pending(folder, id)?;
+                    self.drop_pending(directory, id)?;
                 }
                 Err(error.into())
             }
@@ -174,10 +175,10 @@ impl KeyRing {
         Err(KeyError::Unavailable { provider: provider.kind().name(), detail: detail.to_owned() }.into())
     }
 
-    /// Removes the record of a pending key that is lost for good, so that the next attempt creates another.
+    /// Removes the record of a pending key that is lost permanently, so that the next attempt creates another.
     async fn drop_pending_if_lost(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
         id: u32,
         now_ms: u64,
@@ -193,6 +194,6 @@ impl KeyRing {
             key,
             "a new key-encryption key was deleted before it was used: another one is created"
         );
-        self.drop_pending(folder, id)
+        self.drop_pending(directory, id)
     }
 }

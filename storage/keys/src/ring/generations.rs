@@ -1,4 +1,4 @@
-//! Stores the keys of generations in a ring, and removes them for ever.
+//! Stores the generation keys in a ring, and removes them forever.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -10,14 +10,14 @@ use crate::provider::{KeyProvider, Purpose};
 use crate::wrap;
 
 impl KeyRing {
-    /// Stores the key of a generation, in place of an earlier one of that number. The ring is stored at return, and the
+    /// Stores a generation key, in place of an earlier one of that number. The ring is stored on return, and the
     /// key was checked by unwrapping it.
     ///
     /// It is not wrapped for the recovery key. That key outlives generations, and with an old copy of the ring it would
     /// open every generation that was destroyed.
     pub async fn keep_generation(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
         (generation, key): (u32, &Key32),
         created_ms: u64,
@@ -28,7 +28,7 @@ impl KeyRing {
         let context = self.context(&entry)?;
         entry.check = STANDARD.encode(wrap::check_value(key, &context.bytes()));
         let WrappedGeneration { wrapped, own } =
-            self.wrap_generation(folder, provider, (key, &context), created_ms).await?;
+            self.wrap_generation(directory, provider, (key, &context), created_ms).await?;
         // INVARIANT: P6 (no key is stored that cannot be unwrapped)
         let opened = provider.unwrap(&wrapped, &context).await?;
         entry.checked(opened, &context, provider.kind().name())?;
@@ -46,10 +46,10 @@ impl KeyRing {
                 next.destroying.push(old.key);
             }
         }
-        next.write(folder)?;
+        next.write(directory)?;
         *self = next;
-        if let Err(error) = self.destroy_unused(folder, provider).await {
-            tracing::warn!(code = "KEY_LEFT", %error, "a key-encryption key is not needed any more and could not be destroyed: it is tried again later");
+        if let Err(error) = self.destroy_unused(directory, provider).await {
+            tracing::warn!(code = "KEY_LEFT", %error, "a key-encryption key is not needed any more and could not be destroyed: retrying later");
         }
         Ok(())
     }
@@ -66,13 +66,13 @@ impl KeyRing {
         self.keys.iter().any(|entry| entry.key == key)
     }
 
-    /// Removes the keys of generations before `oldest` for ever. The ring is stored at return. Then the provider
+    /// Removes the generation keys before `oldest` forever. The ring is stored on return. Then the provider
     /// destroys their dedicated key-encryption keys.
     /// Errors: the provider could not destroy a key. The generations are removed nevertheless. Call this again to
     /// destroy the rest ([`KeyRing::has_keys_to_destroy`]), also after a restart.
     pub async fn forget_generations(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
         oldest: u32,
     ) -> Result<(), RingError> {
@@ -86,15 +86,15 @@ impl KeyRing {
             }
             next.destroying.push(entry.key.clone());
         }
-        // The ring is stored first: one that names a destroyed key could not be opened any more.
-        next.write(folder)?;
+        // The ring is stored first: one that names a destroyed key could not be opened anymore.
+        next.write(directory)?;
         *self = next;
-        self.destroy_unused(folder, provider).await
+        self.destroy_unused(directory, provider).await
     }
 
     async fn destroy_unused(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         provider: &dyn KeyProvider,
     ) -> Result<(), RingError> {
         while let Some(key) = self.destroying.last() {
@@ -102,7 +102,7 @@ impl KeyRing {
             let mut next = self.clone();
             next.destroying.pop();
             next.destroyed_at_ms = next.destroyed_at_ms.max((at_ms > 0).then_some(at_ms));
-            next.write(folder)?;
+            next.write(directory)?;
             *self = next;
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Wraps every key of a ring again.
+//! Rewraps every key of a ring.
 
 use std::collections::BTreeSet;
 
@@ -43,10 +43,10 @@ impl KeyRing {
     /// Wraps every key under the newest key-encryption key of `provider`, which may be of another kind than before. A
     /// generation under a dedicated key stays as it is if `provider` can unwrap it. A generation that is neither in
     /// `keys`, as after [`KeyRing::recover`], nor unwrapped by `provider` is removed from the ring. Returns the
-    /// dedicated keys that this ring does not need any more.
+    /// dedicated keys that this ring does not need anymore.
     pub async fn rewrap(
         &mut self,
-        folder: &DataFolder,
+        directory: &DataFolder,
         keys: &SealerKeys,
         provider: &dyn KeyProvider,
         recovery: Option<&RecoveryPublic>,
@@ -74,7 +74,7 @@ impl KeyRing {
                 None => return Err(not_opened(entry)),
             };
             let WrappedGeneration { wrapped, own } = if apart {
-                self.wrap_generation(folder, provider, (plain, &context), now_ms).await?
+                self.wrap_generation(directory, provider, (plain, &context), now_ms).await?
             } else {
                 WrappedGeneration { wrapped: provider.wrap(plain, &context).await?, own: false }
             };
@@ -99,7 +99,7 @@ impl KeyRing {
             next.remove_pending(entry.id);
         }
         next.keys = rewrapped;
-        next.write(folder)?;
+        next.write(directory)?;
         *self = next;
         Ok(left_over)
     }

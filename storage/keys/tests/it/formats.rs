@@ -38,8 +38,8 @@ fn put(path: &Path, content: &[u8]) {
 /// All but the last are also wrapped for a recovery key.
 #[tokio::test]
 async fn key_file_and_ring() {
-    let (folder, beside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let data = DataFolder::open(folder.path()).unwrap();
+    let (directory, beside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let data = DataFolder::open(directory.path()).unwrap();
     let path = beside.path().join("keys.json");
     let file = KeyFile::create(&path).unwrap();
     let (private, public) = RecoveryKey::generate().unwrap();

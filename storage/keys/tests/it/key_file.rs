@@ -9,8 +9,8 @@ use crate::{context, other_contexts};
 
 #[tokio::test]
 async fn key_opens_only_for_its_context() {
-    let folder = tempfile::tempdir().unwrap();
-    let keys = KeyFile::create(&folder.path().join("keys.json")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let keys = KeyFile::create(&directory.path().join("keys.json")).unwrap();
     let NewKey { plain, wrapped } = keys.generate(&context()).await.unwrap();
     assert_eq!(keys.unwrap(&wrapped, &context()).await.unwrap(), plain);
     for other in other_contexts() {
@@ -33,8 +33,8 @@ async fn key_opens_only_for_its_context() {
 
 #[tokio::test]
 async fn new_key_wraps_and_the_old_one_still_unwraps() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("keys.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys.json");
     let old = KeyFile::create(&path).unwrap();
     let made = old.generate(&context()).await.unwrap();
     let new = KeyFile::add_key(&path).unwrap();
@@ -44,15 +44,15 @@ async fn new_key_wraps_and_the_old_one_still_unwraps() {
     let wrapped = new.wrap(&made.plain, &context()).await.unwrap();
     assert_eq!(wrapped.key, new.current());
     assert_eq!(old.unwrap(&wrapped, &context()).await.unwrap(), made.plain, "it reads the file again");
-    let other = KeyFile::create(&folder.path().join("other.json")).unwrap();
+    let other = KeyFile::create(&directory.path().join("other.json")).unwrap();
     let refused = other.unwrap(&wrapped, &context()).await;
     assert!(matches!(refused, Err(KeyError::Refused { .. })), "it does not know that key");
 }
 
 #[test]
 fn readable_or_invalid_key_file_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("keys.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys.json");
     KeyFile::create(&path).unwrap();
     let mode = std::fs::metadata(&path).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
@@ -81,14 +81,14 @@ fn readable_or_invalid_key_file_is_refused() {
         assert!(matches!(error, KeyError::File { .. }), "{text}");
         assert!(!format!("{error:?} {error}").contains(key), "the error contains the key: {error}");
     }
-    assert!(KeyFile::open(&folder.path().join("none")).is_err());
-    assert!(KeyFile::open(folder.path()).is_err());
+    assert!(KeyFile::open(&directory.path().join("none")).is_err());
+    assert!(KeyFile::open(directory.path()).is_err());
 }
 
 #[test]
 fn key_file_is_read_in_any_utf8_form() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("keys.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys.json");
     let current = KeyFile::create(&path).unwrap().current();
     let windows = std::fs::read_to_string(&path).unwrap().replace('\n', "\r\n");
     std::fs::write(&path, format!("\u{feff}{windows}")).unwrap();
@@ -99,8 +99,8 @@ fn key_file_is_read_in_any_utf8_form() {
 
 #[test]
 fn empty_key_file_is_replaced_by_create() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("keys.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys.json");
     std::fs::write(&path, "").unwrap();
     let made = KeyFile::create(&path).unwrap().current();
     assert_eq!(KeyFile::open(&path).unwrap().current(), made);
@@ -109,8 +109,8 @@ fn empty_key_file_is_replaced_by_create() {
 /// Only root can create a file owned by another user. For other users this test checks nothing.
 #[test]
 fn key_file_of_another_user_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("keys.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys.json");
     KeyFile::create(&path).unwrap();
     if std::os::unix::fs::chown(&path, Some(12_345), None).is_ok() {
         let refused = KeyFile::open(&path).unwrap_err().to_string();
@@ -120,22 +120,22 @@ fn key_file_of_another_user_is_refused() {
 
 #[test]
 fn debug_output_contains_no_key() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("keys.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys.json");
     let keys = KeyFile::create(&path).unwrap();
     let text = std::fs::read_to_string(&path).unwrap();
     let key = text.split('"').find(|word| word.len() == 44).unwrap();
     assert!(!format!("{keys:?}").contains(key));
 }
 
-/// Waiting for the folder's lock ends after a while.
+/// Waiting for the directory's lock ends after a while.
 #[test]
-fn locked_folder_is_an_error_without_changes() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("keys.json");
+fn locked_directory_is_an_error_without_changes() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("keys.json");
     KeyFile::create(&path).unwrap();
     let before = std::fs::read(&path).unwrap();
-    let other = std::fs::File::open(folder.path()).unwrap();
+    let other = std::fs::File::open(directory.path()).unwrap();
     other.lock().unwrap();
     let refused = KeyFile::add_key(&path).unwrap_err();
     assert!(refused.to_string().contains("another process"), "{refused}");

@@ -73,9 +73,9 @@ async fn answer_for_another_key_is_refused() {
     assert!(matches!(kms.unwrap(&wrapped, &context()).await, Err(KeyError::Wrong { .. })));
     // The KMS key is right, but the answer has another data key. The ring notices it.
     proxy.set(Fault::None);
-    let folder = tempfile::tempdir().unwrap();
-    let folder = DataFolder::open(folder.path()).unwrap();
-    let (ring, _) = KeyRing::create(&folder, &kms, &owner(), None, 1).await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = DataFolder::open(directory.path()).unwrap();
+    let (ring, _) = KeyRing::create(&directory, &kms, &owner(), None, 1).await.unwrap();
     let own = kms.generate(&context()).await.unwrap();
     kms.unwrap(&own.wrapped, &context()).await.unwrap();
     let decrypted = proxy.passed.lock().unwrap().last().unwrap().clone();
@@ -124,12 +124,12 @@ async fn generations_kms_key_is_created_and_deleted_with_it() {
     let proxy = Proxy::start(&moto).await;
     let arn = moto.key(REGION).await;
     let kms = provider(vec![proxy.place(REGION, &arn)]).await;
-    let folder = tempfile::tempdir().unwrap();
-    let folder = DataFolder::open(folder.path()).unwrap();
-    let (mut ring, _) = KeyRing::create(&folder, &kms, &owner(), None, 1).await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = DataFolder::open(directory.path()).unwrap();
+    let (mut ring, _) = KeyRing::create(&directory, &kms, &owner(), None, 1).await.unwrap();
     let key = |byte: u8| only1mcp_storage::Key32::take(&mut [byte; 32]);
-    ring.keep_generation(&folder, &kms, (1, &key(1)), 2).await.unwrap();
-    ring.keep_generation(&folder, &kms, (2, &key(2)), 3).await.unwrap();
+    ring.keep_generation(&directory, &kms, (1, &key(1)), 2).await.unwrap();
+    ring.keep_generation(&directory, &kms, (2, &key(2)), 3).await.unwrap();
     let uses = ring.uses();
     let own =
         |generation: &str| uses.iter().find(|(_, uses)| uses.as_slice() == [generation]).unwrap().0.clone();
@@ -142,8 +142,8 @@ async fn generations_kms_key_is_created_and_deleted_with_it() {
 
     let stolen = ring.clone();
     proxy.set(Fault::Answers(400, "AccessDeniedException"));
-    assert!(ring.forget_generations(&folder, &kms, 2).await.is_err());
-    let kept = KeyRing::read(&folder).unwrap().unwrap();
+    assert!(ring.forget_generations(&directory, &kms, 2).await.is_err());
+    let kept = KeyRing::read(&directory).unwrap().unwrap();
     assert!(
         kept.has_keys_to_destroy() && kept.uses().len() == 2,
         "it is to be done yet, by the next process too"
@@ -151,8 +151,8 @@ async fn generations_kms_key_is_created_and_deleted_with_it() {
     proxy.set(Fault::None);
     kept.open(&kms).await.unwrap();
     let mut ring = kept;
-    ring.forget_generations(&folder, &kms, 2).await.unwrap();
-    assert!(!KeyRing::read(&folder).unwrap().unwrap().has_keys_to_destroy());
+    ring.forget_generations(&directory, &kms, 2).await.unwrap();
+    assert!(!KeyRing::read(&directory).unwrap().unwrap().has_keys_to_destroy());
     let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as u64;
     let days = ring.destroyed_at_ms().saturating_sub(now_ms) / 3_600_000;
     assert!((6 * 24..=7 * 24).contains(&days), "{days} hours");
@@ -182,11 +182,11 @@ async fn only_orphaned_kms_keys_are_deleted() {
     let proxy = Proxy::start(&moto).await;
     let arn = moto.key(REGION).await;
     let kms = provider(vec![proxy.place(REGION, &arn)]).await;
-    let folder = tempfile::tempdir().unwrap();
-    let folder = DataFolder::open(folder.path()).unwrap();
-    let (mut ring, keys) = KeyRing::create(&folder, &kms, &owner(), None, 1).await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let directory = DataFolder::open(directory.path()).unwrap();
+    let (mut ring, keys) = KeyRing::create(&directory, &kms, &owner(), None, 1).await.unwrap();
     let key = |byte: u8| only1mcp_storage::Key32::take(&mut [byte; 32]);
-    ring.keep_generation(&folder, &kms, (1, &key(1)), 2).await.unwrap();
+    ring.keep_generation(&directory, &kms, (1, &key(1)), 2).await.unwrap();
     let named = ring.uses().into_keys().find(|name| *name != arn).unwrap();
     // Creates a key as an attempt does that ends before the ring is stored.
     let orphan = async |ring: [u8; 16], id: u32| {
@@ -222,7 +222,7 @@ async fn only_orphaned_kms_keys_are_deleted() {
         ring.list_dedicated_keys(&kms).await.unwrap().iter().all(|made| made.key != left),
         "a destroyed key is still listed"
     );
-    ring.keep_generation(&folder, &kms, (2, &key(2)), 3).await.unwrap();
+    ring.keep_generation(&directory, &kms, (2, &key(2)), 3).await.unwrap();
     assert_eq!(sweep(&ring).await.unwrap(), None);
     assert_eq!(state(&newer).await, "PendingDeletion");
     for stays in [&others, &named, &arn] {

@@ -22,12 +22,12 @@ pub struct Moto {
 
 fn starter() -> PathBuf {
     let kit = match std::env::var_os("ONLY1MCP_PEERS") {
-        Some(folder) => PathBuf::from(folder),
-        // The folder is searched upwards, because tests of other packages use this file too.
+        Some(directory) => PathBuf::from(directory),
+        // The directory is searched upwards, because tests of other packages use this file too.
         None => {
-            let folders = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
-            folders
-                .map(|folder| folder.join(".peers"))
+            let directories = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+            directories
+                .map(|directory| directory.join(".peers"))
                 .find(|kit| kit.exists())
                 .expect("`.peers` is not there")
         }

@@ -26,7 +26,7 @@ struct Bench {
     proxy: Proxy,
     kms: AwsKms,
     arn: String,
-    folder: DataFolder,
+    directory: DataFolder,
     _root: TempDir,
 }
 
@@ -37,18 +37,19 @@ impl Bench {
         let arn = moto.key(REGION).await;
         let kms = provider(vec![proxy.place(REGION, &arn)]).await;
         let root = tempfile::tempdir().unwrap();
-        let folder = DataFolder::open(root.path()).unwrap();
-        KeyRing::create(&folder, &kms, &owner(), None, began_ms()).await.unwrap();
-        Self { moto, proxy, kms, arn, folder, _root: root }
+        let directory = DataFolder::open(root.path()).unwrap();
+        KeyRing::create(&directory, &kms, &owner(), None, began_ms()).await.unwrap();
+        Self { moto, proxy, kms, arn, directory, _root: root }
     }
 
     /// Reads the ring, as a new process does.
     fn ring(&self) -> KeyRing {
-        KeyRing::read(&self.folder).unwrap().unwrap()
+        KeyRing::read(&self.directory).unwrap().unwrap()
     }
 
     async fn keep(&self, generation: u32, now_ms: u64) -> Result<(), String> {
-        let kept = self.ring().keep_generation(&self.folder, &self.kms, (generation, &key(1)), now_ms).await;
+        let kept =
+            self.ring().keep_generation(&self.directory, &self.kms, (generation, &key(1)), now_ms).await;
         kept.map_err(|error| error.to_string())
     }
 
@@ -91,7 +92,7 @@ async fn unusable_new_key_is_retried_and_not_replaced() {
     let ring = bench.ring();
     assert_eq!(ring.open(&bench.kms).await.unwrap().generations, [(1, key(1))].into());
     assert!(ring.uses().contains_key(&bench.made().await[0].0));
-    let text = String::from_utf8(bench.folder.key_ring().unwrap().unwrap()).unwrap();
+    let text = String::from_utf8(bench.directory.key_ring().unwrap().unwrap()).unwrap();
     assert!(!text.contains("making"), "older programs read it: {text}");
 }
 
@@ -169,10 +170,10 @@ async fn unknown_new_key_is_deleted_later() {
     bench.keep(1, began_ms()).await.unwrap();
     let mut ring = bench.ring();
     assert!(
-        ring.has_keys_to_destroy() && ring.forget_generations(&bench.folder, &bench.kms, 0).await.is_err()
+        ring.has_keys_to_destroy() && ring.forget_generations(&bench.directory, &bench.kms, 0).await.is_err()
     );
     bench.proxy.set(Fault::None);
-    ring.forget_generations(&bench.folder, &bench.kms, 0).await.unwrap();
+    ring.forget_generations(&bench.directory, &bench.kms, 0).await.unwrap();
     let made = bench.made().await;
     let state = |arn: &str| made.iter().find(|(made, _)| made == arn).unwrap().1.clone();
     assert!(made.len() == 2 && state(&first) == "PendingDeletion", "{made:?}");
@@ -192,13 +193,13 @@ async fn rewrap_keeps_generations_while_kms_is_unavailable() {
     // After the data key and the key for names.
     let late = Fault::After(2, Box::new(Fault::Answers(400, "ThrottlingException")));
     bench.proxy.set(late.at("Decrypt"));
-    assert!(ring.rewrap(&bench.folder, &opened, &bench.kms, None, began_ms()).await.is_err());
+    assert!(ring.rewrap(&bench.directory, &opened, &bench.kms, None, began_ms()).await.is_err());
     // The same holds while KMS does not know the new key yet.
     bench.proxy.set(Fault::After(2, Box::new(Fault::unknown_key())).at("Decrypt"));
     let new_ms = began_ms() + SETTLES_MS - 1;
-    assert!(ring.rewrap(&bench.folder, &opened, &bench.kms, None, new_ms).await.is_err());
+    assert!(ring.rewrap(&bench.directory, &opened, &bench.kms, None, new_ms).await.is_err());
     bench.proxy.set(Fault::None);
-    ring.rewrap(&bench.folder, &opened, &bench.kms, None, began_ms()).await.unwrap();
+    ring.rewrap(&bench.directory, &opened, &bench.kms, None, began_ms()).await.unwrap();
     assert_eq!(bench.ring().open(&bench.kms).await.unwrap().generations, [(1, key(1))].into());
     assert_eq!(bench.made().await.len(), 1);
 }

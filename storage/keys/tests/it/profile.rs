@@ -1,4 +1,4 @@
-//! Tests of credentials from AWS profiles. A process has one environment, so each test runs this program again in
+//! Tests of credentials from AWS profiles. A process has one environment, so each test runs this binary again in
 //! another.
 
 use std::os::unix::fs::PermissionsExt as _;
@@ -11,7 +11,7 @@ use only1mcp_keys::{AwsAccess, AwsKms, AwsKmsOptions, KeyProvider as _, KmsPlace
 use crate::context;
 use crate::moto::{Moto, REGION};
 
-/// The timeout of a call to KMS, which is shorter than the credentials program takes.
+/// The timeout of a call to KMS, which is shorter than the credential process takes.
 const ATTEMPT: Duration = Duration::from_secs(2);
 const PORT: &str = "ONLY1MCP_TEST_KMS_PORT";
 const KEY: &str = "ONLY1MCP_TEST_KMS_KEY";
@@ -38,13 +38,13 @@ async fn inner_creates_a_data_key_from_the_environment() {
 }
 
 /// Returns what the inner test printed, with the profiles in `config` and the selected `profile`.
-fn again(folder: &Path, config: &str, profile: &str, (port, key): (u16, &str)) -> String {
+fn again(directory: &Path, config: &str, profile: &str, (port, key): (u16, &str)) -> String {
     let port = port.to_string();
-    again_in(folder, config, key, &[("AWS_PROFILE", profile), (PORT, port.as_str())])
+    again_in(directory, config, key, &[("AWS_PROFILE", profile), (PORT, port.as_str())])
 }
 
-fn again_in(folder: &Path, config: &str, key: &str, environment: &[(&str, &str)]) -> String {
-    let file = folder.join("config");
+fn again_in(directory: &Path, config: &str, key: &str, environment: &[(&str, &str)]) -> String {
+    let file = directory.join("config");
     std::fs::write(&file, config).unwrap();
     let mut inner = Command::new(std::env::current_exe().unwrap());
     inner.args(["--exact", "profile::inner_creates_a_data_key_from_the_environment"]);
@@ -55,46 +55,49 @@ fn again_in(folder: &Path, config: &str, key: &str, environment: &[(&str, &str)]
     let output = inner
         .env("AWS_EC2_METADATA_DISABLED", "true")
         .env("AWS_CONFIG_FILE", &file)
-        .env("AWS_SHARED_CREDENTIALS_FILE", folder.join("none"))
-        .env("HOME", folder)
+        .env("AWS_SHARED_CREDENTIALS_FILE", directory.join("none"))
+        .env("HOME", directory)
         .env(KEY, key)
         .envs(environment.iter().copied())
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
-    said
+    let message = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.status.success(), "{message}{}", String::from_utf8_lossy(&output.stderr));
+    message
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn profile_gets_credentials_from_a_program() {
     let moto = Moto::start().await;
     let arn = moto.key(REGION).await;
-    let folder = tempfile::tempdir().unwrap();
-    let program = folder.path().join("give");
+    let directory = tempfile::tempdir().unwrap();
+    let binary = directory.path().join("give");
     let script = |body: &str| {
-        std::fs::write(&program, format!("#!/bin/sh\n{body}\n")).unwrap();
-        std::fs::set_permissions(&program, std::fs::Permissions::from_mode(0o700)).unwrap();
+        std::fs::write(&binary, format!("#!/bin/sh\n{body}\n")).unwrap();
+        std::fs::set_permissions(&binary, std::fs::Permissions::from_mode(0o700)).unwrap();
     };
     let endpoint = "services = own\n[services own]\ns3 =\n  endpoint_url = http://127.0.0.1:9\n";
     let config = format!(
         "[profile work]\nregion = eu-north-1\ncredential_process = {} --role 'a b'\n{endpoint}",
-        program.display()
+        binary.display()
     );
     script(
         r#"sleep 3; [ "$2" = "a b" ] && echo '{"Version":1,"AccessKeyId":"AKIAGIVEN","SecretAccessKey":"s","SessionToken":"t","Expiration":"2099-01-01T00:00:00Z"}'"#,
     );
-    let said = again(folder.path(), &config, "work", (moto.port, &arn));
-    assert!(said.contains(&format!("made under {arn}")), "{said}");
-    assert!(said.contains("credentials AKIAGIVEN, until Some(4070908800000)"), "{said}");
-    assert!(said.contains(r#"region Some("eu-north-1"), endpoint Some("http://127.0.0.1:9")"#), "{said}");
+    let message = again(directory.path(), &config, "work", (moto.port, &arn));
+    assert!(message.contains(&format!("made under {arn}")), "{message}");
+    assert!(message.contains("credentials AKIAGIVEN, until Some(4070908800000)"), "{message}");
+    assert!(
+        message.contains(r#"region Some("eu-north-1"), endpoint Some("http://127.0.0.1:9")"#),
+        "{message}"
+    );
 
     script("echo 'the token is too old' >&2; exit 3");
-    let said = again(folder.path(), &config, "work", (moto.port, &arn));
-    let errors: Vec<&str> = said.lines().filter(|line| line.contains("the token is too old")).collect();
-    assert!(errors.len() == 2 && errors.iter().all(|line| line.contains("profile work")), "{said}");
-    let said = again(folder.path(), &config, "other", (moto.port, &arn));
-    assert!(said.contains("not made") && said.contains("profile other"), "{said}");
+    let message = again(directory.path(), &config, "work", (moto.port, &arn));
+    let errors: Vec<&str> = message.lines().filter(|line| line.contains("the token is too old")).collect();
+    assert!(errors.len() == 2 && errors.iter().all(|line| line.contains("profile work")), "{message}");
+    let message = again(directory.path(), &config, "other", (moto.port, &arn));
+    assert!(message.contains("not made") && message.contains("profile other"), "{message}");
 }
 
 const SIGN_ON: &str = "[profile staff]\nsso_session = main\nsso_account_id = 111122223333\nsso_role_name = keys\n\
@@ -124,18 +127,18 @@ async fn portal() -> u16 {
 async fn single_sign_on_gives_credentials_or_advice() {
     let moto = Moto::start().await;
     let arn = moto.key(REGION).await;
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let (port, portal) = (moto.port.to_string(), format!("http://127.0.0.1:{}", portal().await));
     let environment =
         [("AWS_PROFILE", "staff"), (PORT, port.as_str()), ("AWS_ENDPOINT_URL_SSO", portal.as_str())];
-    let said = again_in(folder.path(), SIGN_ON, &arn, &environment);
-    assert!(said.contains("not made") && said.contains("aws sso login --profile staff"), "{said}");
-    let signed_on = folder.path().join(SIGNED_ON);
+    let message = again_in(directory.path(), SIGN_ON, &arn, &environment);
+    assert!(message.contains("not made") && message.contains("aws sso login --profile staff"), "{message}");
+    let signed_on = directory.path().join(SIGNED_ON);
     std::fs::create_dir_all(signed_on.parent().unwrap()).unwrap();
     let token = r#"{"accessToken":"t","expiresAt":"2099-01-01T00:00:00Z","region":"eu-central-1"}"#;
     std::fs::write(signed_on, token).unwrap();
-    let said = again_in(folder.path(), SIGN_ON, &arn, &environment);
-    assert!(said.contains("credentials AKIASIGNED") && said.contains("made under"), "{said}");
+    let message = again_in(directory.path(), SIGN_ON, &arn, &environment);
+    assert!(message.contains("credentials AKIASIGNED") && message.contains("made under"), "{message}");
 }
 
 /// An endpoint set for S3 only is not used for KMS, and the other way round.
@@ -143,7 +146,7 @@ async fn single_sign_on_gives_credentials_or_advice() {
 async fn each_service_uses_its_own_endpoint() {
     let moto = Moto::start().await;
     let arn = moto.key(REGION).await;
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let kms = format!("http://127.0.0.1:{}", moto.port);
     let environment = [
         ("AWS_ACCESS_KEY_ID", "AKIATEST"),
@@ -152,7 +155,7 @@ async fn each_service_uses_its_own_endpoint() {
         ("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:11"),
         ("AWS_ENDPOINT_URL_KMS", kms.as_str()),
     ];
-    let said = again_in(folder.path(), "", &arn, &environment);
-    assert!(said.contains(&format!("made under {arn}")), "{said}");
-    assert!(said.contains(r#"endpoint Some("http://127.0.0.1:11")"#), "{said}");
+    let message = again_in(directory.path(), "", &arn, &environment);
+    assert!(message.contains(&format!("made under {arn}")), "{message}");
+    assert!(message.contains(r#"endpoint Some("http://127.0.0.1:11")"#), "{message}");
 }

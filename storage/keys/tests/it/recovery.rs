@@ -6,8 +6,9 @@ use crate::{context, other_contexts};
 
 #[tokio::test]
 async fn recovery_key_opens_only_for_the_same_context() {
-    let folder = tempfile::tempdir().unwrap();
-    let plain = KeyFile::create(&folder.path().join("k")).unwrap().generate(&context()).await.unwrap().plain;
+    let directory = tempfile::tempdir().unwrap();
+    let plain =
+        KeyFile::create(&directory.path().join("k")).unwrap().generate(&context()).await.unwrap().plain;
     let (private, public) = RecoveryKey::generate().unwrap();
     let (key, public) = (RecoveryKey::parse(&private).unwrap(), RecoveryPublic::parse(&public).unwrap());
     let wrapped = public.wrap(&plain, &context()).unwrap();

@@ -1,11 +1,11 @@
-//! A node's data folder: its lock, which admits one process, and the paths and small files in it.
+//! A node's data directory: its exclusive lock, its paths, and its small files.
 
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::error::StorageError;
-use crate::files::{CheckedFile, sync_folder};
+use crate::files::{CheckedFile, sync_directory};
 
 const FORMAT: CheckedFile = CheckedFile { kind: "data", version: 1 };
 const NODE_ID: CheckedFile = CheckedFile { kind: "node-id", version: 1 };
@@ -16,9 +16,9 @@ const KEY_RING: CheckedFile = CheckedFile { kind: "key-ring", version: 1 };
 const GENERATIONS: CheckedFile = CheckedFile { kind: "generations", version: 1 };
 const SEALED_BYTES: CheckedFile = CheckedFile { kind: "sealed-bytes", version: 1 };
 
-/// An open and locked data folder. It holds the files `lock`, `format`, `node-id`, `identity`, `key-ring`,
-/// `signing-key`, `sealed-bytes`, `checkpoints` and the folders `log/`, `state/`, `journal/` and `segments/`. The lock
-/// is held until this value is dropped.
+/// An open and locked data directory. It holds the files `lock`, `format`, `node-id`, `identity`, `key-ring`,
+/// `signing-key`, `sealed-bytes`, `checkpoints` and the directories `log/`, `state/`, `journal/` and `segments/`. The
+/// lock is held until this value is dropped.
 #[derive(Debug)]
 pub struct DataFolder {
     root: PathBuf,
@@ -26,11 +26,11 @@ pub struct DataFolder {
 }
 
 impl DataFolder {
-    /// Opens and locks the folder, which is created if it does not exist.
+    /// Opens and locks the directory, which is created if it does not exist.
     /// Errors: `Locked` when another process uses it, `Version`, `Io`.
     pub fn open(root: impl AsRef<Path>) -> Result<Self, StorageError> {
         let root = root.as_ref().to_path_buf();
-        make_folder(&root)?;
+        make_directory(&root)?;
         let path = root.join("lock");
         let lock = OpenOptions::new()
             .create(true)
@@ -45,19 +45,19 @@ impl DataFolder {
             }
             Err(TryLockError::Error(e)) => return Err(StorageError::io("lock", &path, e)),
         }
-        let folder = Self { root, _lock: lock };
-        let format = folder.root.join("format");
+        let directory = Self { root, _lock: lock };
+        let format = directory.root.join("format");
         if FORMAT.read(&format)?.is_none() {
             FORMAT.write(&format, b"")?;
         }
-        for part in [folder.log(), folder.state(), folder.journal(), folder.segments()] {
-            make_folder(&part)?;
+        for part in [directory.log(), directory.state(), directory.journal(), directory.segments()] {
+            make_directory(&part)?;
         }
-        sync_folder(&folder.root)?;
-        Ok(folder)
+        sync_directory(&directory.root)?;
+        Ok(directory)
     }
 
-    /// Opens and locks an existing folder for reading only. Nothing is created or written.
+    /// Opens and locks an existing directory for reading only. Nothing is created or written.
     /// Errors: `Locked` when another process uses it, `Version`, `Corrupt` when its `format` file is missing, `Io`.
     pub fn existing(root: impl AsRef<Path>) -> Result<Self, StorageError> {
         let root = root.as_ref().to_path_buf();
@@ -70,10 +70,10 @@ impl DataFolder {
             }
             Err(TryLockError::Error(e)) => return Err(StorageError::io("lock", &path, e)),
         }
-        let folder = Self { root, _lock: lock };
-        let format = folder.root.join("format");
+        let directory = Self { root, _lock: lock };
+        let format = directory.root.join("format");
         match FORMAT.read(&format)? {
-            Some(_) => Ok(folder),
+            Some(_) => Ok(directory),
             None => Err(StorageError::corrupt(&format, "missing")),
         }
     }
@@ -82,12 +82,12 @@ impl DataFolder {
         &self.root
     }
 
-    /// The folder of Raft's log and vote.
+    /// The directory of Raft's log and vote.
     pub fn log(&self) -> PathBuf {
         self.root.join("log")
     }
 
-    /// The folder of the replicated state's rows.
+    /// The directory of the replicated state's rows.
     pub fn state(&self) -> PathBuf {
         self.root.join("state")
     }
@@ -96,12 +96,12 @@ impl DataFolder {
         self.root.join("journal")
     }
 
-    /// The folder of sealed audit segments.
+    /// The directory of closed audit segments.
     pub fn segments(&self) -> PathBuf {
         self.root.join("segments")
     }
 
-    /// Returns the id of the node that this folder belongs to; `None` before the node has one.
+    /// Returns the id of the node that this directory belongs to; `None` before the node has one.
     pub fn node_id(&self) -> Result<Option<u64>, StorageError> {
         let path = self.root.join("node-id");
         let Some(content) = NODE_ID.read(&path)? else { return Ok(None) };
@@ -109,7 +109,7 @@ impl DataFolder {
         id.map(Some).ok_or_else(|| StorageError::corrupt(&path, "not a number"))
     }
 
-    /// Durable at return.
+    /// Durable on return.
     pub fn write_node_id(&self, id: u64) -> Result<(), StorageError> {
         NODE_ID.write(&self.root.join("node-id"), format!("{id}\n").as_bytes())
     }
@@ -124,7 +124,7 @@ impl DataFolder {
         SIGNING_KEY.read(&self.root.join("signing-key"))
     }
 
-    /// Durable at return.
+    /// Durable on return.
     pub fn write_signing_key(&self, content: &[u8]) -> Result<(), StorageError> {
         SIGNING_KEY.write(&self.root.join("signing-key"), content)
     }
@@ -134,18 +134,18 @@ impl DataFolder {
         CHECKPOINTS.read(&self.root.join("checkpoints"))
     }
 
-    /// Durable at return.
+    /// Durable on return.
     pub fn write_checkpoints(&self, content: &[u8]) -> Result<(), StorageError> {
         CHECKPOINTS.write(&self.root.join("checkpoints"), content)
     }
 
-    /// Returns the node's wrapped data keys, as uninterpreted bytes. `None` in a folder that is not encrypted, or not
-    /// yet.
+    /// Returns the node's wrapped data keys, as uninterpreted bytes. `None` in a directory that is not encrypted, or
+    /// not yet.
     pub fn key_ring(&self) -> Result<Option<Vec<u8>>, StorageError> {
         KEY_RING.read(&self.root.join("key-ring"))
     }
 
-    /// Replaces the key ring as a whole; durable at return.
+    /// Replaces the key ring as a whole; durable on return.
     pub fn write_key_ring(&self, content: &[u8]) -> Result<(), StorageError> {
         KEY_RING.write(&self.root.join("key-ring"), content)
     }
@@ -160,19 +160,19 @@ impl DataFolder {
         parts.map(Some).ok_or_else(|| StorageError::corrupt(&path, "not a data key and a number"))
     }
 
-    /// Stores how many bytes were encrypted under a data key; durable at return. This is a file of its own because
+    /// Stores how many bytes were encrypted under a data key; durable on return. This is a file of its own because
     /// earlier versions would refuse a key ring with an additional field.
     pub fn write_sealed_bytes(&self, data_key: u32, bytes: u64) -> Result<(), StorageError> {
         SEALED_BYTES.write(&self.root.join("sealed-bytes"), format!("{data_key} {bytes}\n").as_bytes())
     }
 
-    /// Returns the keys of generations of a folder that is not encrypted, as uninterpreted bytes. They are not
+    /// Returns the generation keys of a directory that is not encrypted, as uninterpreted bytes. They are not
     /// encrypted either.
     pub fn generations(&self) -> Result<Option<Vec<u8>>, StorageError> {
         GENERATIONS.read(&self.root.join("generations"))
     }
 
-    /// Replaces the keys of generations as a whole; durable at return.
+    /// Replaces the generation keys as a whole; durable on return.
     pub fn write_generations(&self, content: &[u8]) -> Result<(), StorageError> {
         GENERATIONS.write(&self.root.join("generations"), content)
     }
@@ -183,14 +183,14 @@ impl DataFolder {
         begun.iter().any(|path| path.exists())
     }
 
-    /// Replaces the identity as a whole; durable at return.
+    /// Replaces the identity as a whole; durable on return.
     pub fn write_identity(&self, content: &[u8]) -> Result<(), StorageError> {
         IDENTITY.write(&self.root.join("identity"), content)
     }
 }
 
 /// Creates `path` and its missing parents, accessible by the owner only, and makes them durable.
-fn make_folder(path: &Path) -> Result<(), StorageError> {
+fn make_directory(path: &Path) -> Result<(), StorageError> {
     if path.is_dir() {
         return Ok(());
     }
@@ -198,9 +198,9 @@ fn make_folder(path: &Path) -> Result<(), StorageError> {
         .recursive(true)
         .mode(0o700)
         .create(path)
-        .map_err(|e| StorageError::io("create folder", path, e))?;
+        .map_err(|e| StorageError::io("create directory", path, e))?;
     match path.parent() {
-        Some(parent) if !parent.as_os_str().is_empty() => sync_folder(parent),
-        _ => sync_folder(Path::new(".")),
+        Some(parent) if !parent.as_os_str().is_empty() => sync_directory(parent),
+        _ => sync_directory(Path::new(".")),
     }
 }

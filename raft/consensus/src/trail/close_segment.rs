@@ -1,7 +1,8 @@
-//! Writes the open segment as soon as it is full.
+//! Closes the open segment, by writing its file, as soon as it is full.
 //!
-//! The events are gone through twice: for the segment's name, then for its file. That is synced and read back completely
-//! before it counts. After a crash the work starts again; a segment file that exists already is checked instead of written.
+//! It makes two passes over the events: one for the segment's name, one for its file. The file is synced and fully
+//! read back before it is used. After a crash the work restarts, and an existing file is verified instead of
+//! rewritten.
 
 use std::sync::Arc;
 
@@ -18,10 +19,10 @@ use crate::store::rows;
 
 /// Events taken at a time.
 const EVENTS_PER_STEP: usize = 512;
-/// The pause after a failure, in which a full disk may get free space.
+/// The delay after a failure, in which a full disk may get free space.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
-/// Runs until Raft ends.
+/// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
     let Some(due) = weak.upgrade().map(|handle| handle.trail().due.clone()) else { return };
     loop {
@@ -33,7 +34,7 @@ pub async fn run(weak: WeakHandle) {
         let head = *trail.head.borrow();
         handle.tree().add_unsealed(head);
         drop(handle);
-        let sealed = seal_due(&trail, head, &background).await;
+        let closed = close_due(&trail, head, &background).await;
         let is_due = trail.unstored().is_due();
         // If that fails, the next entry stops the node.
         if let Some(trail) = is_due.then(|| trail.clone())
@@ -41,14 +42,14 @@ pub async fn run(weak: WeakHandle) {
         {
             return;
         }
-        match sealed {
+        match closed {
             Ok(()) => {
                 drop(trail);
                 due.notified().await;
             }
             Err(TrailError::Rows(rows::LoadError::Storage(StorageError::Closed))) => return,
             Err(error) => {
-                tracing::error!(code = error.code(), %error, "audit events could not be sealed yet; trying again");
+                tracing::error!(code = error.code(), %error, "cannot close the audit segment yet; retrying");
                 drop(trail);
                 sleep(RETRY_PAUSE).await;
             }
@@ -56,27 +57,31 @@ pub async fn run(weak: WeakHandle) {
     }
 }
 
-/// Seals every full segment up to `head`.
-async fn seal_due(trail: &Arc<Trail>, head: AuditIndex, background: &Background) -> Result<(), TrailError> {
+/// Closes every full segment up to `head`.
+async fn close_due(trail: &Arc<Trail>, head: AuditIndex, background: &Background) -> Result<(), TrailError> {
     loop {
-        while !trail.delete_sealed_rows()? {
+        while !trail.delete_closed_rows()? {
             yield_now().await;
         }
-        let after = trail.sealed();
+        let after = trail.closed();
         let events = u64::try_from(trail.segment_events()).unwrap_or(u64::MAX);
         if head.0 < after.index.0.saturating_add(events) {
             return Ok(());
         }
-        match seal(trail, after, background).await {
+        match close_segment(trail, after, background).await {
             Ok(()) => {}
             // A snapshot was installed meanwhile, and its segments replaced this list.
-            Err(_) if trail.sealed() != after => {}
+            Err(_) if trail.closed() != after => {}
             Err(error) => return Err(error),
         }
     }
 }
 
-async fn seal(trail: &Arc<Trail>, after: ChainHead, background: &Background) -> Result<(), TrailError> {
+async fn close_segment(
+    trail: &Arc<Trail>,
+    after: ChainHead,
+    background: &Background,
+) -> Result<(), TrailError> {
     let files = trail.files();
     let mut draft = SegmentDraft::after(after, trail.segment_events())?;
     for_each_event(
@@ -95,7 +100,7 @@ async fn seal(trail: &Arc<Trail>, after: ChainHead, background: &Background) -> 
     }
     let own = trail.clone();
     background.run(move || own.add_segment(after, name)).await?;
-    tracing::info!(segment = %name.address, first = name.first.0, last = name.last.0, "audit events were sealed");
+    tracing::info!(segment = %name.address, first = name.first.0, last = name.last.0, "closed an audit segment");
     Ok(())
 }
 

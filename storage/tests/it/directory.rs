@@ -1,35 +1,35 @@
-//! Tests of the data folder: its lock, and its small files that are replaced as a whole.
+//! Tests of the data directory: its lock, and its small files that are replaced as a whole.
 
 use only1mcp_storage::{DataFolder, StorageError, free_bytes};
 
 use crate::support::is_corrupt;
 
 #[test]
-fn folder_admits_one_process() {
+fn directory_admits_one_process() {
     let root = tempfile::tempdir().unwrap();
     let path = root.path().join("a/b");
-    let folder = DataFolder::open(&path).unwrap();
+    let directory = DataFolder::open(&path).unwrap();
     assert!(matches!(DataFolder::open(&path), Err(StorageError::Locked { .. })));
-    for part in [folder.log(), folder.state(), folder.journal()] {
+    for part in [directory.log(), directory.state(), directory.journal()] {
         assert!(part.is_dir());
     }
-    drop(folder);
+    drop(directory);
     DataFolder::open(&path).unwrap();
 }
 
 #[test]
 fn node_id_and_identity_survive_and_rot_is_noticed() {
     let root = tempfile::tempdir().unwrap();
-    let folder = DataFolder::open(root.path()).unwrap();
-    assert_eq!(folder.node_id().unwrap(), None);
-    assert_eq!(folder.identity().unwrap(), None);
-    folder.write_node_id(u64::MAX).unwrap();
-    folder.write_identity(b"\n\0bytes\xff").unwrap();
-    folder.write_identity(b"\n\0other\xff").unwrap();
-    drop(folder);
-    let folder = DataFolder::open(root.path()).unwrap();
-    assert_eq!(folder.node_id().unwrap(), Some(u64::MAX));
-    assert_eq!(folder.identity().unwrap(), Some(b"\n\0other\xff".to_vec()));
+    let directory = DataFolder::open(root.path()).unwrap();
+    assert_eq!(directory.node_id().unwrap(), None);
+    assert_eq!(directory.identity().unwrap(), None);
+    directory.write_node_id(u64::MAX).unwrap();
+    directory.write_identity(b"\n\0bytes\xff").unwrap();
+    directory.write_identity(b"\n\0other\xff").unwrap();
+    drop(directory);
+    let directory = DataFolder::open(root.path()).unwrap();
+    assert_eq!(directory.node_id().unwrap(), Some(u64::MAX));
+    assert_eq!(directory.identity().unwrap(), Some(b"\n\0other\xff".to_vec()));
     for name in ["node-id", "identity"] {
         let path = root.path().join(name);
         let good = std::fs::read(&path).unwrap();
@@ -38,8 +38,8 @@ fn node_id_and_identity_survive_and_rot_is_noticed() {
             bad[bit / 8] ^= 1 << (bit % 8);
             std::fs::write(&path, bad).unwrap();
             let noticed = match name {
-                "node-id" => folder.node_id().is_err(),
-                _ => folder.identity().is_err(),
+                "node-id" => directory.node_id().is_err(),
+                _ => directory.identity().is_err(),
             };
             // The checksum is hexadecimal, so upper and lower case are equivalent.
             let case = good[bit / 8].is_ascii_alphabetic() && bit % 8 == 5;
@@ -47,7 +47,7 @@ fn node_id_and_identity_survive_and_rot_is_noticed() {
         }
         std::fs::write(&path, &good[..good.len() - 1]).unwrap();
     }
-    assert!(is_corrupt(&folder.node_id()) && is_corrupt(&folder.identity()));
+    assert!(is_corrupt(&directory.node_id()) && is_corrupt(&directory.identity()));
 }
 
 #[test]
