@@ -1,4 +1,4 @@
-//! Simulated clients, each on its own host. Callers make one call after the other on any node. An administrator writes,
+//! Simulated clients, each on its own host. Callers make one call after another on any node. An administrator writes,
 //! retries uncertain writes under the same command id, and reads back what it wrote.
 
 use std::sync::Arc;
@@ -51,14 +51,14 @@ pub enum Job {
     Intrude,
     /// Reads and writes registers, and records the results.
     Register,
-    /// Removes one node for good and adds another.
+    /// Permanently removes one node and adds another.
     Replace {
         replaced_node: u64,
         new: u64,
     },
     /// Adds a learner, and may promote or remove it.
     Change(u64),
-    /// Transfers leadership now and then.
+    /// Transfers leadership occasionally.
     Transfer,
 }
 
@@ -178,8 +178,8 @@ impl Client {
             match self.spend_once(node, fixtures::SPARING, 1, false, used).await {
                 Some(Answer::Exceeded) => break,
                 Some(Answer::Unavailable) if !self.is_refusal_acceptable(spent) => {
-                    // The rest may be lent to the node that is cut off. The scenario judges that once all callers were
-                    // refused.
+                    // The remainder may be allocated to the partitioned node. The scenario checks that once all
+                    // callers were refused.
                     if locked(&self.shared.oracle).cut_off_node.is_none() {
                         let what = format!("n{node} refused a call though all that is left could be reached");
                         self.shared.violated("P1 liveness", what);
@@ -229,7 +229,7 @@ impl Client {
             number = number.saturating_add(1);
             let drawn = self.rng.between(0, 13);
             let requested = locked(&self.shared.oracle).administrator_does;
-            // Limits are mostly lowered while some node is cut off.
+            // Limits are mostly lowered while a node is partitioned.
             let is_partitioned = !locked(&self.shared.oracle).partitions.at(self.shared.time.ms()).is_empty();
             let drawn = if is_partitioned && self.rng.percent(80) { LIMITS } else { drawn };
             let step = match requested.unwrap_or(drawn) {

@@ -38,13 +38,13 @@ pub enum Fault {
     Cut(u64, u64),
     /// No messages pass from the first node to the second.
     CutOneWay(u64, u64),
-    /// Messages are held back until the link is mended.
+    /// Messages are delayed until the link is healed.
     Hold(u64, u64),
     /// Messages take this long. Units: milliseconds.
     Slow(u64, u64, u64),
     /// Some messages are lost.
     Lossy(u64, u64),
-    Mend(u64, u64),
+    Heal(u64, u64),
     /// The wall clock is wrong by this much; 0 corrects it. Units: milliseconds.
     Clock(u64, i64),
     /// The process and its disk pause for this long, after checking the next call and before sending it. Units:
@@ -52,8 +52,8 @@ pub enum Fault {
     Pause(u64, u64),
     /// A crash, after which the node has its journal from an earlier crash.
     OldJournal(u64),
-    /// A crash, after which the node has its whole folder from an earlier crash.
-    OldFolder(u64),
+    /// A crash, after which the node has its whole directory from an earlier crash.
+    OldDirectory(u64),
     /// The disk fails after this many writes: because it is full (`true`), or with an I/O error.
     DiskFails(u64, u64, bool),
     /// A crash, after which a row on the disk is damaged.
@@ -65,7 +65,7 @@ pub enum Fault {
     /// A crash, after which this many synced records are missing at the end of the log, because the disk lied. The flag
     /// says whether opening the log notices it.
     Lied(u64, usize, bool),
-    /// A crash for good.
+    /// A crash permanently.
     Lost(u64),
 }
 
@@ -83,7 +83,7 @@ impl Fault {
             Fault::Clock(_, jump_ms) if *jump_ms != 0 => "clock jump",
             Fault::Pause(..) => "pause",
             Fault::OldJournal(_) => "old journal put back",
-            Fault::OldFolder(_) => "old folder put back",
+            Fault::OldDirectory(_) => "old directory restored",
             Fault::DiskFails(_, _, false) => "I/O error",
             Fault::DiskFails(_, _, true) => "disk full",
             Fault::Rot(_) => ROW_ROT,
@@ -91,7 +91,7 @@ impl Fault {
             Fault::RotForGood(_, part) => part.rot(),
             Fault::Lied(..) => "lying disk",
             Fault::Lost(_) => "lost for good",
-            Fault::Restart(_) | Fault::Mend(..) | Fault::Clock(..) => return None,
+            Fault::Restart(_) | Fault::Heal(..) | Fault::Clock(..) => return None,
         })
     }
 }
@@ -109,12 +109,12 @@ pub struct Faults {
     next_ms: u64,
     /// Crashed nodes and when they restart.
     down: BTreeMap<u64, u64>,
-    /// Broken links and when they are mended.
+    /// Broken links and when they heal.
     broken: BTreeMap<Link, u64>,
     /// When one node is cut off, so that a period may end meanwhile.
     isolate_at_ms: Option<u64>,
-    /// The node whose clock is wrong, and until when. There is only one at a time, because time is what most nodes'
-    /// clocks say.
+    /// The node whose clock is wrong, and until when. Only one at a time, because log time follows the majority of
+    /// clocks.
     wrong_clock: Option<(u64, u64)>,
     /// The highest number that may be drawn for the next fault.
     draw_max: u64,
@@ -161,13 +161,13 @@ impl Faults {
         self.take_ended(u64::MAX)
     }
 
-    /// Excludes `node` from further faults. Returns what mends its links.
+    /// Excludes `node` from further faults. Returns the actions that heal its links.
     pub fn exclude(&mut self, node: u64) -> Vec<Fault> {
         self.members.retain(|member| *member != node);
         self.down.remove(&node);
         let own: Vec<Link> = self.broken.keys().filter(|(a, b)| *a == node || *b == node).copied().collect();
         self.broken.retain(|link, _| !own.contains(link));
-        own.into_iter().map(|(a, b)| Fault::Mend(a, b)).collect()
+        own.into_iter().map(|(a, b)| Fault::Heal(a, b)).collect()
     }
 
     pub fn include(&mut self, node: u64) {
@@ -197,7 +197,7 @@ impl Faults {
 
     fn take_ended(&mut self, now_ms: u64) -> Vec<Fault> {
         let up: Vec<u64> = self.down.iter().filter(|(_, at)| **at <= now_ms).map(|(node, _)| *node).collect();
-        let mended: Vec<Link> =
+        let healed: Vec<Link> =
             self.broken.iter().filter(|(_, at)| **at <= now_ms).map(|(link, _)| *link).collect();
         let mut done = Vec::new();
         if let Some((node, _)) = self.wrong_clock.take_if(|(_, until)| *until <= now_ms) {
@@ -207,9 +207,9 @@ impl Faults {
             self.down.remove(&node);
             done.push(Fault::Restart(node));
         }
-        for (a, b) in mended {
+        for (a, b) in healed {
             self.broken.remove(&(a, b));
-            done.push(Fault::Mend(a, b));
+            done.push(Fault::Heal(a, b));
         }
         done
     }

@@ -1,5 +1,5 @@
-//! The entries that nodes wrote to their logs, and their replay. It allows judging the invariants of the ledger entry
-//! by entry, on states that no node has to expose.
+//! Records the entries that nodes wrote to their logs, and replays them. This checks the ledger invariants entry by
+//! entry, without nodes exposing their state.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ impl History {
         }
     }
 
-    /// Records that the node's log was cut after `last`.
+    /// Records that the node's log was truncated after `last`.
     pub fn ends_at(&mut self, node: NodeId, last: u64) {
         drop(self.logs.entry(node).or_default().split_off(&last.saturating_add(1)));
     }

@@ -1,10 +1,10 @@
 //! Simulated worlds: three or five nodes with the real domain, consensus and enforcement on a simulated network, clock
 //! and disk.
 //!
-//! One seed decides everything: latencies, faults, workload, what a crash leaves on a disk, and the nodes' randomness
-//! and clocks. The same seed prints the same bytes. No other package depends on this one. Start at `world/` (how a
-//! world runs), `invariants/` (what must hold, one file each, with its source), `oracle.rs` (what clients were
-//! promised) and `bin/fuzz.rs` (how to run seeds). A process runs one world only: see `seeded.rs`.
+//! One seed determines latencies, faults, workload, disk contents after a crash, and the nodes' randomness and
+//! clocks. The same seed produces identical output. No other crate depends on this one. Start at `world/` (the
+//! driver), `invariants/` (one per file, with its source), `oracle.rs` (what clients were promised) and `bin/fuzz.rs`
+//! (running seeds). A process runs only one world: see `seeded.rs`.
 
 mod client;
 mod coincidences;

@@ -44,7 +44,7 @@ impl Client {
         locked(&self.shared.oracle).changed = true;
     }
 
-    /// Transfers leadership to any voter now and then. A transfer may fail, and nothing depends on it.
+    /// Transfers leadership to any voter occasionally. A transfer may fail, and nothing depends on it.
     pub async fn transfer(mut self) {
         while !self.is_over() && !locked(&self.shared.oracle).faults_over {
             sleep(self.rng.ms(500, 4_000)).await;
@@ -57,7 +57,7 @@ impl Client {
         }
     }
 
-    /// Sends the request to one node after the other, but never to `except`, until it succeeds.
+    /// Sends the request to one node after another, but never to `except`, until it succeeds.
     async fn retry_until_done(&mut self, step: &Request, except: u64) {
         loop {
             sleep(self.rng.ms(20, 300)).await;

@@ -1,4 +1,4 @@
-//! Clients that write, swap and read registers, on any node and with any consistency, one operation after the other.
+//! Clients that write, swap and read registers, on any node and with any consistency, one operation after another.
 //! Requests and answers are recorded with their times. A write is retried under the same command id. Sometimes the
 //! client gives up, and the result stays unknown.
 
@@ -17,7 +17,7 @@ pub(crate) const STALENESS_MS_MAX: u64 = 2_000;
 /// The node measures the bound with its own clock. Both clocks tick by the millisecond.
 const TICKS_MS: u64 = 2;
 
-/// The highest drawn number, which stands for a local read.
+/// The highest random value, which selects a local read.
 const LOCAL: u64 = 9;
 
 /// What a client remembers of a register.

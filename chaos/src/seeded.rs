@@ -1,6 +1,6 @@
 //! Runs one world with every source of randomness seeded.
 //!
-//! Besides turmoil's own seed there are three sources: openraft's election times (the thread's generator), tokio's
+//! Besides turmoil's own seed there are three sources: openraft's election timeouts (the thread's generator), tokio's
 //! choice among ready branches and waiters, and the order of hash maps. All three start from the operating system's
 //! random bytes, and `mad-turmoil` answers that call from a seeded generator. It can be seeded only once for each
 //! process, and threads keep what they got before. So a process runs one world, on its own thread.

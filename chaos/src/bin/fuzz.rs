@@ -1,9 +1,9 @@
 //! Runs simulated worlds: many seeds, each in its own process, or a single seed again.
 //!
 //! `fuzz --seeds N [--from SEED] [--minutes M] [--jobs J]` runs seeds until one fails. `fuzz --reproduce SEED` prints
-//! the trace of one seed; with `RUST_LOG=only1mcp_chaos=debug` it also prints the ledger records of batches. Both take
-//! `--scenario NAME` and `--mutant NAME`. `fuzz --mutants SEEDS` runs every mutant of this build, or with `--only
-//! NAME,NAME` some, until it is caught, and prints a table. With `--told FILE` the result is also written to that file.
+//! the trace of one seed; with `RUST_LOG=only1mcp_chaos=debug` it also prints the ledger records of batches. Both
+//! take `--scenario NAME` and `--mutant NAME`. `fuzz --mutants SEEDS` runs every mutant of this build (or those of
+//! `--only NAME,NAME`) until it is caught, and prints a table. `--told FILE` also writes the result to that file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -113,7 +113,7 @@ fn reproduce(options: Options) -> ExitCode {
     }
 }
 
-/// Returns the machine's uptime, because the C library's clock is simulated in this program. Units: seconds.
+/// Returns the machine's uptime, because the C library's clock is simulated in this binary. Units: seconds.
 fn uptime_s() -> u64 {
     let text = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
     text.split('.').next().and_then(|seconds| seconds.parse().ok()).unwrap_or(0)
@@ -284,7 +284,7 @@ fn violated_invariants(end: &str) -> String {
     names.join("; ")
 }
 
-/// A world in which everything held.
+/// A world in which all invariants held.
 struct WorldResult {
     summary: String,
     faults: String,
@@ -295,8 +295,8 @@ struct WorldResult {
 
 /// Runs one world in its own process. Errors: the end of its output.
 fn run_world(seed: u64, scenario: Scenario, mutant: Mutant) -> Result<WorldResult, String> {
-    let program = std::env::current_exe().map_err(|error| error.to_string())?;
-    let output = Command::new(program)
+    let binary = std::env::current_exe().map_err(|error| error.to_string())?;
+    let output = Command::new(binary)
         .args(["--reproduce", &seed.to_string()])
         .args(["--scenario", scenario.name(), "--mutant", mutant.name()])
         .output()

@@ -2,8 +2,8 @@
 //! loss, and then nothing else shows it.
 //!
 //! This holds only for a disk that keeps what it reported as synced. Where a disk lies, the node either notices and
-//! reports that its log was cut, or does not and is replaced. What was acknowledged to clients survives (P3, P8) as
-//! long as most nodes' disks do not lie.
+//! reports that its log was truncated, or does not and is replaced. What was acknowledged to clients survives (P3,
+//! P8) as long as most nodes' disks do not lie.
 //!
 //! Source: DESIGN, "The promises", P6; Ongaro, Ousterhout (2014), figure 2 (`log[]`: persistent state, "updated on
 //! stable storage before responding to RPCs").
@@ -28,7 +28,7 @@ impl Acknowledged {
         self.last.entry(node).and_modify(|acknowledged| *acknowledged = last.min(*acknowledged));
     }
 
-    /// Adapts to a restored older copy of the node's folder.
+    /// Adapts to a restored older copy of the node's directory.
     pub fn restored(&mut self, node: NodeId) {
         self.last.remove(&node);
     }

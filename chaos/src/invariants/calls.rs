@@ -1,8 +1,8 @@
 //! P3: the chain contains each admitted call once, and its end once and later. It contains nothing else about calls.
 //!
-//! Source: DESIGN, "The promises", P3, and "The way of one call": "a crash between admission and completion leaves an
-//! admission that says just that"; the node's next life records its end as unknown. If a node's journal was replaced by
-//! an older copy, its calls may lack an end, or be missing.
+//! Source: DESIGN, "The promises", P3, and "Request path": a crash between admission and completion leaves an
+//! admission without an outcome, which the node's next run records as unknown. If a node's journal was replaced by an
+//! older copy, its calls may lack a completion, or be missing.
 
 use std::collections::BTreeMap;
 

@@ -35,7 +35,7 @@ pub fn check(events: &[AuditEvent]) -> Result<(), String> {
             .all(|id| held_on(&format!("budget/{id}")).is_some());
         let all = hour.is_some()
             && hour == held_on(&format!("budget/user of {principal}"))
-            // Of another measure, so another amount.
+            // A different unit, so a different amount.
             && start(hour) == start(held_on("budget/cost"))
             && held_on(&format!("budget/tool of {}", fixtures::TOOL)).is_some()
             && (principal != fixtures::SPARING || sparing);

@@ -4,7 +4,7 @@
 //! committed meanwhile.
 //!
 //! Source: DESIGN, "The promises", P4 ("admits only on state at most `staleness_ms_max` old") and P8; "Freshness and
-//! revocation": fresh "as of the instant the question was sent".
+//! revocation": fresh "as of the time the request was sent".
 
 /// A tolerance above the clocks' resolution and the interval at which nodes are observed.
 const SLACK_MS: u64 = 10;
@@ -31,7 +31,7 @@ impl Committed {
         self.seen.get(before).map(|(ms, _)| *ms)
     }
 
-    /// Records that an older copy of a node's folder was restored, or that its disk lied.
+    /// Records that an older copy of a node's directory was restored, or that its disk lied.
     pub fn restored(&mut self) {
         self.lost = true;
     }

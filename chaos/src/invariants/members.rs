@@ -21,7 +21,7 @@ pub struct Members {
 }
 
 impl Members {
-    /// Adapts to a restored older copy of the node's folder, which may be from before it had members.
+    /// Adapts to a restored older copy of the node's directory, which may be from before it had members.
     pub fn restored(&mut self, node: NodeId) {
         self.had_members.remove(&node);
     }

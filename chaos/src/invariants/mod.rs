@@ -56,7 +56,7 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// Adapts the invariants to a restored older copy of the node's folder.
+    /// Adapts the invariants to a restored older copy of the node's directory.
     pub fn restored(&mut self, node: NodeId, vote: Option<SavedVote>) {
         self.votes.restored(node, vote);
         self.acknowledged.restored(node);

@@ -1,4 +1,4 @@
-//! A node's term never goes back; within one life neither do its committed and applied index.
+//! A node's term never decreases. Within one run, neither do its committed and applied indexes.
 //!
 //! Source: Ongaro, Ousterhout (2014), 5.1 ("current terms ... increases monotonically") and figure 2 (`commitIndex` and
 //! `lastApplied`: "increases monotonically"). The term is durable, so it holds across crashes too.
@@ -24,7 +24,7 @@ struct Progress {
 }
 
 impl Monotonic {
-    /// Adapts to a restored older copy of the node's folder.
+    /// Adapts to a restored older copy of the node's directory.
     pub fn restored(&mut self, node: NodeId) {
         self.last.remove(&node);
     }

@@ -1,6 +1,6 @@
 //! State machine safety: nodes that applied up to the same index hold the same state.
 //!
-//! Source: Ongaro, Ousterhout (2014), figure 3, "State Machine Safety"; DESIGN, "nodes compare a digest of the state".
+//! Source: Ongaro, Ousterhout (2014), figure 3, "State Machine Safety"; DESIGN, "The replicated state machine".
 
 use std::collections::BTreeMap;
 

@@ -62,7 +62,7 @@ fn state(limit: i128, account: &Account) -> State {
     state
 }
 
-/// Does the same as `step` for permits, a limit on concurrent calls.
+/// Like `step` for permits, a limit on concurrent calls.
 pub fn permit_step(
     entry: &Entry,
     before: &Account,
@@ -97,7 +97,7 @@ pub fn step(
     check(&Step { index: 1, entry, applied: &applied, before: &before, after: &after })
 }
 
-/// Does the same as `step` for money, with a cost record of the amount `recorded`.
+/// Like `step` for money, with a cost record of the amount `recorded`.
 pub fn money_step(
     entry: &Entry,
     before: &Account,

@@ -12,7 +12,7 @@ use only1mcp_storage::SavedVote;
 #[derive(Debug, Default)]
 pub struct Votes {
     latest: BTreeMap<NodeId, SavedVote>,
-    /// By (term, candidate): who saved a vote for it, ever.
+    /// The nodes that ever saved a vote, by (term, candidate).
     pub voters: BTreeMap<(u64, u64), BTreeSet<NodeId>>,
 }
 
@@ -40,7 +40,7 @@ impl Votes {
         }
     }
 
-    /// Adapts to a restored older copy of the node's folder.
+    /// Adapts to a restored older copy of the node's directory.
     pub fn restored(&mut self, voter: NodeId, stored: Option<SavedVote>) {
         self.latest.remove(&voter);
         self.latest.extend(stored.map(|stored| (voter, stored)));

@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_under_way_counts_as_unknown() {
+    fn an_in_flight_write_counts_as_unknown() {
         let mut histories = Histories::default();
         histories.invoke("r1", 1, Action::Put(7), None, 3);
         histories.invoke("r2", 1, Action::Read(Level::Lease), None, 3);

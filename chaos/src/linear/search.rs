@@ -73,9 +73,9 @@ pub fn search(history: &[Operation]) -> Verdict {
         });
         let steps = next.iter().filter_map(|(at, operation)| {
             let value = step(position.value, operation)?;
-            let matters = operation.returned.is_some()
+            let is_relevant = operation.returned.is_some()
                 || next.iter().any(|(_, other)| depends(other, position.value, value));
-            matters.then(|| position.with(*at, value))
+            is_relevant.then(|| position.with(*at, value))
         });
         waiting.extend(steps);
         visited.insert(position);

@@ -42,13 +42,13 @@ pub enum Request {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// The upstream's answer, sealed.
+    /// The upstream's response, released after its admission was committed.
     Sealed,
     Withheld,
     Refused,
     /// The limit is used up.
     Exceeded,
-    /// The rest of the limit cannot be reached.
+    /// The remaining allowance is unreachable.
     Unavailable,
     Done,
     Rejected,

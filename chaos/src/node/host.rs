@@ -42,7 +42,7 @@ pub struct SimHost {
     paused_until_ms: AtomicU64,
     /// The length of the pause that begins with the next admitted call. Units: milliseconds.
     pause_ms: AtomicU64,
-    /// A copy of the folder, as an earlier crash left it.
+    /// A copy of the directory, as an earlier crash left it.
     pub backup: Mutex<Option<MemCopy>>,
     /// Whether the node runs. The spare node does not before it joins.
     enabled: AtomicBool,

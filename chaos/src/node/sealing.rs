@@ -1,4 +1,4 @@
-//! The keys of a simulated node, whose disk is encrypted as on a real one.
+//! Encryption keys of a simulated node, whose disk is encrypted like a real one.
 
 use std::sync::Arc;
 use std::sync::Mutex;

@@ -26,7 +26,7 @@ use crate::shared::locked;
 
 /// How often a spare node checks whether it has to join.
 const LOOK: Duration = Duration::from_millis(20);
-/// The pause before a process that ended by itself is started again.
+/// The delay before a process that ended by itself is started again.
 const STARTED_AGAIN: Duration = Duration::from_millis(300);
 /// A key after all rows.
 const END_OF_ROWS: &[u8] = &[0xff];

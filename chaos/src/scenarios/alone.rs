@@ -1,5 +1,5 @@
-//! A cluster of one, whose log stands for its journal, crashes again and again under load. Then a second
-//! node joins, and in some worlds leaves, while the crashes go on. Every call is still recorded and charged once.
+//! A single-node cluster, whose log replaces its journal, crashes repeatedly under load. Then a second node joins,
+//! and in some worlds leaves, while the crashes continue. Every call is still recorded and charged once.
 
 use super::spending::SPENDERS;
 use super::storm::{CALLERS, heal, wait_for_learner};

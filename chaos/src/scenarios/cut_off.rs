@@ -1,5 +1,6 @@
-//! A node is cut off, and at that moment its clocks go wrong. It must stop admitting calls within its bound, refuse them
-//! as `stale`, and let no answer go meanwhile. The seed chooses the clocks' fault, and whether the node leads.
+//! A node is partitioned, and its clocks fail at the same moment. It must stop admitting calls within its staleness
+//! bound, refuse them as `stale`, and release no response meanwhile. The seed chooses the clock fault, and whether
+//! the node is the leader.
 //!
 //! Source: DESIGN, "Freshness and revocation"; "The promises", P4.
 
@@ -17,7 +18,8 @@ use crate::shared::locked;
 use crate::world::World;
 
 const SERVED_WITHIN_MS: u64 = 5_000;
-/// From a call's decision until its client port has it, or from a cut until nothing sent before is under way.
+/// The time from a call's decision until its client port sees it, or from a partition until no earlier message is in
+/// flight.
 const SLACK_MS: u64 = 100;
 const WALL_TIMES_FASTER: u64 = 100;
 const STOOD_STILL_MS: u64 = 60_000;
@@ -28,10 +30,10 @@ enum Clocks {
     WallRunsFast,
     /// Twice as fast.
     MonotonicRunsFast,
-    /// The monotonic clock stands still while the host sleeps, and the system tells for how long.
+    /// The monotonic clock stops while the host is suspended, and the system reports the suspended time.
     HostSleeps,
-    /// The same, and nothing tells. The node cannot know, and admits for its bound after it wakes: only the answers are
-    /// withheld.
+    /// The same, but unreported. After resuming, the node admits calls for its staleness bound; only the responses
+    /// are withheld.
     HostSleepsUnnoticed,
 }
 
@@ -72,7 +74,7 @@ pub fn play(world: &mut World) {
     }
 }
 
-/// Has one node serve calls, and cuts it off.
+/// Sends calls to one node, then partitions it.
 fn begin(world: &mut World) -> Option<Cut> {
     world.form().then_some(())?;
     let seed = world.options.seed;

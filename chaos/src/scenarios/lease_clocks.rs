@@ -8,13 +8,13 @@ use crate::faults::Fault;
 use crate::scenarios::leases::{begin, watch};
 use crate::world::World;
 
-/// How much faster the followers' clocks are. An election begins after the promise of 1,000 ms and an election time of
-/// at least 500: with clocks twice as fast, from 750 ms of the leader's on, when 70 % of its lease are over but not
-/// all.
+/// How much faster the followers' clocks are. An election begins after the promise of 1,000 ms and an election
+/// timeout of at least 500: with clocks twice as fast, from 750 ms of the leader's on, when 70 % of its lease are
+/// over but not all.
 const FASTER_PER_MILLE: u64 = 900;
 const MUCH_FASTER_PER_MILLE: u64 = 1_100;
 const WATCHED_MS: u64 = 6_000;
-/// Longer than the lease and the longest election time.
+/// Longer than the lease and the longest election timeout.
 const SLEPT_MS: u64 = 2_500;
 
 /// Makes the followers' clocks fast at the moment when they are cut off from the leader.

@@ -1,4 +1,4 @@
-//! The scenarios: a storm of random faults, and one scenario for each danger that a particular piece of code prevents.
+//! The scenarios: a storm of random faults, and one scenario for each failure that a specific safeguard prevents.
 
 mod alone;
 mod cut_off;

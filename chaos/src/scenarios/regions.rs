@@ -53,7 +53,7 @@ pub fn play(world: &mut World) {
     }
     for fault in &cut {
         if let Fault::Cut(a, b) = fault {
-            world.inflict(&Fault::Mend(*a, *b));
+            world.inflict(&Fault::Heal(*a, *b));
         }
     }
     world.shared.trace.line("--", "all faults have ended");

@@ -1,17 +1,16 @@
-//! A node is replaced while faults strike: it is removed with its journal, and a new one joins. There are several
-//! reasons. Its folder is lost. Or it runs for a while with a restored older copy of its folder. Or it still runs and
-//! does not know. Or its log, vote or journal is damaged, which it must notice and stop. Or its disk lied, and
-//! acknowledged data is lost.
+//! A node is replaced during faults: it is removed with its journal, and a new one joins. The possible causes: its
+//! data directory is lost; it runs for a while on a restored older copy; it is removed while still running; its log,
+//! vote or journal is corrupt, which it must detect and stop; or its disk lost acknowledged writes.
 //!
-//! Source: DESIGN, "Consensus": damage in vote or log retires a voter id for good.
+//! Source: DESIGN, "Consensus": damage in vote or log retires a voter id permanently.
 
 use crate::faults::{Fault, Faults, Part};
 use crate::rng::Rng;
 use crate::shared::locked;
 use crate::world::World;
 
-/// How long to wait until the others have everything that the node has. Only then is its folder restored. It contains
-/// an older vote and log, which no consensus can tolerate while another node lags too (seed 35).
+/// How long to wait until the others have everything that the node has. Only then is its directory restored. It
+/// contains an older vote and log, which no consensus can tolerate while another node lags too (seed 35).
 const QUIET_MS: u64 = 30_000;
 const REMOVED_MS: u64 = 30_000;
 /// How long a starting node may take to notice damage. It reads its disk first.
@@ -22,9 +21,9 @@ const LIED_MS: u64 = 600;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Replacement {
     None,
-    /// The node is lost with its folder.
+    /// The node is lost with its directory.
     Lost,
-    /// The node first runs for this long with an older copy of its folder. Units: milliseconds.
+    /// The node first runs for this long with an older copy of its directory. Units: milliseconds.
     Restored(u64),
     /// The node runs until it has been removed.
     Alive,
@@ -73,8 +72,8 @@ impl Replacement {
                 }
             }
         }
-        for mend in faults.exclude(replaced_node) {
-            world.inflict(&mend);
+        for repair in faults.exclude(replaced_node) {
+            world.inflict(&repair);
         }
         faults.include(world.shared.shape.spare());
         self.replace(world, replaced_node);
@@ -133,7 +132,7 @@ fn run_old_copy(world: &mut World, faults: &mut Faults, replaced_node: u64, ms: 
         return Ok(());
     }
     wait_until_dispensable(world, faults, replaced_node)?;
-    world.inflict(&Fault::OldFolder(replaced_node));
+    world.inflict(&Fault::OldDirectory(replaced_node));
     world.inflict(&Fault::Restart(replaced_node));
     if !world.steps(ms) {
         return Err(());

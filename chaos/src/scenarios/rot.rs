@@ -2,7 +2,7 @@
 //! trail. The node must notice. Damage in data that others relied on ends the node, and it is replaced under a new id.
 //! Rows are rebuilt and segments fetched again under the same id.
 //!
-//! Source: DESIGN, "Consensus": damage in vote or log retires a voter id for good; "The promises", P6.
+//! Source: DESIGN, "Consensus": damage in vote or log retires a voter id permanently; "The promises", P6.
 
 use super::replacement::Replacement;
 use super::storm;
@@ -13,7 +13,7 @@ use crate::world::World;
 
 const CALLERS: u64 = 4;
 const SPENDERS: u64 = 3;
-/// Long enough for calls to be under way, and events to be sealed.
+/// Long enough for calls to be in flight and segments to be closed.
 const CALM_MS: u64 = 1_500;
 /// How long a node with a damaged row is down. Units: milliseconds.
 const AWAY_MS: u64 = 300;
@@ -39,7 +39,7 @@ pub fn play(world: &mut World) {
     }
 }
 
-/// Damages a part that ends the node for good, and replaces the node.
+/// Damages a part that ends the node permanently, and replaces the node.
 fn damage_for_good(world: &mut World, node: u64, part: Part) {
     if replacement::damage_part(world, node, part).is_err() {
         return;

@@ -57,7 +57,7 @@ pub fn with_one_cut_off(world: &mut World) -> bool {
         spendable::check_while_cut_off(newest.as_deref(), &binding_budget, NodeId(alone)),
     );
     locked(&world.shared.oracle).count_coincidence(coincidences::APART);
-    others.iter().for_each(|node| world.inflict(&Fault::Mend(alone, *node)));
+    others.iter().for_each(|node| world.inflict(&Fault::Heal(alone, *node)));
     locked(&world.shared.oracle).cut_off_node = None;
     must_reach(world, LED_MS, "a node that was cut off did not catch up", |world| {
         is_calm(world) && is_in_sync(world)

@@ -2,7 +2,7 @@
 //! decide on state older than the bound. Decisions on rights that were revoked by then are detected when they are
 //! applied.
 //!
-//! Source: DESIGN, "Freshness and revocation": fresh "as of the instant the question was sent"; "The promises", P4.
+//! Source: DESIGN, "Freshness and revocation": fresh "as of the time the request was sent"; "The promises", P4.
 
 use crate::client::{GRANTS, Job, REVOKES};
 use crate::faults::Fault;
@@ -14,12 +14,12 @@ const CALLERS: u64 = 4;
 const SPENDERS: u64 = 3;
 const CALM_MS: u64 = 1_500;
 /// The latency in one direction. A round trip plus the replication of an entry takes less than the bound, so the node
-/// is fresh now and then.
+/// is fresh occasionally.
 const FAR_MS: (u64, u64) = (420, 600);
 /// How often the administrator alternates between granting and revoking.
 const TURNS: u64 = 8;
 const TURN_MS: (u64, u64) = (350, 600);
-/// Long enough that the node cannot count as fresh any more by any calculation.
+/// Long enough that the node cannot count as fresh anymore by any calculation.
 const CUT_MS: u64 = 3_500;
 
 pub fn play(world: &mut World) {
@@ -55,7 +55,7 @@ pub fn play(world: &mut World) {
     if !world.steps(CUT_MS) {
         return;
     }
-    others.iter().for_each(|node| world.inflict(&Fault::Mend(follower, *node)));
+    others.iter().for_each(|node| world.inflict(&Fault::Heal(follower, *node)));
     world.shared.trace.line("--", "all faults have ended");
     {
         let mut oracle = locked(&world.shared.oracle);

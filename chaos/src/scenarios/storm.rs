@@ -12,8 +12,8 @@ use crate::world::{World, judge};
 
 pub const CALLERS: u64 = 4;
 const FAULTS_MS: u64 = 8_000;
-/// The time to recover after all faults have ended. A node whose log was cut at its end waits up to ten seconds for a
-/// leader before it votes again, and this may affect all three.
+/// The time to recover after all faults have ended. A node whose log was truncated at its end waits up to ten seconds
+/// for a leader before it votes again, and this may affect all three.
 const HEAL_MS: u64 = 30_000;
 /// The time for the administrator's last write with its retries.
 const DRAIN_MS: u64 = 12_000;
@@ -93,8 +93,8 @@ fn update_affected_nodes(world: &mut World, faults: &mut Faults) {
         faults.include(extra);
     }
     if leaving_learner == Some(extra) && faults.includes(extra) {
-        for mend in faults.exclude(extra) {
-            world.inflict(&mend);
+        for repair in faults.exclude(extra) {
+            world.inflict(&repair);
         }
     }
 }

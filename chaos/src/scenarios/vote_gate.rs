@@ -1,7 +1,7 @@
 //! A restarted voter does not remember its promise to the leader. If it voted at once, another node could be elected
 //! while the old leader still answers reads from its lease.
 //!
-//! Source: DESIGN, "Lease reads are unsafe as openraft ships them: a restarted voter forgets its promise".
+//! Source: DESIGN, "Consensus": a restarted voter forgets its lease promise.
 //!
 //! Both followers lose power and restart at once, cut off from the leader, whose lease still relies on their answers.
 
@@ -12,7 +12,7 @@ use crate::world::World;
 /// The number of steps without a pending write, enough for everything written to be synced.
 const QUIET_STEPS: usize = 50;
 const QUIET_STEPS_MAX: usize = 1_000;
-/// At least 1.1 election times and an election.
+/// At least 1.1 election timeouts and an election.
 const WATCHED_MS: u64 = 6_000;
 
 pub fn play(world: &mut World) {

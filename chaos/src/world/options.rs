@@ -2,7 +2,7 @@
 
 use crate::scenarios::Scenario;
 
-/// A deliberate fault that the invariants must notice.
+/// A deliberate bug that the invariants must detect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Mutant {
     #[default]
@@ -15,7 +15,7 @@ pub enum Mutant {
     JournalBeforeSync,
     /// The journal acknowledges every third record without storing it.
     JournalDrops,
-    /// A fault in the product itself, in builds with the feature `mutants`.
+    /// A bug in the product itself, in builds with the feature `mutants`.
     Inside(&'static str),
 }
 
@@ -57,7 +57,7 @@ impl Mutant {
     }
 }
 
-/// Returns the faults in the product that this build has.
+/// Returns the product mutants in this build.
 fn inside() -> Vec<&'static str> {
     #[cfg(feature = "mutants")]
     return only1mcp_domain::mutants::Mutant::ALL.into_iter().map(|(_, name)| name).collect();

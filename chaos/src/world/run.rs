@@ -225,7 +225,7 @@ impl World {
         }
     }
 
-    /// Has the node `replaced_node` removed, and the spare node take its place.
+    /// Removes `replaced_node`, and replaces it with the spare node.
     pub fn replace(&mut self, replaced_node: u64) {
         if let Some(host) = self.host(replaced_node) {
             host.dismiss();
@@ -281,7 +281,7 @@ impl World {
     fn record_partition(&self, fault: &Fault) {
         let (link, is_cut) = match fault {
             Fault::Cut(a, b) => ((*a, *b), true),
-            Fault::Mend(a, b) => ((*a, *b), false),
+            Fault::Heal(a, b) => ((*a, *b), false),
             _ => return,
         };
         let mut oracle = locked(&self.shared.oracle);
@@ -335,7 +335,7 @@ impl World {
                 };
             }
             Fault::Lied(node, records, torn) => self.lose_log_end(*node, *records, *torn),
-            Fault::Mend(a, b) => {
+            Fault::Heal(a, b) => {
                 let same = |link: &(u64, u64, Option<bool>)| {
                     (link.0, link.1) == (*a, *b) || (link.1, link.0) == (*a, *b)
                 };
@@ -355,7 +355,7 @@ impl World {
                 }
             }
             Fault::OldJournal(node) => self.restore_copy(*node, false),
-            Fault::OldFolder(node) => self.restore_copy(*node, true),
+            Fault::OldDirectory(node) => self.restore_copy(*node, true),
             Fault::Lost(node) => self.crash(*node),
         }
         true
@@ -380,7 +380,7 @@ impl World {
         self.sim.bounce(fixtures::node_name(NodeId(node)));
     }
 
-    /// Whether there is an older copy of this node's folder.
+    /// Whether there is an older copy of this node's directory.
     pub fn has_copy(&self, node: u64) -> bool {
         self.host(node).is_some_and(|host| locked(&host.backup).is_some())
     }

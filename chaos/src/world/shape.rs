@@ -35,7 +35,7 @@ pub struct Shape {
     pub zones: Duration,
     /// Whether a member is added, and promoted or removed, meanwhile.
     pub changes: bool,
-    /// Whether leadership is transferred now and then.
+    /// Whether leadership is transferred occasionally.
     pub transfers: bool,
     /// Whether segments, logs, votes and journals are damaged, and disks lose synced data.
     pub rots: bool,

@@ -56,7 +56,7 @@ fn node_cut_off_refuses_whatever_its_clocks_do() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario cut-off");
 }
 
-/// A suspended host's monotonic clock stands still, and the others elect a leader meanwhile.
+/// A suspended host's monotonic clock stops, and the others elect a leader meanwhile.
 #[test]
 fn extended_suspended_leader_breaks_no_lease() {
     crate::must_hold("--seeds 5 --jobs 1 --scenario lease-sleep");

@@ -16,7 +16,7 @@ const GROUPS: usize = 10;
 /// Rare situations that only chance creates. All worlds together must cover each of them, or they have become too
 /// harmless.
 const MET: [&str; 9] = [
-    "old folder put back",
+    "old directory restored",
     "old journal put back",
     "batch came twice",
     "batch came behind a later one",
@@ -27,8 +27,8 @@ const MET: [&str; 9] = [
     "what is left spent while a node was cut off",
 ];
 
-/// Returns the folder for the results of this run's groups.
-fn results_folder() -> PathBuf {
+/// Returns the directory for the results of this run's groups.
+fn results_directory() -> PathBuf {
     // A runner that starts a process for each test sets an id for the run.
     let run = std::env::var("NEXTEST_RUN_ID").unwrap_or_else(|_| std::process::id().to_string());
     PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("storms-{run}"))
@@ -36,7 +36,7 @@ fn results_folder() -> PathBuf {
 
 /// Runs five seeds. The group that ends last checks what all groups covered.
 fn storms(from: u64) {
-    let results = results_folder();
+    let results = results_directory();
     std::fs::create_dir_all(&results).unwrap();
     let (part, own) = (results.with_extension(from.to_string()), results.join(from.to_string()));
     let output = Command::new(env!("CARGO_BIN_EXE_fuzz"))
