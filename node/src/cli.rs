@@ -12,13 +12,13 @@ use crate::config::NodeConfig;
 use crate::serve::control::{ControlAnswer, ControlRequest};
 use crate::{audit_verify, confine, ctl, demo, dev, doctor, keys, offline, pki, print, serve, witness};
 
-/// How long `init` waits, once it has shown the key, for the node to take requests.
+/// How long `init` waits for the node to become ready after printing the key.
 const READY: Duration = Duration::from_secs(10);
 
-/// A clustered gateway for MCP: it knows who calls, decides by role down to the single tool, and records every call in
-/// a replicated hash chain.
+/// A clustered MCP gateway: authenticates callers, authorizes each tool by role, and records every call in a
+/// replicated hash chain.
 ///
-/// Try `only1mcp dev --tour`: a three-node cluster on this machine, and a walk through what it does.
+/// Try `only1mcp dev --tour`: a guided tour of a three-node cluster on this machine.
 #[derive(Debug, Parser)]
 #[command(name = "only1mcp", version, propagate_version = true)]
 struct Cli {
@@ -32,19 +32,19 @@ enum Command {
     Dev(dev::DevArgs),
     /// Run one node.
     Serve(ServeArgs),
-    /// Form the cluster on the node that runs on this host; prints the first administrator key, once.
+    /// Bootstrap the cluster on this host's node, and print the first administrator key once.
     Init(InitArgs),
     /// Replace a lost administrator key, through the local socket of a node on this host.
     RecoverAdmin(InitArgs),
-    /// Have the node on this host hand in its journal and leave the cluster for good.
+    /// Flush the journal of this host's node and permanently remove it from the cluster.
     Leave(ControlArgs),
-    /// Make a private CA, node and client certificates, and rotate them.
+    /// Create and rotate a private CA and its node and client certificates.
     Pki(pki::PkiArgs),
     Keys(keys::KeysArgs),
     Plan(only1mcp_plan::PlanArgs),
     /// Administer a cluster over gRPC.
     Ctl(Box<ctl::CtlArgs>),
-    /// Check exported audit files; needs no server.
+    /// Verify exported audit files offline.
     Audit(audit_verify::AuditArgs),
     Witness(witness::WitnessArgs),
     Doctor(doctor::DoctorArgs),
@@ -54,12 +54,12 @@ enum Command {
     Cluster(ClusterCommand),
     /// Run the demo MCP server that `dev` puts behind the gateway.
     Demo(DemoCommand),
-    /// Limit this process's memory and processors, then run a program in its place.
+    /// Limit this process's memory and CPUs, then execute a command in its place.
     #[command(hide = true)]
     Confine(confine::ConfineArgs),
     /// Write a man page for each command.
     Man {
-        /// The folder for them; it is made if it is missing.
+        /// The output directory; created if missing.
         dir: PathBuf,
     },
     /// Print the completion script of a shell.
@@ -79,17 +79,17 @@ struct ServeArgs {
     /// The node's configuration.
     #[arg(long, value_name = "FILE", env = ctl::variable("ONLY1MCP_CONFIG"))]
     config: PathBuf,
-    /// Check the configuration without starting the node. Prints what is right, and each problem with its remedy.
-    /// Writes nothing; ends with 0 if the node can start, with 1 otherwise.
+    /// Validate the configuration without starting the node. Prints each check, and a remedy for each problem. Writes
+    /// nothing. Exits with 0 if the node can start, otherwise 1.
     #[arg(long)]
     check: bool,
-    /// In place of `region` in the configuration, where only the scheduler knows it.
+    /// Overrides `region` in the configuration, for when only the scheduler knows it.
     #[arg(long, env = ctl::variable("ONLY1MCP_REGION"))]
     region: Option<String>,
-    /// In place of `zone` in the configuration, where only the scheduler knows it.
+    /// Overrides `zone` in the configuration, for when only the scheduler knows it.
     #[arg(long, env = ctl::variable("ONLY1MCP_ZONE"))]
     zone: Option<String>,
-    /// End when standard input closes: for a parent process that must not leave nodes behind.
+    /// Exit when standard input closes, so that the node does not outlive its parent process.
     #[arg(long, hide = true)]
     until_stdin_closes: bool,
 }
@@ -98,7 +98,7 @@ struct ServeArgs {
 struct DemoCommand {
     #[command(flatten)]
     demo: demo::DemoArgs,
-    /// End when standard input closes: for a parent process that must not leave it behind.
+    /// Exit when standard input closes, so that the server does not outlive its parent process.
     #[arg(long, hide = true, conflicts_with = "stdio")]
     until_stdin_closes: bool,
 }
@@ -148,7 +148,7 @@ pub fn main() -> ExitCode {
     done.unwrap_or_else(|error| print::failure(&error))
 }
 
-/// Runs one subcommand. Sets `restart` if the program has to be executed again in place of this process.
+/// Runs one subcommand. Sets `restart` if the process must re-execute itself.
 async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode> {
     match command {
         Command::Dev(args) => dev::run(args).await,
@@ -210,7 +210,7 @@ async fn until_ready(socket: &Path) {
     }
 }
 
-/// Asks the node on this host and prints its answer: the result on standard output, the rest on standard error.
+/// Sends a request to this host's node. Prints the result on standard output, and everything else on standard error.
 async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<ExitCode> {
     let config = NodeConfig::load(&args.config)?;
     match serve::control::request(&config.control_socket(), &request).await? {
@@ -220,13 +220,13 @@ async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<
             ));
             println!("{key}");
             if matches!(request, ControlRequest::Init { .. }) {
-                // The next command is one that this node has to answer.
+                // The user's next command needs a ready node.
                 let _ = timeout(READY, until_ready(&config.control_socket())).await;
             }
             Ok(ExitCode::SUCCESS)
         }
         ControlAnswer::KeysRotated { data_key } => {
-            print::progress(format!("data key {data_key} seals from now on"));
+            print::progress(format!("data key {data_key} is now active"));
             Ok(ExitCode::SUCCESS)
         }
         ControlAnswer::KeysRewrapped => {
@@ -238,7 +238,7 @@ async fn control(args: &ControlArgs, request: ControlRequest) -> anyhow::Result<
             Ok(ExitCode::SUCCESS)
         }
         ControlAnswer::Left => {
-            print::progress("the node has left the cluster; its data folder can be removed");
+            print::progress("the node has left the cluster; its data directory can be removed");
             Ok(ExitCode::SUCCESS)
         }
         ControlAnswer::Status { phase, node, ready, why_not } => {

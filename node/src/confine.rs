@@ -1,6 +1,6 @@
-//! Limits the memory and processors of a tenant's child processes. The process sets the limits itself and then executes
-//! the wanted program, because nothing can be set between a fork and an exec without `unsafe`. The gateway starts
-//! upstreams through it (`api/gateway`, `stdio.rs`).
+//! Limits the memory and CPUs of a tenant's child processes. The process sets the limits itself and then executes the
+//! command, because nothing can be set between fork and exec without `unsafe`. The gateway starts stdio upstreams
+//! through it.
 //!
 //! Memory is limited as data (heap, stacks, private writable mappings), not as address space: runtimes reserve far more
 //! address space than they use. Both limits hold for each process, and for each process that it starts.
@@ -12,7 +12,7 @@ use std::process::{Command, ExitCode};
 use rustix::process::{Resource, Rlimit, getpid, setpriority_process, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
-/// The exit code by which shells report a program that exists and could not be run.
+/// The shell's exit code for a command that exists but cannot be executed.
 const NOT_RUN: u8 = 126;
 /// The lowest priority: however many busy processes a tenant has, the node goes first. INVARIANT: P7
 const NICE: i32 = 19;
@@ -22,24 +22,24 @@ pub(crate) struct ConfineArgs {
     /// Units: MiB.
     #[arg(long)]
     memory_mib: Option<u64>,
-    /// Number of processors that the program may run on, at least one.
+    /// Number of CPUs that the command may use, at least one.
     #[arg(long)]
     cpus: Option<usize>,
-    /// The program and its arguments.
+    /// The command and its arguments.
     #[arg(required = true, last = true)]
     command: Vec<OsString>,
 }
 
-/// Sets the limits and executes the program. Returns only if that fails: the program never runs without its limits.
+/// Sets the limits and executes the command. Returns only on failure, so the command never runs without its limits.
 pub(crate) fn run(args: &ConfineArgs) -> ExitCode {
     let why = match set_limits(args) {
         Ok(()) => match args.command.split_first() {
-            Some((program, rest)) => Command::new(program).args(rest).exec().to_string(),
-            None => "no program is named".to_owned(),
+            Some((binary, rest)) => Command::new(binary).args(rest).exec().to_string(),
+            None => "no command given".to_owned(),
         },
-        Err(error) => format!("its bounds cannot be set: {error}"),
+        Err(error) => format!("cannot set resource limits: {error}"),
     };
-    eprintln!("{}: {why}", args.command.first().map(|program| program.to_string_lossy()).unwrap_or_default());
+    eprintln!("{}: {why}", args.command.first().map(|binary| binary.to_string_lossy()).unwrap_or_default());
     ExitCode::from(NOT_RUN)
 }
 
@@ -53,7 +53,7 @@ fn set_limits(args: &ConfineArgs) -> rustix::io::Result<()> {
         let allowed = sched_getaffinity(None)?;
         let cpus: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu)).collect();
         let mut chosen = CpuSet::new();
-        // The first processor depends on the process id, so that tenants' processes spread over all of them.
+        // The first CPU depends on the process id, so that tenants' processes spread over all of them.
         let first = usize::try_from(getpid().as_raw_nonzero().get()).unwrap_or(0) % cpus.len().max(1);
         cpus.iter()
             .cycle()

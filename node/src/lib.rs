@@ -1,7 +1,7 @@
 //! The node: configuration, composition, TLS, telemetry, and the commands of the binary `only1mcp`.
 //!
-//! This crate decides nothing itself. Start at `cli.rs` (the commands) and `serve/` (how a node is put together).
-//! `offline/` works on the folder of a stopped node.
+//! This crate contains no policy. Start at `cli.rs` (the commands) and `serve/` (how a node is composed). `offline/`
+//! works on the data directory of a stopped node.
 
 pub mod cli;
 pub mod config;

@@ -1,4 +1,4 @@
-//! Output of commands for people: progress on standard error, results on standard output.
+//! Command output: progress on standard error, results on standard output.
 
 use std::fmt::Display;
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! Starts logging, as text for people or as JSON for machines, and reads where traces go.
+//! Initializes logging, as text or JSON, and reads the trace exporter's configuration.
 
 use anyhow::Context as _;
 use axum::http::{HeaderValue, Uri};
@@ -30,7 +30,7 @@ pub fn start(config: &LogConfig) -> anyhow::Result<()> {
 /// Reads where spans go.
 pub fn collector(config: &TracesConfig) -> anyhow::Result<Collector> {
     let url = config.url.parse::<Uri>().ok().filter(|url| matches!(url.scheme_str(), Some("http" | "https")));
-    let url = url.context("traces.url is no http or https address")?;
+    let url = url.context("traces.url is not an http or https address")?;
     let text =
         config.headers_file.as_deref().map(only1mcp_text::read).transpose().context("traces.headers_file")?;
     let header = |line: &str| {

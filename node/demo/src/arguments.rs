@@ -7,7 +7,7 @@ use serde::Deserialize;
 /// The longest pause that a caller may ask for.
 /// Units: milliseconds.
 pub const PAUSE_MS_MAX: u64 = 60_000;
-/// The most progress notifications of one call.
+/// The maximum number of progress notifications of one call.
 pub const STEPS_MAX: u32 = 1_000;
 /// The largest text of `big`. With the JSON around it, it is smaller than the largest message that a gateway accepts
 /// from an upstream.
@@ -30,7 +30,7 @@ pub struct Slow {
 pub struct Progress {
     /// How many progress notifications to send; at most 1,000.
     pub steps: u32,
-    /// The pause after each, in milliseconds; at most 60,000.
+    /// The delay after each, in milliseconds; at most 60,000.
     #[serde(default = "default_step_ms")]
     pub step_ms: u64,
 }

@@ -40,7 +40,7 @@ pub struct DemoArgs {
 }
 
 /// Serves until `shutdown` resolves or standard input closes. The future is boxed so that its code is compiled once, in
-/// this package.
+/// this crate.
 pub fn run(
     args: DemoArgs,
     shutdown: Pin<Box<dyn Future<Output = ()> + Send>>,
@@ -104,11 +104,11 @@ pub(super) async fn serve_http(
         axum::serve(listener, router).with_graceful_shutdown(async move { closing.cancelled().await });
     let mut serving = std::pin::pin!(serving.into_future());
     tokio::select! {
-        ended = &mut serving => return ended.context("the demo server ended"),
+        ended = &mut serving => return ended.context("the demo server exited"),
         () = shutdown => stop.cancel(),
     }
     match timeout(Duration::from_millis(DRAIN_MS_MAX), serving).await {
-        Ok(ended) => ended.context("the demo server ended"),
+        Ok(ended) => ended.context("the demo server exited"),
         // Connections that are still open close when the process ends.
         Err(_) => Ok(()),
     }

@@ -1,5 +1,5 @@
-//! The demo MCP server. Each of its small tools shows one thing that a gateway must forward unchanged. Beside it there is
-//! an identity provider with example people.
+//! The demo MCP server. Each tool exercises one feature that a gateway must forward unchanged. It also serves an
+//! identity provider with example users.
 //!
 //! `dev` runs it behind the gateway, and tests use it. It is not part of a production cluster.
 

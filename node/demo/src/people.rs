@@ -1,5 +1,5 @@
-//! An OpenID provider for trials: whoever comes chooses who to be. It listens on loopback alone, and sends nobody
-//! anywhere else.
+//! A demo OpenID provider that lets the user pick any example identity. It listens only on loopback and redirects
+//! only to loopback.
 
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -20,9 +20,9 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 use url::form_urlencoded;
 
-/// Where the provider is found on the demo server.
+/// The provider's path on the demo server.
 pub const PEOPLE_PATH: &str = "/people";
-/// The people, and the group that each is in.
+/// The example users and their groups.
 const PEOPLE: [(&str, &str); 3] = [("Ann", "engineering"), ("Bob", "support"), ("Carol", "")];
 /// Units: seconds.
 const TOKEN_S: u64 = 3_600;
@@ -33,7 +33,7 @@ struct Provider {
     public: Jwk,
 }
 
-/// What an ID token says. Codes and refresh tokens are such tokens as well, so that nothing has to be remembered.
+/// The claims of an ID token. Codes and refresh tokens are such tokens too, so the provider is stateless.
 #[derive(Serialize, Deserialize)]
 struct Claims {
     iss: String,
@@ -54,7 +54,7 @@ struct Claims {
 /// Returns the routes of the provider on the demo server of that port.
 pub fn people(port: u16) -> anyhow::Result<Router> {
     let key = Ed25519KeyPair::generate().ok().and_then(|key| key.to_pkcs8v1().ok());
-    let key = EncodingKey::from_ed_der(key.context("no key could be made")?.as_ref());
+    let key = EncodingKey::from_ed_der(key.context("cannot generate a key")?.as_ref());
     let public = Jwk::from_encoding_key(&key, Algorithm::EdDSA)?;
     let issuer = format!("http://127.0.0.1:{port}{PEOPLE_PATH}");
     let routes = Router::new()
@@ -85,7 +85,7 @@ async fn keys(State(provider): State<Arc<Provider>>) -> Json<Value> {
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "a trial's provider is a program of its own, with the host's clock"
+    reason = "the demo provider is a separate process, with the host's clock"
 )]
 fn now() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
@@ -97,7 +97,7 @@ fn random() -> Option<u64> {
     Some(u64::from_be_bytes(bytes))
 }
 
-/// Shows the people, or sends the chosen one back.
+/// Lists the users, or redirects back with the chosen one.
 async fn login(State(provider): State<Arc<Provider>>, RawQuery(query): RawQuery) -> Response {
     let query = query.unwrap_or_default();
     let asked = |name: &str| {
@@ -106,13 +106,12 @@ async fn login(State(provider): State<Arc<Provider>>, RawQuery(query): RawQuery)
     };
     let back = asked("redirect_uri");
     if !["http://127.0.0.1:", "http://localhost:"].iter().any(|own| back.starts_with(own)) {
-        return (StatusCode::BAD_REQUEST, "this provider serves programs on this computer alone")
-            .into_response();
+        return (StatusCode::BAD_REQUEST, "this provider only serves clients on this host").into_response();
     }
     let Some((name, group)) = PEOPLE.iter().find(|(name, _)| *name == asked("person")) else {
         let link = |(name, group): &(&str, &str)| {
             let group = if group.is_empty() { "no group" } else { group };
-            // The query was a part of an address, so it has no character that ends the attribute but this one.
+            // The query came from a URL, so this is the only character in it that could close the attribute.
             let query = query.replace('&', "&amp;").replace('"', "%22");
             format!("<p><a href=\"?{query}&amp;person={name}\">{name}</a> ({group})</p>")
         };
@@ -143,7 +142,7 @@ async fn login(State(provider): State<Arc<Provider>>, RawQuery(query): RawQuery)
     Redirect::to(&format!("{back}?{parameters}")).into_response()
 }
 
-/// Gives an ID token for a code or a refresh token.
+/// Issues an ID token for a code or a refresh token.
 async fn token(State(provider): State<Arc<Provider>>, form: String) -> Response {
     let given = |name: &str| {
         let found = form_urlencoded::parse(form.as_bytes()).find(|(known, _)| known == name);
@@ -176,17 +175,17 @@ impl Provider {
         encode(&Header::new(Algorithm::EdDSA), claims, &self.key).ok()
     }
 
-    /// Vouches for the person of an ID token towards a client of another server. Source:
-    /// draft-ietf-oauth-identity-assertion-authz-grant.
+    /// Exchanges an ID token for an identity assertion for another server's client.
+    /// Source: draft-ietf-oauth-identity-assertion-authz-grant.
     fn vouch(&self, id_token: &str, client_id: &str, audience: &str, resource: &str) -> Response {
         let vouched = self.read(id_token).and_then(|Claims { iss, sub, email, groups, name, .. }| {
-            let told = json!({
+            let payload = json!({
                 "iss": iss, "sub": sub, "name": name, "email": email, "email_verified": true, "groups": groups,
                 "aud": audience, "client_id": client_id, "resource": resource, "iat": now(), "exp": now() + 300,
                 "jti": format!("{sub} {}", random()?),
             });
             let header = Header { typ: Some("oauth-id-jag+jwt".to_owned()), ..Header::new(Algorithm::EdDSA) };
-            encode(&header, &told, &self.key).ok()
+            encode(&header, &payload, &self.key).ok()
         });
         match vouched {
             Some(token) => Json(json!({

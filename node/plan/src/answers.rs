@@ -1,9 +1,9 @@
-//! Says of every field in the file what became of it, so that none is dropped in silence.
+//! Reports how each field of the input file was used, so that none is silently ignored.
 
 use serde::Serialize;
 use serde_norway::Value;
 
-/// The section, whether it is used, and what became of it.
+/// A section, whether it is used, and how.
 const SECTIONS: [(&str, bool, &str); 6] = [
     (
         "topology",
@@ -15,7 +15,7 @@ const SECTIONS: [(&str, bool, &str); 6] = [
         "load_balancing.external",
         true,
         "An Application Load Balancer in each region, in aws/terraform.tfvars.json; for one that you have, \
-         aws/health-check.json. It turns to standby nodes only when you say so.",
+         aws/health-check.json. Failover to standby nodes is manual.",
     ),
     (
         "load_balancing.internal",
@@ -26,9 +26,9 @@ const SECTIONS: [(&str, bool, &str); 6] = [
     (
         "database",
         false,
-        "No PostgreSQL, nor any other database: every node holds the whole state. Elections take the place of \
-         promotion, and lose nothing that was committed. A node that lags beyond staleness_ms_max takes no calls. To \
-         query the audit trail by SQL, add a sink.",
+        "No PostgreSQL, nor any other database: every node holds the whole state. Elections replace promotion, \
+         and lose nothing that was committed. A node that lags beyond staleness_ms_max takes no calls. To query \
+         the audit trail by SQL, add a sink.",
     ),
     (
         "cache",
@@ -40,7 +40,7 @@ const SECTIONS: [(&str, bool, &str); 6] = [
         "storage",
         true,
         "The archive of the audit trail: the sink in archive.yaml, and its buckets in aws/terraform.tfvars.json. Keep \
-         backups elsewhere: new ones need old files, which a life cycle would take away.",
+         backups elsewhere: new ones need old files, which a lifecycle rule would delete.",
     ),
 ];
 
@@ -48,7 +48,7 @@ const SECTIONS: [(&str, bool, &str); 6] = [
 pub struct Answer {
     pub section: &'static str,
     pub used: bool,
-    /// Those that the file has there, at any depth.
+    /// The fields present in that section, at any depth.
     pub fields: Vec<String>,
     pub answer: &'static str,
 }
@@ -74,7 +74,7 @@ fn gather(value: &Value, fields: &mut Vec<String>) {
     for (name, inner) in value.as_mapping().into_iter().flatten() {
         fields.extend(name.as_str().map(|name| name.escape_debug().to_string()));
         if name == "availability_zones" {
-            // The zones' names are no fields.
+            // Zone names are not fields.
             let zones = inner.as_sequence().into_iter().flatten().filter_map(Value::as_mapping).flatten();
             zones.for_each(|(_, zone)| gather(zone, fields));
         } else {

@@ -10,27 +10,27 @@ use crate::plan::Plan;
 use crate::report::Report;
 use crate::{answers, files};
 
-/// Plan a cluster over zones and regions: who votes, what each loss means, and the files that run it.
+/// Plan a cluster across zones and regions: voters, failure impact, and deployment files.
 ///
-/// Takes an ha-deployment.yaml. Picks at most five voters, and says for each zone and region what stops if it is lost,
-/// what is lost with it, and how long recovery takes. With --dir it writes each node's configuration, values for the
-/// Helm chart, HAProxy's configuration and variables for Terraform. It starts nothing and needs no network.
+/// Reads an ha-deployment.yaml and picks at most five voters. For the loss of each zone and region, reports what
+/// stops, what data is lost, and how long recovery takes. With --dir, writes each node's configuration, Helm values,
+/// HAProxy configuration and Terraform variables. Starts nothing and needs no network.
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Examples:
   only1mcp plan -f ha-deployment.yaml
   only1mcp plan -f ha-deployment.yaml --domain nodes.example.com --dir plan
 
-The least that a file says:
+Minimal file:
   high_availability:
     topology:
       regions:
         - name: west
           availability_zones: [a: {nodes: 1}, b: {nodes: 1}, c: {nodes: 1}]")]
 pub struct PlanArgs {
-    /// The description of the deployment.
+    /// The deployment description.
     #[arg(short, long, value_name = "FILE")]
     file: PathBuf,
-    /// A new or empty folder for the files. Without it nothing is written.
+    /// A new or empty output directory. If omitted, nothing is written.
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
     /// The cluster's name.
@@ -92,11 +92,11 @@ pub fn run(args: &PlanArgs) -> Result<(), PlanError> {
     })
 }
 
-/// Files of an older plan would pass for part of this one, and people edit them: so the folder has to be empty.
+/// The directory must be empty: files of an older plan would look like part of this one, and may have been edited.
 fn write(dir: &Path, files: &files::Files) -> io::Result<()> {
     std::fs::create_dir_all(dir)?;
     if dir.read_dir()?.next().is_some() {
-        return Err(io::Error::other("is not empty: give --dir a new folder, and compare the two"));
+        return Err(io::Error::other("is not empty: give --dir a new directory, and compare the two"));
     }
     files.iter().try_for_each(|(name, text)| {
         let path = dir.join(name);
@@ -107,10 +107,10 @@ fn write(dir: &Path, files: &files::Files) -> io::Result<()> {
 
 fn cluster_name(text: &str) -> Result<String, &'static str> {
     let fits = is_label(text) && text.len() <= 24;
-    fits.then(|| text.to_owned()).ok_or("write up to 24 small letters, digits and hyphens")
+    fits.then(|| text.to_owned()).ok_or("use up to 24 lowercase letters, digits and hyphens")
 }
 
 fn domain(text: &str) -> Result<String, &'static str> {
     let fits = text.len() <= 72 && text.split('.').all(is_label);
-    fits.then(|| text.to_owned()).ok_or("write up to 72 characters in small letters, as nodes.example.com")
+    fits.then(|| text.to_owned()).ok_or("use up to 72 characters in lowercase letters, as nodes.example.com")
 }

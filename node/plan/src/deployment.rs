@@ -1,4 +1,4 @@
-//! `ha-deployment.yaml` as people write it. Unknown fields are errors, but for the sections that are needless here.
+//! The schema of `ha-deployment.yaml`. Unknown fields are errors, except in sections that are not used.
 
 use std::collections::BTreeMap;
 
@@ -36,12 +36,12 @@ pub struct Region {
     pub name: String,
     #[serde(default)]
     pub primary: bool,
-    pub availability_zones: Vec<BTreeMap<String, Zone>>,
+    pub availability_zones: Vec<BTreeMap<String, ZoneSpec>>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "`nodes` and `role`, indented beneath the zone's name")]
-pub struct Zone {
+pub struct ZoneSpec {
     pub nodes: u16,
     #[serde(default)]
     pub role: Role,
@@ -143,7 +143,7 @@ pub enum Encryption {
     Kms,
 }
 
-/// Read under the file's names, written under those of a sink.
+/// Deserialized with the file's field names, serialized with those of a sink.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 pub enum Stage {
     #[serde(rename(deserialize = "transition_to_ia", serialize = "infrequent_after_days"))]
@@ -186,8 +186,11 @@ impl LoadBalancing {
 impl HealthCheck {
     /// The bounds are those of an Application Load Balancer.
     fn check(&self) -> Result<(), String> {
-        let tells = ["/health", "/health/ready"].contains(&self.path.as_str());
-        need(tells, "path: write /health or /health/ready; no other says whether a node takes calls")?;
+        let reports_readiness = ["/health", "/health/ready"].contains(&self.path.as_str());
+        need(
+            reports_readiness,
+            "path: write /health or /health/ready; no other says whether a node takes calls",
+        )?;
         need((5..=300).contains(&self.interval.0), "interval: write 5s to 300s")?;
         let fits = (2..=120).contains(&self.timeout.0) && self.timeout.0 < self.interval.0;
         need(fits, "timeout: write 2s to 120s, and less than the interval")?;
@@ -195,7 +198,7 @@ impl HealthCheck {
         need((2..=10).contains(&self.unhealthy_threshold), "unhealthy_threshold: write 2 to 10")
     }
 
-    /// The longest that a silent node stays in a load balancer.
+    /// The longest time that an unresponsive node stays in a load balancer.
     pub fn notices_within_s(&self) -> u64 {
         self.unhealthy_threshold * (self.interval.0 + self.timeout.0)
     }

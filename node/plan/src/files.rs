@@ -16,7 +16,7 @@ pub const CERTIFICATES: &str = "/run/only1mcp/pki";
 /// A minute above the `idle_timeout` of the load balancer in `deploy/terraform`. If a node closed first, clients could get 502.
 const IDLE_TIMEOUT_MS: u64 = 3_660_000;
 
-/// Texts by their relative paths.
+/// File contents by relative path.
 pub type Files = BTreeMap<String, String>;
 type Written<T = String> = Result<T, serde_norway::Error>;
 
@@ -45,7 +45,7 @@ fn yaml(comment: &str, value: &Value) -> Written {
     Ok(format!("# {}\n{}", comment.replace('\n', "\n# "), serde_norway::to_string(value)?))
 }
 
-/// Adds the fields of `more`, where that is wanted.
+/// Conditionally adds the fields of `more`.
 fn with(mut object: Value, is_wanted: bool, more: Value) -> Value {
     if let (true, Some(fields), Value::Object(more)) = (is_wanted, object.as_object_mut(), more) {
         fields.extend(more);
@@ -135,7 +135,7 @@ fn target_group(plan: &Plan<'_>) -> Value {
     })
 }
 
-/// The bucket's name is not made up here: anybody may own a name that can be guessed.
+/// The bucket name is not generated here, because anyone could register a guessable name.
 fn archive(plan: &Plan<'_>, storage: &Storage) -> Written {
     let sink = json!({
         "id": "archive",

@@ -1,8 +1,8 @@
-//! `only1mcp plan`: from the regions, zones and roles of an `ha-deployment.yaml` to the files that run such a cluster,
-//! and to what the loss of each zone and region would mean.
+//! `only1mcp plan`: generates deployment files from the regions, zones and roles in an `ha-deployment.yaml`, and
+//! reports the impact of losing each zone and region.
 //!
-//! It opens no sockets and makes no secrets; the same input gives the same bytes. Start at `command.rs`; the choice of
-//! voters is in `voters.rs`.
+//! It opens no sockets, generates no secrets, and is deterministic. Start at `command.rs`; voter placement is in
+//! `voters.rs`.
 
 mod answers;
 mod command;

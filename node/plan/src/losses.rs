@@ -1,16 +1,16 @@
-//! What the loss of each zone and region means.
+//! The impact of losing each zone and region.
 //!
-//! Source: P3, P6 and "Allowances" of `raft/DESIGN.md`; `backup.md`, and for the times `performance.md`, of the manual.
+//! Source: P3, P6 and "Allowances" in `raft/DESIGN.md`; the manual's pages on backups and performance.
 
 use serde::Serialize;
 
 use crate::plan::{Plan, Zone};
 use crate::voters::{count, majority};
 
-/// Holds for every lost node, so it is said once.
-pub const WITH_EACH_NODE: &str = "Calls under way on a lost node fail. Other nodes adopt its MCP sessions, without \
+/// Applies to every lost node, so it is printed once.
+pub const WITH_EACH_NODE: &str = "In-flight calls on a lost node fail. Other nodes adopt its MCP sessions, without \
     what upstreams held for them. Its share of budgets waits for it. If its disk is gone, that share counts as spent, \
-    and its journal is lost: what it had not handed in of refusals, of calls under way or just ended, and of answers \
+    and its journal is lost: its unflushed records of refusals, of in-flight or just completed calls, and of answers \
     in the seal mode `journaled`. With a majority, an empty node takes part 3 to 14s after its start, and fetches \
     300,000 audit events in two minutes. Elections and joins were timed on one machine: rehearse your own.";
 
@@ -51,7 +51,7 @@ fn loss(plan: &Plan<'_>, scope: &'static str, name: String, is_gone: impl Fn(&Zo
             Outcome::NoNode,
             "everything".to_owned(),
             "nothing if the disks come back. Otherwise everything since the last backup that is kept elsewhere",
-            "by itself when it is back. Otherwise as long as a person needs for new machines and `only1mcp restore`"
+            "by itself when it is back. Otherwise as long as an operator needs for new machines and `only1mcp restore`"
                 .to_owned(),
         )
     } else if voters_left < majority(plan.voters()) {
@@ -59,11 +59,12 @@ fn loss(plan: &Plan<'_>, scope: &'static str, name: String, is_gone: impl Fn(&Zo
             Outcome::NoMajority,
             "all calls, logins and changes, on the other nodes too".to_owned(),
             "nothing if the disks come back. Otherwise also acknowledged changes and audit events that had not \
-             reached the node you go on with (LAG in `ctl cluster status`), and the journals of all others",
+             reached the surviving node (LAG in `ctl cluster status`), and the journals of all others",
             format!(
-                "when it is back, by itself with an election: {}. Otherwise never by itself: as long as a person \
-                 needs to decide, to run `only1mcp cluster recover --unsafe` on one node that is left, and to start \
-                 it. That node then serves alone. All others, the lost ones too, may only return with empty disks",
+                "when it is back, by itself with an election: {}. Otherwise never by itself: as long as an \
+                 operator needs to decide, to run `only1mcp cluster recover --unsafe` on one node that is left, \
+                 and to start it. That node then serves alone. All others, the lost ones too, may only return \
+                 with empty disks",
                 election(plan)
             ),
         )
@@ -73,7 +74,7 @@ fn loss(plan: &Plan<'_>, scope: &'static str, name: String, is_gone: impl Fn(&Zo
         } else {
             "nothing that was committed"
         };
-        (Outcome::GoesOn, what_stops(plan, &left), lost, time_to_go_on(plan, voters_left))
+        (Outcome::GoesOn, what_stops(plan, &left), lost, failover_time(plan, voters_left))
     };
     Loss { scope, name, outcome, nodes_left, voters_left, stops, lost, recovery }
 }
@@ -87,7 +88,7 @@ fn emptied<'a>(plan: &'a Plan<'_>, left: &'a [Zone<'_>]) -> impl Iterator<Item =
 fn what_stops(plan: &Plan<'_>, left: &[Zone<'_>]) -> String {
     let needed = majority(plan.voters());
     let is_near = |zones: &[Zone<'_>]| count(zones, |zone| zone.region == plan.primary) >= needed;
-    let mut text = "calls under way there".to_owned();
+    let mut text = "in-flight calls there".to_owned();
     for region in emptied(plan, left) {
         text += &format!(
             "; tenants whose data stays in {region}; clients that know only its load balancer, until they use another"
@@ -102,7 +103,7 @@ fn what_stops(plan: &Plan<'_>, left: &[Zone<'_>]) -> String {
     text
 }
 
-fn time_to_go_on(plan: &Plan<'_>, voters_left: usize) -> String {
+fn failover_time(plan: &Plan<'_>, voters_left: usize) -> String {
     let others = if voters_left == plan.voters() {
         "no election, so other nodes do not pause".to_owned()
     } else {

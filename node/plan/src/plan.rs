@@ -30,7 +30,7 @@ pub struct Zone<'a> {
     pub name: &'a str,
     pub role: Role,
     pub nodes: usize,
-    /// That many of its first nodes vote.
+    /// The number of its nodes that vote, counted from the first.
     pub voters: usize,
 }
 
@@ -45,7 +45,7 @@ pub struct Node<'a> {
 }
 
 impl Zone<'_> {
-    /// Its name in the whole cluster, with which its nodes' names begin.
+    /// Its cluster-wide name, which prefixes its node names.
     pub fn group(&self) -> String {
         let Self { region, name, .. } = *self;
         if name.starts_with(region) { name.to_owned() } else { format!("{region}-{name}") }
@@ -53,7 +53,7 @@ impl Zone<'_> {
 }
 
 impl<'a> Plan<'a> {
-    /// Errors: the field that is wrong, and what to write.
+    /// Errors: the invalid field, and how to fix it.
     pub fn new(args: &'a PlanArgs, deployment: &'a Deployment) -> Result<Self, String> {
         let mut regions: Vec<&Region> = deployment.topology.regions.iter().collect();
         regions.sort_by_key(|region| !region.primary);
@@ -79,7 +79,7 @@ impl<'a> Plan<'a> {
         self.zones.iter().map(|zone| zone.voters).sum()
     }
 
-    /// Far learners count too: they have to answer the leader's heartbeats, and stay fresh.
+    /// Remote learners count too: they must answer the leader's heartbeats and stay fresh.
     pub fn is_far(&self) -> bool {
         self.regions.len() > 1
     }
@@ -111,7 +111,7 @@ fn zones<'a>(regions: &[&'a Region]) -> Result<Vec<Zone<'a>>, String> {
             need(
                 begins_well && is_label(region) && is_label(name) && group.len() <= GROUP_BYTES_MAX,
                 &format!(
-                    "{group:?} becomes part of host names: write up to {GROUP_BYTES_MAX} small letters, digits and \
+                    "{group:?} becomes part of host names: use up to {GROUP_BYTES_MAX} lowercase letters, digits and \
                      hyphens, a letter first"
                 ),
             )?;

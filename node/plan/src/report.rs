@@ -1,4 +1,4 @@
-//! The plan for people to read, and the same for programs.
+//! The plan as text and as JSON.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -90,7 +90,7 @@ impl Display for Report<'_> {
         }
         writeln!(out, "\nIn each case")?;
         paragraph(out, "  ", self.with_each_node)?;
-        writeln!(out, "\nWhat became of the file")?;
+        writeln!(out, "\nHow the file was used")?;
         for Answer { section, used, fields, answer } in &self.sections {
             let head = if *used { "  used      " } else { "  needless  " };
             paragraph(out, head, &format!("{section}: {}", fields.join(", ")))?;
@@ -105,15 +105,15 @@ impl Display for Report<'_> {
     }
 }
 
-/// What follows from the topology and may surprise.
+/// Non-obvious consequences of the topology.
 fn notes(plan: &Plan<'_>, losses: &[Loss]) -> Vec<String> {
     let mut notes = Vec::new();
     if plan.voters() == 1 {
-        notes.push("The cluster stops with its only voter. Three nodes outlast the loss of one.".to_owned());
+        notes.push("The cluster stops with its only voter. Three nodes survive the loss of one.".to_owned());
     }
     for Loss { scope, name, .. } in losses.iter().filter(|loss| loss.outcome != Outcome::GoesOn) {
         notes.push(match *scope {
-            "zone" => format!("Zone {name} holds the majority. It takes three zones to outlast the loss of any."),
+            "zone" => format!("Zone {name} holds the majority. It takes three zones to survive the loss of any."),
             _ if plan.is_far() => format!(
                 "Of two regions one always holds the majority, however voters are placed: here {name}. The other \
                  does not take over by itself. One node in a third region would change that, and make every answer \
@@ -134,7 +134,7 @@ fn notes(plan: &Plan<'_>, losses: &[Loss]) -> Vec<String> {
     let balancing = &plan.deployment.load_balancing;
     if balancing.external.is_some() || balancing.internal.is_some() {
         notes.push(
-            "Rules on networks and the audit trail see the load balancer's address, not the caller's.".into(),
+            "Network rules and the audit trail see the load balancer's address, not the caller's.".into(),
         );
     }
     notes
@@ -180,7 +180,7 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
     steps
 }
 
-/// Writes a text after its head, with further lines indented as far.
+/// Writes a label and its text, with a hanging indent.
 fn paragraph(out: &mut Formatter<'_>, head: &str, text: &str) -> fmt::Result {
     let mut line = head.to_owned();
     for word in text.split(' ') {

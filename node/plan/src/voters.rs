@@ -8,7 +8,7 @@ use crate::plan::Zone;
 
 const VOTERS_MAX: usize = 5;
 
-/// What speaks against a placement, the gravest first.
+/// The drawbacks of a placement, most serious first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Drawbacks {
     region_has_majority: bool,

@@ -1,4 +1,4 @@
-//! Child processes that end with their parent: each ends when its standard input closes.
+//! Child processes that exit with their parent, when their standard input closes.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -27,12 +27,12 @@ impl Process {
             .stdin(Stdio::piped())
             .stdout(output.try_clone()?)
             .stderr(output)
-            // Ctrl-C reaches the parent alone, which ends its children in order.
+            // Ctrl-C reaches only the parent, which stops its children in order.
             .process_group(0)
             .kill_on_drop(true)
             .spawn()
             .with_context(|| format!("cannot start {name}"))?;
-        let pid = child.id().with_context(|| format!("{name} ended at once; see {}", log.display()))?;
+        let pid = child.id().with_context(|| format!("{name} exited immediately; see {}", log.display()))?;
         let stdin = child.stdin.take();
         Ok(Self { name: name.to_owned(), pid, child, stdin })
     }

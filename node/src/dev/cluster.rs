@@ -1,4 +1,4 @@
-//! The processes of a development cluster: how they are set up, started, killed and ended.
+//! Sets up, starts, kills and stops the processes of a development cluster.
 
 use std::ffi::OsStr;
 use std::fs::{File, TryLockError};
@@ -23,7 +23,7 @@ const PATIENCE: Duration = Duration::from_secs(12);
 const POLL: Duration = Duration::from_millis(20);
 
 /// One node's process and addresses.
-pub struct Node {
+pub struct NodeProcess {
     pub file: DevNode,
     config_path: PathBuf,
     /// `None` after the process was killed.
@@ -33,14 +33,14 @@ pub struct Node {
 pub struct Cluster {
     pub dir: PathBuf,
     pub ca: PathBuf,
-    pub nodes: Vec<Node>,
-    /// The keys of people and services, as saved in the folder.
+    pub nodes: Vec<NodeProcess>,
+    /// The keys of people and services, as saved in the directory.
     pub saved_keys: SavedKeys,
     pub ready_after_ms: u128,
     ports: Ports,
     demo: Process,
-    /// The lock on `dir`, because two clusters in one folder would undo each other's work.
-    _folder_lock: File,
+    /// The lock on `dir`, because two clusters in one directory would undo each other's work.
+    _directory_lock: File,
 }
 
 impl Cluster {
@@ -51,17 +51,17 @@ impl Cluster {
         std::fs::create_dir_all(&args.dir).with_context(|| format!("cannot make {}", args.dir.display()))?;
         let dir = args.dir.canonicalize()?;
         let upstreams = seed::parse_upstreams(&args.upstream)?;
-        let folder_lock = File::open(&dir)?;
+        let directory_lock = File::open(&dir)?;
         let shown = dir.display();
         ensure!(
-            !matches!(folder_lock.try_lock(), Err(TryLockError::WouldBlock)),
-            "another `only1mcp dev` runs in {shown}: end it, or give another --dir"
+            !matches!(directory_lock.try_lock(), Err(TryLockError::WouldBlock)),
+            "another `only1mcp dev` runs in {shown}: stop it, or use another --dir"
         );
         let plan = Plan::of(args, &dir)?;
         plan.ports.wait_free(&dir, plan.nodes, !plan.members.is_empty()).await?;
         let saved_keys = if plan.members.is_empty() { SavedKeys::default() } else { SavedKeys::read(&dir)? };
         saved_keys.write(&dir)?;
-        // Programs wait for the file: it must not be there before the nodes are ready.
+        // Scripts wait for this file, so it must not exist before the nodes are ready.
         summary::remove(&dir)?;
         let demo = demo(&dir, plan.ports.demo())?;
         if plan.members.is_empty() {
@@ -76,7 +76,7 @@ impl Cluster {
             demo,
             dir,
             ports: plan.ports,
-            _folder_lock: folder_lock,
+            _directory_lock: directory_lock,
         };
         if let Err(error) = cluster.bring_up(&plan, &upstreams).await {
             cluster.stop().await;
@@ -124,7 +124,7 @@ impl Cluster {
         let config_path = plan::config(&self.dir, number);
         let process = start_process(&self.dir, number, &config_path)?;
         let (http, admin) = (self.ports.http(number)?, self.ports.admin(number)?);
-        self.nodes.push(Node {
+        self.nodes.push(NodeProcess {
             file: DevNode {
                 id: u64::from(number),
                 pid: process.pid,
@@ -159,7 +159,7 @@ impl Cluster {
                 ControlAnswer::Failed { code, .. } if code == "CLUSTER_ALREADY_FORMED" => {
                     request = ControlRequest::RecoverAdmin { administrator: administrator.clone() };
                 }
-                // The node first opens its folder, and waits for a quorum if the cluster has other members.
+                // The node first opens its directory, and waits for a quorum if the cluster has other members.
                 ControlAnswer::Failed { code, .. } if code == "NOT_READY" && Instant::now() < until => {
                     sleep(POLL).await;
                 }
@@ -190,7 +190,11 @@ impl Cluster {
         while tokio::net::TcpStream::connect(("127.0.0.1", port)).await.is_err() {
             let log = plan::demo_log(&self.dir);
             if let Some(how) = self.demo.ended() {
-                anyhow::bail!("the demo server ended ({how}); the end of {}:\n{}", log.display(), tail(&log));
+                anyhow::bail!(
+                    "the demo server exited ({how}); last lines of {}:\n{}",
+                    log.display(),
+                    tail(&log)
+                );
             }
             ensure!(Instant::now() < until, "the demo server did not start; see {}", log.display());
             sleep(POLL).await;
@@ -203,7 +207,7 @@ impl Cluster {
         let node = self.nodes.get_mut(index).context("no such node")?;
         if let Some(how) = node.process.as_mut().and_then(Process::ended) {
             let tail = tail(&log);
-            anyhow::bail!("node {} ended ({how}); the end of {}:\n{tail}", index + 1, log.display());
+            anyhow::bail!("node {} exited ({how}); last lines of {}:\n{tail}", index + 1, log.display());
         }
         Ok(())
     }
@@ -212,7 +216,7 @@ impl Cluster {
         self.dir.join(format!("node-{number}.log"))
     }
 
-    pub(super) fn node(&self, index: usize) -> anyhow::Result<&Node> {
+    pub(super) fn node(&self, index: usize) -> anyhow::Result<&NodeProcess> {
         self.nodes.get(index).with_context(|| format!("there is no node {}", index + 1))
     }
 
@@ -295,8 +299,7 @@ impl Cluster {
         }
     }
 
-    /// Resolves once every node or the demo server has ended. A single node that ends is reported, and the others run
-    /// on: that is what a cluster is for.
+    /// Resolves once all nodes, or the demo server, have exited. A single node's exit is only reported.
     pub(super) async fn all_ended(&mut self) -> String {
         loop {
             for (index, node) in self.nodes.iter_mut().enumerate() {
@@ -304,7 +307,7 @@ impl Cluster {
                     node.process = None;
                     let config = node.config_path.display();
                     print::progress(format!(
-                        "node {} ended ({how}); start it again with `only1mcp serve --config {config}`",
+                        "node {} exited ({how}); start it again with `only1mcp serve --config {config}`",
                         index + 1
                     ));
                 }
@@ -313,13 +316,13 @@ impl Cluster {
                 return "every node ended".to_owned();
             }
             if let Some(how) = self.demo.ended() {
-                return format!("the demo server ended ({how})");
+                return format!("the demo server exited ({how})");
             }
             sleep(Duration::from_millis(200)).await;
         }
     }
 
-    /// Ends all processes, each as SIGTERM would.
+    /// Stops all processes gracefully, as SIGTERM would.
     pub(super) async fn stop(self) {
         let mut stopping = tokio::task::JoinSet::new();
         for process in self.nodes.into_iter().filter_map(|node| node.process) {

@@ -11,8 +11,8 @@ use crate::{pki, print};
 
 const CERTIFICATE_DAYS: u32 = 365;
 
-/// Makes the files that are missing. Files that an earlier start left before it formed a cluster are used, or put aside
-/// if they are incomplete; nothing is removed.
+/// Creates missing files. Files left by an earlier start that formed no cluster are reused, or renamed if incomplete;
+/// nothing is deleted.
 pub fn make(dir: &Path, plan: &Plan) -> anyhow::Result<()> {
     let names: Vec<String> = (1..=plan.nodes).map(|number| format!("node-{number}")).collect();
     certificates(dir, &names)?;
@@ -20,7 +20,7 @@ pub fn make(dir: &Path, plan: &Plan) -> anyhow::Result<()> {
     std::fs::create_dir_all(&keys)?;
     for name in &names {
         let path = keys.join(format!("{name}.json"));
-        // An existing key file is kept, because the node's data folder may be encrypted with it.
+        // An existing key file is kept, because the node's data directory may be encrypted with it.
         if std::fs::metadata(&path).map_or(0, |found| found.len()) == 0 {
             KeyFile::create(&path)?;
         }
@@ -44,11 +44,11 @@ fn certificates(dir: &Path, names: &[String]) -> anyhow::Result<()> {
             std::fs::rename(&path, aside)?;
         }
     }
-    let folder = pki::PkiFolder::new(&path);
+    let directory = pki::PkiFolder::new(&path);
     if !path.exists() {
-        folder.save_authority(&pki::Authority::create(validity)?, pki::Overwrite::Refuse)?;
+        directory.save_authority(&pki::Authority::create(validity)?, pki::Overwrite::Refuse)?;
     }
-    let authority = folder.authority()?;
+    let authority = directory.authority()?;
     for name in names {
         if path.join(format!("{name}.pem")).exists() {
             continue;

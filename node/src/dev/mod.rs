@@ -20,24 +20,23 @@ use crate::{print, serve};
 
 #[derive(Debug, clap::Args)]
 pub struct DevArgs {
-    /// How many nodes: 3, or as many as the cluster found in the folder has.
+    /// Number of nodes. Default: 3, or the size of the existing cluster in the directory.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=7))]
     nodes: Option<u16>,
-    /// Where everything is kept; a cluster found there is started again.
+    /// The directory for all files. An existing cluster in it is restarted.
     #[arg(long, value_name = "DIR", default_value = ".only1mcp-dev")]
     dir: PathBuf,
-    /// The first of the ports used: ten for each node, and one for the demo server. 7100, or that of the cluster found
-    /// in the folder.
+    /// The first port: each node uses ten, and the demo server one. Default: 7100, or that of the existing cluster.
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
-    /// Encrypt nothing that the nodes write, to look at it. Only a new cluster can be made so.
+    /// Disable encryption at rest, to inspect the files. Applies only to a new cluster.
     #[arg(long)]
     plaintext: bool,
-    /// A further MCP server for all tenants: NAME=http://… or NAME=command with arguments, quoted as in a shell. May be
-    /// given several times.
+    /// An additional MCP server for all tenants: NAME=http://… or NAME=command with arguments, quoted as in a shell.
+    /// May be repeated.
     #[arg(long, value_name = "NAME=URL-or-command")]
     upstream: Vec<String>,
-    /// Play the README's walk against the cluster, then end; succeeds only if every step came out as expected.
+    /// Run the README's tour against the cluster, then exit. Fails if any step has an unexpected result.
     #[arg(long)]
     tour: bool,
 }

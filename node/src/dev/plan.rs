@@ -1,4 +1,4 @@
-//! The cluster that `dev` starts, derived from the command line and from what an earlier start left in the folder.
+//! The cluster that `dev` starts, derived from the command line and from what an earlier start left in the directory.
 
 use std::path::{Path, PathBuf};
 
@@ -19,19 +19,19 @@ pub struct Plan {
     pub ports: Ports,
     pub plaintext: bool,
     /// Numbers of the nodes that are members, or were about to form their cluster. Empty if no cluster was begun in the
-    /// folder.
+    /// directory.
     pub members: Vec<u16>,
 }
 
 impl Plan {
-    /// Errors: the folder holds a cluster that does not match the command line.
+    /// Errors: the directory holds a cluster that does not match the command line.
     pub fn of(args: &DevArgs, dir: &Path) -> anyhow::Result<Self> {
         let members: Vec<u16> =
             (1..=NODES_MAX).filter(|number| data(dir, *number).join("identity").exists()).collect();
-        // An authority or a configuration that somebody made is neither used nor overwritten.
+        // A user's own CA or configuration is neither used nor overwritten.
         ensure!(
             was_used(dir) || !(dir.join("pki").exists() || config(dir, 1).exists()),
-            "{} has `pki` or `node-1.yaml`, and `only1mcp dev` did not make them: give another --dir",
+            "{} has `pki` or `node-1.yaml`, and `only1mcp dev` did not make them: use another --dir",
             dir.display()
         );
         if members.is_empty() {
@@ -54,27 +54,26 @@ impl Plan {
         let shown = dir.display();
         ensure!(
             args.nodes.is_none_or(|asked| asked == nodes),
-            "{shown} holds a cluster of {nodes} nodes: leave --nodes out, or give another --dir"
+            "{shown} holds a cluster of {nodes} nodes: omit --nodes, or use another --dir"
         );
         ensure!(
             args.base_port.is_none_or(|asked| asked == base),
-            "{shown} holds a cluster on the ports from {base} on, which its nodes know each other by: leave --base-port \
-             out, or give another --dir"
+            "{shown} holds a cluster with base port {base}, which cannot change: omit --base-port, or use another --dir"
         );
         ensure!(
             !args.plaintext || first.keys.plaintext,
-            "{shown} has a cluster that encrypts; give --dir another folder"
+            "{shown} holds an encrypted cluster; use another --dir"
         );
         Ok(Self { nodes, ports: Ports { base }, plaintext: first.keys.plaintext, members })
     }
 }
 
-/// The log of the demo server. It shows that `dev` used the folder, because this server is started first.
+/// The log of the demo server. It shows that `dev` used the directory, because this server is started first.
 pub fn demo_log(dir: &Path) -> PathBuf {
     dir.join("demo.log")
 }
 
-/// Whether `dev` ever started a cluster in this folder.
+/// Whether `dev` ever started a cluster in this directory.
 pub fn was_used(dir: &Path) -> bool {
     demo_log(dir).exists()
 }
@@ -83,7 +82,7 @@ pub fn config(dir: &Path, number: u16) -> PathBuf {
     dir.join(format!("node-{number}.yaml"))
 }
 
-/// A node's data folder.
+/// A node's data directory.
 pub fn data(dir: &Path, number: u16) -> PathBuf {
     dir.join(format!("node-{number}"))
 }

@@ -10,13 +10,13 @@ use tokio::time::{Duration, Instant, sleep};
 use crate::dev::plan;
 use crate::print;
 
-/// How long nodes may still run after their `dev` was killed. They end by themselves, within their shutdown time.
+/// How long nodes may take to shut down after their `dev` process was killed.
 const NODES_END_MAX: Duration = Duration::from_secs(15);
 /// The same for the demo server, which has no work to finish.
 const DEMO_ENDS_MAX: Duration = Duration::from_secs(3);
 const POLL: Duration = Duration::from_millis(50);
 
-/// The ports from `base` on: first that of the demo server, then, ten further each, those of the nodes.
+/// The ports from `base`: the demo server's first, then the nodes' in steps of ten.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Ports {
     pub base: u16,
@@ -51,8 +51,8 @@ impl Ports {
         Ok(all)
     }
 
-    /// Returns once no process of a killed `dev` is left in this folder and every port is free.
-    /// Errors: another program uses a port.
+    /// Waits until no process of a killed `dev` remains and every port is free.
+    /// Errors: another process uses a port.
     pub async fn wait_free(self, dir: &Path, nodes: u16, has_cluster: bool) -> anyhow::Result<()> {
         let all = self.all(nodes)?;
         let began = Instant::now();
@@ -60,10 +60,10 @@ impl Ports {
         let mut reported = false;
         while (1..=nodes).any(|number| is_node_running(&dir.join(format!("node-{number}")))) {
             if Instant::now() >= until {
-                bail!("nodes still run on {}: end them first", dir.display());
+                bail!("nodes still run on {}: stop them first", dir.display());
             }
             if !std::mem::replace(&mut reported, true) {
-                print::progress("nodes of an earlier start are still ending …");
+                print::progress("waiting for nodes of a previous run to stop …");
             }
             sleep(POLL).await;
         }
@@ -75,12 +75,12 @@ impl Ports {
                 continue;
             }
             let instead = if has_cluster {
-                "this cluster keeps its ports; --dir DIR --base-port PORT begins another one"
+                "this cluster keeps its ports; --dir DIR --base-port PORT creates another one"
             } else {
                 "or give another --base-port"
             };
             bail!(
-                "port {port}, which {owner} needs, is taken: end the program that listens there; {instead}"
+                "port {port}, which {owner} needs, is taken: stop the process that listens on it; {instead}"
             );
         }
         Ok(())
@@ -104,12 +104,13 @@ mod tests {
 
     #[tokio::test]
     async fn error_names_the_taken_port_and_the_remedy() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let taken = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
         let port = taken.local_addr().unwrap().port();
-        let refused = Ports { base: port }.wait_free(folder.path(), 0, false).await.unwrap_err().to_string();
+        let refused =
+            Ports { base: port }.wait_free(directory.path(), 0, false).await.unwrap_err().to_string();
         assert!(refused.contains(&format!("port {port}, ")) && refused.contains("--base-port"), "{refused}");
         drop(taken);
-        Ports { base: port }.wait_free(folder.path(), 0, false).await.unwrap();
+        Ports { base: port }.wait_free(directory.path(), 0, false).await.unwrap();
     }
 }

@@ -70,7 +70,7 @@ pub async fn join_token(cluster: &Cluster) -> anyhow::Result<String> {
         };
         match made.await {
             Ok(token) => return Ok(token),
-            Err(error) if Instant::now() >= until => return Err(error.context("no join token could be made")),
+            Err(error) if Instant::now() >= until => return Err(error.context("cannot create a join token")),
             Err(_) => sleep(Duration::from_millis(20)).await,
         }
     }
@@ -91,7 +91,7 @@ pub async fn wait_for_member(cluster: &Cluster, name: &str) -> anyhow::Result<()
         if status.members.iter().any(|member| member.name == name) {
             return Ok(());
         }
-        ensure!(Instant::now() < until, "{name} was not taken in; see its log");
+        ensure!(Instant::now() < until, "{name} was not admitted; see its log");
         sleep(Duration::from_millis(20)).await;
     }
 }
@@ -136,7 +136,7 @@ pub async fn upstreams(cluster: &Cluster, demo_port: u16, named: &[NamedUpstream
     Ok(())
 }
 
-/// Lets the people of the demo server's example company log in, in the first tenant.
+/// Enables login to the first tenant for the demo provider's users.
 pub async fn people(cluster: &Cluster, demo_port: u16) -> anyhow::Result<()> {
     let text = str::to_owned;
     let provider = model::Provider {

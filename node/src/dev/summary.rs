@@ -1,4 +1,4 @@
-//! What `dev` prints once the cluster is ready, and the files that it writes for programs.
+//! The summary that `dev` prints once the cluster is ready, and its machine-readable files.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -52,7 +52,7 @@ pub struct SavedKeys {
 }
 
 impl SavedKeys {
-    /// Reads the saved keys. Returns none if the files are gone; the operator's key and the others are then made anew.
+    /// Reads the saved keys. Returns none if the files are gone; the operator's key and the others are then made again.
     pub(super) fn read(dir: &Path) -> anyhow::Result<Self> {
         if let Some(known) = read(&dir.join(KEYS))? {
             return Ok(known);
@@ -82,7 +82,7 @@ fn read<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
     }
 }
 
-/// Writes `dev.json`, which tells programs that the cluster is ready.
+/// Writes `dev.json`, which signals that the cluster is ready.
 pub(super) fn write(dir: &Path, file: &DevFile) -> anyhow::Result<()> {
     replace(&dir.join(READY), file)
 }
@@ -95,7 +95,7 @@ pub(super) fn remove(dir: &Path) -> anyhow::Result<()> {
     }
 }
 
-/// Writes the file whole or not at all, readable by this user alone: it holds keys.
+/// Writes the file atomically, readable only by this user because it holds keys.
 fn replace(path: &Path, content: &impl Serialize) -> anyhow::Result<()> {
     use std::io::Write as _;
     use std::os::unix::fs::OpenOptionsExt as _;
@@ -130,12 +130,12 @@ pub(super) fn print(cluster: &Cluster) {
             "    -i -d '{{\"jsonrpc\":\"2.0\",\"id\":1,\"method\":\"initialize\",\"params\":{{\"protocolVersion\":\"2025-11-25\","
         );
         println!("        \"capabilities\":{{}},\"clientInfo\":{{\"name\":\"curl\",\"version\":\"1\"}}}}}}'");
-        println!("\nor connect a program that logs you in, as somebody of an example company:\n");
+        println!("\nor connect an MCP client and log in as a user of the example company:\n");
         println!("  claude mcp add --transport http only1mcp {}/t/{}/mcp", node.file.http_url, tenant.id);
         println!("\nand as the operator:\n");
         println!("  export ONLY1MCP_ENDPOINT={} ONLY1MCP_CA={}", node.file.admin_url, cluster.ca.display());
         println!("  export ONLY1MCP_KEY={}", cluster.saved_keys.root_key);
         println!("  only1mcp ctl cluster status");
     }
-    println!("\nCtrl-C ends all of it.");
+    println!("\nPress Ctrl-C to stop the cluster.");
 }

@@ -58,14 +58,14 @@ pub(super) async fn play(cluster: &mut Cluster) -> anyhow::Result<()> {
     show(&exchange);
     self::receipt(&exchange)?;
 
-    step(5, "The leader is killed while calls go on");
+    step(5, "The leader is killed while calls continue");
     failover(cluster, &tenant.keys.developer).await?;
 
     step(6, "The audit chain is verified, online and from an export without any server");
     let index = cluster.running_node().context("no node is left")?;
     print_lines(&cluster.ctl(index, &["audit", "verify"]).await?);
     let file = cluster.dir.join("audit-export.jsonl");
-    let path = file.to_str().context("the folder's name is not UTF-8")?;
+    let path = file.to_str().context("the directory's name is not UTF-8")?;
     print_lines(&cluster.ctl(index, &["audit", "export", "--all-tenants", "--file", path]).await?);
     print_lines(&verify_offline(&["--file", path]).await?);
     let named = |name: &str| cluster.dir.join(name).display().to_string();
@@ -74,7 +74,7 @@ pub(super) async fn play(cluster: &mut Cluster) -> anyhow::Result<()> {
     print_lines(&cluster.ctl(index, &["audit", "keys", "--file", &keys]).await?);
     print_lines(&cluster.ctl(index, &["audit", "prove", &receipt_file, "--file", &proof]).await?);
     print_lines(&verify_offline(&["--proof", &proof, "--keys", &keys, "--receipt", &receipt_file]).await?);
-    println!("\nEvery step came out as told.");
+    println!("\nEvery step came out as expected.");
     Ok(())
 }
 
@@ -90,7 +90,7 @@ async fn failover(cluster: &mut Cluster, key: &str) -> anyhow::Result<()> {
     let mut answered = 0u32;
     let mut longest = Duration::ZERO;
     while answered < 20 {
-        ensure!(killed.elapsed() < FAILOVER, "calls do not go on after the leader was killed");
+        ensure!(killed.elapsed() < FAILOVER, "calls did not resume after the leader was killed");
         let sent = Instant::now();
         let exchange =
             client.call("demo__echo", json!({"text": format!("call {answered} after the kill")})).await?;
@@ -108,7 +108,7 @@ async fn failover(cluster: &mut Cluster, key: &str) -> anyhow::Result<()> {
         cluster.leader().await? + 1
     );
     cluster.restart(leader).await?;
-    println!("  node {} was started again and is ready", leader + 1);
+    println!("  node {} was restarted and is ready", leader + 1);
     sleep(Duration::from_millis(100)).await;
     Ok(())
 }

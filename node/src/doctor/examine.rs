@@ -1,5 +1,4 @@
-//! Examines a data folder part by part. Each part is opened as the node itself would open it, in a copy if opening
-//! writes.
+//! Examines each part of a data directory. Parts are opened as the node would open them, in a copy if opening writes.
 
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt as _;
@@ -20,26 +19,24 @@ use only1mcp_storage::stores::{self, Keys};
 /// Number of log entries read at once.
 const STEP: u64 = 256;
 
-const LOST_LOG: &str = "do not start this node: remove it with `ctl cluster remove`, and have it join anew with an \
-                        empty folder";
-const LOST_JOURNAL: &str = "what it held is lost: remove the node with `ctl cluster remove --lose-journal`, and have it \
-                            join anew with an empty folder";
-const REBUILT: &str =
-    "start the node: it makes its rows again from its log or from another member's snapshot";
+const LOST_LOG: &str = "do not start this node: remove it with `ctl cluster remove`, and rejoin it with an \
+                        empty directory";
+const LOST_JOURNAL: &str = "what it held is lost: remove the node with `ctl cluster remove --lose-journal`, and rejoin it with an empty directory";
+const REBUILT: &str = "start the node: it rebuilds its rows from its log or from another member's snapshot";
 const FETCHED: &str =
     "start the node: it fetches the segment again from another member. Keep this file until it has";
 const IDENTITY: &str =
-    "put `node-id` and `identity` back from a backup, or have the node join anew with an empty folder";
+    "restore `node-id` and `identity` from a backup, or rejoin the node with an empty directory";
 
 const LOST_GENERATIONS: &str = "move `generations` away and start the node: it fetches the keys from another member; in a \
-                                cluster of one they are gone, but for what `ctl backup keys` kept";
+                                cluster of one they are lost unless `ctl backup keys` saved them";
 const LOST_SIGNING_KEY: &str =
-    "move `signing-key` away and start the node: it makes itself a new key, and the chain says so";
-const LOST_CHECKPOINTS: &str = "what this key has signed is not known any more: move `checkpoints` and `signing-key` away \
-                                together and start the node, which then signs by a new key";
+    "move `signing-key` away and start the node: it generates a new key and records that in the audit chain";
+const LOST_CHECKPOINTS: &str = "the record of what this key signed is lost: move `checkpoints` and `signing-key` away \
+                                together and start the node, which then signs with a new key";
 
-/// Examines the data folder `root`. `keys` decrypt it.
-/// Errors: the folder could not be examined, or a node runs on it.
+/// Examines the data directory `root`. `keys` decrypt it.
+/// Errors: the directory could not be examined, or a node runs on it.
 pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Report> {
     let mut report = Report::default();
     let view = match DataFolder::existing(root) {
@@ -48,16 +45,18 @@ pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Re
             anyhow::bail!("a node runs on {}: stop it first", root.display());
         }
         Err(error @ (StorageError::Corrupt { .. } | StorageError::Version { .. })) => {
-            report.damaged(Part::Folder, error.to_string(), "use the program that wrote it, or a backup");
+            report.damaged(Part::Folder, error.to_string(), "use the version that wrote it, or a backup");
             return Ok(report);
         }
-        Err(error) => return Err(error).with_context(|| format!("{} is no data folder", root.display())),
+        Err(error) => {
+            return Err(error).with_context(|| format!("{} is not a data directory", root.display()));
+        }
     };
-    report.sound(Part::Folder, "its version is known here, and no node runs on it");
+    report.sound(Part::Folder, "its format version is supported, and no node is using it");
     identity(&view, &mut report);
     let copy = ScratchCopy::of(&view, scratch)?;
     if let Some(sealer) = keys {
-        report.sound(Part::Keys, format!("its key ring opens; data key {} seals", sealer.current()));
+        report.sound(Part::Keys, format!("its key ring opens; data key {} is active", sealer.current()));
     }
     generations(&view, &mut report);
     signing(&view, keys, &mut report);
@@ -74,7 +73,7 @@ pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Re
 fn identity(view: &DataFolder, report: &mut Report) {
     match (view.node_id(), view.identity()) {
         (Err(error), _) | (_, Err(error)) => report.damaged(Part::Identity, error.to_string(), IDENTITY),
-        (Ok(_), Ok(None)) => report.note(Part::Identity, "the node never took part in a cluster", ""),
+        (Ok(_), Ok(None)) => report.note(Part::Identity, "the node never joined a cluster", ""),
         (Ok(_), Ok(Some(bytes))) => match serde_json::from_slice::<crate::serve::Identity>(&bytes) {
             Ok(identity) => {
                 let detail = format!("node {} of {}", identity.node, identity.cluster_name);
@@ -85,12 +84,12 @@ fn identity(view: &DataFolder, report: &mut Report) {
     }
 }
 
-/// Checks the file with the keys of generations. It exists only where nothing is encrypted; otherwise they are in the
+/// Checks the file with the generation keys. It exists only where nothing is encrypted; otherwise they are in the
 /// ring.
 fn generations(view: &DataFolder, report: &mut Report) {
     match plain_generations(view) {
         Ok(keys) if keys.is_empty() => {}
-        Ok(keys) => report.sound(Part::Keys, format!("keys of {} generations, in the clear", keys.len())),
+        Ok(keys) => report.sound(Part::Keys, format!("keys of {} generations, unencrypted", keys.len())),
         Err(error) => report.damaged(Part::Keys, format!("{error:#}"), LOST_GENERATIONS),
     }
 }
@@ -98,9 +97,7 @@ fn generations(view: &DataFolder, report: &mut Report) {
 /// Checks the signing key, and the record of the last checkpoint signed.
 fn signing(view: &DataFolder, keys: Keys<'_>, report: &mut Report) {
     match proofs::stored_seed(view, keys) {
-        Ok(None) => {
-            report.note(Part::Proofs, "the node has no signing key", "it makes itself one when it starts")
-        }
+        Ok(None) => report.note(Part::Proofs, "the node has no signing key", "it generates one at startup"),
         Ok(Some(_)) => report.sound(Part::Proofs, "its signing key opens"),
         Err(error) => report.damaged(Part::Proofs, format!("{error:#}"), LOST_SIGNING_KEY),
     }
@@ -112,7 +109,7 @@ fn signing(view: &DataFolder, keys: Keys<'_>, report: &mut Report) {
 }
 
 /// Adds damage to the report and returns `None` for it.
-/// Errors: the copy cannot be read or written, which is no finding about the folder.
+/// Errors: the copy cannot be read or written, which is not a finding about the directory.
 fn report_damage<T>(
     result: Result<T, StorageError>,
     report: &mut Report,
@@ -131,27 +128,28 @@ fn report_damage<T>(
 /// Checks that log and journal exist and reach as far as the rows. Applied rows came from the log, so a log that is new
 /// or ends before them has lost entries.
 fn check_reach(view: &DataFolder, applied: u64, end: Option<u64>, report: &mut Report) {
-    for (part, folder, advice) in
+    for (part, directory, advice) in
         [(Part::Log, view.log(), LOST_LOG), (Part::Journal, view.journal(), LOST_JOURNAL)]
     {
-        if !folder.join("format").is_file() {
-            let detail = format!("{} is missing, and there are rows", folder.join("format").display());
+        if !directory.join("format").is_file() {
+            let detail = format!("{} is missing, and there are rows", directory.join("format").display());
             report.damaged(part, detail, advice);
         }
     }
     if end.is_some_and(|end| end < applied) {
-        let detail = format!("it ends at {}, the rows stand at {applied}: its end is lost", end.unwrap_or(0));
+        let detail =
+            format!("it ends at {}, but the rows are at {applied}: its tail is lost", end.unwrap_or(0));
         report.damaged(Part::Log, detail, LOST_LOG);
     }
 }
 
 /// Checks the log. Returns its last index; `None` if the log could not be read.
-fn log(folder: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<Option<u64>> {
-    let opened = stores::log(folder, keys);
+fn log(directory: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<Option<u64>> {
+    let opened = stores::log(directory, keys);
     let Some(log) = report_damage(opened, report, (Part::Log, LOST_LOG))? else { return Ok(None) };
     if let Some(cut) = RaftLog::cut_at_open(&*log) {
         let advice =
-            "a crash leaves such an end; the node cuts it when it starts, and catches up before it votes";
+            "expected after a crash; the node truncates the tail at startup, and catches up before it votes";
         report.note(Part::Log, cut, advice);
     }
     let state = log.state()?;
@@ -174,11 +172,11 @@ fn log(folder: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<Opt
     Ok(Some(end.unwrap_or(0).max(purged)))
 }
 
-fn journal(folder: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<()> {
-    let opened = stores::journal(folder, keys);
+fn journal(directory: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<()> {
+    let opened = stores::journal(directory, keys);
     let Some(journal) = report_damage(opened, report, (Part::Journal, LOST_JOURNAL))? else { return Ok(()) };
     if let Some(cut) = Journal::cut_at_open(&*journal) {
-        report.note(Part::Journal, cut, "a crash leaves such an end; the node cuts it when it starts");
+        report.note(Part::Journal, cut, "expected after a crash; the node truncates the tail at startup");
     }
     let read = journal.read_after(JournalPosition(0));
     if let Some(records) = report_damage(read, report, (Part::Journal, LOST_JOURNAL))? {
@@ -189,12 +187,12 @@ fn journal(folder: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result
 
 /// Checks the rows. Returns the index up to which the log must reach for them; `None` if nothing follows from them.
 fn rows(
-    folder: &Path,
+    directory: &Path,
     keys: Keys<'_>,
     files: &dyn Segments,
     report: &mut Report,
 ) -> anyhow::Result<Option<u64>> {
-    let Some(engine) = report_damage(stores::rows(folder, keys), report, (Part::Rows, REBUILT))? else {
+    let Some(engine) = report_damage(stores::rows(directory, keys), report, (Part::Rows, REBUILT))? else {
         return Ok(None);
     };
     if !engine.is_complete()? {
@@ -224,21 +222,23 @@ fn rows(
         report.sound(Part::Chain, format!("{index} events; the last hash is {hash}"));
     }
     for address in inspected.unnamed {
-        let advice = "nothing relies on it; the node takes it where it needs it";
+        let advice = "nothing depends on it; the node uses it if needed";
         match SegmentCheck::of_file(address).run(files) {
             Ok(name) => {
-                let detail =
-                    format!("{address} holds events {} to {}, and no row names it", name.first, name.last);
+                let detail = format!(
+                    "{address} holds events {} to {}, and no row references it",
+                    name.first, name.last
+                );
                 report.note(Part::Segments, detail, advice);
             }
-            Err(error) => report.note(Part::Segments, format!("{error}; no row names it"), advice),
+            Err(error) => report.note(Part::Segments, format!("{error}; no row references it"), advice),
         }
     }
     // After a snapshot was installed, the rows may be ahead of the log.
     Ok(inspected.applied.filter(|_| inspected.applied != inspected.installed))
 }
 
-/// A copy of the parts of a folder that change when they are opened. It is removed when dropped.
+/// A copy of the parts of a directory that change when they are opened. It is removed when dropped.
 struct ScratchCopy {
     root: PathBuf,
 }
@@ -250,16 +250,16 @@ impl ScratchCopy {
         let free = free_bytes(scratch)?;
         anyhow::ensure!(
             needed < free,
-            "the copy needs {needed} bytes, {} has {free}: name a folder with more room by --scratch",
+            "the copy needs {needed} bytes, {} has {free}: pass a directory with more space as --scratch",
             scratch.display()
         );
         let root = scratch.join(format!("only1mcp-doctor-{}", std::process::id()));
-        // The copy holds the folder's secrets, so only its owner may read it.
+        // The copy holds the directory's secrets, so only its owner may read it.
         let made = DirBuilder::new().mode(0o700).create(&root);
         made.with_context(|| format!("making {}", root.display()))?;
         let copy = Self { root };
         for (name, from) in parts {
-            copy_folder(&from, &copy.part(name)).with_context(|| format!("copying {}", from.display()))?;
+            copy_directory(&from, &copy.part(name)).with_context(|| format!("copying {}", from.display()))?;
         }
         Ok(copy)
     }
@@ -277,12 +277,12 @@ impl Drop for ScratchCopy {
     }
 }
 
-fn bytes_in(folder: &Path) -> std::io::Result<u64> {
-    if !folder.is_dir() {
+fn bytes_in(directory: &Path) -> std::io::Result<u64> {
+    if !directory.is_dir() {
         return Ok(0);
     }
     let mut bytes: u64 = 0;
-    for entry in std::fs::read_dir(folder)? {
+    for entry in std::fs::read_dir(directory)? {
         let entry = entry?;
         let meta = entry.metadata()?;
         bytes = bytes.saturating_add(if meta.is_dir() { bytes_in(&entry.path())? } else { meta.len() });
@@ -290,8 +290,8 @@ fn bytes_in(folder: &Path) -> std::io::Result<u64> {
     Ok(bytes)
 }
 
-/// Copies a folder. A missing one becomes an empty one: opening it reports what is missing.
-fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
+/// Copies a directory. A missing one becomes an empty one: opening it reports what is missing.
+fn copy_directory(from: &Path, to: &Path) -> std::io::Result<()> {
     std::fs::create_dir_all(to)?;
     if !from.is_dir() {
         return Ok(());
@@ -300,7 +300,7 @@ fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
         let entry = entry?;
         let target = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
-            copy_folder(&entry.path(), &target)?;
+            copy_directory(&entry.path(), &target)?;
         } else {
             std::fs::copy(entry.path(), target)?;
         }
@@ -317,9 +317,9 @@ mod tests {
     #[test]
     fn copy_is_private_and_removed_when_dropped() {
         let (root, scratch) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let folder = DataFolder::open(root.path()).unwrap();
-        std::fs::write(folder.journal().join("secret"), b"secret").unwrap();
-        let copy = ScratchCopy::of(&folder, scratch.path()).unwrap();
+        let directory = DataFolder::open(root.path()).unwrap();
+        std::fs::write(directory.journal().join("secret"), b"secret").unwrap();
+        let copy = ScratchCopy::of(&directory, scratch.path()).unwrap();
         let mode = std::fs::metadata(&copy.root).unwrap().permissions().mode();
         assert_eq!(mode & 0o077, 0);
         assert_eq!(std::fs::read(copy.part("journal").join("secret")).unwrap(), b"secret");

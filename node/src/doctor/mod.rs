@@ -1,5 +1,5 @@
-//! `only1mcp doctor`: looks through the data folder of a node that does not run, and says what is wrong with it.
-//! Without a folder, `only1mcp_ctl` examines the running cluster.
+//! `only1mcp doctor`: examines the data directory of a stopped node and reports damage. Without a directory,
+//! `only1mcp_ctl` examines the running cluster.
 
 mod command;
 mod examine;

@@ -1,14 +1,14 @@
-//! The report of an examination, for people and for programs.
+//! The report of an examination, as text and as JSON.
 
 use serde::Serialize;
 
-/// A part of a data folder.
+/// A part of a data directory.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Part {
-    /// The folder itself, and the version of its format.
+    /// The directory itself, and the version of its format.
     Folder,
-    /// The keys that encrypt the folder.
+    /// The keys that encrypt the directory.
     Keys,
     /// The node's id, and what it remembers of its cluster.
     Identity,
@@ -20,7 +20,7 @@ pub enum Part {
     Journal,
     /// The replicated state.
     Rows,
-    /// The sealed part of the audit trail.
+    /// The closed segments of the audit trail.
     Segments,
     /// The audit chain, recomputed to its head.
     Chain,
@@ -66,7 +66,7 @@ pub struct Finding {
     pub part: Part,
     pub verdict: Verdict,
     pub detail: String,
-    /// What to do about it; empty where nothing has to be done.
+    /// The remedy; empty if no action is needed.
     pub advice: &'static str,
 }
 
@@ -106,7 +106,7 @@ impl Report {
                 text.push_str(&format!("{:<18} -> {}\n", "", finding.advice));
             }
         }
-        let end = if self.is_sound() { "The folder is sound." } else { "The folder is damaged." };
+        let end = if self.is_sound() { "The directory is sound." } else { "The directory is damaged." };
         text.push_str(end);
         text
     }

@@ -16,19 +16,19 @@ use super::{Source, source};
 use crate::config::NodeConfig;
 use crate::host::HostClock;
 use crate::print;
-use crate::serve::ResealStatus;
+use crate::serve::ReencryptionStatus;
 use crate::serve::control::{self, ControlAnswer, ControlRequest, DataKeyInfo};
 
-/// Make and look after the keys that data folders are encrypted with.
+/// Create and manage the keys that encrypt data directories.
 #[derive(Debug, Args)]
 pub struct KeysArgs {
     #[command(subcommand)]
     command: KeysCommand,
 }
 
-const REMOVE_HELP: &str = "The key stays, and the command says KEY_IN_USE, while it is the newest of the file or still wraps
-something in a node or a place of backups that is named. What is not named is not looked at, and
-does not open any more when its key is gone: name every node and every place that used the file.
+const REMOVE_HELP: &str = "The command fails with KEY_IN_USE while the key is the newest in the file, or still wraps a key of
+a listed node or backup location. Others are not checked, and can no longer be decrypted once the
+key is removed: list every node and backup location that used the file.
 
 Example:
   only1mcp keys add --file /etc/only1mcp/node-1.keys
@@ -37,20 +37,21 @@ Example:
 
 #[derive(Debug, Subcommand)]
 enum KeysCommand {
-    /// Make a key file, for `keys: { file: … }`. Keep a copy of it away from the data: without it nothing opens.
+    /// Create a key file, for `keys: { file: … }`. Keep a copy separate from the data, which cannot be decrypted
+    /// without it.
     Init {
         #[arg(long, value_name = "FILE")]
         file: PathBuf,
-        /// Leave a file alone that exists: for a step before each start of a node.
+        /// Do nothing if the file exists, so that the command can run before every start.
         #[arg(long)]
         if_missing: bool,
     },
-    /// Add a new key to a key file: it wraps from the next `keys rewrap` on, the others still open.
+    /// Add a key to a key file. It wraps from the next `keys rewrap` on; older keys still unwrap.
     Add {
         #[arg(long, value_name = "FILE")]
         file: PathBuf,
     },
-    /// Remove a key from a key file for ever, once it wraps nothing.
+    /// Permanently remove an unused key from a key file.
     #[command(after_help = REMOVE_HELP)]
     Remove {
         #[arg(long, value_name = "FILE")]
@@ -61,37 +62,37 @@ enum KeysCommand {
         /// The configuration of each node whose keys the file wraps.
         #[arg(long, value_name = "FILE", required = true)]
         config: Vec<PathBuf>,
-        /// Each place of backups that is protected by the file.
+        /// Each backup location that the file protects.
         #[arg(long, value_name = "PLACE")]
         backups: Vec<String>,
     },
-    /// Show the data keys of a node, never the keys themselves, and what wraps them; and, where it runs, how far what
-    /// lies under older ones is sealed again, and where each was still named when that was looked at last.
+    /// List a node's data keys (without key material) and the keys that wrap them. For a running node, also show
+    /// re-encryption progress and where each key was last found in use.
     Show(NodeArgs),
-    /// Wrap the keys of a node under the newest key of what its configuration names. A node that runs does it itself,
-    /// and serves meanwhile; where the configuration names another provider than before it has to be stopped.
+    /// Rewrap a node's keys under the newest key of its configured provider. A running node keeps serving; to change
+    /// the provider, stop the node first.
     Rewrap {
         #[command(flatten)]
         node: NodeArgs,
-        /// The key file that the keys are wrapped under now, when the configuration names another provider.
+        /// The key file that currently wraps the keys, when changing to another provider.
         #[arg(long, value_name = "FILE")]
         from_file: Option<PathBuf>,
     },
-    /// Have the node that runs on this host make a new data key, which seals from then on.
+    /// Rotate the data key of the running node on this host. New data is encrypted under the new key.
     Rotate(NodeArgs),
-    /// Make a recovery key: the private part to be kept offline, the public part for `keys: { recovery: … }`.
+    /// Create a recovery key: a private key to keep offline, and a public key for `keys: { recovery: … }`.
     RecoveryInit {
         #[arg(long, value_name = "FILE")]
         private: PathBuf,
         #[arg(long, value_name = "FILE")]
         public: PathBuf,
     },
-    /// Open the data keys of a node that does not run by the recovery key, and wrap them under what its configuration
-    /// names: for when the provider they were wrapped by is lost.
+    /// Unwrap a stopped node's data keys with the recovery key, and rewrap them under its configured provider. Use
+    /// this if the previous provider is lost.
     ///
-    /// The recovery key opens no generation of persons' keys, so that who was erased stays so. Once it runs, the node
-    /// gets the one in force from another member. Where no member has it any more, the key table is needed (`ctl backup
-    /// keys`): `restore --key-table` a backup with it.
+    /// The recovery key cannot unwrap generation keys, so erased personal data stays erased. Once running, the node
+    /// gets the current generation key from another member. If no member has it, restore a backup with `restore
+    /// --key-table` and the key table from `ctl backup keys`.
     Recover {
         #[command(flatten)]
         node: NodeArgs,
@@ -137,29 +138,29 @@ pub async fn run(args: KeysArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn folder_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataFolder, KeyRing)> {
+fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataFolder, KeyRing)> {
     let config = NodeConfig::load(&node.config)?;
-    let folder = match DataFolder::existing(&config.data_dir) {
+    let directory = match DataFolder::existing(&config.data_dir) {
         Err(StorageError::Locked { path }) => anyhow::bail!("a node runs on {path}: stop it first"),
         other => other?,
     };
-    let ring = KeyRing::read(&folder)?
+    let ring = KeyRing::read(&directory)?
         .with_context(|| format!("{} has no key ring: it is not encrypted", config.data_dir.display()))?;
-    Ok((config, folder, ring))
+    Ok((config, directory, ring))
 }
 
 async fn configured(config: &NodeConfig) -> anyhow::Result<Source> {
     source(&config.keys).await?.context("the configuration says that nothing is encrypted")
 }
 
-/// Reads the data keys, what each key-encryption key wraps, and the progress of sealing again: from the node if it
+/// Reads the data keys, what each key-encryption key wraps, and the progress of re-encryption: from the node if it
 /// runs, otherwise from its key ring.
 async fn read_keys(
     node: &NodeArgs,
-) -> anyhow::Result<(Vec<DataKeyInfo>, BTreeMap<String, Vec<String>>, Option<ResealStatus>)> {
+) -> anyhow::Result<(Vec<DataKeyInfo>, BTreeMap<String, Vec<String>>, Option<ReencryptionStatus>)> {
     let config = NodeConfig::load(&node.config)?;
     if !is_running(&config) {
-        let (_, _, ring) = folder_of(node)?;
+        let (_, _, ring) = directory_of(node)?;
         let key = |(id, wrapped_by, made_ms)| DataKeyInfo {
             id,
             seals: id == ring.current(),
@@ -194,11 +195,10 @@ async fn show(node: &NodeArgs) -> anyhow::Result<()> {
     for (key, uses) in wraps {
         println!("key-encryption key {key}: wraps {}", uses.join(", "));
     }
-    if let Some(ResealStatus { under_way, rows, segments, bytes, rounds, dropped }) = resealing {
-        let state = if under_way { "under way" } else { "not under way" };
+    if let Some(ReencryptionStatus { under_way, rows, segments, bytes, rounds, dropped }) = resealing {
+        let state = if under_way { "in progress" } else { "idle" };
         println!(
-            "sealing again: {state}; since the start {rounds} rounds, {rows} rows and {segments} segments looked at, \
-             {bytes} bytes sealed again, {dropped} data keys dropped"
+            "re-encryption: {state}; since startup {rounds} rounds, {rows} rows and {segments} segments checked, {bytes} bytes re-encrypted, {dropped} data keys dropped"
         );
     }
     Ok(())
@@ -213,7 +213,7 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
     );
     let in_use = |by: String| anyhow::anyhow!("key {key} stays: {by} (KEY_IN_USE)");
     if key_file.current() == key {
-        return Err(in_use("it wraps; add another first".to_owned()));
+        return Err(in_use("it is the current key; add another first".to_owned()));
     }
     for config in configs {
         let known = NodeConfig::load(&config)?;
@@ -221,7 +221,7 @@ async fn remove(file: &Path, key: &str, configs: Vec<PathBuf>, backups: &[String
         let of_tenants = known.keys.tenants.as_deref().is_some_and(|tenants| same_file(tenants, file));
         anyhow::ensure!(
             !of_tenants || is_running(&known),
-            "the node of {} has to run: it knows which tenants' keys the file wraps",
+            "the node of {} must be running: only it knows which tenants' keys the file wraps",
             config.display()
         );
         let node = NodeArgs { config };
@@ -267,14 +267,14 @@ async fn rewrap(node: &NodeArgs, from_file: Option<&Path>) -> anyhow::Result<()>
             other => anyhow::bail!("unexpected answer {other:?}"),
         };
     }
-    let (config, folder, mut ring) = folder_of(node)?;
+    let (config, directory, mut ring) = directory_of(node)?;
     let to = configured(&config).await?;
     let keys = match from_file {
         Some(file) => ring.open(&KeyFile::open(file)?).await?,
         None => ring.open(to.provider.as_ref()).await?,
     };
     let (provider, recovery) = (to.provider.as_ref(), to.recovery.as_deref());
-    print_unused_keys(&ring.rewrap(&folder, &keys, provider, recovery, HostClock.now_ms()).await?);
+    print_unused_keys(&ring.rewrap(&directory, &keys, provider, recovery, HostClock.now_ms()).await?);
     print::progress("the data keys are wrapped under the newest key");
     Ok(())
 }
@@ -283,7 +283,7 @@ async fn rotate(node: &NodeArgs) -> anyhow::Result<()> {
     let config = NodeConfig::load(&node.config)?;
     match control::request(&config.control_socket(), &ControlRequest::RotateKeys).await? {
         ControlAnswer::KeysRotated { data_key } => {
-            print::progress(format!("data key {data_key} seals from now on"));
+            print::progress(format!("data key {data_key} is now active"));
             Ok(())
         }
         ControlAnswer::Failed { code, message } => anyhow::bail!("{message} ({code})"),
@@ -292,18 +292,18 @@ async fn rotate(node: &NodeArgs) -> anyhow::Result<()> {
 }
 
 async fn recover(node: &NodeArgs, private: &Path) -> anyhow::Result<()> {
-    let (config, folder, mut ring) = folder_of(node)?;
+    let (config, directory, mut ring) = directory_of(node)?;
     let text = only1mcp_text::read(private)?;
     let keys = ring.recover(&RecoveryKey::parse(&text)?)?;
     let generations = ring.generations();
     let to = configured(&config).await?;
     let (provider, recovery) = (to.provider.as_ref(), to.recovery.as_deref());
-    print_unused_keys(&ring.rewrap(&folder, &keys, provider, recovery, HostClock.now_ms()).await?);
-    print::progress("the data keys are wrapped anew; the node can be started");
+    print_unused_keys(&ring.rewrap(&directory, &keys, provider, recovery, HostClock.now_ms()).await?);
+    print::progress("the data keys were rewrapped; the node can be started");
     if ring.generations() != generations {
         print::progress(
             "persons' names and addresses are readable here once another member has given this node the key of the \
-             generation in force; where none has it, `restore --key-table` a backup",
+             current generation; where none has it, `restore --key-table` a backup",
         );
     }
     Ok(())
@@ -317,7 +317,7 @@ fn recovery_init(private: &Path, public: &Path) -> anyhow::Result<()> {
         file.write_all(text.as_bytes()).and_then(|()| file.sync_all())?;
     }
     print::progress(format!(
-        "take {} off this machine; nodes need {} alone",
+        "take {} off this machine; nodes need only {}",
         private.display(),
         public.display()
     ));

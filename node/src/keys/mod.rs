@@ -1,5 +1,5 @@
-//! The command `only1mcp keys`, for the keys of a node on this host. The crate `only1mcp-keys` knows the key sources
-//! and opens data folders.
+//! `only1mcp keys`: manages the keys of a node on this host. Key providers and key rings are in the crate
+//! `only1mcp-keys`.
 
 mod command;
 
@@ -10,7 +10,7 @@ use only1mcp_keys::Owner;
 
 use crate::config::NodeConfig;
 
-/// Returns the owner that a data folder's keys are bound to: the cluster and the node.
+/// Returns the owner that a data directory's keys are bound to: the cluster and the node.
 pub fn owner(config: &NodeConfig) -> Owner {
     Owner { cluster: config.keys.cluster.clone(), node: config.name.clone() }
 }

@@ -1,7 +1,8 @@
-//! Work on the folder of a stopped node: a restore from a backup, and a recovery without the majority.
+//! Offline commands for a stopped node: restore from a backup, and recovery without a quorum.
 //!
-//! Both make the node a cluster of one, start consensus without peers, and propose the entry that begins a new epoch.
-//! Afterwards the node starts as any other. `stores.rs` opens the folder, `single_node.rs` runs consensus.
+//! Both turn the node into a single-node cluster, start consensus without peers, and propose the entry that begins a
+//! new epoch. The node then starts normally. `stores.rs` opens the data directory, and `single_node.rs` runs
+//! consensus.
 
 mod recover;
 mod restore;

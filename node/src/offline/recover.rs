@@ -23,16 +23,16 @@ use crate::serve::{Identity, check_certificate};
 
 const COMMAND: &str = "only1mcp cluster recover --unsafe";
 
-/// Makes this node the only voter, when most voters are lost for good.
+/// Make this node the only voter, after a majority of voters is permanently lost.
 ///
-/// Run it on the host of a stopped node: the one whose log goes furthest, if several are left (the command prints how
-/// far it goes before it changes anything). What the lost nodes acknowledged and this one does not have is lost. The
-/// other members are removed and their certificates barred, also those that may come back; what they were lent of
-/// budgets counts as spent. The cluster's epoch is raised, and all of it stands in the audit trail. Other nodes then
-/// join anew, under new names.
+/// Run it on the host of a stopped node. If several survive, choose the one with the longest log; the command prints
+/// the log's extent before changing anything. Acknowledged writes that this node lacks are lost. All other members
+/// are removed and their certificates barred, even those that may return, and their budget allowances count as spent.
+/// The cluster's epoch is incremented, and the audit trail records all of this. Other nodes then join under new
+/// names.
 ///
-/// If the lost nodes come back and are a majority, they go on without this one, as if nothing had happened: make sure
-/// that they never come back.
+/// If the lost nodes return and form a majority, they continue as a separate cluster. Make sure that they never
+/// return.
 #[derive(Args, Debug)]
 #[command(
     after_help = "Example:\n  only1mcp cluster recover --unsafe --config node.yaml && only1mcp serve --config node.yaml"
@@ -41,10 +41,10 @@ pub struct RecoverArgs {
     /// The configuration of the node.
     #[arg(long, value_name = "FILE", env = crate::ctl::variable("ONLY1MCP_CONFIG"))]
     config: PathBuf,
-    /// Acknowledged writes may be lost by this.
+    /// Accept that acknowledged writes may be lost.
     #[arg(long = "unsafe", required = true)]
     is_unsafe: bool,
-    /// In place of typing the cluster's name.
+    /// Skip the prompt for the cluster's name.
     #[arg(long)]
     yes_i_lost_the_majority: bool,
     #[arg(long, value_enum, default_value_t)]
@@ -52,46 +52,46 @@ pub struct RecoverArgs {
 }
 
 pub async fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
-    ensure!(args.is_unsafe, "this is unsafe, and has to be asked for as such: --unsafe");
+    ensure!(args.is_unsafe, "this is unsafe, and requires --unsafe");
     let config = NodeConfig::load(&args.config)?;
     // The certificate may not exist yet.
     if config.peer.tls.cert.exists() {
         check_certificate(&config)?;
     }
-    let folder = DataFolder::existing(&config.data_dir).with_context(|| {
-        format!("{}: a node runs on it, or it is no data folder", config.data_dir.display())
+    let directory = DataFolder::existing(&config.data_dir).with_context(|| {
+        format!("{}: a node runs on it, or it is not a data directory", config.data_dir.display())
     })?;
-    let begun = stores::unfinished(&folder)?;
+    let begun = stores::unfinished(&directory)?;
     ensure!(
         begun.as_deref().is_none_or(|begun| begun == COMMAND),
-        "another command was interrupted in this folder: {}; run it again first",
+        "another command was interrupted in this directory: {}; run it again first",
         begun.unwrap_or_default()
     );
-    let mut identity = Identity::read(&folder)?.context("this node never took part in a cluster")?;
-    identity.belong_to(&config.name, &folder)?;
+    let mut identity = Identity::read(&directory)?.context("this node never joined a cluster")?;
+    identity.belong_to(&config.name, &directory)?;
     let node = NodeId(identity.node);
-    let keys = stores::keys(&config, &folder).await?;
-    let seed = stored_seed(&folder, keys.as_ref())?;
+    let keys = stores::keys(&config, &directory).await?;
+    let seed = stored_seed(&directory, keys.as_ref())?;
     let signer = seed.map(|seed| Arc::new(SigningKey::from_seed(seed)));
-    let stores = stores::open(&folder, keys.as_ref())?;
-    let survey = StoreSurvey::of(&stores).context("try `only1mcp doctor` on the folder")?;
+    let stores = stores::open(&directory, keys.as_ref())?;
+    let survey = StoreSurvey::of(&stores).context("try `only1mcp doctor` on the directory")?;
     let others = survey.others(node);
     refuse(&survey, node, &others)?;
     if let Some(known) = survey.state.nodes.get(&node) {
         identity.name.clone_from(&known.value.name);
-        identity.belong_to(&config.name, &folder)?;
+        identity.belong_to(&config.name, &directory)?;
     }
     print_plan(&survey, node, &others);
     confirm(args, &identity.cluster_name)?;
 
-    stores::begin(&folder, COMMAND)?;
+    stores::begin(&directory, COMMAND)?;
     make_sole_voter(&stores, node, &config.name, &config.peer_address())?;
     let cause = EpochCause::MajorityLost { node };
     let state =
         single_node::begin_epoch(&config, stores, node, &survey.state, cause, Vec::new(), signer).await?;
     let identity = Identity { seeds: Vec::new(), ..identity };
-    identity.write(&folder)?;
-    stores::end(&folder)?;
+    identity.write(&directory)?;
+    stores::end(&directory)?;
     let epoch = state.cluster.as_ref().map_or(0, |cluster| cluster.epoch);
     match args.output {
         Output::Json => println!(
@@ -114,7 +114,7 @@ pub async fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
 
 fn refuse(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) -> anyhow::Result<()> {
     let Some(record) = survey.state.nodes.get(&node).map(|record| &record.value) else {
-        bail!("node {node} is not a member as far as it knows: it holds too little to go on with");
+        bail!("node {node} is not a member as far as it knows: it has too little data to recover from");
     };
     ensure!(record.role != NodeRole::Removed, "node {node} was removed from its cluster");
     ensure!(!others.is_empty(), "node {node} is the only member: start it with `only1mcp serve`");
@@ -140,8 +140,7 @@ fn print_plan(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) {
     ));
     for other in others {
         print::progress(format!(
-            "Node {other} ({}) will be removed and its certificate barred; what it was lent of {} accounts, as of entry {}, \
-             counts as spent.",
+            "Node {other} ({}) will be removed and its certificate barred; its allowances on {} accounts, as of entry {}, count as spent.",
             name(other),
             lent(*other),
             state.last_applied
@@ -152,7 +151,7 @@ fn print_plan(survey: &StoreSurvey, node: NodeId, others: &[NodeId]) {
         let events = first.zip(last).map(|(first, last)| format!("{} to {}", first.first, last.last));
         print::progress(format!(
             "{} segments of the audit trail, within events {}, are not on this node: put their files into its `segments` \
-             folder if any other node's disk or a backup still has them.",
+             directory if any other node's disk or a backup still has them.",
             survey.lacking.len(),
             events.unwrap_or_default()
         ));
@@ -164,7 +163,7 @@ fn confirm(args: &RecoverArgs, cluster: &str) -> anyhow::Result<()> {
         return Ok(());
     }
     ensure!(std::io::stdin().is_terminal(), "nothing was done: confirm with --yes-i-lost-the-majority");
-    print::progress(format!("Type the name of the cluster, {cluster}, to go on:"));
+    print::progress(format!("Type the name of the cluster, {cluster}, to continue:"));
     let mut typed = String::new();
     std::io::stdin().lock().read_line(&mut typed)?;
     ensure!(typed.trim() == cluster, "nothing was done: that is not its name");

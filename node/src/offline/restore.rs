@@ -1,4 +1,4 @@
-//! `only1mcp restore`: a new cluster of one node, made of a backup.
+//! `only1mcp restore`: creates a single-node cluster from a backup.
 
 use std::path::{Path, PathBuf};
 
@@ -21,42 +21,41 @@ use crate::keys::table_context;
 use crate::print;
 use crate::serve::{Identity, check_certificate, check_first_entry, registration};
 
-/// The mark of a folder that is being restored.
+/// The mark of a directory that is being restored.
 const COMMAND: &str = "only1mcp restore";
 
-/// Makes a new cluster of a backup, on a host that has no node yet.
+/// Create a new cluster from a backup, on a host without a node.
 ///
-/// The node becomes the first and only member; others join it by token, as they would any cluster. Tenants, principals,
-/// keys, roles, budgets and the audit trail are those of the backup. The cluster has a new id and the next epoch; MCP
-/// sessions and join tokens of before are void; what members of the old cluster were lent of budgets counts as spent,
-/// since nobody can say what they did with it. All of that stands in the audit trail, which goes on after the backup's
-/// last event.
+/// The node becomes the only member; others join by token as usual. Tenants, principals, keys, roles, budgets and the
+/// audit trail come from the backup. The cluster gets a new id and the next epoch. Earlier MCP sessions and join
+/// tokens are invalid. Budget allowances of the old members count as spent, because their use is unknown. The audit
+/// trail records all of this after the backup's last event.
 ///
-/// What happened in the old cluster after the backup is lost. Make sure that none of its nodes runs.
+/// Changes made in the old cluster after the backup are lost. Make sure that none of its nodes is running.
 ///
-/// The data folder of the configuration must be empty. A restore that was interrupted is begun anew.
+/// The configured data directory must be empty. An interrupted restore starts over.
 #[derive(Args, Debug)]
 #[command(
     after_help = "Example:\n  only1mcp restore --from /backups/only1mcp --config node.yaml && only1mcp serve --config node.yaml"
 )]
 pub struct RestoreArgs {
-    /// Where `only1mcp ctl backup create` wrote it: a folder, or s3://BUCKET/PREFIX.
+    /// The location that `only1mcp ctl backup create` wrote to: a directory, or s3://BUCKET/PREFIX.
     #[arg(long, value_name = "PLACE")]
     from: String,
-    /// What the backups are encrypted with: a file with a section `keys:`. Left out: the keys of the configuration.
+    /// A file with the `keys:` section that the backups are encrypted with. Default: the keys of the configuration.
     #[arg(long, value_name = "FILE", env = crate::ctl::variable("ONLY1MCP_BACKUP_KEYS"))]
     keys: Option<PathBuf>,
     /// The backups are not encrypted.
     #[arg(long, conflicts_with = "keys")]
     plaintext: bool,
-    /// Which backup, as `only1mcp ctl backup list` names it; the newest where it is left out.
+    /// The backup's name, as shown by `only1mcp ctl backup list`. Default: the newest.
     #[arg(long, value_name = "BACKUP")]
     at: Option<String>,
     /// The configuration of the node.
     #[arg(long, value_name = "FILE", env = crate::ctl::variable("ONLY1MCP_CONFIG"))]
     config: PathBuf,
-    /// The key table of the cluster that the backup is of, as `only1mcp ctl backup keys` wrote it: the newest there is.
-    /// Without it nobody's name, address or user agent can be read again.
+    /// The newest key table of the original cluster, from `only1mcp ctl backup keys`. Without it, names, addresses
+    /// and user agents cannot be decrypted.
     #[arg(long, value_name = "FILE", requires = "recovery_private")]
     key_table: Option<PathBuf>,
     /// The private part of the recovery key that the key table is wrapped for.
@@ -96,17 +95,17 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         anyhow::anyhow!("backup {} cannot be restored: {}", manifest.name(), faults.join("; "))
     })?;
     let table = table(args)?;
-    let folder = empty_folder(&config.data_dir)?;
-    stores::begin(&folder, COMMAND)?;
-    let keys = stores::keys(&config, &folder).await?;
+    let directory = empty_directory(&config.data_dir)?;
+    stores::begin(&directory, COMMAND)?;
+    let keys = stores::keys(&config, &directory).await?;
     let mut adoption = Vec::new();
     if let Some((table, key)) = &table {
-        stores::keep_generation(&config, &folder, table.generation, key).await?;
+        stores::keep_generation(&config, &directory, table.generation, key).await?;
         adoption = table.adoption()?;
     }
-    let stores = stores::open(&folder, keys.as_ref())?;
+    let stores = stores::open(&directory, keys.as_ref())?;
     // The journal is created empty here, because a missing journal would count as lost.
-    drop(only1mcp_storage::stores::journal(folder.journal(), keys.as_ref())?);
+    drop(only1mcp_storage::stores::journal(directory.journal(), keys.as_ref())?);
     segments(&target, &checked, &stores)?;
     let frames = target.frames(&manifest)?.map(|frame| frame.map_err(|error| format!("{error:#}")));
     let planted = plant(&stores, frames, &config.name, &config.peer_address())?;
@@ -114,15 +113,15 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     let state = begin(&config, stores, &planted, &manifest, adoption).await?;
     // INVARIANT: P3 (from the first event to the one that records the restore)
     if let Some(fault) = inspect(&*engine, &*files).faults.first() {
-        bail!("what was restored is not sound: {fault}");
+        bail!("the restored data is invalid: {fault}");
     }
     let Some(cluster) = &state.cluster else { bail!("the cluster is gone") };
     let settings = &cluster.settings.value;
     let timing = only1mcp_consensus::Timing::of_settings(settings);
     let mut identity = Identity::new(planted.node, settings.cluster_name.clone(), timing, Vec::new());
-    identity.belong_to(&config.name, &folder)?;
-    identity.write(&folder)?;
-    stores::end(&folder)?;
+    identity.belong_to(&config.name, &directory)?;
+    identity.write(&directory)?;
+    stores::end(&directory)?;
     match args.output {
         Output::Json => println!(
             "{:#}",
@@ -160,7 +159,7 @@ fn named(target: &Target, name: &str) -> anyhow::Result<Manifest> {
 fn table(args: &RestoreArgs) -> anyhow::Result<Option<(KeyTable, Key32)>> {
     let (Some(table), Some(private)) = (&args.key_table, &args.recovery_private) else {
         print::progress(
-            "no --key-table is given: names, addresses and user agents of before stay sealed for ever",
+            "no --key-table is given: names, addresses and user agents in the backup remain unreadable",
         );
         return Ok(None);
     };
@@ -168,7 +167,7 @@ fn table(args: &RestoreArgs) -> anyhow::Result<Option<(KeyTable, Key32)>> {
     let text = only1mcp_text::read(private)?;
     let context = table_context(table.generation);
     let key = RecoveryKey::parse(&text)?.unwrap(&table.wrapped_generation()?, &context)?;
-    ensure!(generation_check(&key) == table.check()?, "the key table holds another key than it says");
+    ensure!(generation_check(&key) == table.check()?, "the key table does not match its check value");
     Ok(Some((table, key)))
 }
 
@@ -190,17 +189,17 @@ async fn begin(
     single_node::begin_epoch(config, stores, planted.node, &planted.state, cause, further, None).await
 }
 
-/// Opens the data folder, after removing what an interrupted restore left in it.
+/// Opens the data directory, after removing what an interrupted restore left in it.
 /// Errors: it contains anything else.
-fn empty_folder(path: &Path) -> anyhow::Result<DataFolder> {
+fn empty_directory(path: &Path) -> anyhow::Result<DataFolder> {
     let is_empty = !path.exists() || std::fs::read_dir(path)?.next().is_none();
     if is_empty {
         return Ok(DataFolder::open(path)?);
     }
-    let refused = || format!("{} is not empty: a restore needs an empty data folder", path.display());
+    let refused = || format!("{} is not empty: a restore needs an empty data directory", path.display());
     let found = DataFolder::existing(path).with_context(refused)?;
     ensure!(stores::unfinished(&found)?.as_deref() == Some(COMMAND), refused());
-    print::progress("an interrupted restore is begun anew");
+    print::progress("restarting an interrupted restore");
     for part in [found.log(), found.state(), found.journal(), found.segments()] {
         if part.exists() {
             std::fs::remove_dir_all(part)?;
@@ -231,7 +230,7 @@ fn copy_segment(target: &Target, name: &SegmentName, stores: &Stores) -> anyhow:
     while at < name.bytes {
         let length = limits::SEGMENT_CHUNK_BYTES_MAX;
         let chunk = target.segments().read(&name.address, SegmentCopy::Whole, at, length)?;
-        ensure!(!chunk.is_empty(), "it is cut off");
+        ensure!(!chunk.is_empty(), "it is truncated");
         stores.segments.append(&name.address, at, &chunk)?;
         at = at.saturating_add(u64::try_from(chunk.len())?);
     }

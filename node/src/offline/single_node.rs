@@ -1,4 +1,4 @@
-//! Runs consensus of a single node without peers: it becomes the leader, begins an epoch, and ends.
+//! Runs consensus on a single node without peers: it becomes the leader, begins an epoch, and stops.
 
 use std::sync::Arc;
 
@@ -52,6 +52,6 @@ pub async fn begin_epoch(
     }
     handle.shutdown().await?;
     let begun = state.cluster.as_ref().map_or(0, |cluster| cluster.epoch);
-    ensure!(begun == epoch, "epoch {begun} was begun in place of {epoch}");
+    ensure!(begun == epoch, "epoch {begun} was started instead of {epoch}");
     Ok(state)
 }

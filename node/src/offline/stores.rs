@@ -1,4 +1,4 @@
-//! Opens the stores of a stopped node's folder, and marks the folder while work on it is unfinished.
+//! Opens the stores of a stopped node's directory, and marks the directory while work on it is unfinished.
 
 use std::fs::File;
 use std::path::PathBuf;
@@ -14,78 +14,79 @@ use crate::host::HostClock;
 use crate::serve::erasure::keep_plain_generation;
 use only1mcp_storage::stores::{self as files, Keys};
 
-/// The file that marks unfinished work. While it exists, the folder is in no usable state.
+/// The file that marks unfinished work. While it exists, the directory is in no usable state.
 const MARK: &str = "unfinished";
 
-fn mark(folder: &DataFolder) -> PathBuf {
-    folder.root().join(MARK)
+fn mark(directory: &DataFolder) -> PathBuf {
+    directory.root().join(MARK)
 }
 
-/// Returns the command that was begun and not finished in this folder, if any.
-pub fn unfinished(folder: &DataFolder) -> anyhow::Result<Option<String>> {
-    match std::fs::read_to_string(mark(folder)) {
+/// Returns the command that was begun and not finished in this directory, if any.
+pub fn unfinished(directory: &DataFolder) -> anyhow::Result<Option<String>> {
+    match std::fs::read_to_string(mark(directory)) {
         Ok(text) => Ok(Some(text.trim().to_owned())),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(error).with_context(|| format!("{}", mark(folder).display())),
+        Err(error) => Err(error).with_context(|| format!("{}", mark(directory).display())),
     }
 }
 
-/// Errors: work on the folder was begun and not finished, so no node may start on it.
-pub fn refuse_unfinished(folder: &DataFolder) -> anyhow::Result<()> {
-    let begun = unfinished(folder)?;
+/// Errors: work on the directory was begun and not finished, so no node may start on it.
+pub fn refuse_unfinished(directory: &DataFolder) -> anyhow::Result<()> {
+    let begun = unfinished(directory)?;
     let begun_text = begun.clone().unwrap_or_default();
-    ensure!(begun.is_none(), "`{begun_text}` did not come to its end in this folder: run it again first");
+    ensure!(begun.is_none(), "`{begun_text}` did not finish in this directory: run it again first");
     Ok(())
 }
 
-/// Marks the folder as being worked on by `what`. Durable at return.
-pub fn begin(folder: &DataFolder, what: &str) -> anyhow::Result<()> {
-    std::fs::write(mark(folder), what)?;
-    File::open(mark(folder))?.sync_all()?;
-    File::open(folder.root())?.sync_all()?;
+/// Marks the directory as being worked on by `what`. Durable on return.
+pub fn begin(directory: &DataFolder, what: &str) -> anyhow::Result<()> {
+    std::fs::write(mark(directory), what)?;
+    File::open(mark(directory))?.sync_all()?;
+    File::open(directory.root())?.sync_all()?;
     Ok(())
 }
 
-/// Removes the mark. Durable at return.
-pub fn end(folder: &DataFolder) -> anyhow::Result<()> {
-    std::fs::remove_file(mark(folder))?;
-    File::open(folder.root())?.sync_all()?;
+/// Removes the mark. Durable on return.
+pub fn end(directory: &DataFolder) -> anyhow::Result<()> {
+    std::fs::remove_file(mark(directory))?;
+    File::open(directory.root())?.sync_all()?;
     Ok(())
 }
 
-/// Opens the folder's keys, as configured. An empty folder gets a key ring. Returns `None` if nothing is encrypted.
-pub async fn keys(config: &NodeConfig, folder: &DataFolder) -> anyhow::Result<Option<Arc<Sealer>>> {
+/// Opens the directory's keys, as configured. An empty directory gets a key ring. Returns `None` if nothing is
+/// encrypted.
+pub async fn keys(config: &NodeConfig, directory: &DataFolder) -> anyhow::Result<Option<Arc<Sealer>>> {
     let Some(source) = crate::keys::source(&config.keys).await.context("keys")? else {
         let encrypted =
-            "the data folder is encrypted, but the configuration says `keys: { plaintext: true }`";
-        ensure!(KeyRing::read(folder)?.is_none(), "{encrypted}: name its keys");
+            "the data directory is encrypted, but the configuration says `keys: { plaintext: true }`";
+        ensure!(KeyRing::read(directory)?.is_none(), "{encrypted}: configure its keys");
         return Ok(None);
     };
     let owner = crate::keys::owner(config);
-    let opened = crate::keys::open(folder, &source, &owner, HostClock.now_ms()).await?;
+    let opened = crate::keys::open(directory, &source, &owner, HostClock.now_ms()).await?;
     Ok(Some(opened.sealer))
 }
 
-/// Stores the key of a generation in the folder, in the same place as the running node.
+/// Stores a generation key in the directory, in the same place as the running node.
 pub async fn keep_generation(
     config: &NodeConfig,
-    folder: &DataFolder,
+    directory: &DataFolder,
     generation: u32,
     key: &Key32,
 ) -> anyhow::Result<()> {
     let Some(source) = crate::keys::source(&config.keys).await.context("keys")? else {
-        return keep_plain_generation(folder, generation, key);
+        return keep_plain_generation(directory, generation, key);
     };
-    let mut ring = KeyRing::read(folder)?.context("the folder has no key ring")?;
-    ring.keep_generation(folder, source.provider.as_ref(), (generation, key), HostClock.now_ms()).await?;
+    let mut ring = KeyRing::read(directory)?.context("the directory has no key ring")?;
+    ring.keep_generation(directory, source.provider.as_ref(), (generation, key), HostClock.now_ms()).await?;
     Ok(())
 }
 
 /// Opens the stores in the same way as the running node.
-pub fn open(folder: &DataFolder, keys: Keys<'_>) -> anyhow::Result<Stores> {
+pub fn open(directory: &DataFolder, keys: Keys<'_>) -> anyhow::Result<Stores> {
     Ok(Stores {
-        log: files::log(folder.log(), keys)?,
-        engine: Arc::from(files::rows(folder.state(), keys)?),
-        segments: files::segments(FileSegments::open(folder.segments())?, keys),
+        log: files::log(directory.log(), keys)?,
+        engine: Arc::from(files::rows(directory.state(), keys)?),
+        segments: files::segments(FileSegments::open(directory.segments())?, keys),
     })
 }

@@ -12,7 +12,7 @@ use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use crate::serve::encryption::progress::ResealStatus;
+use crate::serve::encryption::progress::ReencryptionStatus;
 
 /// Requests are short; a longer line is refused.
 const LINE_BYTES_MAX: u64 = 64 << 10;
@@ -29,13 +29,13 @@ pub enum ControlRequest {
     RecoverAdmin { administrator: String },
     /// Returns the node's phase and readiness.
     Status,
-    /// Makes a new data key, which seals from then on.
+    /// Creates and activates a new data key.
     RotateKeys,
     /// Wraps every key under the newest key-encryption key.
     RewrapKeys,
-    /// Returns the data keys, and how far sealing again has come.
+    /// Returns the data keys and the re-encryption progress.
     ShowKeys,
-    /// Hands in the journal and leaves the cluster for good.
+    /// Flushes the journal and permanently leaves the cluster.
     Leave,
 }
 
@@ -73,7 +73,7 @@ pub enum ControlAnswer {
         keys: Vec<DataKeyInfo>,
         /// What each key-encryption key wraps, by the key's name.
         wraps: BTreeMap<String, Vec<String>>,
-        resealing: ResealStatus,
+        resealing: ReencryptionStatus,
     },
     Left,
     Failed {
@@ -94,7 +94,7 @@ pub struct ControlSocket {
 impl ControlSocket {
     pub fn open(path: &Path, asked: mpsc::Sender<PendingRequest>) -> anyhow::Result<Self> {
         use std::os::unix::fs::PermissionsExt as _;
-        // This process holds the data folder's lock, so an existing socket was left by a process that has ended.
+        // This process holds the data directory's lock, so an existing socket was left by a process that has ended.
         if path.exists() {
             std::fs::remove_file(path)
                 .with_context(|| format!("cannot remove the stale socket {}", path.display()))?;

@@ -1,4 +1,4 @@
-//! A running member: puts consensus, enforcement, gateway and administration together, and stops them in order.
+//! A running member: composes consensus, enforcement, gateway and administration, and stops them in order.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -56,8 +56,8 @@ use crate::serve::ports::wall_clock::WallClock;
 use crate::serve::proofs::{self, Checkpoints};
 use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
-use crate::serve::watch::duties;
-use crate::serve::watch::follow_folder::{FolderStatus, Follower};
+use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
+use crate::serve::watch::singleton_jobs;
 use crate::tls::{
     self, AcceptLimits, ClientCertificate, ConnectionInfo, Expect, Keeper, NodeConnector, ServerTls,
 };
@@ -65,7 +65,7 @@ use only1mcp_storage::stores;
 
 /// A connection attempt to a peer fails after this, and is repeated later.
 const CONNECT_MS_MAX: u64 = 2_000;
-/// The longest wait for a connection to a webhook's or witness's host.
+/// The timeout for a connection to a webhook's or witness's host.
 const OUTBOUND_CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -103,11 +103,11 @@ pub async fn keeper(
     Ok(keeper)
 }
 
-/// The source of the node's own figures in its status.
+/// Provides the node's own figures for its status.
 struct NodeVitals {
     enforcer: Arc<OnceLock<Arc<Enforcer>>>,
     engine: Arc<dyn Engine>,
-    folder: std::path::PathBuf,
+    directory: std::path::PathBuf,
     certificates: Certificates,
 }
 
@@ -118,7 +118,7 @@ impl VitalsSource for NodeVitals {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             fresh_age_ms: age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX)),
             disk_used_bytes: self.engine.size_bytes(),
-            disk_free_bytes: free_bytes(&self.folder).unwrap_or(0),
+            disk_free_bytes: free_bytes(&self.directory).unwrap_or(0),
             decides_at: self.enforcer.get().map_or(0, |enforcer| *enforcer.applied().borrow()),
             certificate_days_left: self.certificates.days_left(),
         }
@@ -183,29 +183,29 @@ impl Joined {
     /// Opens the stores, starts consensus and serves the peer port.
     pub async fn start(
         config: &NodeConfig,
-        folder: &Arc<DataFolder>,
+        directory: &Arc<DataFolder>,
         keys: stores::Keys<'_>,
         (store, generations): (GenerationStore, BTreeMap<u32, Key32>),
         identity: &mut Identity,
         (peer_keeper, certificates): (&Arc<Keeper>, &Certificates),
         (threads, stop): (&Threads, &CancellationToken),
     ) -> anyhow::Result<Self> {
-        let engine = stores::engine(folder, keys)?;
-        let log = stores::log(folder.log(), keys)?;
-        let journal = stores::journal(folder.journal(), keys)?;
+        let engine = stores::engine(directory, keys)?;
+        let log = stores::log(directory.log(), keys)?;
+        let journal = stores::journal(directory.journal(), keys)?;
         for cut in [RaftLog::cut_at_open(&*log), Journal::cut_at_open(&*journal)].into_iter().flatten() {
-            tracing::warn!(%cut, "a torn end was cut at start");
+            tracing::warn!(%cut, "truncated a torn write at startup");
         }
         refuse_lost_log(identity, &*log)?;
         let log_was_cut = RaftLog::cut_at_open(&*log).is_some();
         let connector = Arc::new(TlsConnector(NodeConnector::new(peer_keeper.clone(), CONNECT_MS_MAX)));
-        let segments = stores::segments(FileSegments::open(folder.segments())?, keys);
+        let segments = stores::segments(FileSegments::open(directory.segments())?, keys);
         let stores = Stores { log: log.clone(), engine: engine.clone(), segments: segments.clone() };
-        let key = proofs::signing_key(folder, keys)?;
-        let record = proofs::Record::open(folder.clone())?;
+        let key = proofs::signing_key(directory, keys)?;
+        let record = proofs::Record::open(directory.clone())?;
         let signer = key.clone();
         let consensus =
-            start_consensus(config, folder, identity, stores, (connector, signer), threads).await?;
+            start_consensus(config, directory, identity, stores, (connector, signer), threads).await?;
         let handle = consensus.handle();
         let checkpoints = Arc::new(Checkpoints::open(handle.clone(), key, record));
         let tenants = (TenantKeys::of(&config.keys).await?, config.region.clone());
@@ -222,7 +222,7 @@ impl Joined {
             vitals: Some(Arc::new(NodeVitals {
                 enforcer: vitals.clone(),
                 engine: engine.clone(),
-                folder: folder.root().to_owned(),
+                directory: directory.root().to_owned(),
                 certificates: certificates.clone(),
             })),
         };
@@ -326,7 +326,7 @@ impl Joined {
             handle: self.handle.clone(),
             enforcer: enforcer.clone(),
             personal: self.personal.clone(),
-            folder: config.data_dir.clone(),
+            directory: config.data_dir.clone(),
             certificates: readiness.certificates().clone(),
         });
         let proofs = Arc::new(proofs::Proofs(self.checkpoints.clone()));
@@ -337,8 +337,9 @@ impl Joined {
             authorities: authorities.webhooks,
             aws: Default::default(),
         };
-        let runner = duties::start(&self.handle, &enforcer, outside, node, &self.threads, &mut self.tasks);
-        let followed = Arc::new(FolderStatus::default());
+        let runner =
+            singleton_jobs::start(&self.handle, &enforcer, outside, node, &self.threads, &mut self.tasks);
+        let followed = Arc::new(DirectoryStatus::default());
         let sources = metrics::Sources {
             enforcer: enforcer.clone(),
             gateway: gateway.clone(),
@@ -347,7 +348,7 @@ impl Joined {
             personal: self.personal.clone(),
             runner: runner.clone(),
             checkpoints: self.checkpoints.clone(),
-            folder: config.data_dir.clone(),
+            directory: config.data_dir.clone(),
             followed: followed.clone(),
             backup: LastBackup::read(&config.data_dir),
         };
@@ -377,8 +378,8 @@ impl Joined {
         serve_admin(config, routes, admin_keeper, &self.ports_stop, &mut self.tasks).await?;
         self.tasks.spawn(clock_watch::run(self.handle.clone(), enforcer.clone()));
         let mark = disk_watch::Mark { low: config.disk_low_bytes };
-        let folder = config.data_dir.clone();
-        self.tasks.spawn(disk_watch::run(self.handle.clone(), enforcer.clone(), folder, mark));
+        let directory = config.data_dir.clone();
+        self.tasks.spawn(disk_watch::run(self.handle.clone(), enforcer.clone(), directory, mark));
         self.tasks.spawn(update_node_record(config.clone(), self.handle.clone()));
         if config.wants_to_vote() {
             self.tasks.spawn(become_voter(self.handle.clone()));
@@ -401,13 +402,13 @@ impl Joined {
 
 impl Member {
     /// Returns everything that this node stores under its data keys.
-    pub fn stored(&self, folder: Arc<DataFolder>) -> Stored {
+    pub fn stored(&self, directory: Arc<DataFolder>) -> Stored {
         Stored {
             engine: self.engine.clone(),
             segments: self.segments.clone(),
             log: Arc::downgrade(&self.log),
             journal: Arc::downgrade(&self.journal),
-            folder,
+            directory,
         }
     }
 
@@ -419,7 +420,7 @@ impl Member {
         }
     }
 
-    /// Stops the node: passes new calls on, waits for running ones, hands in all activity, and gives up leadership.
+    /// Stops the node: forwards new calls, drains running ones, flushes all activity, and transfers leadership.
     pub async fn stop(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
         let Self { handle, enforcer, service, gateway, mut tasks, ports_stop, .. } = self;
         gateway.leave(for_calls(deadline), front.close()).await;
@@ -435,7 +436,7 @@ impl Member {
         Ok(())
     }
 
-    /// Hands in the journal and leaves the cluster for good. Also succeeds if the node was removed before.
+    /// Flushes the journal and permanently leaves the cluster. Also succeeds if the node was already removed.
     pub async fn leave(self, deadline: Instant, front: &Front) -> anyhow::Result<()> {
         let Self { handle, service, gateway, ports_stop, personal, tasks: _tasks, .. } = self;
         leave::wait_for_key_holder(&handle, deadline).await?;
@@ -457,7 +458,7 @@ impl Member {
     }
 }
 
-/// Returns until when calls may run, so that time is left to hand in their records.
+/// Returns the deadline for running calls, which leaves time to flush their records.
 fn for_calls(deadline: Instant) -> Instant {
     deadline.checked_sub(Duration::from_secs(2)).unwrap_or(deadline).max(Instant::now())
 }
@@ -465,7 +466,7 @@ fn for_calls(deadline: Instant) -> Instant {
 /// Starts consensus with the cluster's replicated timing, even if this node remembers an older one.
 async fn start_consensus(
     config: &NodeConfig,
-    folder: &DataFolder,
+    directory: &DataFolder,
     identity: &mut Identity,
     stores: Stores,
     (connector, signer): (Arc<dyn Connector>, Arc<SigningKey>),
@@ -479,7 +480,7 @@ async fn start_consensus(
         timing_change::refuse_different_timing(config, identity.timing())?;
     }
     options.timing = timing_change::configured(config).unwrap_or(identity.timing());
-    identity.runs_with(options.timing, folder)?;
+    identity.runs_with(options.timing, directory)?;
     options.background = Background::on(threads.background.clone());
     options.seeds = identity.seeds();
     options.signer = Some(signer);
@@ -498,8 +499,8 @@ async fn start_consensus(
     match start(options.clone()).await {
         Err(StartError::Timing { replicated, .. }) => {
             timing_change::refuse_different_timing(config, replicated)?;
-            tracing::info!(?replicated, "taking over the cluster's times");
-            identity.runs_with(replicated, folder)?;
+            tracing::info!(?replicated, "adopting the cluster's Raft timing");
+            identity.runs_with(replicated, directory)?;
             options.promised_ms_max = identity.promised_ms_max;
             options.timing = replicated;
             Ok(start(options).await?)
@@ -517,7 +518,7 @@ fn refuse_lost_log(identity: &Identity, log: &dyn RaftLog) -> anyhow::Result<()>
     anyhow::ensure!(
         !(identity.took_part && empty),
         "the Raft log of node {0} is lost, and its id is not to be used again: `ctl cluster remove {0} --lose-journal` \
-         on another node, then let this machine join anew with an empty data folder, a certificate with a new name, \
+         on another node, then rejoin this host with an empty data directory, a certificate with a new name, \
          and a token",
         identity.node
     );

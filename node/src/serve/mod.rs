@@ -1,7 +1,7 @@
-//! `only1mcp serve`: one node, from its configuration to its end.
+//! `only1mcp serve`: the lifecycle of one node.
 //!
-//! `run.rs` is the order in which a node starts and ends; `member.rs` puts its parts together; `control.rs` is the local
-//! socket. Everything else has a room, whose `mod.rs` says what is in it.
+//! `run.rs` orders startup and shutdown, `member.rs` composes the node, and `control.rs` serves the local socket.
+//! Everything else is in submodules, each described in its `mod.rs`.
 
 mod check;
 pub mod control;
@@ -18,7 +18,7 @@ pub mod signals;
 mod watch;
 
 pub use check::check;
-pub(crate) use encryption::progress::ResealStatus;
+pub(crate) use encryption::progress::ReencryptionStatus;
 pub(crate) use members::first_entry::{check as check_first_entry, check_certificate};
 pub(crate) use members::form::{registration, socket_entry};
 pub(crate) use members::identity::Identity;

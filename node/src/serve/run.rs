@@ -1,4 +1,4 @@
-//! Runs a node from start to end: folder, control socket, HTTP port, membership, service, shutdown.
+//! The node's lifecycle: data directory, control socket, HTTP port, membership, serving, shutdown.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::offline;
 use crate::serve::control::{
     ControlAnswer, ControlRequest, ControlSocket, DataKeyInfo, PendingRequest, failed,
 };
-use crate::serve::encryption::reseal::Reseal;
+use crate::serve::encryption::reencrypt::Reencryptor;
 use crate::serve::encryption::rotate::Rotation;
 use crate::serve::encryption::unseal::{self, Unsealed};
 use crate::serve::erasure::GenerationStore;
@@ -44,22 +44,22 @@ const SEEKS: &str = "forms its cluster with the listed peers, and needs no `init
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
     End,
-    /// Execute the program again in place of this process: [`restart`](super::restart).
+    /// Re-execute the binary in place of this process: [`restart`](super::restart).
     Restart,
 }
 
-/// Runs one node until it is asked to end, has to restart, or fails.
+/// Runs one node until it is asked to stop, has to restart, or fails.
 pub async fn run(config: NodeConfig, until_stdin_closes: bool) -> anyhow::Result<Next> {
     telemetry::start(&config.log)?;
-    let folder = config.data_dir.clone();
+    let directory = config.data_dir.clone();
     let (threads, runtimes) = Threads::start()?;
     let ended = Box::pin(run_node(config, threads, until_stdin_closes)).await;
     runtimes.end().await;
-    ended.map_err(|error| add_doctor_hint(error, &folder))
+    ended.map_err(|error| add_doctor_hint(error, &directory))
 }
 
 /// Adds to an error about damaged files that `only1mcp doctor` explains what the damage means.
-fn add_doctor_hint(error: anyhow::Error, folder: &Path) -> anyhow::Error {
+fn add_doctor_hint(error: anyhow::Error, directory: &Path) -> anyhow::Error {
     let damage =
         |cause: &StorageError| matches!(cause, StorageError::Corrupt { .. } | StorageError::Version { .. });
     // Some crates pass errors on as text, so the text is checked too.
@@ -69,15 +69,15 @@ fn add_doctor_hint(error: anyhow::Error, folder: &Path) -> anyhow::Error {
     if !damaged {
         return error;
     }
-    let folder = folder.display();
+    let directory = directory.display();
     error.context(format!(
-        "files of this node are damaged: `only1mcp doctor {folder}` says what that means and what to do"
+        "files of this node are damaged: `only1mcp doctor {directory}` explains the damage and the remedy"
     ))
 }
 
 async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool) -> anyhow::Result<Next> {
-    let folder = DataFolder::open(&config.data_dir)?;
-    offline::refuse_unfinished(&folder)?;
+    let directory = DataFolder::open(&config.data_dir)?;
+    offline::refuse_unfinished(&directory)?;
     certificate::make(&config)?;
     tokio::spawn(certificate::renew(config.clone()));
     first_entry::check_certificate(&config)?;
@@ -90,7 +90,7 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
         if until_stdin_closes { signals::ended_or_stdin_closed().await } else { signals::ended().await }
     };
     let mut ended = Box::pin(ended);
-    let mut node = Node::open(config, folder, threads, stop.clone()).await?;
+    let mut node = Node::open(config, directory, threads, stop.clone()).await?;
     let joined_member = tokio::select! {
         joined = node.become_member() => Some(joined?),
         () = &mut ended => None,
@@ -103,7 +103,7 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
     if let Some(rotation) = rotation
         && let Err(error) = rotation.note_sealed().await
     {
-        tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes sealed under the data key could not be stored");
+        tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes encrypted under the data key could not be stored");
     }
     stop.cancel();
     result
@@ -111,8 +111,8 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
 
 struct Node {
     config: NodeConfig,
-    folder: Arc<DataFolder>,
-    /// Set once the folder is open, if it is encrypted.
+    directory: Arc<DataFolder>,
+    /// Set once the directory is open, if it is encrypted.
     rotation: Option<Arc<Rotation>>,
     stop: CancellationToken,
     readiness: Readiness,
@@ -129,7 +129,7 @@ struct Node {
 impl Node {
     async fn open(
         config: NodeConfig,
-        folder: DataFolder,
+        directory: DataFolder,
         threads: Threads,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
@@ -145,7 +145,7 @@ impl Node {
         tokio::spawn(certificates.watch());
         Ok(Self {
             config,
-            folder: Arc::new(folder),
+            directory: Arc::new(directory),
             rotation: None,
             stop,
             readiness,
@@ -160,11 +160,11 @@ impl Node {
         })
     }
 
-    /// Makes the node a member: as stored in its folder, by joining, or by forming a cluster. `None` if the control
+    /// Makes the node a member: as stored in its directory, by joining, or by forming a cluster. `None` if the control
     /// socket closed before.
     async fn become_member(&mut self) -> anyhow::Result<Option<Member>> {
         let Some(unsealed) = self.unseal().await? else { return Ok(None) };
-        self.rotation = unsealed.rotation(&self.folder, &self.config);
+        self.rotation = unsealed.rotation(&self.directory, &self.config);
         let mut forming = None;
         let mut identity = match self.identity(&unsealed)? {
             Some(identity) => identity,
@@ -189,20 +189,20 @@ impl Node {
                         form::first_identity(&self.config)
                     }
                 };
-                identity.belong_to(&self.config.name, &self.folder)?;
-                identity.write(&self.folder)?;
+                identity.belong_to(&self.config.name, &self.directory)?;
+                identity.write(&self.directory)?;
                 identity
             }
         };
         self.readiness.set(Phase::Starting);
         let store = match &self.rotation {
             Some(rotation) => GenerationStore::Ring(rotation.clone()),
-            None => GenerationStore::Plain(self.folder.clone()),
+            None => GenerationStore::Plain(self.directory.clone()),
         };
-        let generations = unsealed.generations(&self.folder)?;
+        let generations = unsealed.generations(&self.directory)?;
         let joined = Joined::start(
             &self.config,
-            &self.folder,
+            &self.directory,
             unsealed.keys(),
             (store, generations),
             &mut identity,
@@ -219,10 +219,10 @@ impl Node {
             }
             self.readiness.set(Phase::Starting);
         }
-        // Older folders have no name in their identity. The cluster's records tell which node they belong to.
+        // Older directories have no name in their identity. The cluster's records tell which node they belong to.
         if let Some(known) = joined.handle.state().nodes.get(&joined.handle.node()) {
             identity.name.clone_from(&known.value.name);
-            identity.belong_to(&self.config.name, &self.folder)?;
+            identity.belong_to(&self.config.name, &self.directory)?;
         }
         let authorities = std::mem::take(&mut self.authorities);
         let (handle, personal) = (joined.handle.clone(), joined.personal.clone());
@@ -231,26 +231,26 @@ impl Node {
             () = answer_while_waiting(&mut self.asked, "starting", "waits for a quorum of its cluster") => return Ok(None),
             () = leave::wait_until_removed(&handle) => {
                 leave::destroy_keys(&handle, &personal).await;
-                anyhow::bail!("this node was removed from its cluster for good: nothing in its data folder is needed any more");
+                anyhow::bail!("this node was removed from its cluster permanently: nothing in its data directory is needed any more");
             }
         };
         if !identity.took_part {
             identity.took_part = true;
-            identity.write(&self.folder)?;
+            identity.write(&self.directory)?;
         }
         Ok(Some(member))
     }
 
-    /// Opens the data folder; `None` if the control socket closed before.
+    /// Opens the data directory; `None` if the control socket closed before.
     async fn unseal(&mut self) -> anyhow::Result<Option<Unsealed>> {
         tokio::select! {
-            unsealed = unseal::unseal(&self.config, &self.folder, &self.readiness) => Ok(Some(unsealed?)),
+            unsealed = unseal::unseal(&self.config, &self.directory, &self.readiness) => Ok(Some(unsealed?)),
             () = answer_while_waiting(&mut self.asked, "sealed", "waits for its keys: see /health") => Ok(None),
         }
     }
 
     async fn join(&mut self, configured: &crate::config::JoinConfig) -> anyhow::Result<Identity> {
-        self.readiness.set(Phase::Waiting { until: "a member of the cluster takes it in".to_owned() });
+        self.readiness.set(Phase::Waiting { until: "a member of the cluster admits it".to_owned() });
         let connector = Arc::new(TlsConnector(NodeConnector::new(self.peer_keeper.clone(), CONNECT_MS_MAX)));
         join::join(&self.config, configured, connector).await
     }
@@ -265,17 +265,17 @@ impl Node {
         let patience = Duration::from_millis(self.config.shutdown_ms);
         if let Some(rotation) = &self.rotation {
             tokio::spawn(rotation.clone().watch(self.stop.clone()));
-            let reseal = Reseal {
-                stored: member.stored(self.folder.clone()),
+            let reencryptor = Reencryptor {
+                stored: member.stored(self.directory.clone()),
                 rotation: rotation.clone(),
                 bytes_per_second: self.config.keys.reseal_bytes_per_second,
             };
-            tokio::spawn(reseal.run(self.stop.clone()));
+            tokio::spawn(reencryptor.run(self.stop.clone()));
         }
         let mut ended = std::pin::pin!(ended);
         let mut restart_turn = std::pin::pin!(timing_change::wait_for_turn(
             self.config.clone(),
-            self.folder.clone(),
+            self.directory.clone(),
             member.handle.clone()
         ));
         loop {
@@ -286,21 +286,21 @@ impl Node {
                     return member.stop(Instant::now() + patience, &self.front).await.map(|()| Next::End);
                 }
                 () = &mut restart_turn => {
-                    tracing::info!("the cluster's times were changed: the node starts anew with them");
+                    tracing::info!("the cluster's Raft timing changed: restarting to apply it");
                     self.readiness.set(Phase::Draining);
                     let stopping = member.stop(Instant::now() + patience, &self.front);
-                    // A request to end that arrives now is meant for the node, not only for this process.
+                    // A shutdown request that arrives now must also cancel the restart.
                     let (stopped, end_requested) = timing_change::stop_watching(stopping, ended.as_mut()).await;
                     stopped?;
                     if end_requested {
-                        tracing::info!("asked to end: the node does not start again");
+                        tracing::info!("shutdown requested: not restarting");
                         return Ok(Next::End);
                     }
                     return Ok(Next::Restart);
                 }
                 why = member.failed() => {
                     self.readiness.set(Phase::Failed(why.clone()));
-                    tracing::error!(%why, "the node has failed and ends");
+                    tracing::error!(%why, "the node failed and is exiting");
                     let _ = member.stop(Instant::now() + Duration::from_secs(1), &self.front).await;
                     anyhow::bail!("the node failed: {why}");
                 }
@@ -310,7 +310,7 @@ impl Node {
                         let left = member.leave(Instant::now() + patience, &self.front).await;
                         drop(answer.send(match &left {
                             Ok(()) => ControlAnswer::Left,
-                            Err(error) => failed("LEAVE_FAILED", format!("{error:#}; the node ends, start it to try again")),
+                            Err(error) => failed("LEAVE_FAILED", format!("{error:#}; the node is exiting; restart it to retry")),
                         }));
                         // Gives the answer time to reach the client.
                         tokio::time::sleep(Duration::from_millis(100)).await;
@@ -358,7 +358,7 @@ impl Node {
                     }
                     ControlAnswer::Keys { keys, wraps, resealing: rotation.progress().status() }
                 }
-                None => failed("PLAINTEXT", "the data folder is not encrypted".to_owned()),
+                None => failed("PLAINTEXT", "the data directory is not encrypted".to_owned()),
             },
             ControlRequest::RecoverAdmin { administrator } => {
                 let made = form::recover_administrator(&member.handle, administrator).await;
@@ -393,7 +393,7 @@ async fn rotate_keys(rotation: Option<Arc<Rotation>>, answer: tokio::sync::onesh
             Ok(data_key) => ControlAnswer::KeysRotated { data_key },
             Err(error) => failed("KEYS_NOT_ROTATED", error.to_string()),
         },
-        None => failed("PLAINTEXT", "the data folder is not encrypted".to_owned()),
+        None => failed("PLAINTEXT", "the data directory is not encrypted".to_owned()),
     };
     drop(answer.send(made));
 }
@@ -404,7 +404,7 @@ async fn rewrap_keys(rotation: Option<Arc<Rotation>>, answer: tokio::sync::onesh
             Ok(()) => ControlAnswer::KeysRewrapped,
             Err(error) => failed("KEYS_NOT_RENEWED", error.to_string()),
         },
-        None => failed("PLAINTEXT", "the data folder is not encrypted".to_owned()),
+        None => failed("PLAINTEXT", "the data directory is not encrypted".to_owned()),
     };
     drop(answer.send(made));
 }

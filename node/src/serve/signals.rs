@@ -1,4 +1,4 @@
-//! Requests to end the process: SIGTERM, SIGINT, or, if a parent process wants it, a closed standard input.
+//! Shutdown requests: SIGTERM, SIGINT, or, if enabled, closed standard input.
 
 use tokio::io::AsyncReadExt as _;
 use tokio::signal::unix::{SignalKind, signal};
@@ -8,7 +8,7 @@ pub async fn ended() {
     let (Ok(mut terminate), Ok(mut interrupt)) =
         (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
     else {
-        // Without handlers the signals end the process by themselves.
+        // Without handlers, the signals terminate the process by default.
         return std::future::pending().await;
     };
     tokio::select! {

@@ -15,11 +15,11 @@ use super::serve::{Serving, router};
 use super::store::Store;
 use crate::serve::signals;
 
-/// Run a witness: apart from the cluster, it remembers the audit chain's last checkpoint and refuses forks and
+/// Run a witness: an independent process that stores the audit chain's last checkpoint and rejects forks and
 /// rollbacks.
 #[derive(Args, Debug)]
 pub struct WitnessArgs {
-    /// The folder with the witness's key and the checkpoints it signed; made if it does not exist.
+    /// The directory for the witness's key and signed checkpoints; created if missing.
     #[arg(long, value_name = "FOLDER")]
     dir: PathBuf,
     /// Its name: a unique URL without scheme.
@@ -28,15 +28,15 @@ pub struct WitnessArgs {
     /// The keys of a cluster whose checkpoints it signs, as `only1mcp ctl audit keys` writes them. May be repeated.
     #[arg(long, value_name = "FILE", required = true)]
     keys: Vec<PathBuf>,
-    /// Plain HTTP; put a proxy with TLS before it beyond a trusted network.
+    /// The address for plain HTTP. Outside a trusted network, put a TLS proxy in front.
     #[arg(long, default_value = "127.0.0.1:9450")]
     listen: SocketAddr,
-    /// End when standard input closes: for a parent process that must not leave it behind.
+    /// Exit when standard input closes, so that the witness does not outlive its parent process.
     #[arg(long, hide = true)]
     until_stdin_closes: bool,
 }
 
-/// Serves until it is asked to end. Prints its address and its public key.
+/// Prints its address and public key, and serves until shutdown.
 pub async fn run(args: WitnessArgs) -> anyhow::Result<ExitCode> {
     let mut logs = Vec::new();
     for path in &args.keys {

@@ -1,5 +1,5 @@
-//! `only1mcp witness`: remembers the last checkpoint of each configured chain, and nothing else. It shares no disk, no
-//! key and no state with the cluster, so the cluster cannot take back what the witness has signed.
+//! `only1mcp witness`: stores only the last checkpoint of each configured chain. It shares no disk, key or state with
+//! the cluster, so the cluster cannot retract what the witness has signed.
 
 mod command;
 mod serve;

@@ -36,7 +36,7 @@ async fn add_checkpoint(State(serving): State<Arc<Serving>>, body: Bytes) -> Res
     if let Some((origin, head)) = answer.remember
         && let Err(error) = store.remember(origin, head)
     {
-        tracing::error!(error = format!("{error:#}"), "a checkpoint could not be kept: not signed");
+        tracing::error!(error = format!("{error:#}"), "a checkpoint could not be stored: not signed");
         return StatusCode::INTERNAL_SERVER_ERROR.into_response();
     }
     if matches!(answer.status, 409 | 422) {

@@ -1,4 +1,4 @@
-//! A witness's folder: its key, and the last checkpoint of each chain.
+//! A witness's directory: its key, and the last checkpoint of each chain.
 
 use std::collections::BTreeMap;
 use std::fs::{DirBuilder, File, OpenOptions};
@@ -20,9 +20,9 @@ struct Seen {
     root: String,
 }
 
-/// The open folder. It is locked, because two witnesses on one folder could sign two different pasts.
+/// The open directory. It is locked, because two witnesses sharing it could sign two different histories.
 pub struct Store {
-    folder: PathBuf,
+    directory: PathBuf,
     seen: BTreeMap<String, TreeHead>,
     _lock: File,
 }
@@ -41,13 +41,15 @@ fn replace(path: &Path, content: &[u8]) -> anyhow::Result<()> {
 }
 
 impl Store {
-    /// Opens the folder. Makes folder and key if they do not exist.
-    /// Errors: the folder is in use, or its files cannot be read. A witness that lost its memory must not sign.
-    pub fn open(folder: &Path) -> anyhow::Result<(Self, SigningKey)> {
-        DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-        let lock = OpenOptions::new().create(true).truncate(false).write(true).open(folder.join("lock"))?;
-        lock.try_lock().map_err(|_| anyhow::anyhow!("{} is in use by another witness", folder.display()))?;
-        let (key_path, seen_path) = (folder.join("key"), folder.join("checkpoints.json"));
+    /// Opens the directory, creating it and the key if missing.
+    /// Errors: the directory is in use, or its files cannot be read. A witness that lost its state must not sign.
+    pub fn open(directory: &Path) -> anyhow::Result<(Self, SigningKey)> {
+        DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
+        let lock =
+            OpenOptions::new().create(true).truncate(false).write(true).open(directory.join("lock"))?;
+        lock.try_lock()
+            .map_err(|_| anyhow::anyhow!("{} is in use by another witness", directory.display()))?;
+        let (key_path, seen_path) = (directory.join("key"), directory.join("checkpoints.json"));
         let seed: [u8; 32] = if key_path.exists() {
             let content = std::fs::read(&key_path)?;
             content.try_into().map_err(|_| anyhow::anyhow!("{} holds no key", key_path.display()))?
@@ -70,14 +72,14 @@ impl Store {
             seen.insert(origin, TreeHead { size, root });
         }
         let key = SigningKey::from_seed(seed);
-        Ok((Self { folder: folder.to_owned(), seen, _lock: lock }, key))
+        Ok((Self { directory: directory.to_owned(), seen, _lock: lock }, key))
     }
 
     pub fn known(&self, origin: Origin) -> Option<TreeHead> {
         self.seen.get(&origin.to_string()).copied()
     }
 
-    /// Stores the last checkpoint of a chain. Durable at return.
+    /// Stores the last checkpoint of a chain. Durable on return.
     pub fn remember(&mut self, origin: Origin, head: TreeHead) -> anyhow::Result<()> {
         let mut next = self.seen.clone();
         next.insert(origin.to_string(), head);
@@ -85,7 +87,7 @@ impl Store {
             .iter()
             .map(|(origin, head)| (origin, Seen { size: head.size, root: head.root.to_string() }))
             .collect();
-        replace(&self.folder.join("checkpoints.json"), serde_json::to_string(&written)?.as_bytes())?;
+        replace(&self.directory.join("checkpoints.json"), serde_json::to_string(&written)?.as_bytes())?;
         self.seen = next;
         Ok(())
     }
@@ -99,19 +101,19 @@ mod tests {
     /// A witness must never lose what it has signed.
     #[test]
     fn checkpoints_file_format_is_stable() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let origin = |epoch| Origin { cluster: Digest([1; 32]), epoch };
         let head = |size| TreeHead { size, root: Digest([3; 32]) };
-        let (mut store, key) = Store::open(folder.path()).unwrap();
+        let (mut store, key) = Store::open(directory.path()).unwrap();
         store.remember(origin(1), head(7)).unwrap();
         store.remember(origin(2), head(9)).unwrap();
         drop(store);
-        let path = folder.path().join("checkpoints.json");
+        let path = directory.path().join("checkpoints.json");
         let stored = golden("witness-checkpoints.v1.json", &std::fs::read(&path).unwrap());
         std::fs::write(&path, stored).unwrap();
-        let (store, again) = Store::open(folder.path()).unwrap();
+        let (store, again) = Store::open(directory.path()).unwrap();
         assert_eq!([1, 2].map(|epoch| store.known(origin(epoch))), [Some(head(7)), Some(head(9))]);
         assert_eq!(again.public(), key.public());
-        assert_eq!(std::fs::read(folder.path().join("key")).unwrap(), key.seed());
+        assert_eq!(std::fs::read(directory.path().join("key")).unwrap(), key.seed());
     }
 }

@@ -262,7 +262,7 @@ async fn only_an_intact_backup_is_restored() {
     std::fs::write(data.join("unfinished"), "only1mcp restore").unwrap();
     std::fs::remove_file(data.join("identity")).unwrap();
     let (served, output) = run(&["serve", "--config", &config]).await;
-    assert!(!served && output.contains("did not come to its end"), "{output}");
+    assert!(!served && output.contains("did not finish"), "{output}");
     let (restored, output) = run(&["restore", "--from", at, "--config", &config]).await;
     assert!(restored, "{output}");
     let (sound, output) = run(&["doctor", data.to_str().unwrap(), "--config", &config]).await;

@@ -281,7 +281,7 @@ fn doctor_finds_a_flipped_bit_in_any_file() {
     // An unreferenced segment is not damage. An edited row is, even with a correct checksum.
     std::fs::copy(&segment, root.join("segments").join("ab".repeat(32))).unwrap();
     let report = examine_unchanged(root);
-    assert!(report.is_sound() && report.in_words().contains("no row names it"), "{}", report.in_words());
+    assert!(report.is_sound() && report.in_words().contains("no row references it"), "{}", report.in_words());
     edit_last_event(root);
     let report = examine_unchanged(root);
     assert!(damage(&report, Part::Chain).contains("digest"), "{}", report.in_words());
@@ -309,7 +309,7 @@ fn doctor_exit_code_shows_sound_damaged_or_in_use() {
     let path = root.path().to_str().unwrap();
     let sound = doctor(&[path]);
     assert_eq!(sound.status.code(), Some(0), "{}", String::from_utf8_lossy(&sound.stderr));
-    assert!(String::from_utf8(sound.stdout).unwrap().ends_with("The folder is sound.\n"));
+    assert!(String::from_utf8(sound.stdout).unwrap().ends_with("The directory is sound.\n"));
 
     let running = DataFolder::open(root.path()).unwrap();
     let refused = doctor(&[path]);

@@ -89,12 +89,12 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     // Rotate the data key during calls. Older data must still open at the next start.
     let config = cluster.path("node-2.yaml");
     let (done, output) = run(&["keys", "rotate", "--config", config.to_str().unwrap()]).await;
-    assert!(done && output.contains("data key 4 seals"), "{output}");
+    assert!(done && output.contains("data key 4 is now active"), "{output}");
     eventually("rows and segments are encrypted with the new key", async || {
         let (done, output) = run(&["keys", "show", "--config", config.to_str().unwrap()]).await;
         assert!(done && output.contains("data key 1: opens"), "{output}");
-        output.contains("not under way; since the start 1 rounds")
-            && !output.contains(" 0 bytes sealed again")
+        output.contains("idle; since startup 1 rounds")
+            && !output.contains(" 0 bytes re-encrypted")
     })
     .await;
     let query = ["audit", "query", "--all-tenants", "--kind", "ConfigurationChange"];
@@ -195,7 +195,7 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     let (folder, config) = (folder.to_str().unwrap(), config.to_str().unwrap());
     let (sound, output) = run(&["doctor", folder, "--config", config]).await;
     assert!(
-        sound && output.contains("The folder is sound.") && output.contains("its key ring opens"),
+        sound && output.contains("The directory is sound.") && output.contains("its key ring opens"),
         "{output}"
     );
     let keys = cluster.path("keys/node-1.json");
@@ -232,7 +232,7 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     assert_ne!(std::fs::read_to_string(config).unwrap(), text);
     cluster.spawn(1);
     assert_eq!(cluster.exit_code(1).await, Some(1));
-    assert!(cluster.log("node-1.log").contains("the data folder is encrypted"));
+    assert!(cluster.log("node-1.log").contains("the data directory is encrypted"));
     std::fs::write(config, &text).unwrap();
     let ring = Path::new(folder).join("key-ring");
     let kept = std::fs::read(&ring).unwrap();

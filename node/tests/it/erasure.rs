@@ -208,7 +208,7 @@ async fn extended_recovered_node_reads_personal_data_again() {
     assert!(made, "{output}");
     let config = config.to_str().unwrap();
     let (done, output) = run(&["keys", "recover", "--config", config, "--private", private]).await;
-    assert!(done && output.contains("once another member has given this node the key"), "{output}");
+    assert!(done && output.contains("once another member sends this node the current"), "{output}");
     let ring = std::fs::read_to_string(cluster.path("node-2/key-ring")).unwrap();
     assert!(!ring.contains("\"generation\": "), "the ring still has a generation: {ring}");
     cluster.restart(2).await;

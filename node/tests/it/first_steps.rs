@@ -189,7 +189,7 @@ async fn check_finds_the_errors_that_prevent_a_start() {
     let taken = std::net::TcpListener::bind(("127.0.0.1", host.port)).unwrap();
     host.configure("node-1", "disk_low_bytes: 1\njoin: { peers: ['10.0.0.1'], token_file: none.token }\n");
     let output = host.check().await.unwrap_err();
-    for named in ["disk_low_bytes", "none.token", "is taken", "3 things are wrong"] {
+    for named in ["disk_low_bytes", "none.token", "is taken", "3 problems found"] {
         assert!(output.contains(named), "{named}:\n{output}");
     }
     drop(taken);
@@ -212,7 +212,7 @@ async fn a_data_folder_of_another_node_is_refused() {
     let recover = ["cluster", "recover", "--unsafe", "--yes-i-lost-the-majority"];
     for args in [&["serve", "--check"][..], &["serve"], &recover] {
         let output = host.with_config(args).await.unwrap_err();
-        assert!(output.contains("is the data folder of node-1"), "{args:?}: {output}");
+        assert!(output.contains("is the data directory of node-1"), "{args:?}: {output}");
     }
 }
 
@@ -340,7 +340,7 @@ async fn extended_interrupted_dev_continues_with_its_cluster() {
     assert!(refused.contains("port 27811, which node 1 needs, is taken"), "{refused}");
     drop(taken);
     for (args, expected) in
-        [(["--base-port", "27850"], "leave --base-port"), (["--nodes", "5"], "leave --nodes out")]
+        [(["--base-port", "27850"], "omit --base-port"), (["--nodes", "5"], "omit --nodes")]
     {
         let refused = dev.refused(&args).await;
         assert!(refused.contains(expected), "{refused}");

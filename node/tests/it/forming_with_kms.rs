@@ -115,7 +115,7 @@ async fn init_succeeds_while_the_generation_waits_for_kms() {
     let config = node.path("node.yaml");
     let socket = Path::new(&node.path("data")).to_owned();
     eventually("the node waits to be formed", async || {
-        socket.join("key-ring").exists() && node.log().contains("the data folder is open")
+        socket.join("key-ring").exists() && node.log().contains("the data directory is open")
     })
     .await;
     let (formed, output) = run(&["init", "--config", &config, "--administrator", "root"]).await;

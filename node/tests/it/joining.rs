@@ -232,7 +232,7 @@ async fn node_with_a_foreign_certificate_cannot_join() {
     prepare(&cluster, 4, "node-4", "foreign", &good).await;
     cluster.spawn(4);
     eventually("it has tried both members", async || {
-        cluster.log("node-4.log").matches("not taken in yet").count() >= 2
+        cluster.log("node-4.log").matches("not admitted yet").count() >= 2
     })
     .await;
     assert_eq!(cluster.get(4, "/health/ready", None).await.status, 503);

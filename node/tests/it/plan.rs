@@ -162,7 +162,7 @@ async fn mistakes_are_named_and_nothing_is_overwritten() {
         ("role: active", "role: standby", "`role: active`"),
         ("- us-east-1b:", "- us-east-1a:", "named twice"),
         ("name: eu-west-1", "name: us-east-1", "named twice"),
-        ("name: eu-west-1", "name: EU/West", "small letters"),
+        ("name: eu-west-1", "name: EU/West", "lowercase letters"),
         ("path: /health", "path: /health/live", "health_check.path"),
         ("timeout: 5s", "timeout: 10s", "less than the interval"),
         ("interval: 10s", "interval: 5500ms", "whole number"),

@@ -48,7 +48,7 @@ async fn extended_node_with_torn_files_logs_them_and_catches_up() {
     cluster.restart(victim).await;
     let log = cluster.log(&format!("node-{victim}.log"));
     assert_eq!(
-        log.matches("a torn end was cut at start").count(),
+        log.matches("truncated a torn write at startup").count(),
         2,
         "one line for the log and one for the journal:\n{log}"
     );

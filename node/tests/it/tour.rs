@@ -8,5 +8,5 @@ async fn every_step_of_the_tour_succeeds() {
     let dir = folder.path().to_str().unwrap();
     let (succeeded, output) = run(&["dev", "--tour", "--base-port", "20100", "--dir", dir]).await;
     assert!(succeeded, "{output}");
-    assert!(output.contains("Every step came out as told."), "{output}");
+    assert!(output.contains("Every step came out as expected."), "{output}");
 }

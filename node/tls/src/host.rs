@@ -56,7 +56,7 @@ impl HostClock {
     }
 }
 
-/// The most attempts to read both clocks. The last reading is used even if it was interrupted.
+/// The maximum number of attempts to read both clocks. The last reading is used even if it was interrupted.
 #[cfg(target_os = "linux")]
 const READINGS_MAX: usize = 8;
 
@@ -80,7 +80,7 @@ impl HostEntropy {
     /// Fills `bytes` with random bytes. Ends the process if there are none, since nothing is secure without them.
     pub fn fill(self, bytes: &mut [u8]) {
         if SystemRandom::new().fill(bytes).is_err() {
-            eprintln!("error: the operating system gives no random bytes");
+            eprintln!("error: cannot get random bytes from the operating system");
             std::process::abort();
         }
     }

@@ -1,7 +1,7 @@
-//! The private certificate authority, TLS for every port, and the host's clock and randomness that both need.
+//! The private certificate authority, TLS for every port, and the host clock and randomness that both need.
 //!
-//! It identifies the other side of a connection, but does not decide what it may do. Start at `pki` (how certificates
-//! are issued) and `tls` (how ports use them).
+//! It authenticates the peer of a connection, but does not authorize it. Start at `pki` (issuing certificates) and
+//! `tls` (using them on ports).
 
 pub mod host;
 pub mod pki;

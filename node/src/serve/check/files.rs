@@ -5,8 +5,8 @@ use only1mcp_keys::{KeyContext, KeyFile, KeyRing, Purpose, RingError};
 use only1mcp_proofs::VerifierKey;
 use tokio::time::{Duration, timeout};
 
-use super::host::Folder;
-use super::report::Report;
+use super::host::DirectoryState;
+use super::report::CheckReport;
 use crate::config::{NodeConfig, TlsFiles};
 use crate::serve::listed::first_key::ADMINISTRATOR;
 use crate::serve::member::Authorities;
@@ -15,10 +15,10 @@ use crate::serve::members::join;
 use crate::tls::{self, Keeper};
 use crate::{keys, pki};
 
-/// The longest wait for a key service.
+/// The timeout for a key service.
 const KEYS_TIMEOUT: Duration = Duration::from_secs(30);
 
-pub fn certificates(config: &NodeConfig, now_ms: u64, report: &mut Report) {
+pub fn certificates(config: &NodeConfig, now_ms: u64, report: &mut CheckReport) {
     if let Some(file) = config.cluster.as_ref().and_then(|cluster| cluster.secret_file.as_ref()) {
         let read = pki::JoinSecret::read(file, only1mcp_domain::time::TimestampMs(now_ms));
         report.add_if_wrong("cluster.secret_file", read.map(drop).map_err(Into::into));
@@ -64,31 +64,31 @@ fn certificate(files: &TlsFiles, now_ms: u64) -> anyhow::Result<String> {
     }
 }
 
-/// Checks that the keys open the data folder or, for a new folder, that the key source gives keys.
-pub async fn keys(config: &NodeConfig, folder: &Folder) -> anyhow::Result<String> {
+/// Checks that the keys open the data directory or, for a new directory, that the key source gives keys.
+pub async fn keys(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Result<String> {
     if let Some(file) = &config.keys.tenants {
         KeyFile::open(file).context("keys.tenants")?;
     }
-    let ring = match folder {
-        Folder::Found(found) => KeyRing::read(found)?,
+    let ring = match directory {
+        DirectoryState::Found(found) => KeyRing::read(found)?,
         _ => None,
     };
     let Some(source) = keys::source(&config.keys).await? else {
         ensure!(
             ring.is_none(),
-            "the data folder is encrypted, but `plaintext: true` is configured: name its keys"
+            "the data directory is encrypted, but `plaintext: true` is configured: configure its keys"
         );
-        return Ok("none: everything is written in the clear, as configured".to_owned());
+        return Ok("none: everything is written unencrypted, as configured".to_owned());
     };
     let owner = keys::owner(config);
     let context =
         KeyContext { cluster: owner.cluster, node: owner.node, ring: [0; 16], id: 0, purpose: Purpose::Data };
     let asked = async {
         match &ring {
-            Some(ring) => ring.open(source.provider.as_ref()).await.map(|_| "they open the data folder"),
+            Some(ring) => ring.open(source.provider.as_ref()).await.map(|_| "they open the data directory"),
             None => {
                 let made = source.provider.generate(&context).await;
-                made.map(|_| "the key source gives keys for a new data folder").map_err(RingError::from)
+                made.map(|_| "the key source gives keys for a new data directory").map_err(RingError::from)
             }
         }
     };
@@ -97,12 +97,12 @@ pub async fn keys(config: &NodeConfig, folder: &Folder) -> anyhow::Result<String
 }
 
 /// Describes how the node is, or will become, a member.
-pub fn membership(config: &NodeConfig, folder: &Folder) -> anyhow::Result<String> {
-    if let Some(identity) = folder.identity()? {
+pub fn membership(config: &NodeConfig, directory: &DirectoryState) -> anyhow::Result<String> {
+    if let Some(identity) = directory.identity()? {
         return Ok(format!("node {} of cluster {}", identity.node, identity.cluster_name));
     }
-    if matches!(folder, Folder::InUse) {
-        return Ok("not read: a node is running on the data folder".to_owned());
+    if matches!(directory, DirectoryState::InUse) {
+        return Ok("not read: a node is running on the data directory".to_owned());
     }
     let Some(join) = &config.join else {
         first_entry::check(config, ADMINISTRATOR)?;

@@ -1,4 +1,4 @@
-//! Checks the host: writable folders, free ports, and a plausible clock.
+//! Checks the host: writable directories, free ports, and a plausible clock.
 
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener};
@@ -9,18 +9,18 @@ use anyhow::{Context as _, anyhow, ensure};
 use only1mcp_storage::{DataFolder, StorageError, free_bytes};
 use rustix::fs::{Access, access};
 
-use super::report::Report;
+use super::report::CheckReport;
 use crate::config::NodeConfig;
 use crate::offline;
 use crate::serve::members::identity::Identity;
 
-/// 2026-01-01T00:00:00Z. This program was built later, so an earlier clock is wrong.
+/// 2026-01-01T00:00:00Z. This binary was built later, so an earlier clock is wrong.
 const CLOCK_MS_MIN: u64 = 1_767_225_600_000;
-/// A data folder that was written to further in the future than this shows that the clock was set back.
+/// A data directory that was written to further in the future than this shows that the clock was set back.
 const SET_BACK_MS_MAX: u64 = 3_600_000;
 
-/// The state of the data folder.
-pub enum Folder {
+/// The state of the data directory.
+pub enum DirectoryState {
     /// It does not exist yet, or is empty.
     New,
     Found(DataFolder),
@@ -29,40 +29,40 @@ pub enum Folder {
     Unusable(StorageError),
 }
 
-impl Folder {
+impl DirectoryState {
     pub fn open(config: &NodeConfig) -> Self {
         if !config.data_dir.join("lock").exists() {
             return Self::New;
         }
         match DataFolder::existing(&config.data_dir) {
-            Ok(folder) => Self::Found(folder),
+            Ok(directory) => Self::Found(directory),
             Err(StorageError::Locked { .. }) => Self::InUse,
             Err(error) => Self::Unusable(error),
         }
     }
 
-    /// Checks the folder and the space beside it, and describes it.
-    /// Errors: the folder belongs to another node, or no node could start on it.
+    /// Checks and describes the directory and its free space.
+    /// Errors: it belongs to another node, or no node could start on it.
     pub fn check(&self, config: &NodeConfig) -> anyhow::Result<String> {
         let path = &config.data_dir;
-        let there = path.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("."));
+        let there = path.ancestors().find(|directory| directory.exists()).unwrap_or(Path::new("."));
         may_write(there)?;
         let free = free_bytes(there)?;
         ensure!(
             free >= config.disk_low_bytes,
-            "{} has {free} bytes free, and calls are refused below disk_low_bytes ({}): make room",
+            "{} has {free} bytes free, and calls are refused below disk_low_bytes ({}): free some space",
             there.display(),
             config.disk_low_bytes
         );
         let shown = path.display();
         match self {
-            Self::New => Ok(format!("{shown}, to be begun")),
+            Self::New => Ok(format!("{shown}, to be created")),
             Self::InUse => Ok(format!("{shown}, on which a node runs")),
             Self::Unusable(error) => Err(anyhow!("{error}: `only1mcp doctor {shown}` says more")),
-            Self::Found(folder) => {
-                offline::refuse_unfinished(folder)?;
-                if let Some(mut identity) = Identity::read(folder)? {
-                    identity.belong_to(&config.name, folder)?;
+            Self::Found(directory) => {
+                offline::refuse_unfinished(directory)?;
+                if let Some(mut identity) = Identity::read(directory)? {
+                    identity.belong_to(&config.name, directory)?;
                 }
                 Ok(shown.to_string())
             }
@@ -71,16 +71,16 @@ impl Folder {
 
     pub fn identity(&self) -> anyhow::Result<Option<Identity>> {
         match self {
-            Self::Found(folder) => Identity::read(folder),
+            Self::Found(directory) => Identity::read(directory),
             _ => Ok(None),
         }
     }
 }
 
-fn may_write(folder: &Path) -> anyhow::Result<()> {
-    ensure!(folder.is_dir(), "{} is no folder", folder.display());
-    access(folder, Access::WRITE_OK | Access::EXEC_OK)
-        .with_context(|| format!("{} cannot be written by the user that this runs as", folder.display()))
+fn may_write(directory: &Path) -> anyhow::Result<()> {
+    ensure!(directory.is_dir(), "{} is not a directory", directory.display());
+    access(directory, Access::WRITE_OK | Access::EXEC_OK)
+        .with_context(|| format!("{} is not writable by the current user", directory.display()))
 }
 
 pub fn control_socket(config: &NodeConfig) -> anyhow::Result<()> {
@@ -89,32 +89,32 @@ pub fn control_socket(config: &NodeConfig) -> anyhow::Result<()> {
         format!("{} is too long a path for a socket: set control_socket to a shorter one", path.display())
     })?;
     match path.parent() {
-        Some(folder) if config.control_socket.is_some() => may_write(folder),
+        Some(directory) if config.control_socket.is_some() => may_write(directory),
         _ => Ok(()),
     }
 }
 
 /// Errors: the clock is certainly wrong.
 pub fn clock(config: &NodeConfig, now_ms: u64) -> anyhow::Result<String> {
-    ensure!(now_ms >= CLOCK_MS_MIN, "this host's clock says a time before 2026: set it");
-    let written = std::fs::metadata(&config.data_dir).and_then(|folder| folder.modified()).ok();
+    ensure!(now_ms >= CLOCK_MS_MIN, "this host's clock is set before 2026: set it");
+    let written = std::fs::metadata(&config.data_dir).and_then(|directory| directory.modified()).ok();
     let written = written.and_then(|time| time.duration_since(UNIX_EPOCH).ok()).unwrap_or_default();
     let written_ms = u64::try_from(written.as_millis()).unwrap_or(u64::MAX);
     ensure!(
         written_ms <= now_ms.saturating_add(SET_BACK_MS_MAX),
-        "the data folder was written to later than this host's clock says it is: set the clock"
+        "the data directory has a modification time in the future: set the clock"
     );
     Ok("plausible".to_owned())
 }
 
-pub fn ports(config: &NodeConfig, folder: &Folder, report: &mut Report) {
+pub fn ports(config: &NodeConfig, directory: &DirectoryState, report: &mut CheckReport) {
     if config.peer.listen.ip().is_unspecified() && config.peer.advertise.is_none() {
         let address = config.peer.listen;
         let problem =
             anyhow!("other nodes cannot reach {address}: set it to HOST:PORT as they know this host");
         report.add("peer.advertise", Err(problem));
     }
-    if matches!(folder, Folder::InUse) {
+    if matches!(directory, DirectoryState::InUse) {
         return;
     }
     let wanted = [
@@ -136,9 +136,9 @@ pub fn ports(config: &NodeConfig, folder: &Folder, report: &mut Report) {
 fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address).map_err(|error| match error.kind() {
         ErrorKind::AddrInUse => {
-            anyhow!("{address} is taken: end the program that listens there, or name another port")
+            anyhow!("{address} is taken: stop the process that listens on it, or use another port")
         }
-        ErrorKind::AddrNotAvailable => anyhow!("{address} is no address of this host: name one that is"),
+        ErrorKind::AddrNotAvailable => anyhow!("{address} is not an address of this host"),
         _ => anyhow!("{address}: {error}"),
     })
 }
@@ -159,13 +159,13 @@ mod tests {
 
     #[test]
     fn clock_ms_min_and_set_back_ms_max() {
-        let folder = tempfile::tempdir().unwrap();
-        let config = config(folder.path());
-        let written = std::fs::metadata(folder.path()).unwrap().modified().unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let config = config(directory.path());
+        let written = std::fs::metadata(directory.path()).unwrap().modified().unwrap();
         let written = u64::try_from(written.duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
         assert!(clock(&config, written - SET_BACK_MS_MAX).is_ok());
         assert!(clock(&config, written - SET_BACK_MS_MAX - 1).is_err());
-        let nowhere = NodeConfig { data_dir: folder.path().join("none"), ..config };
+        let nowhere = NodeConfig { data_dir: directory.path().join("none"), ..config };
         assert!(clock(&nowhere, CLOCK_MS_MIN).is_ok());
         assert!(clock(&nowhere, CLOCK_MS_MIN - 1).is_err());
     }

@@ -1,7 +1,7 @@
 //! `only1mcp serve --check`: whether a node can start from its configuration, without starting it.
 //!
 //! Everything is read as the node would read it, and nothing is written. `files` checks certificates, keys and tokens;
-//! `host` checks folders, ports and the clock.
+//! `host` checks directories, ports and the clock.
 
 mod files;
 mod host;
@@ -10,16 +10,16 @@ mod report;
 use std::path::Path;
 use std::process::ExitCode;
 
-use report::Report;
+use report::CheckReport;
 
 use crate::config::NodeConfig;
 use crate::host::HostClock;
-use crate::serve::watch::follow_folder;
+use crate::serve::watch::follow_directory;
 use crate::telemetry;
 
-/// Prints what is right, and each problem with its remedy. Succeeds only if there is no problem.
+/// Prints each check, and a remedy for each problem. Succeeds only if there is no problem.
 pub async fn check(path: &Path) -> ExitCode {
-    let mut report = Report::default();
+    let mut report = CheckReport::default();
     match NodeConfig::read(path) {
         Ok(config) => check_all(&config, &mut report).await,
         Err(error) => report.add("configuration", Err(error.into())),
@@ -28,7 +28,7 @@ pub async fn check(path: &Path) -> ExitCode {
     if report.wrong() == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-async fn check_all(config: &NodeConfig, report: &mut Report) {
+async fn check_all(config: &NodeConfig, report: &mut CheckReport) {
     let now_ms = HostClock.now_ms();
     let problems = config.problems();
     if problems.is_empty() {
@@ -45,13 +45,13 @@ async fn check_all(config: &NodeConfig, report: &mut Report) {
             report.add("http.domains_dir", Err(problem.into()));
         }
     }
-    let folder = host::Folder::open(config);
-    report.add("data_dir", folder.check(config));
-    report.add("keys", files::keys(config, &folder).await);
-    report.add("membership", files::membership(config, &folder));
+    let directory = host::DirectoryState::open(config);
+    report.add("data_dir", directory.check(config));
+    report.add("keys", files::keys(config, &directory).await);
+    report.add("membership", files::membership(config, &directory));
     if let Some(apply) = &config.apply {
-        report.add("apply", follow_folder::check(apply));
+        report.add("apply", follow_directory::check(apply));
     }
     report.add_if_wrong("control_socket", host::control_socket(config));
-    host::ports(config, &folder, report);
+    host::ports(config, &directory, report);
 }

@@ -4,9 +4,9 @@ use std::fmt;
 
 /// The results, one line for each.
 #[derive(Default)]
-pub struct Report(Vec<(&'static str, Result<String, String>)>);
+pub struct CheckReport(Vec<(&'static str, Result<String, String>)>);
 
-impl Report {
+impl CheckReport {
     /// Adds a result. `what` is a field of the configuration, if there is one.
     pub fn add(&mut self, what: &'static str, result: anyhow::Result<String>) {
         self.0.push((what, result.map_err(|error| format!("{error:#}"))));
@@ -24,7 +24,7 @@ impl Report {
     }
 }
 
-impl fmt::Display for Report {
+impl fmt::Display for CheckReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (what, result) in &self.0 {
             match result {
@@ -34,8 +34,8 @@ impl fmt::Display for Report {
         }
         match self.wrong() {
             0 => f.write_str("The node can start."),
-            1 => f.write_str("One thing is wrong."),
-            more => write!(f, "{more} things are wrong."),
+            1 => f.write_str("1 problem found."),
+            more => write!(f, "{more} problems found."),
         }
     }
 }

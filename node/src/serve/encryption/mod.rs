@@ -1,7 +1,7 @@
-//! Encryption of the data folder: opening what is stored, changing its keys, and encrypting older data again.
+//! Encryption of the data directory: unsealing, key rotation, and re-encryption of older data.
 
 pub mod progress;
-pub mod reseal;
+pub mod reencrypt;
 pub mod rotate;
 pub mod unseal;
 pub mod unused_keys;

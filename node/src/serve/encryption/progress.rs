@@ -1,4 +1,4 @@
-//! How far the stored data is sealed again under the current data key.
+//! The progress of re-encryption under the current data key.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::serve::encryption::unused_keys::KeyPlaces;
 
-/// The progress of sealing again, counted since the node started.
+/// The progress of re-encryption, counted since the node started.
 #[derive(Default)]
 pub struct Progress {
     pub(super) under_way: AtomicBool,
@@ -22,12 +22,12 @@ pub struct Progress {
 
 /// A snapshot of [`Progress`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ResealStatus {
+pub struct ReencryptionStatus {
     pub under_way: bool,
     /// Rows checked.
     pub rows: u64,
     pub segments: u64,
-    /// Bytes sealed again.
+    /// Bytes re-encrypted.
     pub bytes: u64,
     /// Completed rounds.
     pub rounds: u64,
@@ -36,8 +36,8 @@ pub struct ResealStatus {
 }
 
 impl Progress {
-    pub fn status(&self) -> ResealStatus {
-        ResealStatus {
+    pub fn status(&self) -> ReencryptionStatus {
+        ReencryptionStatus {
             under_way: self.under_way.load(Ordering::Relaxed),
             rows: self.rows.load(Ordering::Relaxed),
             segments: self.segments.load(Ordering::Relaxed),

@@ -1,8 +1,8 @@
-//! Makes new data keys while the node runs: on request, and when the current one is old or has sealed much.
+//! Rotates data keys while the node runs: on request, and when the current key reaches its age or volume limit.
 //!
-//! The new key is in the ring on disk, and was read back from its provider, before anything is sealed under it. Older
-//! data is sealed again in the background (`reseal.rs`); its keys stay in the ring. If the provider does not answer,
-//! the current key stays in use.
+//! The new key is stored in the ring, and verified through its provider, before it encrypts anything. Older data is
+//! re-encrypted in the background (`reencrypt.rs`); its keys stay in the ring meanwhile. If the provider is
+//! unreachable, the current key stays in use.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
@@ -19,15 +19,15 @@ use crate::serve::encryption::progress::Progress;
 
 /// How often this node checks whether a new key is due.
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
-/// The pause after renewing key-encryption keys failed, because the attempt may have made a key that wraps nothing yet.
-/// Also the pause after the provider did not list the keys that it holds for this node.
+/// The delay after a failed renewal of key-encryption keys, which may have created a key that is not used yet. Also
+/// the delay after the provider failed to list this node's keys.
 const RETRY_PAUSE: Duration = Duration::from_secs(3_600);
-/// The number of sealed bytes is stored in steps of this size.
+/// The number of encrypted bytes is stored in steps of this size.
 const SEALED_STEP: u64 = 1 << 20;
 const DAY_MS: u64 = 86_400_000;
 
 pub struct Rotation {
-    folder: Arc<DataFolder>,
+    directory: Arc<DataFolder>,
     ring: tokio::sync::Mutex<KeyRing>,
     sealer: Arc<Sealer>,
     source: Source,
@@ -38,10 +38,9 @@ pub struct Rotation {
     /// Copy of the ring's value.
     destroyed_at_ms: AtomicU64,
     has_keys_to_destroy: AtomicBool,
-    /// The stored number of bytes sealed under the current data key.
+    /// The stored number of bytes encrypted under the current data key.
     sealed_noted: AtomicU64,
-    /// From this newest ring id on, the provider is asked for key-encryption keys that were made for the ring and are
-    /// not used.
+    /// The ring id from which to check the provider for orphaned key-encryption keys.
     sweep_from: AtomicU32,
     counters: KeyCounters,
     progress: Progress,
@@ -72,21 +71,21 @@ impl KeyCounters {
 }
 
 impl Rotation {
-    pub fn new(folder: Arc<DataFolder>, opened: &Opened, source: &Source, config: &KeysConfig) -> Self {
+    pub fn new(directory: Arc<DataFolder>, opened: &Opened, source: &Source, config: &KeysConfig) -> Self {
         let counters = KeyCounters::default();
         counters.update_keys(&opened.ring);
-        match folder.sealed_bytes() {
+        match directory.sealed_bytes() {
             Ok(sealed) => {
                 if let Some((data_key, bytes)) = sealed {
                     opened.sealer.add_sealed_bytes(data_key, bytes);
                 }
             }
             Err(error) => {
-                tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes sealed under the data key is unknown: counting starts at zero")
+                tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes encrypted under the data key is unknown: counting starts at zero")
             }
         }
         Self {
-            folder,
+            directory,
             ring: tokio::sync::Mutex::new(opened.ring.clone()),
             sealer: opened.sealer.clone(),
             source: source.clone(),
@@ -118,7 +117,7 @@ impl Rotation {
         &self.counters
     }
 
-    /// Wraps every key again under the newest key-encryption key, while the node serves. With `renew`, makes a new
+    /// Rewraps every key under the newest key-encryption key, while the node serves. With `renew`, makes a new
     /// key-encryption key first, if the provider leaves that to the node.
     pub async fn rewrap(&self, renew: bool) -> Result<(), RingError> {
         let mut ring = self.ring.lock().await;
@@ -128,7 +127,7 @@ impl Rotation {
             provider.renew().await?;
         }
         let keys = ring.open(provider).await?;
-        let left = ring.rewrap(&self.folder, &keys, provider, recovery, HostClock.now_ms()).await?;
+        let left = ring.rewrap(&self.directory, &keys, provider, recovery, HostClock.now_ms()).await?;
         self.counters.rewrapped.fetch_add(1, Ordering::Relaxed);
         tracing::info!(
             code = "KEYS_REWRAPPED",
@@ -150,17 +149,17 @@ impl Rotation {
         self.destroyed_at_ms.load(Ordering::Relaxed)
     }
 
-    /// Makes a new data key, which seals from then on. Returns its id.
+    /// Creates and activates a new data key. Returns its id.
     pub async fn rotate(&self) -> Result<u32, RingError> {
         let mut ring = self.ring.lock().await;
         let recovery = self.source.recovery.as_deref();
         let (id, key) =
-            ring.rotate(&self.folder, self.source.provider.as_ref(), recovery, HostClock.now_ms()).await?;
+            ring.rotate(&self.directory, self.source.provider.as_ref(), recovery, HostClock.now_ms()).await?;
         self.sealer.use_key(id, key)?;
         self.sealed_noted.store(0, Ordering::Relaxed);
         self.counters.update_keys(&ring);
         self.counters.rotated.fetch_add(1, Ordering::Relaxed);
-        tracing::info!(data_key = id, "a new data key seals from now on");
+        tracing::info!(data_key = id, "a new data key is active");
         self.notify(format!("data key {id} seals from now on"));
         Ok(id)
     }
@@ -168,7 +167,7 @@ impl Rotation {
     /// Drops data keys that no stored data uses, first from disk and then from memory.
     pub async fn drop_data_keys(&self, unused: &BTreeSet<u32>) -> Result<(), RingError> {
         let mut ring = self.ring.lock().await;
-        ring.drop_data_keys(&self.folder, unused)?;
+        ring.drop_data_keys(&self.directory, unused)?;
         self.counters.update_keys(&ring);
         self.sealer.forget(unused);
         Ok(())
@@ -178,19 +177,20 @@ impl Rotation {
         &self.sealer
     }
 
-    /// Stores how much the current data key has sealed, for the next process. A crash loses what was sealed since.
+    /// Stores how much the current data key has encrypted, for the next process. A crash loses what was encrypted
+    /// since.
     pub async fn note_sealed(&self) -> Result<(), RingError> {
         // The lock keeps another data key from coming into use meanwhile.
         let _ring = self.ring.lock().await;
         let sealed = self.sealer.sealed_bytes();
         if sealed.saturating_sub(self.sealed_noted.load(Ordering::Relaxed)) >= SEALED_STEP {
-            self.folder.write_sealed_bytes(self.sealer.current(), sealed)?;
+            self.directory.write_sealed_bytes(self.sealer.current(), sealed)?;
             self.sealed_noted.store(sealed, Ordering::Relaxed);
         }
         Ok(())
     }
 
-    /// Destroys key-encryption keys that were made for this node and that its ring does not use, if a check is due.
+    /// Destroys this node's orphaned key-encryption keys, if a check is due.
     pub async fn sweep(&self) -> Result<(), RingError> {
         if self.ring.lock().await.newest_id() < self.sweep_from.load(Ordering::Relaxed) {
             return Ok(());
@@ -210,11 +210,12 @@ impl Rotation {
         Ok(self.ring.lock().await.destroy_orphaned_keys(provider, made).await?)
     }
 
-    /// Stores a generation's key. Durable at return.
+    /// Stores a generation's key. Durable on return.
     pub async fn keep_generation(&self, generation: u32, key: &Key32) -> Result<(), RingError> {
         let mut ring = self.ring.lock().await;
         let provider = self.source.provider.as_ref();
-        let kept = ring.keep_generation(&self.folder, provider, (generation, key), HostClock.now_ms()).await;
+        let kept =
+            ring.keep_generation(&self.directory, provider, (generation, key), HostClock.now_ms()).await;
         // The key that wrapped a replaced generation may be destroyed later.
         self.has_keys_to_destroy.store(ring.has_keys_to_destroy(), Ordering::Relaxed);
         if kept.is_err() {
@@ -223,21 +224,21 @@ impl Rotation {
         kept
     }
 
-    /// Removes the keys of generations before `oldest` for ever.
+    /// Removes the generation keys before `oldest` forever.
     pub async fn forget_generations(&self, oldest: u32) -> Result<(), RingError> {
         let mut ring = self.ring.lock().await;
-        let done = ring.forget_generations(&self.folder, self.source.provider.as_ref(), oldest).await;
+        let done = ring.forget_generations(&self.directory, self.source.provider.as_ref(), oldest).await;
         self.destroyed_at_ms.store(ring.destroyed_at_ms(), Ordering::Relaxed);
         self.has_keys_to_destroy.store(ring.has_keys_to_destroy(), Ordering::Relaxed);
         done
     }
 
-    /// The progress of sealing again under a new data key.
+    /// The progress of re-encryption under a new data key.
     pub fn progress(&self) -> &Progress {
         &self.progress
     }
 
-    /// Returns the id of the current data key, which seals.
+    /// Returns the id of the current data key.
     pub fn sealing_key(&self) -> u32 {
         self.sealer.current()
     }
@@ -272,8 +273,8 @@ impl Rotation {
                 sweep_at = Instant::now() + RETRY_PAUSE;
                 tracing::warn!(
                     code = "KEYS_NOT_SWEPT", %error,
-                    "the provider does not tell which keys it made for this node, so that one that wraps nothing may be left \
-                     there: AWS KMS wants kms:ListKeys and kms:ListResourceTags allowed"
+                    "cannot list this node's keys at the provider, so orphaned keys may remain: on AWS KMS, allow \
+                     kms:ListKeys and kms:ListResourceTags"
                 );
             }
             tokio::select! {
@@ -283,13 +284,13 @@ impl Rotation {
             pause = CHECK_INTERVAL;
             let now_ms = HostClock.now_ms();
             if let Err(error) = self.note_sealed().await {
-                tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes sealed under the data key could not be stored");
+                tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes encrypted under the data key could not be stored");
             }
             if self.is_due(now_ms, self.sealer.sealed_bytes()).await
                 && let Err(error) = self.rotate().await
             {
                 self.counters.failed.fetch_add(1, Ordering::Relaxed);
-                tracing::error!(code = "KEYS_NOT_ROTATED", %error, "a new data key is due, but could not be made");
+                tracing::error!(code = "KEYS_NOT_ROTATED", %error, "a new data key is due, but could not be created");
             }
             if self.is_rewrap_due(now_ms).await
                 && let Err(error) = self.rewrap(true).await
@@ -311,20 +312,20 @@ mod tests {
 
     const NOW_MS: u64 = 1_800_000_000_000;
 
-    async fn rotation(folder: &std::path::Path, keys: &std::path::Path) -> Rotation {
-        let folder = Arc::new(DataFolder::open(folder).unwrap());
+    async fn rotation(directory: &std::path::Path, keys: &std::path::Path) -> Rotation {
+        let directory = Arc::new(DataFolder::open(directory).unwrap());
         let provider = Arc::new(KeyFile::create(&keys.join("keys.json")).unwrap());
         let source = Source { provider, recovery: None };
         let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
-        let opened = keys::open(&folder, &source, &owner, NOW_MS).await.unwrap();
+        let opened = keys::open(&directory, &source, &owner, NOW_MS).await.unwrap();
         let config = KeysConfig { rotate_days: 90, rotate_gib: 2, ..KeysConfig::default() };
-        Rotation::new(folder, &opened, &source, &config)
+        Rotation::new(directory, &opened, &source, &config)
     }
 
     #[tokio::test]
     async fn data_key_is_due_by_age_or_sealed_bytes() {
-        let (folder, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let rotation = rotation(folder.path(), keys.path()).await;
+        let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let rotation = rotation(directory.path(), keys.path()).await;
         let age_ms = 90 * DAY_MS;
         assert!(!rotation.is_due(NOW_MS + age_ms - 1, 0).await);
         assert!(rotation.is_due(NOW_MS + age_ms, 0).await);
@@ -340,8 +341,8 @@ mod tests {
     /// `renew_days`: the file gets a new key, everything is wrapped by it, and nothing else changes.
     #[tokio::test]
     async fn key_encryption_keys_are_renewed_when_old() {
-        let (folder, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let rotation = rotation(folder.path(), keys.path()).await;
+        let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let rotation = rotation(directory.path(), keys.path()).await;
         rotation.keep_generation(1, &Key32::take(&mut [1; 32])).await.unwrap();
         let age_ms = 365 * DAY_MS;
         assert!(!rotation.is_rewrap_due(NOW_MS + age_ms - 1).await);
@@ -369,34 +370,34 @@ mod tests {
     /// `rotate_gib` holds for a node that starts often, too.
     #[tokio::test]
     async fn sealed_bytes_are_counted_across_restarts() {
-        let (folder, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let first = rotation(folder.path(), keys.path()).await;
+        let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let first = rotation(directory.path(), keys.path()).await;
         let (data_key, step) = (first.sealing_key(), usize::try_from(SEALED_STEP).unwrap());
         first.sealer().seal_file("small", &vec![7; step / 2]).unwrap();
         first.note_sealed().await.unwrap();
-        assert_eq!(first.folder.sealed_bytes().unwrap(), None, "coarse steps");
+        assert_eq!(first.directory.sealed_bytes().unwrap(), None, "coarse steps");
         first.sealer().seal_file("large", &vec![7; step / 2]).unwrap();
         first.note_sealed().await.unwrap();
         let sealed = first.sealer().sealed_bytes();
-        assert_eq!(first.folder.sealed_bytes().unwrap(), Some((data_key, sealed)));
-        let (folder, source) = (first.folder.clone(), first.source.clone());
+        assert_eq!(first.directory.sealed_bytes().unwrap(), Some((data_key, sealed)));
+        let (directory, source) = (first.directory.clone(), first.source.clone());
         let again = async || {
             let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
-            let opened = keys::open(&folder, &source, &owner, NOW_MS).await.unwrap();
-            Rotation::new(folder.clone(), &opened, &source, &KeysConfig::default())
+            let opened = keys::open(&directory, &source, &owner, NOW_MS).await.unwrap();
+            Rotation::new(directory.clone(), &opened, &source, &KeysConfig::default())
         };
         let second = again().await;
         assert_eq!(second.sealer().sealed_bytes(), sealed);
         second.rotate().await.unwrap();
         assert_eq!(again().await.sealer().sealed_bytes(), 0, "of another data key");
-        std::fs::write(folder.root().join("sealed-bytes"), "damaged").unwrap();
+        std::fs::write(directory.root().join("sealed-bytes"), "damaged").unwrap();
         assert_eq!(again().await.sealer().sealed_bytes(), 0, "no reason not to start");
     }
 
     #[tokio::test]
     async fn generation_keys_are_stored_and_removed_in_the_ring() {
-        let (folder, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let rotation = rotation(folder.path(), keys.path()).await;
+        let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let rotation = rotation(directory.path(), keys.path()).await;
         let key = |byte: u8| Key32::take(&mut [byte; 32]);
         rotation.keep_generation(1, &key(1)).await.unwrap();
         rotation.keep_generation(2, &key(9)).await.unwrap();
@@ -406,7 +407,7 @@ mod tests {
         assert_eq!(held().await, [(1, key(1)), (2, key(2))].into());
         rotation.forget_generations(2).await.unwrap();
         assert_eq!(held().await, [(2, key(2))].into());
-        let text = std::fs::read_to_string(folder.path().join("key-ring")).unwrap();
+        let text = std::fs::read_to_string(directory.path().join("key-ring")).unwrap();
         assert_eq!(text.matches("\"generation\": ").count(), 1, "{text}");
         assert_eq!(rotation.data_keys().await, 1);
     }

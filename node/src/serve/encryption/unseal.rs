@@ -1,4 +1,4 @@
-//! Opens the node's data folder. The node reports `sealed`, and asks again, until its key source gives the keys.
+//! Opens the node's data directory. The node reports `sealed` and retries until its key source provides the keys.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use only1mcp_storage::stores;
 const AGAIN_MIN: Duration = Duration::from_millis(500);
 const AGAIN_MAX: Duration = Duration::from_secs(30);
 
-/// The opened keys of a data folder; `None` if nothing is encrypted.
+/// The opened keys of a data directory; `None` if nothing is encrypted.
 pub struct Unsealed(Option<(Opened, Source)>);
 
 impl Unsealed {
@@ -27,34 +27,34 @@ impl Unsealed {
         self.0.as_ref().map(|(opened, _)| &opened.sealer)
     }
 
-    /// Returns the keys of generations that the folder holds.
-    pub fn generations(&self, folder: &DataFolder) -> anyhow::Result<BTreeMap<u32, Key32>> {
+    /// Returns the generation keys that the directory holds.
+    pub fn generations(&self, directory: &DataFolder) -> anyhow::Result<BTreeMap<u32, Key32>> {
         match &self.0 {
             Some((opened, _)) => Ok(opened.generations.clone()),
-            None => plain_generations(folder),
+            None => plain_generations(directory),
         }
     }
 
-    /// Returns the rotation of the folder's keys; `None` if nothing is encrypted.
-    pub fn rotation(&self, folder: &Arc<DataFolder>, config: &NodeConfig) -> Option<Arc<Rotation>> {
+    /// Returns the rotation of the directory's keys; `None` if nothing is encrypted.
+    pub fn rotation(&self, directory: &Arc<DataFolder>, config: &NodeConfig) -> Option<Arc<Rotation>> {
         let (opened, source) = self.0.as_ref()?;
-        Some(Arc::new(Rotation::new(folder.clone(), opened, source, &config.keys)))
+        Some(Arc::new(Rotation::new(directory.clone(), opened, source, &config.keys)))
     }
 }
 
-/// Opens the folder's keys. Waits for the key source for as long as necessary.
+/// Opens the directory's keys. Waits for the key source for as long as necessary.
 /// Errors: a problem that only the operator can solve.
 pub async fn unseal(
     config: &NodeConfig,
-    folder: &DataFolder,
+    directory: &DataFolder,
     readiness: &Readiness,
 ) -> anyhow::Result<Unsealed> {
     let mut pause = AGAIN_MIN;
     let source = loop {
         match keys::source(&config.keys).await {
-            // A folder with a key ring was opened by this file before, so the file's disk may not be mounted yet. For a
-            // new node the file is simply missing.
-            Err(error) if is_file_missing(&error) && KeyRing::read(folder)?.is_some() => {
+            // The key ring shows that this key file existed before, so its disk may not be mounted yet. For a new
+            // node the file is simply missing.
+            Err(error) if is_file_missing(&error) && KeyRing::read(directory)?.is_some() => {
                 wait(readiness, "KEYS_UNAVAILABLE", &error, &mut pause).await;
             }
             found => break found.context("keys")?,
@@ -62,17 +62,17 @@ pub async fn unseal(
     };
     let Some(source) = source else {
         anyhow::ensure!(
-            KeyRing::read(folder)?.is_none(),
-            "the data folder is encrypted, but the configuration says `keys: {{ plaintext: true }}`: name its keys"
+            KeyRing::read(directory)?.is_none(),
+            "the data directory is encrypted, but the configuration says `keys: {{ plaintext: true }}`: configure its keys"
         );
-        tracing::warn!(code = "PLAINTEXT", "everything is written to disk in the clear, as configured");
+        tracing::warn!(code = "PLAINTEXT", "everything is written to disk unencrypted, as configured");
         return Ok(Unsealed(None));
     };
     let owner = keys::owner(config);
     loop {
-        match keys::open(folder, &source, &owner, HostClock.now_ms()).await {
+        match keys::open(directory, &source, &owner, HostClock.now_ms()).await {
             Ok(opened) => {
-                tracing::info!(data_key = opened.ring.current(), "the data folder is open");
+                tracing::info!(data_key = opened.ring.current(), "the data directory is open");
                 return Ok(Unsealed(Some((opened, source))));
             }
             Err(error) if error.is_temporary() => {
@@ -83,7 +83,7 @@ pub async fn unseal(
     }
 }
 
-/// Whether the key file is missing. A file that exists and is wrong is for the operator to repair.
+/// Whether the key file is missing. An existing but invalid file needs the operator.
 fn is_file_missing(error: &KeyError) -> bool {
     matches!(error, KeyError::File { path, .. } if matches!(std::fs::exists(path), Ok(false)))
 }
@@ -102,9 +102,9 @@ async fn wait(
 
 /// Checks that this node would get its keys if it were started now.
 /// Errors: the reason why it would not.
-pub async fn check_keys_available(config: &NodeConfig, folder: &DataFolder) -> anyhow::Result<()> {
+pub async fn check_keys_available(config: &NodeConfig, directory: &DataFolder) -> anyhow::Result<()> {
     let Some(source) = keys::source(&config.keys).await? else { return Ok(()) };
-    if let Some(ring) = KeyRing::read(folder)? {
+    if let Some(ring) = KeyRing::read(directory)? {
         ring.open(source.provider.as_ref()).await?;
     }
     Ok(())

@@ -1,9 +1,9 @@
 //! Finds data keys that no data on this node's disk uses. Only those may be dropped.
 //!
-//! A key is dropped only if all of this holds. No write that is under way, or waits, began while the key was in use.
-//! Every row, segment, partial segment, record of Raft's log and of the journal, and file of the node was checked after
-//! that and uses another key. What was checked is durable. Data that cannot be read counts as using every key. Records
-//! of log and journal count while their files exist, purged or not, because a crash may bring them back.
+//! A key is dropped only if all of the following hold. No running or queued write began while the key was current.
+//! Every row, segment, partial segment, log record, journal record and node file was checked after that and uses
+//! another key. The checked data is durable. Unreadable data counts as using every key. Log and journal records count
+//! while their files exist, even if purged, because a crash may bring them back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -15,9 +15,9 @@ use tokio::time::{Duration, sleep};
 
 /// Number of rows checked in one step.
 const ROWS: usize = 512;
-/// The pause after each step.
+/// The delay after each step.
 const PAUSE: Duration = Duration::from_millis(2);
-/// The pause after each file of the log, which is read whole.
+/// The delay after each file of the log, which is read whole.
 const PAUSE_FILE: Duration = Duration::from_millis(50);
 
 /// Everything that this node writes under its data keys.
@@ -28,7 +28,7 @@ pub struct Stored {
     /// Weak, so that a check does not keep the files open: a node that restarts opens them again.
     pub log: Weak<dyn RaftLog>,
     pub journal: Weak<dyn Journal>,
-    pub folder: Arc<DataFolder>,
+    pub directory: Arc<DataFolder>,
 }
 
 /// The places that use each data key, by the key's id.
@@ -105,10 +105,10 @@ impl Stored {
     }
 
     fn signing_key(&self) -> Result<BTreeSet<u32>, StorageError> {
-        let Some(stored) = self.folder.signing_key()? else { return Ok(BTreeSet::new()) };
+        let Some(stored) = self.directory.signing_key()? else { return Ok(BTreeSet::new()) };
         let head = SealedHead::of(&stored).ok_or_else(|| StorageError::Corrupt {
             what: "signing-key".into(),
-            detail: "it is not sealed".into(),
+            detail: "it is not encrypted".into(),
         })?;
         Ok([head.data_key].into())
     }
@@ -130,7 +130,7 @@ mod tests {
 
     use super::*;
     use crate::keys::{self, Source};
-    use crate::serve::encryption::reseal::Reseal;
+    use crate::serve::encryption::reencrypt::Reencryptor;
     use crate::serve::encryption::rotate::Rotation;
     use crate::serve::proofs;
     use only1mcp_storage::stores;
@@ -139,32 +139,32 @@ mod tests {
         stored: Stored,
         log: Arc<dyn RaftLog>,
         journal: Arc<dyn Journal>,
-        reseal: Reseal,
+        reencryptor: Reencryptor,
         rotation: Arc<Rotation>,
     }
 
     async fn open(root: &std::path::Path, key_file: &std::path::Path) -> World {
-        let folder = Arc::new(DataFolder::open(root).unwrap());
+        let directory = Arc::new(DataFolder::open(root).unwrap());
         let provider = if key_file.exists() { KeyFile::open(key_file) } else { KeyFile::create(key_file) };
         let provider = provider.unwrap();
         let source = Source { provider: Arc::new(provider), recovery: None };
         let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
-        let opened = keys::open(&folder, &source, &owner, 1).await.unwrap();
+        let opened = keys::open(&directory, &source, &owner, 1).await.unwrap();
         let sealer = Some(&opened.sealer);
-        proofs::signing_key(&folder, sealer).unwrap();
-        let log = stores::log(folder.log(), sealer).unwrap();
-        let journal = stores::journal(folder.journal(), sealer).unwrap();
+        proofs::signing_key(&directory, sealer).unwrap();
+        let log = stores::log(directory.log(), sealer).unwrap();
+        let journal = stores::journal(directory.journal(), sealer).unwrap();
         let stored = Stored {
-            engine: stores::engine(&folder, sealer).unwrap(),
-            segments: stores::segments(FileSegments::open(folder.segments()).unwrap(), sealer),
+            engine: stores::engine(&directory, sealer).unwrap(),
+            segments: stores::segments(FileSegments::open(directory.segments()).unwrap(), sealer),
             log: Arc::downgrade(&log),
             journal: Arc::downgrade(&journal),
-            folder: folder.clone(),
+            directory: directory.clone(),
         };
-        let rotation = Arc::new(Rotation::new(folder, &opened, &source, &KeysConfig::default()));
-        let reseal =
-            Reseal { stored: stored.clone(), rotation: rotation.clone(), bytes_per_second: u64::MAX };
-        World { stored, log, journal, reseal, rotation }
+        let rotation = Arc::new(Rotation::new(directory, &opened, &source, &KeysConfig::default()));
+        let reencryptor =
+            Reencryptor { stored: stored.clone(), rotation: rotation.clone(), bytes_per_second: u64::MAX };
+        World { stored, log, journal, reencryptor, rotation }
     }
 
     fn durably<T>(append: impl FnOnce(Flushed) -> Result<T, StorageError>) -> T {
@@ -192,14 +192,14 @@ mod tests {
         looked.named.get(&key).into_iter().flatten().copied().collect()
     }
 
-    /// A key stays in use until all data under it is sealed again or removed. Then it is dropped, and everything opens
+    /// A key stays in use until all data under it is re-encrypted or removed. Then it is dropped, and everything opens
     /// without it.
     #[tokio::test]
     async fn data_key_is_dropped_only_once_unused() {
         let (root, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let key_file = keys.path().join("keys.json");
         let world = open(root.path(), &key_file).await;
-        let World { stored, reseal, rotation, .. } = &world;
+        let World { stored, reencryptor, rotation, .. } = &world;
         stored.engine.replace_all(Box::new(std::iter::empty())).unwrap();
         stored.engine.write((0..50).map(row).collect(), true).unwrap();
         let (whole, part) = (Digest([1; 32]), Digest([2; 32]));
@@ -214,9 +214,9 @@ mod tests {
         // A segment that another process began to fetch.
         stored.segments.append(&part, 0, &[8; 40_000]).unwrap();
         let second = rotation.rotate().await.unwrap();
-        reseal.round(second).await.unwrap();
+        reencryptor.round(second).await.unwrap();
         assert_eq!(places(&world, first).await, ["journal", "log", "parts of segments"]);
-        reseal.drop_unused().await.unwrap();
+        reencryptor.drop_unused().await.unwrap();
         assert_eq!(rotation.data_keys().await, 2, "a key that is named stays");
 
         // This process continues the partial segment under its old key.
@@ -227,20 +227,20 @@ mod tests {
 
         // After a restart the journal and the log still have their files.
         let world = open(root.path(), &key_file).await;
-        let World { reseal, rotation, .. } = &world;
+        let World { reencryptor, rotation, .. } = &world;
         assert_eq!(places(&world, first).await, ["journal", "log"]);
-        reseal.drop_unused().await.unwrap();
+        reencryptor.drop_unused().await.unwrap();
         assert_eq!(rotation.data_keys().await, 2);
         assert_eq!(world.journal.read_after(JournalPosition(0)).unwrap().len(), 1);
     }
 
-    /// After the first key is dropped, the ring holds one key, on disk and in memory, and the folder opens with it.
+    /// After the first key is dropped, the ring holds one key, on disk and in memory, and the directory opens with it.
     #[tokio::test]
-    async fn folder_opens_without_the_dropped_key() {
+    async fn directory_opens_without_the_dropped_key() {
         let (root, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let key_file = keys.path().join("keys.json");
         let world = open(root.path(), &key_file).await;
-        let World { stored, reseal, rotation, .. } = &world;
+        let World { stored, reencryptor, rotation, .. } = &world;
         stored.engine.replace_all(Box::new(std::iter::empty())).unwrap();
         stored.engine.write((0..50).map(row).collect(), true).unwrap();
         let whole = Digest([1; 32]);
@@ -250,10 +250,10 @@ mod tests {
         let second = rotation.rotate().await.unwrap();
         append(&world, 1);
         durably(|flushed| world.journal.append(Bytes::from_static(b"call"), flushed));
-        reseal.drop_unused().await.unwrap();
+        reencryptor.drop_unused().await.unwrap();
         assert_eq!(rotation.data_keys().await, 2, "rows and segments name it");
-        reseal.round(second).await.unwrap();
-        reseal.drop_unused().await.unwrap();
+        reencryptor.round(second).await.unwrap();
+        reencryptor.drop_unused().await.unwrap();
         assert_eq!(rotation.data_keys().await, 1);
         assert!(!std::fs::read_to_string(root.path().join("key-ring")).unwrap().contains("\"id\": 1,"));
         assert_eq!(rotation.progress().status().dropped, 1);
@@ -266,17 +266,20 @@ mod tests {
         assert_eq!(stored.segments.read(&whole, SegmentCopy::Whole, 0, 1 << 20).unwrap(), vec![7; 70_000]);
         assert_eq!(world.log.read(1, 2).unwrap().len(), 1);
         assert_eq!(world.journal.read_after(JournalPosition(0)).unwrap().len(), 1);
-        // The signing key's file was sealed again and still opens.
-        assert_eq!(stored.folder.signing_key().unwrap().unwrap().len(), 32 + only1mcp_storage::SEALED_BYTES);
+        // The signing key's file was re-encrypted and still opens.
+        assert_eq!(
+            stored.directory.signing_key().unwrap().unwrap().len(),
+            32 + only1mcp_storage::SEALED_BYTES
+        );
     }
 
     /// Measured on the paused clock. The rest of the time the disk is free for the serving node.
     #[tokio::test(start_paused = true)]
-    async fn resealing_keeps_to_its_byte_rate() {
+    async fn reencryption_keeps_to_its_byte_rate() {
         const PER_SECOND: u64 = 10_000;
         let (root, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let world = open(root.path(), &keys.path().join("keys.json")).await;
-        let World { stored, reseal, rotation, .. } = &world;
+        let World { stored, reencryptor, rotation, .. } = &world;
         stored.engine.replace_all(Box::new(std::iter::empty())).unwrap();
         stored.engine.write((0..50).map(row).collect(), true).unwrap();
         for number in 1..=3 {
@@ -286,7 +289,7 @@ mod tests {
         }
         let second = rotation.rotate().await.unwrap();
         let begun = tokio::time::Instant::now();
-        Reseal { bytes_per_second: PER_SECOND, ..reseal.clone() }.round(second).await.unwrap();
+        Reencryptor { bytes_per_second: PER_SECOND, ..reencryptor.clone() }.round(second).await.unwrap();
         let (taken, bytes) = (begun.elapsed().as_secs(), rotation.progress().status().bytes);
         assert!(bytes > 210_000, "{bytes}");
         assert_eq!(taken, bytes / PER_SECOND, "seconds for {bytes} bytes");
@@ -297,22 +300,22 @@ mod tests {
     async fn no_key_is_dropped_while_data_is_unreadable() {
         let (root, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let world = open(root.path(), &keys.path().join("keys.json")).await;
-        let World { stored, reseal, rotation, .. } = &world;
+        let World { stored, reencryptor, rotation, .. } = &world;
         stored.engine.replace_all(Box::new(std::iter::empty())).unwrap();
-        // The rows' tally is sealed again together with them.
+        // The rows' tally is re-encrypted together with them.
         stored.engine.write((0..5).map(row).collect(), true).unwrap();
         let whole = Digest([1; 32]);
         stored.segments.append(&whole, 0, &[7; 70_000]).unwrap();
         stored.segments.finish(&whole).unwrap();
         let second = rotation.rotate().await.unwrap();
-        reseal.round(second).await.unwrap();
-        let path = stored.folder.segments().join(whole.to_string());
+        reencryptor.round(second).await.unwrap();
+        let path = stored.directory.segments().join(whole.to_string());
         let bytes = std::fs::read(&path).unwrap();
         std::fs::write(&path, &bytes[..bytes.len() - 1]).unwrap();
-        assert!(reseal.drop_unused().await.is_err());
+        assert!(reencryptor.drop_unused().await.is_err());
         assert_eq!(rotation.data_keys().await, 2);
         std::fs::write(&path, &bytes).unwrap();
-        reseal.drop_unused().await.unwrap();
+        reencryptor.drop_unused().await.unwrap();
         assert_eq!(rotation.data_keys().await, 1, "{:?} names it", places(&world, 1).await);
     }
 }

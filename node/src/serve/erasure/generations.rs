@@ -1,6 +1,6 @@
-//! Begins and destroys generations of keys. Each member keeps the keys that the log names. The leader begins the next
-//! generation when it is due, gives persons their keys, and has the keys of persons who are not erased wrapped again. A
-//! generation that wraps no key any more is destroyed.
+//! Creates and destroys key generations. Each member stores the keys that the log names. The leader starts the next
+//! generation when it is due, creates personal keys, and rewraps those of persons who are not erased. A generation
+//! that no longer wraps any key is destroyed.
 
 use std::sync::Arc;
 
@@ -30,12 +30,12 @@ const FIRST_GENERATION_WAIT: Duration = Duration::from_secs(15);
 /// How long after a person's erasure the next generation begins. It leaves a day for the generation to end, and the
 /// time until the key that wrapped it can no longer be restored, all within the bound.
 const ERASURE_DUE_MS: u64 = limits::ERASURE_MS_MAX - limits::DELETION_MS_MAX - 24 * 3_600_000;
-/// Feature level from which personal data is sealed.
+/// Feature level from which personal data is encrypted.
 const SINCE_LEVEL: u32 = 3;
-/// The most keys made or wrapped again in one entry.
+/// The maximum number of keys made or rewrapped in one entry.
 const KEYS_PER_ENTRY: usize = 200;
 
-/// Runs until the node ends.
+/// Runs until the node stops.
 pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
     let mut pause = CHECK_INTERVAL;
     loop {
@@ -47,7 +47,7 @@ pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
             Ok(false) => CHECK_INTERVAL,
             Err(error) => {
                 log_waiting(&error);
-                // A provider that refuses is not asked at short intervals.
+                // Back off from a provider that refuses.
                 pause.saturating_mul(2).min(CHECK_INTERVAL_LAST)
             }
         };
@@ -62,15 +62,15 @@ fn log_waiting(error: &anyhow::Error) {
         tracing::warn!(
             code = "GENERATION_WAITS",
             error = format!("{error:#}"),
-            "the key of a generation of persons' keys cannot be stored yet: it is tried again"
+            "cannot store a generation key yet; retrying"
         );
     } else {
-        tracing::info!(%error, "the next step for persons' keys could not be done yet: it is tried again");
+        tracing::info!(%error, "cannot advance personal key management yet; retrying");
     }
 }
 
-/// Begins the first generation of a new cluster, before any person gets a name in it. If its key cannot be kept yet,
-/// `run` goes on with it, and until then no person gets a name.
+/// Starts the first generation of a new cluster, before any personal data is stored. If its key cannot be stored yet,
+/// `run` retries, and personal data is refused until then.
 pub async fn first_generation(handle: &Handle, keys: &PersonalKeys) {
     let begun = async {
         while is_first_generation_pending(&handle.state()) {
@@ -85,7 +85,7 @@ pub async fn first_generation(handle: &Handle, keys: &PersonalKeys) {
     if timeout(FIRST_GENERATION_WAIT, begun).await.is_err() {
         tracing::warn!(
             code = "GENERATION_WAITS",
-            "the cluster is formed; names of persons wait for the first generation's key"
+            "the cluster is formed; personal data cannot be stored until the first generation key exists"
         );
     }
 }
@@ -94,7 +94,7 @@ fn is_sealing(state: &State) -> bool {
     state.cluster.as_ref().is_some_and(|cluster| cluster.settings.value.feature_level >= SINCE_LEVEL)
 }
 
-/// Whether personal data has to be sealed while no generation exists yet.
+/// Whether personal data has to be encrypted while no generation exists yet.
 pub(super) fn is_first_generation_pending(state: &State) -> bool {
     is_sealing(state) && state.erasure.generation == 0
 }
@@ -155,7 +155,7 @@ async fn obtain(handle: &Handle, keys: &PersonalKeys, state: &State) -> anyhow::
     Ok(true)
 }
 
-/// Destroys the keys of generations that wrap no person's key any more.
+/// Destroys the generation keys that wrap no person's key anymore.
 async fn destroy(keys: &PersonalKeys, state: &State) -> anyhow::Result<bool> {
     let erasure = &state.erasure;
     let (Some(held), Some(check)) = (keys.held(state), &erasure.check) else { return Ok(false) };
@@ -172,11 +172,7 @@ async fn destroy(keys: &PersonalKeys, state: &State) -> anyhow::Result<bool> {
         return Ok(false);
     }
     keys.forget(oldest).await?;
-    tracing::warn!(
-        code = "GENERATION_DESTROYED",
-        before = oldest,
-        "keys of older generations are destroyed here"
-    );
+    tracing::warn!(code = "GENERATION_DESTROYED", before = oldest, "destroyed the keys of older generations");
     Ok(true)
 }
 
@@ -230,8 +226,8 @@ fn holders(state: &State, voters: &[NodeId], offer: &Offer) -> usize {
     voters.iter().filter(holds).count()
 }
 
-/// Whether a new generation is due: none has begun, no node has its key, one was requested, or an erased person has
-/// waited long enough.
+/// Whether a new generation is due: none exists, no node has its key, one was requested, or an erasure deadline is
+/// near.
 fn is_due(state: &State) -> bool {
     let erasure = &state.erasure;
     let waited = state.subjects.values().filter_map(|subject| subject.erased).any(|erased| {
@@ -242,7 +238,7 @@ fn is_due(state: &State) -> bool {
     erasure.check.is_none() || erasure.wanted || waited
 }
 
-/// Makes keys for the persons of the selected tenants that have none, or none that opens.
+/// Creates keys for the persons of the selected tenants that have no usable key.
 fn make_missing_keys(
     keys: &PersonalKeys,
     state: &State,
@@ -259,8 +255,8 @@ fn make_missing_keys(
     };
     let mut given = Vec::new();
     for tenant in state.tenants.keys().filter(|tenant| tenants(tenant)) {
-        let room = KEYS_PER_ENTRY.saturating_sub(given.len());
-        for Principal { id, .. } in state.principals_of(tenant).filter(keyless).take(room) {
+        let capacity = KEYS_PER_ENTRY.saturating_sub(given.len());
+        for Principal { id, .. } in state.principals_of(tenant).filter(keyless).take(capacity) {
             let (_, key) = keys.make(state, (tenant, id))?;
             given.push(SubjectKey { tenant: tenant.clone(), principal: id.clone(), key });
         }
@@ -268,7 +264,7 @@ fn make_missing_keys(
     Ok((!given.is_empty()).then_some(Command::AddSubjectKeys(given)))
 }
 
-/// Makes missing keys first, then wraps keys of older generations again.
+/// Creates missing keys first, then rewraps keys of older generations.
 fn maintain(keys: &PersonalKeys, state: &State) -> anyhow::Result<Option<Command>> {
     let Some((generation, by)) = keys.in_force(state) else { return Ok(None) };
     let oldest = state.oldest_generation_held();

@@ -1,4 +1,4 @@
-//! The keys of generations and of persons in memory: seals and opens personal data.
+//! The in-memory generation keys and personal keys, which encrypt and decrypt personal data.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -17,21 +17,22 @@ use only1mcp_keys::{
 };
 use only1mcp_storage::Key32;
 
+use super::encryptable::Encryptable;
 use super::generations::is_first_generation_pending;
 use super::residents::Residents;
-use super::sealable::Sealable;
 use super::store::GenerationStore;
 use crate::serve::encryption::rotate::Rotation;
 
-/// The most persons' keys kept unwrapped. When there are more, all are dropped and unwrapped again on demand.
+/// The maximum number of personal keys kept unwrapped. When there are more, all are dropped and unwrapped again on
+/// demand.
 const KNOWN_MAX: usize = 4_096;
 
-/// Field names in the sealed data of a principal whose data stays in a region. Each attribute is one `ATTRIBUTE` field
-/// followed by one `VALUE` field.
+/// Field names in the encrypted data of a principal whose data stays in a region. Each attribute is one `ATTRIBUTE`
+/// field followed by one `VALUE` field.
 const ATTRIBUTE: &str = "attribute";
 const VALUE: &str = "value";
 
-/// Splits the opened fields of a principal into other fields and attributes.
+/// Splits a principal's decrypted fields into attributes and other fields.
 pub(super) fn attributes_of(fields: Vec<(String, String)>) -> (Vec<(String, String)>, Tags) {
     let (mut rest, mut attributes) = (Vec::new(), Tags::new());
     let mut fields = fields.into_iter();
@@ -45,9 +46,9 @@ pub(super) fn attributes_of(fields: Vec<(String, String)>) -> (Vec<(String, Stri
     (rest, attributes)
 }
 
-/// Why personal data could not be sealed.
+/// Why personal data could not be encrypted.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum SealError {
+pub(super) enum EncryptError {
     #[error("this node has no key of generation {0}")]
     NoGeneration(u32),
     #[error("the tenant's data stays in region {region}, where this node is not")]
@@ -59,17 +60,17 @@ pub(super) enum SealError {
 }
 
 fn no_generation_yet() -> KeyError {
-    let detail = "the first generation of persons' keys waits for it, and until then nobody gets a name or an address; the \
+    let detail = "the first generation of personal keys waits for it, and until then nobody gets a name or an address; the \
                   leader's log says why (GENERATION_WAITS)";
     KeyError::Unavailable { provider: "the source of keys", detail: detail.to_owned() }
 }
 
-/// Seals an address and a user agent under a person's key.
+/// Encrypts an address and a user agent under a person's key.
 fn context((id, key): (SubjectKeyId, Key32), ip: Option<IpAddr>, user_agent: &str) -> Option<Slot> {
     let ip = ip.map(|ip| ip.to_string()).unwrap_or_default();
     let fields = [("ip_address", ip.as_str()), ("user_agent", user_agent)];
     seal_slot((id, &key), SlotPart::Context, &fields)
-        .inspect_err(|error| tracing::error!(%error, "an address could not be sealed, and is left out"))
+        .inspect_err(|error| tracing::error!(%error, "cannot encrypt an address; omitting it"))
         .ok()
 }
 
@@ -82,7 +83,7 @@ pub struct PersonalKeys {
 }
 
 impl PersonalKeys {
-    /// `region` is this node's, and `tenants` where the keys of tenants come from whose data stays there.
+    /// `region` is this node's region; `tenants` provides the keys of tenants whose data stays there.
     pub fn new(
         handle: Handle,
         (store, generations): (GenerationStore, BTreeMap<u32, Key32>),
@@ -116,7 +117,7 @@ impl PersonalKeys {
         generations.get(&generation).cloned()
     }
 
-    /// Returns the generation in force and its key, if this node has exactly that key.
+    /// Returns the current generation and its key, if this node has exactly that key.
     pub(super) fn in_force(&self, state: &State) -> Option<(u32, Key32)> {
         let (generation, check) = (state.erasure.generation, state.erasure.check?);
         let key = self.generation(generation).filter(|key| generation_check(key) == check)?;
@@ -152,7 +153,7 @@ impl PersonalKeys {
         Some(Held { oldest, newest: *newest, check: generation_check(key), destroyed_at })
     }
 
-    /// Stores the key of a generation. Durable at return.
+    /// Stores a generation key. Durable on return.
     pub(super) async fn keep(&self, generation: u32, key: Key32) -> anyhow::Result<()> {
         self.store.keep(generation, &key).await?;
         let mut generations = self.generations.write().unwrap_or_else(PoisonError::into_inner);
@@ -160,7 +161,7 @@ impl PersonalKeys {
         Ok(())
     }
 
-    /// Destroys the keys of generations before `oldest`, first on disk and then in memory.
+    /// Destroys the generation keys before `oldest`, first on disk and then in memory.
     pub(super) async fn forget(&self, oldest: u32) -> anyhow::Result<()> {
         self.store.forget(oldest).await?;
         let mut generations = self.generations.write().unwrap_or_else(PoisonError::into_inner);
@@ -168,7 +169,7 @@ impl PersonalKeys {
         Ok(())
     }
 
-    /// Destroys all keys of generations, after this node was removed from the cluster.
+    /// Destroys all generation keys, after this node was removed from the cluster.
     pub async fn forget_all(&self) -> anyhow::Result<()> {
         self.forget(u32::MAX).await
     }
@@ -205,7 +206,7 @@ impl PersonalKeys {
         let generation = self.generation(wrapped.generation)?;
         let key = unwrap_subject(&generation, person, wrapped)
             .and_then(|inner| inner.open(tenant.as_ref(), person, wrapped.id))
-            .inspect_err(|error| tracing::error!(key = %wrapped.id, %error, "a person's key does not open"))
+            .inspect_err(|error| tracing::error!(key = %wrapped.id, %error, "cannot unwrap a personal key"))
             .ok()?;
         if known.len() >= KNOWN_MAX {
             known.clear();
@@ -220,13 +221,13 @@ impl PersonalKeys {
         known.retain(|id, _| state.lookup.subject_of(*id).is_some());
     }
 
-    /// Makes a key for a person that has none, wrapped by the generation in force.
+    /// Makes a key for a person that has none, wrapped by the current generation.
     pub(super) fn make(
         &self,
         state: &State,
         person: (&TenantId, &PrincipalId),
-    ) -> Result<(Key32, WrappedKey), SealError> {
-        let none = SealError::NoGeneration(state.erasure.generation);
+    ) -> Result<(Key32, WrappedKey), EncryptError> {
+        let none = EncryptError::NoGeneration(state.erasure.generation);
         let (generation, by) = self.in_force(state).ok_or(none)?;
         let tenant = self.residents.of(state, person.0).key()?.map(|(_, key)| key);
         let (id, key) = new_subject_key()?;
@@ -235,14 +236,14 @@ impl PersonalKeys {
         Ok((key, wrapped))
     }
 
-    /// Wraps a person's key by the generation in force. The key itself is not unwrapped for that.
+    /// Wraps a person's key by the current generation. The key itself is not unwrapped for that.
     pub(super) fn rewrapped(
         &self,
         (generation, by): (u32, &Key32),
         person: (&TenantId, &PrincipalId),
         old: &WrappedKey,
-    ) -> Result<WrappedKey, SealError> {
-        let none = SealError::NoGeneration(old.generation);
+    ) -> Result<WrappedKey, EncryptError> {
+        let none = EncryptError::NoGeneration(old.generation);
         let inner = unwrap_subject(&self.generation(old.generation).ok_or(none)?, person, old)?;
         Ok(wrap_subject((generation, by), person, (old.id, &inner))?)
     }
@@ -257,31 +258,31 @@ impl PersonalKeys {
         context(self.of(state, person.0, person.1)?, ip, user_agent)
     }
 
-    /// Seals the personal data in an administrative entry.
-    /// Errors: personal data has to be sealed, and this node cannot.
-    pub(super) async fn seal_all(&self, entry: &mut Entry) -> Result<(), SealError> {
+    /// Encrypts the personal data in an administrative entry.
+    /// Errors: personal data has to be encrypted, and this node cannot.
+    pub(super) async fn seal_all(&self, entry: &mut Entry) -> Result<(), EncryptError> {
         let mut state = self.handle.state();
         if state.erasure.generation == 0 && !is_first_generation_pending(&state) {
             return Ok(());
         }
-        let sealable = Sealable::of(&mut entry.command, &entry.actor.principal);
-        for tenant in sealable.owners() {
+        let encryptable = Encryptable::of(&mut entry.command, &entry.actor.principal);
+        for tenant in encryptable.owners() {
             self.residents.unlock(&state, &tenant).await?;
         }
-        for tenant in sealable.tenants {
+        for tenant in encryptable.tenants {
             self.residents.provide(&state, tenant).await?;
-            // The same entry may hold the tenant's first principals and upstreams, which its new key has to seal.
+            // The same entry may hold the tenant's first principals and upstreams, which its new key has to encrypt.
             if tenant.key.is_some() {
                 let record = Versioned { revision: 0, value: tenant.clone() };
                 Arc::make_mut(&mut state).tenants.insert(tenant.id.clone(), record);
             }
         }
         let actor = &mut entry.actor;
-        // A person whose record comes with its first login has a key since a moment.
+        // A person who is created at first login has only just received a key.
         let mut own = self.of(&state, &actor.tenant, &actor.principal);
         let mut about =
-            sealable.confidential.as_ref().and_then(|(tenant, id, _)| self.of(&state, tenant, id));
-        for principal in sealable.principals {
+            encryptable.confidential.as_ref().and_then(|(tenant, id, _)| self.of(&state, tenant, id));
+        for principal in encryptable.principals {
             let key = self.seal_record(&state, principal)?;
             // A command with a confidential text holds no other record than that of its person.
             about = about.or_else(|| key.clone());
@@ -289,8 +290,8 @@ impl PersonalKeys {
                 own = key.or(own);
             }
         }
-        if let Some((_, _, confidential)) = sealable.confidential {
-            let (id, key) = about.ok_or(SealError::NoGeneration(state.erasure.generation))?;
+        if let Some((_, _, confidential)) = encryptable.confidential {
+            let (id, key) = about.ok_or(EncryptError::NoGeneration(state.erasure.generation))?;
             let text = std::mem::take(&mut confidential.text);
             confidential.slot = Some(seal_slot((id, &key), SlotPart::Secrets, &[("text", &text)])?);
         }
@@ -299,21 +300,21 @@ impl PersonalKeys {
             actor.ip = None;
             actor.user_agent.clear();
         }
-        for upstream in sealable.upstreams {
+        for upstream in encryptable.upstreams {
             self.residents.seal_upstream(&state, upstream)?;
         }
         Ok(())
     }
 
-    /// Returns the person's key if the record is sealed.
+    /// Returns the person's key if the record is encrypted.
     fn seal_record(
         &self,
         state: &State,
         record: &mut Principal,
-    ) -> Result<Option<(SubjectKeyId, Key32)>, SealError> {
+    ) -> Result<Option<(SubjectKeyId, Key32)>, EncryptError> {
         let resident = self.residents.of(state, &record.tenant).key()?.is_some();
         if is_first_generation_pending(state) {
-            // The principal's id is stored in the clear, so a name equal to it reveals nothing.
+            // The principal's id is stored in plaintext, so a name equal to it reveals nothing.
             let name = record.display_name.as_str();
             let names_nobody = (name.is_empty() || name == record.id.as_str()) && record.email.is_empty();
             return if names_nobody && !resident { Ok(None) } else { Err(no_generation_yet().into()) };
@@ -322,7 +323,7 @@ impl PersonalKeys {
         let known = state.subjects.get(&(record.tenant.clone(), record.id.clone()));
         let (key, wrapped) = match known.and_then(|subject| subject.key.as_ref()) {
             Some(wrapped) => {
-                let none = || SealError::NoGeneration(wrapped.generation);
+                let none = || EncryptError::NoGeneration(wrapped.generation);
                 (self.unwrapped(state, person, wrapped).ok_or_else(none)?, None)
             }
             None => {

@@ -1,10 +1,9 @@
-//! Gives the keys of generations to members that lack them, over the mutually authenticated connections between
-//! members.
+//! Sends generation keys to members that lack them, over mutually authenticated peer connections.
 //!
 //! The requesting node must be a member, and must sign the request with the signing key that the log records for it.
 //! Both are checked on the state that a quorum confirms, so that a removed node gets no key from a node that lags
-//! behind. Only the generation in force and the offered one are given, never one that is to be destroyed. The key is
-//! sealed for the requesting node alone.
+//! behind. Only the current generation and the offered one are given, never one that is to be destroyed. The key is
+//! encrypted for the requesting node alone.
 
 use std::sync::{Arc, OnceLock};
 
@@ -21,9 +20,9 @@ use tonic::Status;
 
 use super::keys::PersonalKeys;
 
-/// The longest wait for one answer.
+/// The timeout for one answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest wait for a quorum to confirm the membership.
+/// The timeout for a quorum to confirm the membership.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Answers requests for keys once this node's own keys are open.
@@ -76,14 +75,14 @@ fn authorize(
         Status::permission_denied(why)
     };
     if !state.is_member(handover.from) {
-        return Err(refused("it is no member"));
+        return Err(refused("it is not a member"));
     }
     let record = state.nodes.get(&handover.from).map(|record| &record.value);
     let Some(signing) = record.and_then(|record| record.signing_key) else {
         return Err(Status::unavailable("its signing key is not known yet"));
     };
     if !verifies(signing, &question(handover, &request.public), &request.signature) {
-        return Err(refused("the question is not signed by that node"));
+        return Err(refused("the request is not signed by that node"));
     }
     let erasure = &state.erasure;
     let offered = erasure.offer.map(|offer| (offer.generation, offer.check));
@@ -92,7 +91,7 @@ fn authorize(
     Ok(given.map(|(_, check)| check))
 }
 
-/// Fetches the key of a generation from the first of `nodes` that has it. A key that does not match `check` is ignored.
+/// Fetches a generation key from the first of `nodes` that has it. A key that does not match `check` is ignored.
 pub(super) async fn fetch(
     handle: &Handle,
     nodes: impl Iterator<Item = NodeId>,
@@ -127,7 +126,7 @@ pub(super) async fn fetch(
                 tracing::warn!(code = "GENERATION_KEY_WRONG", %node, generation, "the member gave a key that does not match the log");
             }
             Err(error) => {
-                tracing::warn!(code = "GENERATION_KEY_WRONG", %node, generation, %error, "the member's answer does not open");
+                tracing::warn!(code = "GENERATION_KEY_WRONG", %node, generation, %error, "cannot decrypt the member's response");
             }
         }
     }

@@ -1,5 +1,5 @@
-//! Implements the port to personal data: seals it, opens it for those who may read it, and gives the key table for a
-//! backup.
+//! Implements the port for personal data: encryption, decryption for authorized readers, and the key table for
+//! backups.
 
 use only1mcp_cluster::{NotSealed, Opened, PersonalPort, Sealing, WrappedGenerationKey};
 use only1mcp_domain::State;
@@ -12,20 +12,20 @@ use only1mcp_domain::model::{Slot, SlotPart, Tags, Upstream};
 use only1mcp_keys::{RecoveryPublic, open_slot};
 
 use super::generations::is_first_generation_pending;
-use super::keys::{PersonalKeys, SealError, attributes_of};
+use super::keys::{EncryptError, PersonalKeys, attributes_of};
 use super::residents::Residence;
 use crate::keys::table_context;
 
-fn not_sealed(error: SealError) -> NotSealed {
+fn not_sealed(error: EncryptError) -> NotSealed {
     match error {
-        SealError::Elsewhere { region } => NotSealed::Elsewhere { region },
-        SealError::Locked => NotSealed::TenantKey { detail: error.to_string() },
-        SealError::Key(error) => {
-            tracing::warn!(code = "NOT_SEALED", %error, "an entry cannot be sealed: its provider gives no key");
+        EncryptError::Elsewhere { region } => NotSealed::Elsewhere { region },
+        EncryptError::Locked => NotSealed::TenantKey { detail: error.to_string() },
+        EncryptError::Key(error) => {
+            tracing::warn!(code = "NOT_SEALED", %error, "cannot encrypt an entry: its provider gives no key");
             NotSealed::TenantKey { detail: error.to_string() }
         }
-        SealError::NoGeneration(_) => {
-            tracing::error!(code = "NOT_SEALED", %error, "an entry cannot be sealed: this node lacks the key of the generation in force");
+        EncryptError::NoGeneration(_) => {
+            tracing::error!(code = "NOT_SEALED", %error, "cannot encrypt an entry: this node lacks the key of the current generation");
             NotSealed::NoKey
         }
     }
@@ -73,7 +73,7 @@ impl PersonalPort for PersonalKeys {
             return Opened::Elsewhere(region);
         }
         let Some(key) = self.by_id(state, slot.key) else { return Opened::Sealed };
-        // A record's data is sealed as `After` when it is stored. The event of the next change shows it as `Before`.
+        // A record's data is encrypted as `After` when it is stored. The event of the next change shows it as `Before`.
         let sealed_as = if part == SlotPart::Before { SlotPart::After } else { part };
         match open_slot(&key, sealed_as, slot) {
             Ok(fields) => {
@@ -81,7 +81,7 @@ impl PersonalPort for PersonalKeys {
                 Opened::Open { fields, attributes }
             }
             Err(error) => {
-                tracing::error!(key = %slot.key, %error, "sealed personal data does not open");
+                tracing::error!(key = %slot.key, %error, "cannot decrypt personal data");
                 Opened::Sealed
             }
         }
@@ -97,7 +97,7 @@ impl PersonalPort for PersonalKeys {
         recovery_public: &str,
     ) -> Result<WrappedGenerationKey, String> {
         let (generation, key) =
-            self.in_force(state).ok_or("this node has no key of the generation in force")?;
+            self.in_force(state).ok_or("this node has no key of the current generation")?;
         let recovery = RecoveryPublic::parse(recovery_public).map_err(|error| error.to_string())?;
         let wrapped = recovery.wrap(&key, &table_context(generation)).map_err(|error| error.to_string())?;
         Ok(WrappedGenerationKey { generation, wrapped })

@@ -1,9 +1,9 @@
 //! The keys of tenants whose data stays in one region. A node can take, read and write such data only if it has the
 //! tenant's key.
 //!
-//! A tenant's key is made together with the tenant, by a node of the region. It is part of the replicated state,
-//! wrapped by the key-encryption key that the tenant names. Each node of the region opens it once and keeps it in
-//! memory, so a provider that fails later stops nothing. Nodes elsewhere never request it.
+//! A tenant's key is created with the tenant, by a node in the region. It is part of the replicated state, wrapped by
+//! the key-encryption key that the tenant names. Each node in the region unwraps it once and caches it, so a later
+//! provider outage has no effect. Nodes elsewhere never request it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
@@ -17,14 +17,14 @@ use only1mcp_keys::{KeyError, TenantKeys, open_slot, seal_slot};
 use only1mcp_storage::Key32;
 use tokio::time::{Duration, Instant, sleep};
 
-use super::keys::{PersonalKeys, SealError};
+use super::keys::{EncryptError, PersonalKeys};
 
-/// How often new tenants are looked for.
+/// How often to check for new tenants.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// The first pause after a provider gave no key. It doubles with each failure, up to `AGAIN_LAST`.
+/// The initial retry delay after a provider failure. It doubles up to `AGAIN_LAST`.
 const AGAIN: Duration = Duration::from_secs(1);
 const AGAIN_LAST: Duration = Duration::from_secs(60);
-/// Field names in an upstream's sealed secrets. The first field holds the upstream's id, the others one value each.
+/// Field names in an upstream's encrypted secrets. The first field holds the upstream's id, the others one value each.
 const UPSTREAM: &str = "upstream";
 const HEADER: &str = "header";
 const VARIABLE: &str = "variable";
@@ -45,12 +45,12 @@ pub enum Residence {
 impl Residence {
     /// Returns the tenant's key; `None` for a tenant without one.
     /// Errors: this node does not have the key.
-    pub fn key(self) -> Result<Option<(SubjectKeyId, Key32)>, SealError> {
+    pub fn key(self) -> Result<Option<(SubjectKeyId, Key32)>, EncryptError> {
         match self {
             Self::Anywhere => Ok(None),
             Self::InRegion(id, key) => Ok(Some((id, key))),
-            Self::Elsewhere { region } => Err(SealError::Elsewhere { region }),
-            Self::Locked => Err(SealError::Locked),
+            Self::Elsewhere { region } => Err(EncryptError::Elsewhere { region }),
+            Self::Locked => Err(EncryptError::Locked),
         }
     }
 }
@@ -93,9 +93,9 @@ impl Residents {
         Ok(())
     }
 
-    /// Sets the key of a tenant that is about to be written: a new key, its existing one, or the existing one wrapped
-    /// again if the tenant names another key-encryption key. Invalid combinations are left for `apply` to refuse.
-    pub async fn provide(&self, state: &State, tenant: &mut Tenant) -> Result<(), SealError> {
+    /// Sets the key of a tenant that is about to be written: a new key, its existing one, or the existing one
+    /// rewrapped if the tenant names another key-encryption key. Invalid combinations are left for `apply` to refuse.
+    pub async fn provide(&self, state: &State, tenant: &mut Tenant) -> Result<(), EncryptError> {
         let level = state.feature_level();
         let old = state.tenants.get(&tenant.id).map(|old| &old.value);
         let wanted = &tenant.encryption_key_id;
@@ -112,7 +112,7 @@ impl Residents {
                 if incomplete || as_it_was || level < FEATURE_LEVEL_RESIDENCY {
                     None
                 } else if tenant.data_region != self.region {
-                    return Err(SealError::Elsewhere { region: tenant.data_region.clone() });
+                    return Err(EncryptError::Elsewhere { region: tenant.data_region.clone() });
                 } else {
                     let (key, wrapped) = self.source.make(&tenant.id, wanted).await?;
                     self.keep(wrapped.id, key);
@@ -123,8 +123,8 @@ impl Residents {
         Ok(())
     }
 
-    /// Moves the values of headers and variables into the record's sealed part.
-    pub fn seal_upstream(&self, state: &State, record: &mut Upstream) -> Result<(), SealError> {
+    /// Moves the values of headers and variables into the record's encrypted part.
+    pub fn seal_upstream(&self, state: &State, record: &mut Upstream) -> Result<(), EncryptError> {
         record.secrets = None;
         let Some((id, key)) = self.of(state, &record.tenant).key()? else { return Ok(()) };
         let mut secrets = vec![(UPSTREAM, record.id.as_str().to_owned())];
@@ -155,7 +155,7 @@ impl Residents {
         let (_, key) = self.of(state, &record.tenant).key().ok().flatten()?;
         let fields = open_slot(&key, SlotPart::Secrets, &slot)
             .inspect_err(
-                |error| tracing::error!(upstream = %record.id, %error, "an upstream's secrets do not open"),
+                |error| tracing::error!(upstream = %record.id, %error, "cannot decrypt an upstream's secrets"),
             )
             .ok()?;
         let mut fields = fields.into_iter();
@@ -208,14 +208,14 @@ impl Residents {
     }
 }
 
-/// A key that did not open, and when it is tried again.
+/// A key that could not be unwrapped, and when to retry.
 struct Failed {
     pause: Duration,
     next: Instant,
 }
 
-/// Opens the keys of this region's tenants as tenants are added, until the node ends. A failing provider of one tenant
-/// delays no other.
+/// Unwraps the keys of this region's tenants as they are added, until the node stops. One tenant's failing provider
+/// does not delay the others.
 pub async fn run(handle: Handle, keys: Arc<PersonalKeys>) {
     let residents = keys.residents();
     let mut failed: BTreeMap<SubjectKeyId, Failed> = BTreeMap::new();

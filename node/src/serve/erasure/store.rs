@@ -1,5 +1,5 @@
-//! Stores the keys of generations on this node's disk: in its key ring, wrapped by its key source, or in a file of
-//! their own if nothing is encrypted. They are in no backup, and are not replicated.
+//! Stores generation keys on this node's disk: in its key ring, or in a separate file if encryption is off. They are
+//! neither backed up nor replicated.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,9 +15,9 @@ pub enum GenerationStore {
     Plain(Arc<DataFolder>),
 }
 
-/// Reads the keys of generations of a folder that is not encrypted.
-pub fn plain_generations(folder: &DataFolder) -> anyhow::Result<BTreeMap<u32, Key32>> {
-    let Some(bytes) = folder.generations()? else { return Ok(BTreeMap::new()) };
+/// Reads the generation keys of a directory that is not encrypted.
+pub fn plain_generations(directory: &DataFolder) -> anyhow::Result<BTreeMap<u32, Key32>> {
+    let Some(bytes) = directory.generations()? else { return Ok(BTreeMap::new()) };
     let texts: BTreeMap<u32, String> = serde_json::from_slice(&bytes).context("generations")?;
     let key = |(generation, text): (u32, String)| {
         let Digest(mut bytes) = Digest::parse_hex(&text).context("generations: a key is not 32 bytes")?;
@@ -26,36 +26,36 @@ pub fn plain_generations(folder: &DataFolder) -> anyhow::Result<BTreeMap<u32, Ke
     texts.into_iter().map(key).collect()
 }
 
-fn write_plain(folder: &DataFolder, keys: &BTreeMap<u32, Key32>) -> anyhow::Result<()> {
+fn write_plain(directory: &DataFolder, keys: &BTreeMap<u32, Key32>) -> anyhow::Result<()> {
     let texts = keys.iter().map(|(generation, key)| (*generation, Digest(*key.bytes()).to_string()));
     let texts: BTreeMap<u32, String> = texts.collect();
-    Ok(folder.write_generations(&serde_json::to_vec(&texts)?)?)
+    Ok(directory.write_generations(&serde_json::to_vec(&texts)?)?)
 }
 
-/// Adds the key of a generation to a folder that is not encrypted. Durable at return.
-pub fn keep_plain_generation(folder: &DataFolder, generation: u32, key: &Key32) -> anyhow::Result<()> {
-    let mut keys = plain_generations(folder)?;
+/// Adds a generation key to a directory that is not encrypted. Durable on return.
+pub fn keep_plain_generation(directory: &DataFolder, generation: u32, key: &Key32) -> anyhow::Result<()> {
+    let mut keys = plain_generations(directory)?;
     keys.insert(generation, key.clone());
-    write_plain(folder, &keys)
+    write_plain(directory, &keys)
 }
 
 impl GenerationStore {
-    /// Stores the key of a generation. Durable at return.
+    /// Stores a generation key. Durable on return.
     pub async fn keep(&self, generation: u32, key: &Key32) -> anyhow::Result<()> {
         match self {
             Self::Ring(rotation) => Ok(rotation.keep_generation(generation, key).await?),
-            Self::Plain(folder) => keep_plain_generation(folder, generation, key),
+            Self::Plain(directory) => keep_plain_generation(directory, generation, key),
         }
     }
 
-    /// Removes the keys of generations before `oldest`. They are gone from disk at return.
+    /// Removes the generation keys before `oldest`. They are gone from disk on return.
     pub async fn forget(&self, oldest: u32) -> anyhow::Result<()> {
         match self {
             Self::Ring(rotation) => Ok(rotation.forget_generations(oldest).await?),
-            Self::Plain(folder) => {
-                let mut keys = plain_generations(folder)?;
+            Self::Plain(directory) => {
+                let mut keys = plain_generations(directory)?;
                 keys.retain(|generation, _| *generation >= oldest);
-                write_plain(folder, &keys)
+                write_plain(directory, &keys)
             }
         }
     }

@@ -7,25 +7,25 @@ use tokio::time::{Duration, sleep};
 use crate::host::HostClock;
 use crate::tls::{Domains, Keeper};
 
-/// The log warns of a certificate from this many days before its end.
+/// The log warns this many days before a certificate expires.
 const WARN_DAYS: i64 = 30;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const DAY_MS: i64 = 24 * 3_600_000;
 
-/// The end of a certificate, or of an authority's certificate, that a port of this node uses.
+/// The expiry of a certificate, or CA certificate, that one of this node's ports uses.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Ending {
-    /// `peer`, `admin`, `http`, or `domains` for the first to end among those of tenants.
+pub struct Expiry {
+    /// `peer`, `admin`, `http`, or `domains` for the tenant certificate that expires first.
     pub port: &'static str,
     /// `certificate` or `ca`.
     pub kind: &'static str,
     pub file: String,
-    /// Units: milliseconds; negative once it has ended.
+    /// Units: milliseconds; negative once expired.
     pub left_ms: i64,
 }
 
-impl Ending {
-    /// Whole days; -1 on the first day after the end.
+impl Expiry {
+    /// Whole days; -1 on the first day after expiry.
     pub fn days_left(&self) -> i64 {
         self.left_ms.div_euclid(DAY_MS)
     }
@@ -55,36 +55,36 @@ impl Certificates {
         keepers
     }
 
-    /// Returns the ends of all certificates and authorities that have one.
-    pub fn endings(&self) -> Vec<Ending> {
+    /// Returns the expiry of each certificate and CA that has one.
+    pub fn expiries(&self) -> Vec<Expiry> {
         let now = i64::try_from(HostClock.now_ms()).unwrap_or(i64::MAX);
         let left = |at: u64| i64::try_from(at).unwrap_or(i64::MAX).saturating_sub(now);
-        let mut endings = Vec::new();
+        let mut expiries = Vec::new();
         for (port, keeper) in self.keepers() {
             let (ends, files) = (keeper.current().ends, keeper.files());
             if let Some(at) = ends.certificate_ms {
                 let file = files.certificate.display().to_string();
-                endings.push(Ending { port, kind: "certificate", file, left_ms: left(at) });
+                expiries.push(Expiry { port, kind: "certificate", file, left_ms: left(at) });
             }
             if let (Some(at), Some(ca)) = (ends.ca_ms, &files.ca) {
-                endings.push(Ending { port, kind: "ca", file: ca.display().to_string(), left_ms: left(at) });
+                expiries.push(Expiry { port, kind: "ca", file: ca.display().to_string(), left_ms: left(at) });
             }
         }
-        endings
+        expiries
     }
 
-    /// Days until the first certificate ends; `None` if none has an end.
+    /// Days until the first certificate expires; `None` if none has an expiry.
     pub fn days_left(&self) -> Option<i64> {
-        self.endings().iter().map(Ending::days_left).min()
+        self.expiries().iter().map(Expiry::days_left).min()
     }
 
     /// Describes the expired certificates, this node's or its peers', that keep nodes from connecting.
     pub fn describe_expired(&self) -> Option<String> {
         let mut ended: Vec<String> = self
-            .endings()
+            .expiries()
             .into_iter()
-            .filter(|ending| ending.left_ms < 0 && ending.port == "peer")
-            .map(|ending| format!("{} has expired", name(&ending.file)))
+            .filter(|expiry| expiry.left_ms < 0 && expiry.port == "peer")
+            .map(|expiry| format!("{} has expired", name(&expiry.file)))
             .collect();
         let met = self.keepers().into_iter().filter(|(port, _)| *port == "peer");
         for peer in met.flat_map(|(_, keeper)| keeper.expired_peers().recent()) {
@@ -95,17 +95,17 @@ impl Certificates {
         (!ended.is_empty()).then(|| ended.join(", "))
     }
 
-    /// Logs each certificate that ends soon or has ended, once a day.
+    /// Logs each expired or soon expiring certificate once a day.
     pub async fn watch(self) {
         let mut logged: Vec<(String, i64)> = Vec::new();
         loop {
-            for ending in self.endings() {
-                let days_left = ending.days_left();
-                let seen = (ending.file.clone(), days_left);
+            for expiry in self.expiries() {
+                let days_left = expiry.days_left();
+                let seen = (expiry.file.clone(), days_left);
                 if days_left >= WARN_DAYS || logged.contains(&seen) {
                     continue;
                 }
-                log(&ending, days_left);
+                log(&expiry, days_left);
                 logged.retain(|(file, _)| *file != seen.0);
                 logged.push(seen);
             }
@@ -114,22 +114,28 @@ impl Certificates {
     }
 }
 
-/// Returns a file's name without its folder, because anybody can read the health page.
+/// Returns a file's name without its directory, because anybody can read the health page.
 fn name(file: &str) -> &str {
     file.rsplit('/').next().unwrap_or(file)
 }
 
-fn log(ending: &Ending, days_left: i64) {
-    let Ending { port, file, .. } = ending;
-    let remedy = if ending.kind == "ca" {
+fn log(expiry: &Expiry, days_left: i64) {
+    let Expiry { port, file, .. } = expiry;
+    let remedy = if expiry.kind == "ca" {
         "replace the authority with `only1mcp pki rotate`"
     } else {
-        "issue a new one with `only1mcp pki node NAME --force`; it is taken over while the node runs"
+        "issue a new one with `only1mcp pki node NAME --force`; it is reloaded without a restart"
     };
     if days_left < 0 {
         tracing::error!(port, file, code = "CERTIFICATE_EXPIRED", "a certificate has expired: {remedy}");
     } else {
-        tracing::warn!(port, file, days_left, code = "CERTIFICATE_ENDS", "a certificate ends soon: {remedy}");
+        tracing::warn!(
+            port,
+            file,
+            days_left,
+            code = "CERTIFICATE_ENDS",
+            "a certificate expires soon: {remedy}"
+        );
     }
 }
 
@@ -138,16 +144,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn days_left_is_negative_after_the_end() {
-        let ending = |left_ms| Ending { port: "peer", kind: "certificate", file: String::new(), left_ms };
+    fn days_left_is_negative_after_expiry() {
+        let expiry = |left_ms| Expiry { port: "peer", kind: "certificate", file: String::new(), left_ms };
         for (left_ms, days) in [(30 * DAY_MS, 30), (30 * DAY_MS - 1, 29), (0, 0), (-1, -1), (-DAY_MS - 1, -2)]
         {
-            assert_eq!(ending(left_ms).days_left(), days, "{left_ms}");
+            assert_eq!(expiry(left_ms).days_left(), days, "{left_ms}");
         }
     }
 
     #[test]
-    fn health_names_a_file_without_its_folder() {
+    fn health_names_a_file_without_its_directory() {
         assert_eq!(name("/etc/only1mcp/pki/node-1.pem"), "node-1.pem");
         assert_eq!(name("node-1.pem"), "node-1.pem");
     }

@@ -18,7 +18,7 @@ pub struct Front {
 }
 
 impl Front {
-    /// Serves health at once, and the rest when `later` is there.
+    /// Serves health endpoints immediately, and the other routes once `later` is available.
     pub async fn open(
         config: &NodeConfig,
         readiness: &Readiness,
@@ -62,7 +62,7 @@ impl Front {
         Ok(Self { stop, serving })
     }
 
-    /// Takes no more connections, and waits for the answers that are on their way.
+    /// Stops accepting connections, and waits for in-flight responses.
     pub async fn close(&self) {
         self.stop.cancel();
         self.serving.wait().await;

@@ -26,7 +26,7 @@ async fn live(State(readiness): State<Readiness>) -> impl IntoResponse {
     }
 }
 
-/// Returns 200 while the node takes requests: it is a member, fresh, and not shutting down.
+/// Returns 200 while the node accepts requests: it is a member, fresh, and not shutting down.
 async fn ready(State(readiness): State<Readiness>) -> impl IntoResponse {
     match readiness.why_not() {
         None => (StatusCode::OK, "ready\n".to_owned()),

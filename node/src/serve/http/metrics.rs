@@ -34,7 +34,7 @@ use crate::serve::erasure::PersonalKeys;
 use crate::serve::http::readiness::{Readiness, clock_offset_ms};
 use crate::serve::ports::backup::LastBackup;
 use crate::serve::proofs::Checkpoints;
-use crate::serve::watch::follow_folder::FolderStatus;
+use crate::serve::watch::follow_directory::DirectoryStatus;
 
 pub use admin_port::beside_administration;
 
@@ -48,9 +48,9 @@ pub struct Sources {
     pub personal: Arc<PersonalKeys>,
     pub runner: only1mcp_sinks::Runner,
     pub checkpoints: Arc<Checkpoints>,
-    /// The data folder, for the space left beside it.
-    pub folder: PathBuf,
-    pub followed: Arc<FolderStatus>,
+    /// The data directory, for its free disk space.
+    pub directory: PathBuf,
+    pub followed: Arc<DirectoryStatus>,
     pub backup: Arc<LastBackup>,
 }
 
@@ -223,18 +223,18 @@ impl Collector for Sources {
         self.decisions(&mut writer)?;
         self.calls(&mut writer)?;
         self.by_name(&mut writer)?;
-        let help = "When this node last handed out the whole state for a backup; 0: never";
+        let help = "When this node last served a complete backup image; 0: never";
         writer.gauge("backup_timestamp", help, Some(&Unit::Seconds), to_f64(self.backup.at_ms() / 1_000))?;
         self.webhooks(&mut writer)?;
         self.sinks(&mut writer)?;
         self.certificates(&mut writer)?;
-        let help = "Records that differ from the folder that the leading node follows";
+        let help = "Records that differ from the directory that the leader follows";
         let differences = self.followed.differences.load(Ordering::Relaxed);
         writer.gauge("folder_differences", help, None, to_f64(differences))?;
-        let help = "1 while the followed folder cannot be read, compared or applied";
+        let help = "1 while the followed directory cannot be read, compared or applied";
         let failed = self.followed.failed.load(Ordering::Relaxed);
         writer.gauge("folder_failed", help, None, to_f64(u64::from(failed)))?;
-        // Only an encrypted data folder has keys.
+        // Only an encrypted data directory has keys.
         if let Some(rotation) = self.personal.rotation() {
             keys(&rotation, &mut writer)?;
         }
@@ -264,10 +264,10 @@ fn keys(rotation: &Rotation, writer: &mut Writer<'_>) -> fmt::Result {
     let counters = rotation.counters();
     let count = |of: &AtomicU64| of.load(Ordering::Relaxed);
     writer.counter("data_keys_made", "New data keys since the start", count(&counters.rotated))?;
-    writer.counter("keys_rewrapped", "Times all keys were wrapped again", count(&counters.rewrapped))?;
+    writer.counter("keys_rewrapped", "Times all keys were rewrapped", count(&counters.rewrapped))?;
     writer.counter(
         "keys_not_renewed",
-        "Times a due key could not be made or renewed",
+        "Failed attempts to create or renew a key",
         count(&counters.failed),
     )?;
     let resealing = rotation.progress().status();
@@ -276,13 +276,13 @@ fn keys(rotation: &Rotation, writer: &mut Writer<'_>) -> fmt::Result {
         "Data keys dropped because no stored data used them",
         resealing.dropped,
     )?;
-    writer.counter("resealed_bytes", "Bytes encrypted again under a newer data key", resealing.bytes)?;
+    writer.counter("resealed_bytes", "Bytes re-encrypted under a newer data key", resealing.bytes)?;
     writer.counter(
         "reseal_rounds",
-        "Completed rounds of encrypting stored data again under the current data key",
+        "Completed rounds of re-encrypting stored data under the current data key",
         resealing.rounds,
     )?;
-    let help = "1 while data under older data keys is encrypted again";
+    let help = "1 while data under older data keys is being re-encrypted";
     writer.gauge("reseal_under_way", help, None, to_f64(u64::from(resealing.under_way)))
 }
 
@@ -300,7 +300,7 @@ impl Sources {
             "Calls whose authority was withdrawn while they ran",
             metrics.revoked_in_flight,
         )?;
-        let help = "Contradictions found in the budget ledger: defects of this program";
+        let help = "Inconsistencies found in the budget ledger; each is a bug";
         writer.counter("ledger_broken", help, metrics.ledger_broken)?;
         let records = &metrics.batch_records;
         writer.histogram("batch_records", "Records in one activity batch", None, 1.0, records)?;
@@ -310,20 +310,15 @@ impl Sources {
 
     fn calls(&self, writer: &mut Writer<'_>) -> fmt::Result {
         let metrics = self.gateway.metrics();
-        writer.counters(
-            "calls",
-            "Admitted calls by how they ended",
-            "outcome",
-            metrics.calls.iter().copied(),
-        )?;
+        writer.counters("calls", "Admitted calls by outcome", "outcome", metrics.calls.iter().copied())?;
         let mut counts = LATENCY_BUCKETS_MS.iter().copied().zip(metrics.latency_buckets.iter().copied());
         let latency = BucketsSnapshot {
             counts: counts.by_ref().map(|(upper, count)| (upper * 1_000, count)).collect(),
             above: metrics.latency_buckets.get(LATENCY_BUCKETS_MS.len()).copied().unwrap_or(0),
             sum: metrics.latency_sum_us,
         };
-        writer.histogram("call", "Admitted calls, start to end", Some(&Unit::Seconds), 1e6, &latency)?;
-        writer.counter("forwarded", "Requests passed on to a session's home node", metrics.forwarded)?;
+        writer.histogram("call", "Duration of admitted calls", Some(&Unit::Seconds), 1e6, &latency)?;
+        writer.counter("forwarded", "Requests forwarded to a session's home node", metrics.forwarded)?;
         writer.counter("sessions_opened", "MCP sessions opened", metrics.sessions_opened)?;
         writer.gauge(
             "sessions_open",
@@ -332,26 +327,26 @@ impl Sources {
             to_f64(metrics.sessions_open),
         )?;
         writer.gauge("streams_open", "Event streams being read", None, to_f64(metrics.streams_open))?;
-        writer.gauge(
-            "requests_in_flight",
-            "Requests being worked on",
-            None,
-            to_f64(metrics.requests_in_flight),
-        )
+        writer.gauge("requests_in_flight", "Requests in flight", None, to_f64(metrics.requests_in_flight))
     }
 
     fn sinks(&self, writer: &mut Writer<'_>) -> fmt::Result {
         let metrics = self.runner.sink_metrics();
-        writer.counter("sink_deliveries", "Events and notices taken by sinks", metrics.delivered)?;
+        writer.counter("sink_deliveries", "Events and notices accepted by sinks", metrics.delivered)?;
         writer.counter("sink_failures", "Attempts to deliver to sinks that failed", metrics.failed)?;
         writer.gauge("sinks", "Sinks this node delivers to", None, to_f64(metrics.held))?;
-        writer.gauge("sinks_failing", "Those whose last attempt failed", None, to_f64(metrics.failing))?;
+        writer.gauge(
+            "sinks_failing",
+            "Sinks whose last delivery attempt failed",
+            None,
+            to_f64(metrics.failing),
+        )?;
         writer.gauge("sink_lag", "Audit events since the oldest one that is due", None, to_f64(metrics.lag))
     }
 
     fn webhooks(&self, writer: &mut Writer<'_>) -> fmt::Result {
         let metrics = self.runner.metrics();
-        writer.counter("webhook_deliveries", "Events taken by webhooks", metrics.delivered)?;
+        writer.counter("webhook_deliveries", "Events accepted by webhooks", metrics.delivered)?;
         writer.counter("webhook_failures", "Requests to webhooks that failed", metrics.failed)?;
         writer.gauge("webhooks", "Webhooks this node delivers to", None, to_f64(metrics.held))?;
         let failing = "Webhooks this node delivers to whose last request failed";
@@ -361,9 +356,9 @@ impl Sources {
     }
 
     fn certificates(&self, writer: &mut Writer<'_>) -> fmt::Result {
-        let help = "Time until a certificate, or the authority of a port, ends; negative once it has";
+        let help = "Time until a port's certificate or CA expires; negative once expired";
         writer.family("certificate_left", help, Some(&Unit::Seconds), MetricType::Gauge, |mut encoder| {
-            for ending in self.readiness.certificates().endings() {
+            for ending in self.readiness.certificates().expiries() {
                 let labels = [("port", ending.port), ("kind", ending.kind)];
                 ConstGauge::new(ending.left_ms / 1_000).encode(encoder.encode_family(&labels)?)?;
             }
@@ -373,13 +368,9 @@ impl Sources {
 
     fn disk(&self, writer: &mut Writer<'_>) -> fmt::Result {
         let scrubbed = self.handle.scrubbed();
-        writer.counter("scrub_rounds", "Times the data folder was read through", scrubbed.rounds)?;
-        writer.counter("scrub_bytes", "Bytes read looking for damage", scrubbed.bytes)?;
-        writer.counter(
-            "scrub_faults",
-            "Damaged places found while reading the data folder",
-            scrubbed.faults,
-        )?;
+        writer.counter("scrub_rounds", "Completed scrubs of the data directory", scrubbed.rounds)?;
+        writer.counter("scrub_bytes", "Bytes read by the scrubber", scrubbed.bytes)?;
+        writer.counter("scrub_faults", "Corruptions found by the scrubber", scrubbed.faults)?;
         let agreed = "Last index at which a majority of voters had the same state as this node";
         writer.gauge("state_agreed_index", agreed, None, to_f64(self.handle.agreed_index()))
     }
@@ -409,10 +400,10 @@ impl Sources {
         writer.gauge("audit_index", "Last index of the audit chain", None, to_f64(state.chain.index.0))?;
         self.disk(writer)?;
         let (segments, lacking) = self.handle.audit_segments();
-        writer.gauge("audit_segments", "Sealed segments of the audit chain", None, count_to_f64(segments))?;
+        writer.gauge("audit_segments", "Closed segments of the audit chain", None, count_to_f64(segments))?;
         writer.gauge(
             "audit_segments_lacking",
-            "Sealed segments that this node still has to fetch",
+            "Closed segments that this node still has to fetch",
             None,
             count_to_f64(lacking),
         )?;
@@ -440,15 +431,15 @@ impl Sources {
             reason = "an offset of 2^53 ms is not looked at digit by digit"
         )]
         let offset_s = offset as f64 / 1e3;
-        writer.gauge("clock_offset", "This host's clock less log time", Some(&Unit::Seconds), offset_s)?;
-        if let Ok(free) = only1mcp_storage::free_bytes(&self.folder) {
-            let help = "Space left on the file system of the data folder";
+        writer.gauge("clock_offset", "This host's clock minus log time", Some(&Unit::Seconds), offset_s)?;
+        if let Ok(free) = only1mcp_storage::free_bytes(&self.directory) {
+            let help = "Space left on the file system of the data directory";
             writer.gauge("disk_free", help, Some(&Unit::Bytes), to_f64(free))?;
         }
         let low = u64::from(self.enforcer.is_disk_low());
-        writer.gauge("disk_low", "1 while calls are refused for want of disk space", None, to_f64(low))?;
+        writer.gauge("disk_low", "1 while calls are refused because disk space is low", None, to_f64(low))?;
         let ready = u64::from(self.readiness.why_not().is_none());
-        writer.gauge("ready", "1 while the node takes requests", None, to_f64(ready))
+        writer.gauge("ready", "1 while the node accepts requests", None, to_f64(ready))
     }
 }
 

@@ -1,4 +1,4 @@
-//! The HTTP port beside MCP: health, readiness, metrics, and the certificates of all ports.
+//! The HTTP port's routes other than MCP: health, readiness and metrics, and certificate expiry for all ports.
 
 pub mod certificates;
 pub mod front;

@@ -6,7 +6,7 @@ use only1mcp_enforcer::Enforcer;
 
 use crate::serve::http::certificates::Certificates;
 
-/// The phase of the node's life.
+/// The node's lifecycle phase.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Phase {
     /// Not a member yet: the node waits for `init`, or for a member to admit it.
@@ -14,7 +14,7 @@ pub enum Phase {
         until: String,
     },
     Starting,
-    /// No key source gives the keys of the data folder, for the reason given.
+    /// No key source gives the keys of the data directory, for the reason given.
     Sealed(String),
     Serving,
     Draining,
@@ -62,31 +62,31 @@ impl Readiness {
         self.phase.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Makes freshness, disk space and clock count from now on.
+    /// Includes freshness, disk space and clock offset in readiness from now on.
     pub fn watch(&self, enforcer: Arc<Enforcer>) {
         let _ = self.enforcer.set(enforcer);
     }
 
-    /// `None` when the node takes requests; otherwise why it does not.
+    /// `None` when the node accepts requests; otherwise why it does not.
     pub fn why_not(&self) -> Option<String> {
         match self.phase() {
             Phase::Waiting { until } => return Some(format!("waits until {until}")),
             Phase::Starting => return Some(self.explained("starts")),
-            Phase::Sealed(why) => return Some(format!("is sealed, and asks again: {why}")),
+            Phase::Sealed(why) => return Some(format!("is sealed, and retries: {why}")),
             Phase::Draining => return Some("shuts down".to_owned()),
             Phase::Failed(why) => return Some(format!("has failed: {why}")),
             Phase::Serving => {}
         }
         let Some(enforcer) = self.enforcer.get() else { return Some(self.explained("starts")) };
         if !enforcer.is_fresh() {
-            return Some(self.explained("is stale: no quorum confirmed its state lately"));
+            return Some(self.explained("is stale: no quorum confirmed its state recently"));
         }
         if enforcer.is_disk_low() {
-            return Some("is low on disk space: make room on the file system of its data_dir".to_owned());
+            return Some("is low on disk space: free space on the file system of its data_dir".to_owned());
         }
         let offset = clock_offset_ms(enforcer);
         if offset.abs() > CLOCK_OFFSET_MS_MAX {
-            return Some(format!("its clock is {offset} ms from the cluster's: check time synchronisation"));
+            return Some(format!("its clock is {offset} ms from the cluster's: check time synchronization"));
         }
         None
     }

@@ -1,4 +1,4 @@
-//! A member takes in an empty node that answers at a listed address, in place of the member of its name if there is one.
+//! Admits an empty node that responds at a listed address. It replaces any member with the same name.
 
 use std::sync::Arc;
 
@@ -20,7 +20,8 @@ use crate::tls::{Expect, Keeper};
 
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
-const NO_QUORUM: &str = "the cluster has no quorum; if most of its disks are lost for good, a person has to run `only1mcp cluster recover`";
+const NO_QUORUM: &str =
+    "the cluster has no quorum; if most of its disks are permanently lost, run `only1mcp cluster recover`";
 
 pub struct Admissions {
     pub handle: Handle,
@@ -53,8 +54,9 @@ impl Listed for Admissions {
         join::check_level(&state, &asked)?;
         let node = join::registration(identity, None, asked)?;
         let replaces = self.predecessor(&state, &node).await.map_err(Status::failed_precondition)?;
-        // Asked after the state was read: a request that its sender has given up cannot replace the member that a later one
-        // made. And a certificate alone, used from elsewhere, replaces nobody. INVARIANT: P6
+        // Probed after the state was read, so that an abandoned request cannot replace the member that a later
+        // request created, and a certificate used from another address replaces nobody.
+        // INVARIANT: P6
         let there = survey::ask(&self.keeper, &node.peer_address, Expect::Node(node.name.clone())).await;
         if attempt.is_empty() || there.map_err(not_now)?.attempt != attempt {
             return Err(not_now(format!("another process answers at {}", node.peer_address)));
@@ -75,7 +77,8 @@ impl Listed for Admissions {
 }
 
 impl Admissions {
-    /// Returns the member that `node` replaces. Errors: why it is not admitted, and what would help.
+    /// Returns the member that `node` replaces.
+    /// Errors: why it is not admitted, with a remedy.
     async fn predecessor(&self, state: &State, node: &RegisterNode) -> Result<Option<NodeId>, String> {
         let RegisterNode { name, peer_address: address, .. } = node;
         // Kubernetes restarts no member while a new pod waits, so a longer list has to count without a restart.
@@ -110,7 +113,7 @@ impl Admissions {
                 .map_or(Ok(None), readmit),
             Some(last) if last.role == NodeRole::Removed => readmit(&last.id),
             Some(last) if self.answers(last.id).await => {
-                Err(format!("{name} runs at {}: each node needs a name of its own", last.peer_address))
+                Err(format!("{name} runs at {}: each node needs a unique name", last.peer_address))
             }
             Some(last) => Ok(Some(last.id)),
         }

@@ -1,4 +1,4 @@
-//! A node with a join secret makes its own certificate: at each start, and again long before that ends.
+//! A node with a join secret issues its own certificate at each start, and renews it well before it expires.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;

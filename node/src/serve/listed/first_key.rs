@@ -1,4 +1,4 @@
-//! Forms the cluster, and puts the first administrator's key where a person finds it: in a file, or in a Kubernetes Secret.
+//! Bootstraps the cluster, and stores the first administrator key in a file or a Kubernetes Secret.
 
 use std::path::Path;
 
@@ -72,7 +72,7 @@ async fn store(config: &NodeConfig, cluster: &ClusterConfig, key: &str) -> anyho
 
 async fn patch_secret(account: &Path, name: &str, patch: String) -> anyhow::Result<()> {
     let variable =
-        |name| std::env::var(name).with_context(|| format!("{name} is not set, so this is no pod"));
+        |name| std::env::var(name).with_context(|| format!("{name} is not set, so this is not a pod"));
     let (host, port) = (variable("KUBERNETES_SERVICE_HOST")?, variable("KUBERNETES_SERVICE_PORT")?);
     let host = if host.contains(':') { format!("[{host}]") } else { host };
     let read = |file| only1mcp_text::read(&account.join(file));

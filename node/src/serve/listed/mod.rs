@@ -1,7 +1,6 @@
-//! Nodes with the same list of peers form a cluster, and replace a member that lost its disk, without a person.
+//! Nodes with the same peer list bootstrap a cluster, and replace a member that lost its disk, without an operator.
 //!
-//! `seek` is the side of the empty node and `admit` that of a member. `survey` has the rule by which one list never makes two
-//! clusters.
+//! `seek` is the empty node's side and `admit` the member's. `survey` ensures that one list never forms two clusters.
 
 pub mod admit;
 pub mod certificate;

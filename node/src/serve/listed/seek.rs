@@ -1,4 +1,4 @@
-//! An empty node looks for its cluster, and answers the others that do.
+//! Cluster discovery by an empty node, which also answers the probes of other empty nodes.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
 
-use super::survey::{self, Verdict};
+use super::survey::{self, SurveyVerdict};
 use crate::config::NodeConfig;
 use crate::host::HostEntropy;
 use crate::serve::http::readiness::{Phase, Readiness};
@@ -23,7 +23,7 @@ use crate::tls::{self, Expect, Keeper};
 
 const ROUND_PAUSE: Duration = Duration::from_millis(250);
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(20);
-/// How often, and how long, the peer port is tried until its first listener has let it go.
+/// Retry interval and limit for binding the peer port while its first listener is closing.
 const PORT_FREED: (usize, Duration) = (500, Duration::from_millis(10));
 
 struct Seeker(watch::Receiver<SurveyResponse>);
@@ -35,7 +35,7 @@ impl Listed for Seeker {
     }
 
     async fn admit(&self, _: Request<AdmitRequest>) -> Result<Response<JoinResponse>, Status> {
-        Err(Status::unavailable("it is no member itself"))
+        Err(Status::unavailable("it is not a member itself"))
     }
 }
 
@@ -85,7 +85,7 @@ async fn ask_around(
 ) -> Identity {
     let (address, mut before, mut round) = (config.peer_address(), Vec::new(), 0_usize);
     loop {
-        // The node asks itself too: a second process with its configuration must not pass for it.
+        // The node probes itself too, to detect a second process with the same configuration.
         let ask = async |peer: &String| match survey::ask(keeper, peer, Expect::AnyNode).await {
             Ok(answer) if *peer == address && answer != *own.borrow() => {
                 Err("another process has this node's address".to_owned())
@@ -94,21 +94,21 @@ async fn ask_around(
         };
         let answers = join_all(peers.iter().map(ask)).await;
         let until = match survey::judge(peers, &before, &answers) {
-            Verdict::AllEmpty if config.is_first_peer() => return form::first_identity(config),
-            Verdict::AllEmpty => "the first of the peers forms the cluster".to_owned(),
-            Verdict::Wait(until) => until,
-            Verdict::Join(members) => {
-                // In turn, since only some may have the newest list, or a quorum.
+            SurveyVerdict::AllEmpty if config.is_first_peer() => return form::first_identity(config),
+            SurveyVerdict::AllEmpty => "the first of the peers forms the cluster".to_owned(),
+            SurveyVerdict::Wait(until) => until,
+            SurveyVerdict::Join(members) => {
+                // Round robin, because only some members may have the newest list or a quorum.
                 let member = members.get(round % members.len()).map_or("", String::as_str);
                 match ask_to_be_admitted(config, member, keeper, own).await {
                     Ok(admitted) => return join::identity(admitted),
-                    Err(why) => format!("a member takes it in: {why}"),
+                    Err(why) => format!("a member admits it: {why}"),
                 }
             }
         };
         let phase = Phase::Waiting { until: until.clone() };
         if readiness.phase() != phase {
-            tracing::info!("no member yet; waiting until {until}");
+            tracing::info!("not a member yet; waiting until {until}");
             readiness.set(phase);
         }
         (before, round) = (answers, round.wrapping_add(1));

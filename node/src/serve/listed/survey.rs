@@ -1,4 +1,4 @@
-//! Asks the listed peers what they are, and decides from their answers whether to join, to form, or to wait.
+//! Probes the listed peers, and decides from their responses whether to join, bootstrap or wait.
 
 use std::sync::Arc;
 
@@ -13,11 +13,11 @@ use crate::tls::{Expect, Keeper, NodeConnector};
 const CONNECT_MS_MAX: u64 = 2_000;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// What a peer says, or why it says nothing.
-pub(super) type Answer = Result<SurveyResponse, String>;
+/// A peer's response, or why there is none.
+pub(super) type PeerAnswer = Result<SurveyResponse, String>;
 
 #[derive(PartialEq, Debug)]
-pub(super) enum Verdict {
+pub(super) enum SurveyVerdict {
     /// The addresses of members.
     Join(Vec<String>),
     /// There was a moment at which no listed peer had any data.
@@ -39,7 +39,7 @@ pub(super) fn client(keeper: &Arc<Keeper>, address: &str, expect: Expect) -> Lis
     ListedClient::new(Endpoint::from_static("http://peer.only1mcp").connect_with_connector_lazy(connect))
 }
 
-pub(super) async fn ask(keeper: &Arc<Keeper>, address: &str, expect: Expect) -> Answer {
+pub(super) async fn ask(keeper: &Arc<Keeper>, address: &str, expect: Expect) -> PeerAnswer {
     let answer = timeout(ANSWER_TIMEOUT, client(keeper, address, expect).survey(SurveyRequest {})).await;
     let answer = answer.map_err(|_| "no answer in time".to_owned())?;
     answer.map(tonic::Response::into_inner).map_err(|status| match status.code() {
@@ -48,16 +48,17 @@ pub(super) async fn ask(keeper: &Arc<Keeper>, address: &str, expect: Expect) -> 
     })
 }
 
-/// Judges the answers of `peers`, one each, beside those of the round `before`.
+/// Evaluates one response from each of `peers`, together with those of the round `before`.
 ///
-/// One round proves nothing: a peer that was empty may have joined another, which then lost its disk and says that it is
-/// empty too. But a process that ceases to be empty never is again, so the same answers twice held all at once. INVARIANT: P6
-pub(super) fn judge(peers: &[String], before: &[Answer], answers: &[Answer]) -> Verdict {
+/// One round proves nothing: a peer that was empty may have joined another, which then lost its disk and reports
+/// empty too. But a process never becomes empty again, so two identical rounds prove that all were empty at once.
+/// INVARIANT: P6
+pub(super) fn judge(peers: &[String], before: &[PeerAnswer], answers: &[PeerAnswer]) -> SurveyVerdict {
     let all = || peers.iter().zip(answers);
     let members = all().filter(|(_, answer)| answer.as_ref().is_ok_and(|answer| answer.is_member));
     let members: Vec<String> = members.map(|(peer, _)| peer.clone()).collect();
     if !members.is_empty() {
-        return Verdict::Join(members);
+        return SurveyVerdict::Join(members);
     }
     let missing =
         all().find_map(|(peer, answer)| answer.as_ref().err().map(|why| format!("{peer} answers: {why}")));
@@ -71,9 +72,9 @@ pub(super) fn judge(peers: &[String], before: &[Answer], answers: &[Answer]) -> 
         Ok(_) | Err(_) => None,
     });
     match missing.or(unfit) {
-        Some(until) => Verdict::Wait(until),
-        None if before == answers => Verdict::AllEmpty,
-        None => Verdict::Wait("all peers confirm that they are empty".to_owned()),
+        Some(until) => SurveyVerdict::Wait(until),
+        None if before == answers => SurveyVerdict::AllEmpty,
+        None => SurveyVerdict::Wait("all peers confirm that they are empty".to_owned()),
     }
 }
 
@@ -98,8 +99,12 @@ mod tests {
             for (second, now) in kinds.iter().enumerate() {
                 let verdict =
                     judge(&peers, &[Ok(empty.clone()), before.clone()], &[Ok(empty.clone()), now.clone()]);
-                assert_eq!(verdict == Verdict::AllEmpty, first == second && first < 2, "{first} {second}");
-                assert_eq!(verdict == Verdict::Join(vec![peers[1].clone()]), second == 5);
+                assert_eq!(
+                    verdict == SurveyVerdict::AllEmpty,
+                    first == second && first < 2,
+                    "{first} {second}"
+                );
+                assert_eq!(verdict == SurveyVerdict::Join(vec![peers[1].clone()]), second == 5);
             }
         }
     }

@@ -1,6 +1,6 @@
-//! The newest feature level of this program, and settings for tests.
+//! The newest feature level of this binary, and settings for tests.
 
-/// Returns the newest feature level that this program supports. A build for tests can simulate an older version.
+/// Returns the newest feature level that this binary supports. A build for tests can simulate an older version.
 pub fn feature_level_max() -> u32 {
     let known = only1mcp_domain::limits::FEATURE_LEVEL_MAX;
     test_setting("ONLY1MCP_TEST_FEATURE_LEVEL_MAX").map_or(known, |level: u32| level.min(known))

@@ -1,5 +1,5 @@
-//! Checks, before a node writes anything, whether it can become its cluster's first: applies the first log entry to an
-//! empty state, and checks the node's certificate.
+//! Checks, before a node writes anything, that it can bootstrap its cluster: applies the first log entry to an empty
+//! state, and checks the node's certificate.
 
 use std::collections::BTreeMap;
 
@@ -51,7 +51,7 @@ pub fn check(config: &NodeConfig, administrator: &str) -> anyhow::Result<()> {
     applied.outcome.map(drop).map_err(|rejection| anyhow::anyhow!("no cluster can be formed: {rejection}"))
 }
 
-/// Errors: peers would refuse the node's certificate, and the node would wait for them for ever.
+/// Errors: peers would reject the node's certificate, so the node would wait for them forever.
 pub fn check_certificate(config: &NodeConfig) -> anyhow::Result<()> {
     let tls = &config.peer.tls;
     if config.makes(tls) {

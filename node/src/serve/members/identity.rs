@@ -1,4 +1,4 @@
-//! The node's identity as stored in its data folder. It is written before the node first takes part in a cluster.
+//! The node's identity as stored in its data directory. It is written before the node first takes part in a cluster.
 
 use anyhow::Context as _;
 use only1mcp_consensus::{Seed, Timing};
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 pub struct Identity {
     pub format: u32,
     pub node: u64,
-    /// The name in the node's certificate. Empty in folders that were made before this field existed.
+    /// The name in the node's certificate. Empty in directories that were made before this field existed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
     pub cluster_name: String,
@@ -52,30 +52,30 @@ impl Identity {
         }
     }
 
-    /// `None` for a folder that never took part in a cluster.
-    pub fn read(folder: &DataFolder) -> anyhow::Result<Option<Self>> {
-        let Some(bytes) = folder.identity()? else { return Ok(None) };
+    /// `None` for a directory that never took part in a cluster.
+    pub fn read(directory: &DataFolder) -> anyhow::Result<Option<Self>> {
+        let Some(bytes) = directory.identity()? else { return Ok(None) };
         let identity: Self = serde_json::from_slice(&bytes).context("the identity file is not readable")?;
         anyhow::ensure!(identity.format == FORMAT, "the identity file has format {}", identity.format);
         Ok(Some(identity))
     }
 
-    pub fn write(&self, folder: &DataFolder) -> anyhow::Result<()> {
-        folder.write_identity(&serde_json::to_vec_pretty(self)?)?;
+    pub fn write(&self, directory: &DataFolder) -> anyhow::Result<()> {
+        directory.write_identity(&serde_json::to_vec_pretty(self)?)?;
         Ok(())
     }
 
-    /// Binds the folder to the node of that name.
-    /// Errors: the folder belongs to another node. Peers know each id by one certificate, so the node would wait for
-    /// them for ever.
-    pub fn belong_to(&mut self, name: &str, folder: &DataFolder) -> anyhow::Result<()> {
+    /// Binds the directory to the node of that name.
+    /// Errors: the directory belongs to another node. Peers know each id by one certificate, so the node would wait for
+    /// them forever.
+    pub fn belong_to(&mut self, name: &str, directory: &DataFolder) -> anyhow::Result<()> {
         if self.name.is_empty() {
             name.clone_into(&mut self.name);
         }
         anyhow::ensure!(
             self.name == name,
-            "{} is the data folder of {}, and the configuration is that of {name}: give each node its own data_dir",
-            folder.root().display(),
+            "{} is the data directory of {}, and the configuration is that of {name}: give each node its own data_dir",
+            directory.root().display(),
             self.name
         );
         Ok(())
@@ -87,7 +87,7 @@ impl Identity {
     }
 
     /// Stores the timing that the node is about to run with, because it must remember how long its promises last.
-    pub fn runs_with(&mut self, timing: Timing, folder: &DataFolder) -> anyhow::Result<()> {
+    pub fn runs_with(&mut self, timing: Timing, directory: &DataFolder) -> anyhow::Result<()> {
         if timing == self.timing() && timing.election_ms_max <= self.promised_ms_max {
             return Ok(());
         }
@@ -95,7 +95,7 @@ impl Identity {
         self.heartbeat_ms = timing.heartbeat_ms;
         self.election_ms_min = timing.election_ms_min;
         self.election_ms_max = timing.election_ms_max;
-        self.write(folder)
+        self.write(directory)
     }
 
     pub fn timing(&self) -> Timing {
@@ -123,31 +123,31 @@ mod tests {
 
     #[test]
     fn identity_file_format_is_stable() {
-        let folder = tempfile::tempdir().unwrap();
-        let folder = DataFolder::open(folder.path()).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let directory = DataFolder::open(directory.path()).unwrap();
         let timing = Timing { heartbeat_ms: 100, election_ms_min: 500, election_ms_max: 1_000 };
         let seed = KnownMember { node: 1, name: "node-1".into(), peer_address: "10.0.0.1:7401".into() };
         let mut identity = Identity::new(NodeId(3), "one".into(), timing, vec![seed]);
         identity.took_part = true;
-        identity.write(&folder).unwrap();
-        let stored = golden("identity.v1.json", &folder.identity().unwrap().unwrap());
-        folder.write_identity(&stored).unwrap();
-        let read = Identity::read(&folder).unwrap().unwrap();
+        identity.write(&directory).unwrap();
+        let stored = golden("identity.v1.json", &directory.identity().unwrap().unwrap());
+        directory.write_identity(&stored).unwrap();
+        let read = Identity::read(&directory).unwrap().unwrap();
         assert_eq!((read.node, read.timing(), read.promised_ms_max), (3, timing, 1_000));
         assert_eq!((read.seeds()[0].node, read.took_part), (NodeId(1), true));
     }
 
     #[test]
-    fn folder_is_refused_to_another_node() {
-        let folder = tempfile::tempdir().unwrap();
-        let folder = DataFolder::open(folder.path()).unwrap();
+    fn directory_is_refused_to_another_node() {
+        let directory = tempfile::tempdir().unwrap();
+        let directory = DataFolder::open(directory.path()).unwrap();
         let timing = Timing { heartbeat_ms: 100, election_ms_min: 500, election_ms_max: 1_000 };
         let mut identity = Identity::new(NodeId(2), "one".into(), timing, Vec::new());
-        identity.belong_to("node-2", &folder).unwrap();
-        identity.write(&folder).unwrap();
-        let mut read = Identity::read(&folder).unwrap().unwrap();
-        read.belong_to("node-2", &folder).unwrap();
-        let refused = read.belong_to("node-1", &folder).unwrap_err().to_string();
-        assert!(refused.contains("the data folder of node-2"), "{refused}");
+        identity.belong_to("node-2", &directory).unwrap();
+        identity.write(&directory).unwrap();
+        let mut read = Identity::read(&directory).unwrap().unwrap();
+        read.belong_to("node-2", &directory).unwrap();
+        let refused = read.belong_to("node-1", &directory).unwrap_err().to_string();
+        assert!(refused.contains("the data directory of node-2"), "{refused}");
     }
 }

@@ -1,5 +1,5 @@
-//! Admits nodes to the cluster and removes them. A token and a certificate admit a node as a learner. A node may leave
-//! once its journal is handed in.
+//! Admits and removes nodes. A token and a certificate admit a node as a learner. A node may leave once its journal
+//! is flushed.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -43,7 +43,7 @@ pub async fn join(
                     anyhow::bail!("the cluster refuses this node: {}", status.message());
                 }
                 Err(status) => {
-                    tracing::info!(%address, code = ?status.code(), why = status.message(), "not taken in yet")
+                    tracing::info!(%address, code = ?status.code(), why = status.message(), "not admitted yet")
                 }
             }
         }
@@ -74,7 +74,7 @@ fn is_refusal(code: tonic::Code) -> bool {
 
 pub fn read_token(path: &Path) -> anyhow::Result<String> {
     let text = only1mcp_text::read(path).context("join.token_file")?;
-    // The token may stand anywhere in the copied text.
+    // The token may appear anywhere in the copied text.
     let token = text.split_whitespace().find(|word| secret::parse_token(word).is_some());
     let none =
         || format!("{} holds no join token; make one with `only1mcp ctl cluster join-token`", path.display());
@@ -114,7 +114,7 @@ impl MembershipService {
         let handle = self.handle()?;
         let deadline = Instant::now() + CHANGE_TIMEOUT;
         let (token, text) = secret::parse_token(&request.token)
-            .ok_or_else(|| Status::unauthenticated("that is no join token"))?;
+            .ok_or_else(|| Status::unauthenticated("invalid join token"))?;
         let state = current(&handle, deadline).await?;
         let cluster =
             state.cluster.as_ref().ok_or_else(|| Status::unavailable("the cluster is not formed"))?;
@@ -194,12 +194,11 @@ pub async fn welcome(handle: &Handle, node: NodeId, deadline: Instant) -> Result
     })
 }
 
-/// Returns a registered node of that name that has not taken part yet. Its token is used up, but the member that
-/// admitted it died, or the answer was lost. The certificate proves the name, so the node finishes its join by asking
-/// again.
+/// Returns a registered node of that name that has not participated yet. Its token is spent, but the admitting member
+/// died or the response was lost. The certificate proves the name, so the node can retry its join.
 fn unfinished_join(state: &State, name: &str) -> Option<NodeId> {
     let record = state.last_node_named(name)?;
-    // A node opens an incarnation before it serves requests. A node that did so starts from its own folder.
+    // A node opens an incarnation before it serves requests. A node that did so starts from its own directory.
     let waits = record.role == NodeRole::Learner && !state.activity.contains_key(&record.id);
     waits.then_some(record.id)
 }
@@ -237,7 +236,7 @@ pub async fn current(handle: &Handle, deadline: Instant) -> Result<Arc<State>, S
 }
 
 /// Removes a node, first from the replicated records and then from consensus. The first step bars its certificate, and
-/// is refused while the node's journal is not handed in.
+/// is refused while the node's journal is not flushed.
 pub async fn remove(
     handle: &Handle,
     entry: Entry,

@@ -1,9 +1,9 @@
-//! Moves leadership away from this node before it ends, or where it should not lead.
+//! Transfers leadership away from this node before it stops, or when it should not lead.
 //!
-//! It is also moved after a node's log was cut at start. The node may have lost entries that it had acknowledged. So
-//! before its peers hear it again, another node is asked to take over leadership, if there is one: a new leader begins
-//! by asking every node for its log's end. This loses nothing, because the next leader must hold all committed entries.
-//! With two voters, the one that leads sends the missing entries.
+//! Leadership is also transferred after a node's log was truncated at startup, because the node may have lost entries
+//! that it had acknowledged. Before the node contacts its peers, another node is asked to take over, if there is one:
+//! a new leader starts by probing every node's log. Nothing is lost, because the next leader must hold all committed
+//! entries. With two voters, the leader resends the missing entries.
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::ids::NodeId;
@@ -13,11 +13,11 @@ use only1mcp_proto::peer::{
 };
 use tokio::time::{Duration, Instant, sleep, timeout};
 
-/// If there is no leader for this long, there is none whose entries are at risk.
+/// If there is no leader for this long, no leader's entries are at risk.
 const LEADER_WAIT_MAX: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// A successor that does not take over within this is unreachable or ending.
+/// A successor that does not take over within this time is unreachable or shutting down.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Returns once leadership has moved to another node, or if there is no other voter to move it to.
@@ -28,7 +28,7 @@ pub async fn transfer_leadership(handle: &Handle) {
         for leader in &voters {
             let Some(successor) = voters.iter().find(|voter| *voter != leader) else { return };
             if leads(handle, *leader).await && transfer(handle, *leader, *successor).await {
-                tracing::warn!(from = %leader, to = %successor, "leadership was moved: this node's log was cut");
+                tracing::warn!(from = %leader, to = %successor, "leadership was moved: this node's log was truncated");
                 return;
             }
         }

@@ -1,4 +1,4 @@
-//! The steps by which a node leaves its cluster for good.
+//! The steps by which a node leaves its cluster permanently.
 
 use only1mcp_consensus::{Handle, WAS_REMOVED};
 use only1mcp_domain::State;
@@ -21,7 +21,7 @@ fn others(state: &State, own: NodeId) -> impl Iterator<Item = NodeId> + '_ {
     others.filter(move |node| node.role != NodeRole::Removed && node.id != own).map(|node| node.id)
 }
 
-/// Waits until another member holds every key that opens persons' data, because this node destroys its own when it
+/// Waits until another member holds every key that opens personal data, because this node destroys its own when it
 /// leaves.
 /// Errors: no member does by `deadline`.
 // INVARIANT: P6
@@ -29,7 +29,7 @@ pub async fn wait_for_key_holder(handle: &Handle, deadline: Instant) -> anyhow::
     while !is_readable_without(&handle.state(), handle.node()) {
         anyhow::ensure!(
             Instant::now() < deadline,
-            "no other node holds the keys of persons' data yet, which this one would destroy: see that the others reach their \
+            "no other node holds the keys for personal data yet, which this one would destroy: ensure that the others can reach their \
              key source (`only1mcp doctor`), then let it leave"
         );
         sleep(RETRY_PAUSE).await;
@@ -41,7 +41,7 @@ fn is_readable_without(state: &State, own: NodeId) -> bool {
     is_readable_by(state, others(state, own))
 }
 
-/// Whether one of `nodes` reported that it holds every generation by which persons' keys are wrapped.
+/// Whether one of `nodes` reported that it holds every generation by which personal keys are wrapped.
 fn is_readable_by(state: &State, mut nodes: impl Iterator<Item = NodeId>) -> bool {
     let erasure = &state.erasure;
     let Some(check) = erasure.check.filter(|_| erasure.generation > 0) else { return true };
@@ -83,8 +83,8 @@ pub async fn request_removal(handle: &Handle, deadline: Instant) -> anyhow::Resu
     anyhow::bail!("it is unknown whether the node was removed: {last}; check with `ctl cluster status`")
 }
 
-/// Returns once a majority of the other members reports that this node was removed. The keys that it then destroys
-/// cannot be restored, so the word of a single faulty or hostile member must not be enough.
+/// Waits until a majority of the other members reports that this node was removed. The node then destroys keys
+/// irreversibly, so a single faulty or malicious member must not be enough.
 // INVARIANT: P6
 pub async fn wait_until_removed(handle: &Handle) {
     loop {
@@ -96,15 +96,14 @@ pub async fn wait_until_removed(handle: &Handle) {
     }
 }
 
-/// Destroys the keys here that open persons' data. A removed node is no longer checked for data of erased persons that
-/// it could still read.
+/// Destroys this node's keys for personal data, because later erasures no longer reach a removed node.
 pub async fn destroy_keys(handle: &Handle, personal: &PersonalKeys) {
     let forgotten = match is_readable_without(&handle.state(), handle.node()) {
         true => personal.forget_all().await,
         false => Err(anyhow::anyhow!("as far as this node knows, no other node has the keys")),
     };
     if let Err(error) = forgotten {
-        tracing::error!(code = "GENERATIONS_KEPT", %error, "the keys of persons' data are still here: destroy this folder and its keys once no other node needs them");
+        tracing::error!(code = "GENERATIONS_KEPT", %error, "the keys for personal data are still here: destroy this directory and its keys once no other node needs them");
     }
 }
 

@@ -1,4 +1,4 @@
-//! What nodes do with each other: form a cluster, join and leave it, hand over leadership, pass requests on.
+//! Membership operations: bootstrap, join, leave, leadership transfer, and request forwarding.
 
 pub mod feature_level;
 pub mod first_entry;

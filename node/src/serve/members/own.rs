@@ -1,4 +1,4 @@
-//! What a node proposes for itself, and not for a caller.
+//! Proposals that a node makes on its own behalf.
 
 use only1mcp_consensus::{Committed, Handle};
 use only1mcp_domain::command::{Command, Entry};

@@ -1,4 +1,4 @@
-//! The peer port, which takes nodes' certificates alone.
+//! The peer port, which accepts only node certificates.
 
 use std::sync::Arc;
 

@@ -14,7 +14,7 @@ use only1mcp_proto::peer;
 use tokio::time::{Duration, Instant, timeout_at};
 use tonic::Status;
 
-/// The longest wait for a node. What it returns is in one batch.
+/// The timeout for each node, which returns its allowances in one batch.
 const RECALL_TIMEOUT: Duration = Duration::from_secs(5);
 const MEASURES: [Measure; 3] = [Measure::Cost, Measure::Tokens, Measure::Calls];
 

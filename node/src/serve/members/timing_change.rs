@@ -1,10 +1,9 @@
-//! Applies a change of the cluster's Raft timing while the cluster runs. Raft reads its timing at start, so the nodes
-//! restart one after the other, the leader last. Until all have restarted, some run with the old timing. That is safe:
-//! a lease lasts only as long as the shortest promise behind it, and a node that starts does not vote for as long as it
-//! ever promised.
+//! Applies a change of the cluster's Raft timing with a rolling restart, leader last, because Raft reads its timing
+//! only at startup. Mixed timing is safe meanwhile: a lease lasts only as long as the shortest promise behind it, and
+//! a restarted node abstains from voting for the longest time it ever promised.
 //!
-//! A node that restarts needs its keys again. If its provider does not give them, the node keeps running with the old
-//! timing until it does: it serves without its provider while it runs, and would be sealed after a restart.
+//! A restarting node needs its keys again. While its provider is unavailable, the node keeps running with the old
+//! timing, because it would be sealed after a restart.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -21,11 +20,11 @@ use crate::serve::encryption::unseal;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
-/// The longest wait for each node that has to restart before this one.
+/// The timeout for each node that has to restart before this one.
 const NODE_RESTART_MAX: Duration = Duration::from_secs(20);
-/// The pause between requests for the keys that the node needs after its restart.
+/// The delay between requests for the keys that the node needs after its restart.
 const KEYS_RETRY_PAUSE: Duration = Duration::from_secs(5);
-/// The longest wait for the node's remaining tasks. A thread that reads standard input does not end within it.
+/// The timeout for the node's remaining tasks. A thread that reads standard input does not end within it.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// Returns the timing in the cluster's settings, as applied on this node.
@@ -60,7 +59,7 @@ pub fn refuse_different_timing(config: &NodeConfig, cluster: Timing) -> anyhow::
 }
 
 /// Returns when it is this node's turn to restart. Never returns if its configuration forbids the timing in force.
-pub async fn wait_for_turn(config: NodeConfig, folder: Arc<DataFolder>, handle: Handle) {
+pub async fn wait_for_turn(config: NodeConfig, directory: Arc<DataFolder>, handle: Handle) {
     let mut changed_at = None;
     loop {
         sleep(CHECK_INTERVAL).await;
@@ -70,7 +69,7 @@ pub async fn wait_for_turn(config: NodeConfig, folder: Arc<DataFolder>, handle: 
         };
         let since = *changed_at.get_or_insert_with(Instant::now);
         if let Err(error) = refuse_different_timing(&config, wanted) {
-            tracing::error!(%error, "this node goes on with the times it has, and would not start again");
+            tracing::error!(%error, "this node keeps its current Raft timing, and would fail to restart");
             return std::future::pending().await;
         }
         let before = members_before_this(&handle);
@@ -78,13 +77,12 @@ pub async fn wait_for_turn(config: NodeConfig, folder: Arc<DataFolder>, handle: 
         if since.elapsed() < patience && !all_run_with(&handle, &before, wanted).await {
             continue;
         }
-        let Err(error) = unseal::check_keys_available(&config, &folder).await else { return };
+        let Err(error) = unseal::check_keys_available(&config, &directory).await else { return };
         tracing::warn!(
             code = "TIMES_WAIT_FOR_KEYS",
             error = format!("{error:#}"),
             again_ms = KEYS_RETRY_PAUSE.as_millis(),
-            "the cluster's times were changed, and this node goes on with the old ones: started anew now it would not get its \
-             keys"
+            "the cluster's Raft timing changed, but this node keeps the old one: it could not get its keys after a restart"
         );
         sleep(KEYS_RETRY_PAUSE).await;
     }
@@ -137,11 +135,10 @@ pub async fn stop_watching<T>(
     }
 }
 
-/// Executes the same program with the same arguments in place of this process. Returns `Ok` if the process was asked to
-/// end meanwhile.
+/// Re-executes the binary with the same arguments. Returns `Ok` if shutdown was requested meanwhile.
 ///
-/// `runtime` is shut down first. While a process executes another program, a write to a connection that the peer has
-/// closed would kill it, instead of being an ordinary error.
+/// `runtime` is shut down first. During an exec, a write to a connection that the peer has closed would kill the
+/// process instead of returning an error.
 #[cfg(unix)]
 pub fn restart(runtime: tokio::runtime::Runtime) -> anyhow::Result<()> {
     use std::os::unix::process::CommandExt as _;
@@ -163,19 +160,19 @@ pub fn restart(runtime: tokio::runtime::Runtime) -> anyhow::Result<()> {
     if end_requested {
         return Ok(());
     }
-    // Once a package has replaced the file, Linux has the running program under the second name alone.
-    let program =
+    // After a package upgrade has replaced the file, the running binary exists only under the second path on Linux.
+    let binary =
         Some(std::env::current_exe()?).filter(|file| file.exists()).unwrap_or("/proc/self/exe".into());
     let mut arguments = std::env::args_os();
-    let name = arguments.next().unwrap_or_else(|| program.clone().into());
-    let error = std::process::Command::new(program).arg0(name).args(arguments).exec();
-    Err(anyhow::Error::new(error).context("the node could not start anew"))
+    let name = arguments.next().unwrap_or_else(|| binary.clone().into());
+    let error = std::process::Command::new(binary).arg0(name).args(arguments).exec();
+    Err(anyhow::Error::new(error).context("the node could not restart"))
 }
 
 /// The process's supervisor has to start it again.
 #[cfg(not(unix))]
 pub fn restart(_: tokio::runtime::Runtime) -> anyhow::Result<()> {
-    anyhow::bail!("the cluster's times were changed: start the node again")
+    anyhow::bail!("the cluster's Raft timing changed: restart the node")
 }
 
 #[cfg(test)]

@@ -41,9 +41,9 @@ use crate::serve::watch::disk_watch::is_allowed_when_disk_low;
 const STATUS_INTERVAL: Duration = Duration::from_millis(20);
 /// The first such pause after a write, which a healthy member applies within a few milliseconds. Each next one is doubled.
 const STATUS_INTERVAL_FIRST: Duration = Duration::from_millis(2);
-/// What the node's signature adds to each change in the log, with room to spare.
+/// An upper bound on the size that the node's signature adds to each change in the log.
 const SIGNATURE_BYTES: usize = 128;
-/// The longest wait for one status answer.
+/// The timeout for one status answer.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The replicated state machine and its members.
@@ -51,8 +51,8 @@ pub struct AdminCluster {
     pub handle: Handle,
     pub enforcer: Arc<Enforcer>,
     pub personal: Arc<dyn PersonalPort>,
-    /// The data folder, for the space left beside it.
-    pub folder: PathBuf,
+    /// The data directory, for its free disk space.
+    pub directory: PathBuf,
     pub certificates: Certificates,
 }
 
@@ -74,7 +74,7 @@ impl AdminCluster {
         observation.applied_index = Some(*self.handle.applied().borrow());
         observation.freshness_ms = self.enforcer.freshness().age().map(|age| ms(age.as_millis()));
         observation.clock_offset_ms = Some(clock_offset_ms(&self.enforcer));
-        observation.disk_free_bytes = free_bytes(&self.folder).ok();
+        observation.disk_free_bytes = free_bytes(&self.directory).ok();
         observation.reachable = Some(true);
         observation.feature_level_max = Some(self.handle.feature_level_max());
         observation.timed = Some(timing_change::replicated(&self.handle) == Some(self.handle.timing()));
@@ -174,9 +174,10 @@ impl ClusterPort for AdminCluster {
         })
     }
 
-    /// Waits until every member decides on `log_index` or is fenced. A member that does not answer is fenced once no
-    /// older state can count as fresh: it got no older read index after the write was committed, so the largest
-    /// staleness bound, with a margin for clock rates, is long enough. INVARIANT: P4
+    /// Waits until every member has applied `log_index` or is fenced. An unresponsive member is fenced once no older
+    /// state can count as fresh: it received no older read index after the commit, so the largest staleness bound,
+    /// plus a margin for clock drift, is enough.
+    /// INVARIANT: P4
     fn wait_until_applied_by_all(&self, log_index: u64, deadline: Instant) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             let committed = Instant::now();

@@ -16,8 +16,8 @@ use tokio::time::Instant;
 
 use crate::host::HostClock;
 
-/// When this node last handed out a whole image. A file in the data folder carries that over a restart; without the file
-/// there was none, which raises an alert and does no other harm.
+/// When this node last served a complete image. A file in the data directory persists it across restarts. A missing
+/// file means never, which only raises an alert.
 pub struct LastBackup {
     file: PathBuf,
     at_ms: AtomicU64,
@@ -51,7 +51,7 @@ impl BackupPort for NodeBackup {
         Box::pin(async move {
             let image = self.0.state_image(log_index_min, deadline).await?;
             let frames = image.frames.map(|frame| frame.map_err(|error| error.to_string()));
-            // An error ends this stream before the note.
+            // An error ends this stream before the time is recorded.
             let frames = try_unfold((frames.boxed(), self.1.clone()), |(mut frames, last)| async move {
                 let Some(frame) = frames.next().await else {
                     last.note().await;

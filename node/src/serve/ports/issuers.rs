@@ -9,7 +9,7 @@ use only1mcp_identity::Fetch;
 use tokio::time::{Duration, timeout};
 
 const DEADLINE: Duration = Duration::from_secs(5);
-/// The SAML metadata of a provider with many certificates and claims has some hundred KiB.
+/// The SAML metadata of a provider with many certificates and claims is several hundred KiB.
 const BODY_BYTES_MAX: usize = 1 << 20;
 
 /// The HTTP client for requests to issuers.
@@ -28,6 +28,6 @@ impl Fetch for FromIssuers {
 async fn answer(outside: &Outbound, request: Request<Full<Bytes>>) -> Result<Response<Vec<u8>>, String> {
     let (head, body) = outside.send(request).await?.into_parts();
     let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
-    let body = body.map_err(|_| "the answer is broken off or too large".to_owned())?;
+    let body = body.map_err(|_| "the response is truncated or too large".to_owned())?;
     Ok(Response::from_parts(head, body.to_bytes().to_vec()))
 }

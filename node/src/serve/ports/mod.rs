@@ -1,4 +1,4 @@
-//! The adapters between the node's parts: each implements a port of one with another.
+//! Adapters between the node's components: each implements one component's port with another.
 
 pub mod admin;
 pub mod backup;

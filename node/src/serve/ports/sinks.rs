@@ -1,4 +1,4 @@
-//! What sinks and alerts need of the node: mostly what administration has too.
+//! Implements the node port of sinks and alerts, mostly by delegating to that of administration.
 
 use std::sync::Arc;
 
@@ -19,9 +19,9 @@ use rustls::pki_types::CertificateDer;
 use tokio::time::{Duration, Instant};
 
 use crate::host::HostClock;
-use crate::serve::watch::duties::Outside;
+use crate::serve::watch::singleton_jobs::Outside;
 
-/// For a connection to a receiver, and for a member's answer.
+/// The timeout for connecting to a receiver, and for a member's response.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Finding credentials reads files and may start a process, which is too slow to do for each batch.
@@ -76,7 +76,7 @@ impl NodePort for SinksNode {
     }
 
     fn frontier(&self, size: u64) -> Result<Frontier, String> {
-        self.proofs.frontier(size).map_err(|_| "this node lacks the tree of proofs so far".to_owned())
+        self.proofs.frontier(size).map_err(|_| "this node has not built the Merkle tree yet".to_owned())
     }
 
     fn sign_export(&self, message: &[u8]) -> ExportSigned {

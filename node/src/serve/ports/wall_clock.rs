@@ -1,4 +1,4 @@
-//! Implements consensus' clock with the host's clock, because the trait and the clock are in different packages.
+//! Implements consensus' clock with the host's clock, because the trait and the clock are in different crates.
 
 use only1mcp_consensus::Clock;
 

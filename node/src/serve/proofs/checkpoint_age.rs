@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use tokio::time::{Duration, Instant};
 
-/// The most lengths remembered. When there are more, the last one stands for all that follow.
+/// The maximum number of tracked lengths. Beyond it, the last one represents all later ones.
 const PLACES_MAX: usize = 64;
 
 /// The lengths of this node's chain, and when each was first seen. Ascending; only those that no checkpoint covers yet.

@@ -6,7 +6,7 @@ use tokio::time::{Duration, Instant, sleep_until, timeout};
 /// How long to wait for answers.
 #[derive(Clone, Copy, Debug)]
 pub struct Patience {
-    /// The longest wait for each party. All are asked at the same time.
+    /// The timeout for each party. All are asked at the same time.
     pub each: Duration,
     /// How long to wait for the rest once there are enough answers.
     pub rest: Duration,

@@ -20,10 +20,10 @@ const PLACE: &str = "signing-key";
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// Reads the seed of the folder's signing key; `None` if it has none.
+/// Reads the seed of the directory's signing key; `None` if it has none.
 /// Errors: the file is damaged.
-pub fn stored_seed(folder: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Result<Option<[u8; 32]>> {
-    let Some(stored) = folder.signing_key()? else { return Ok(None) };
+pub fn stored_seed(directory: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Result<Option<[u8; 32]>> {
+    let Some(stored) = directory.signing_key()? else { return Ok(None) };
     let plain = Zeroizing::new(match keys {
         Some(sealer) => sealer.open_file(PLACE, &stored)?,
         None => stored,
@@ -32,9 +32,9 @@ pub fn stored_seed(folder: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Resul
     seed.map(Some).map_err(|_| anyhow::anyhow!("the file `signing-key` is corrupt: it holds no key"))
 }
 
-/// Returns the folder's signing key. Makes a new one if there is none; removing the file is how a key is changed.
-pub fn signing_key(folder: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Result<Arc<SigningKey>> {
-    let seed = match stored_seed(folder, keys)? {
+/// Returns the directory's signing key. Makes a new one if there is none; removing the file is how a key is changed.
+pub fn signing_key(directory: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Result<Arc<SigningKey>> {
+    let seed = match stored_seed(directory, keys)? {
         Some(seed) => seed,
         None => {
             let seed = HostEntropy.bytes();
@@ -42,22 +42,22 @@ pub fn signing_key(folder: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Resul
                 Some(sealer) => sealer.seal_file(PLACE, &seed)?,
                 None => seed.to_vec(),
             };
-            folder.write_signing_key(&stored)?;
+            directory.write_signing_key(&stored)?;
             seed
         }
     };
     Ok(Arc::new(SigningKey::from_seed(seed)))
 }
 
-/// Seals the file again if it is sealed under another data key than the current one. Returns the bytes written.
-pub fn reseal_signing_key(folder: &DataFolder, sealer: &Sealer) -> Result<u64, StorageError> {
-    let Some(stored) = folder.signing_key()? else { return Ok(0) };
+/// Re-encrypts the file if it is encrypted under another data key than the current one. Returns the bytes written.
+pub fn reencrypt_signing_key(directory: &DataFolder, sealer: &Sealer) -> Result<u64, StorageError> {
+    let Some(stored) = directory.signing_key()? else { return Ok(0) };
     if SealedHead::of(&stored).is_some_and(|head| head.data_key == sealer.current()) {
         return Ok(0);
     }
     let plain = Zeroizing::new(sealer.open_file(PLACE, &stored)?);
     let sealed = sealer.seal_file(PLACE, &plain)?;
-    folder.write_signing_key(&sealed)?;
+    directory.write_signing_key(&sealed)?;
     Ok(u64::try_from(sealed.len()).unwrap_or(u64::MAX))
 }
 

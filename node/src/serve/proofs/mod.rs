@@ -14,7 +14,7 @@ mod sign;
 mod witness;
 mod witness_answer;
 
-pub use key::{publish_key, reseal_signing_key, signing_key, stored_seed};
+pub use key::{publish_key, reencrypt_signing_key, signing_key, stored_seed};
 pub use port::Proofs;
 pub use record::{Record, last_signed};
 pub use sign::{Checkpoints, run};

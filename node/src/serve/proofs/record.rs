@@ -19,17 +19,17 @@ struct File {
 
 impl File {
     /// Reads the file; `None` if there is none. Errors: it is damaged.
-    fn read(folder: &DataFolder) -> anyhow::Result<Option<Self>> {
-        let Some(content) = folder.checkpoints()? else { return Ok(None) };
+    fn read(directory: &DataFolder) -> anyhow::Result<Option<Self>> {
+        let Some(content) = directory.checkpoints()? else { return Ok(None) };
         let file = serde_json::from_slice(&content);
         file.map(Some).map_err(|error| anyhow::anyhow!("the file `checkpoints` is corrupt: {error}"))
     }
 }
 
-/// Returns the number of events in the last checkpoint that the folder's node signed; `None` if it never signed.
+/// Returns the number of events in the last checkpoint that the directory's node signed; `None` if it never signed.
 /// Errors: the file is damaged.
-pub fn last_signed(folder: &DataFolder) -> anyhow::Result<Option<u64>> {
-    let text = File::read(folder)?.and_then(|file| file.signed);
+pub fn last_signed(directory: &DataFolder) -> anyhow::Result<Option<u64>> {
+    let text = File::read(directory)?.and_then(|file| file.signed);
     let signed = text.map(|text| Checkpoint::parse(&text)).transpose();
     let signed = signed.map_err(|error| anyhow::anyhow!("the file `checkpoints` is corrupt: {error}"))?;
     Ok(signed.map(|checkpoint| checkpoint.tree.size))
@@ -50,7 +50,7 @@ impl Complete {
 }
 
 pub struct Record {
-    folder: Arc<DataFolder>,
+    directory: Arc<DataFolder>,
     file: Mutex<File>,
     newest: watch::Sender<Option<Complete>>,
 }
@@ -65,13 +65,13 @@ pub enum SignError {
 }
 
 impl Record {
-    /// Errors: the file is damaged. It must not count as missing, because this node might then sign two different
-    /// pasts.
-    pub fn open(folder: Arc<DataFolder>) -> anyhow::Result<Self> {
-        last_signed(&folder)?;
-        let file = File::read(&folder)?.unwrap_or_default();
+    /// Errors: the file is damaged. It must not be treated as missing, because this node might then sign two
+    /// different histories.
+    pub fn open(directory: Arc<DataFolder>) -> anyhow::Result<Self> {
+        last_signed(&directory)?;
+        let file = File::read(&directory)?.unwrap_or_default();
         let newest = file.newest.as_deref().and_then(Complete::parse);
-        Ok(Self { folder, file: Mutex::new(file), newest: watch::Sender::new(newest) })
+        Ok(Self { directory, file: Mutex::new(file), newest: watch::Sender::new(newest) })
     }
 
     pub fn newest(&self) -> watch::Receiver<Option<Complete>> {
@@ -84,7 +84,7 @@ impl Record {
     }
 
     fn write(&self, file: &mut File, next: File) -> Result<(), StorageError> {
-        self.folder.write_checkpoints(&serde_json::to_vec(&next).unwrap_or_default())?;
+        self.directory.write_checkpoints(&serde_json::to_vec(&next).unwrap_or_default())?;
         *file = next;
         Ok(())
     }
@@ -140,8 +140,8 @@ mod tests {
 
     #[test]
     fn checkpoints_file_format_is_stable() {
-        let folder = tempfile::tempdir().unwrap();
-        let folder = Arc::new(DataFolder::open(folder.path()).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let directory = Arc::new(DataFolder::open(directory.path()).unwrap());
         let of = |size| Checkpoint {
             origin: Origin { cluster: Digest([1; 32]), epoch: 2 },
             tree: TreeHead { size, root: Digest([3; 32]) },
@@ -150,24 +150,24 @@ mod tests {
         let text = of(7).text();
         let signatures = vec![NoteSignature::ed25519("n", &SigningKey::from_seed([5; 32]), &text)];
         let complete = Complete { checkpoint: of(7), note: Note { text, signatures } };
-        let record = Record::open(folder.clone()).unwrap();
+        let record = Record::open(directory.clone()).unwrap();
         record.sign(&of(8), str::to_owned).unwrap();
         record.keep(complete.clone()).unwrap();
-        let stored = golden("checkpoints.v1.json", &folder.checkpoints().unwrap().unwrap());
-        folder.write_checkpoints(&stored).unwrap();
-        let record = Record::open(folder).unwrap();
+        let stored = golden("checkpoints.v1.json", &directory.checkpoints().unwrap().unwrap());
+        directory.write_checkpoints(&stored).unwrap();
+        let record = Record::open(directory).unwrap();
         assert_eq!((record.signed(), record.newest().borrow().clone()), (Some(of(8)), Some(complete)));
     }
 
     #[test]
     fn older_or_different_checkpoint_is_never_signed() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let at = |epoch, size, root| Checkpoint {
             origin: Origin { cluster: Digest([1; 32]), epoch },
             tree: TreeHead { size, root: Digest([root; 32]) },
             chain: Digest([root; 32]),
         };
-        let open = || Record::open(Arc::new(DataFolder::open(folder.path()).unwrap())).unwrap();
+        let open = || Record::open(Arc::new(DataFolder::open(directory.path()).unwrap())).unwrap();
         let sign = |record: &Record, checkpoint| record.sign(&checkpoint, str::to_owned);
         let record = open();
         assert!(sign(&record, at(1, 7, 1)).is_ok());

@@ -25,7 +25,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(2);
 /// How long to wait for other nodes' signatures. Those of a majority suffice; the rest get a moment more.
 const PATIENCE: Patience = Patience { each: Duration::from_secs(3), rest: Duration::from_secs(1) };
-/// The longest wait until this node's tree has the size of the checkpoint.
+/// The maximum wait until this node's tree has the size of the checkpoint.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub struct Checkpoints {
@@ -72,7 +72,7 @@ impl Checkpoints {
             .await
             .is_ok_and(|have| have.is_ok());
         if !caught_up {
-            return Err(Status::unavailable("this node has not come so far yet"));
+            return Err(Status::unavailable("this node has not caught up yet"));
         }
         let tree = self.handle.tree();
         let read = |size| tree.at(size).map_err(|error| Status::unavailable(error.to_string()));
@@ -223,7 +223,7 @@ pub async fn run(checkpoints: Arc<Checkpoints>, witnesses: Witnesses) {
         made_at = Some(Instant::now());
         witnesses.sign(&checkpoints.handle.tree(), &mut complete).await;
         if let Err(error) = checkpoints.record.keep(complete.clone()) {
-            tracing::error!(%error, "a checkpoint could not be kept");
+            tracing::error!(%error, "a checkpoint could not be stored");
             continue;
         }
         checkpoints.collect_signatures(&complete.note, origin).await;

@@ -16,20 +16,20 @@ use tokio::time::Duration;
 
 use super::gather::{Patience, gather};
 use super::record::Complete;
-use super::witness_answer::{Answer, WitnessRequest};
+use super::witness_answer::{WitnessAnswer, WitnessRequest};
 use crate::config::WitnessConfig;
 
 /// How long to wait for the witnesses, which are all asked at once. P3's bound is ten seconds: an event that just
 /// missed a checkpoint waits for the rest of that round and for the next one, which is 7.5 s if a node and every
 /// witness hang.
 const PATIENCE: Patience = Patience { each: Duration::from_secs(2), rest: Duration::ZERO };
-/// The most requests to one witness for one checkpoint. A witness may first answer with the size it has.
+/// The maximum number of requests to one witness for one checkpoint. A witness may first answer with the size it has.
 const ATTEMPTS: usize = 2;
 
 struct ConfiguredWitness {
     url: String,
     key: VerifierKey,
-    /// The witness signed another past, and the alarm about it was raised.
+    /// The witness signed a different history, and the alarm was raised.
     forked: AtomicBool,
 }
 
@@ -69,7 +69,12 @@ impl Witnesses {
             return;
         }
         let name = &witness.key.name;
-        tracing::error!(code = "WITNESS_FORK", witness = name, size, "a witness has signed another past");
+        tracing::error!(
+            code = "WITNESS_FORK",
+            witness = name,
+            size,
+            "a witness has signed a different history"
+        );
         (self.alarm)(format!(
             "witness {name} has signed another past of the audit chain than this one of {size} events"
         ));
@@ -121,22 +126,22 @@ impl Witnesses {
             match (WitnessRequest { key: &witness.key, text: &complete.note.text, size, old })
                 .interpret(status, &body)
             {
-                Answer::Signed(signature) => {
+                WitnessAnswer::Signed(signature) => {
                     witness.forked.store(false, Ordering::Relaxed);
                     return Ok(signature);
                 }
-                Answer::MovedTo(last) => {
+                WitnessAnswer::MovedTo(last) => {
                     sizes().insert(witness.url.clone(), last);
                     anyhow::ensure!(
                         last <= size,
                         "it has signed {last} events, which is more than the {size} there are"
                     );
                 }
-                Answer::Forked => {
+                WitnessAnswer::Forked => {
                     self.forked(witness, size);
-                    anyhow::bail!("it has signed another past (WITNESS_FORK)");
+                    anyhow::bail!("it has signed a different history (WITNESS_FORK)");
                 }
-                Answer::Refused(why) => anyhow::bail!(why),
+                WitnessAnswer::Refused(why) => anyhow::bail!(why),
             }
         }
         anyhow::bail!("it has signed another checkpoint meanwhile")
@@ -175,7 +180,7 @@ mod tests {
     use super::*;
     use crate::witness::{Serving, Store, router};
 
-    /// The witnesses answer only after all were asked, so asking them one after the other would fail.
+    /// The witnesses answer only after all were asked, so asking them one at a time would fail.
     #[tokio::test(start_paused = true)]
     async fn hanging_witness_delays_no_other() {
         let known = ["hangs", "first", "second"].map(|name| {
@@ -203,7 +208,7 @@ mod tests {
         SigningKey::from_seed([5; 32])
     }
 
-    /// A checkpoint of one event, signed by the only node. Another `past` gives another event.
+    /// A checkpoint of one event, signed by the only node. A different `past` gives a different event.
     fn checkpoint(past: u8) -> Complete {
         let root = merkle::leaf(AuditIndex(1), Digest([past; 32]));
         let checkpoint =
@@ -213,10 +218,10 @@ mod tests {
         Complete { checkpoint, note: Note { text, signatures: vec![signature] } }
     }
 
-    /// A real witness on loopback. It works as long as the returned folder exists.
+    /// A real witness on loopback. It works as long as the returned directory exists.
     async fn witness(name: &str) -> (WitnessConfig, tempfile::TempDir) {
-        let folder = tempfile::tempdir().unwrap();
-        let (store, key) = Store::open(folder.path()).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let (store, key) = Store::open(directory.path()).unwrap();
         let signers = Signers([(NodeId(1), Some(node_key().public()))].into_iter().collect());
         let witness = Witness::new(name.to_owned(), key, vec![Pinned { origin: ORIGIN, index: 0, signers }]);
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -224,7 +229,7 @@ mod tests {
             (format!("http://{}", listener.local_addr().unwrap()), witness.verifier().to_string());
         let serving = Arc::new(Serving { witness, store: tokio::sync::Mutex::new(store) });
         tokio::spawn(async move { axum::serve(listener, router(serving)).await });
-        (WitnessConfig { url, key }, folder)
+        (WitnessConfig { url, key }, directory)
     }
 
     #[tokio::test]

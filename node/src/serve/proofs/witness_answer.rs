@@ -16,7 +16,7 @@ pub struct WitnessRequest<'a> {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Answer {
+pub enum WitnessAnswer {
     Signed(NoteSignature),
     /// The witness signed this size last, which is not where the proof starts.
     MovedTo(u64),
@@ -26,29 +26,33 @@ pub enum Answer {
 }
 
 impl WitnessRequest<'_> {
-    pub fn interpret(self, status: u16, body: &str) -> Answer {
-        let refused = || Answer::Refused(format!("it answers {status}: {}", body.trim_end()));
+    pub fn interpret(self, status: u16, body: &str) -> WitnessAnswer {
+        let refused = || WitnessAnswer::Refused(format!("it answers {status}: {}", body.trim_end()));
         match status {
             200 => self.signature(body),
             409 => match body.trim_end().parse() {
-                Ok(size) if size != self.old => Answer::MovedTo(size),
-                _ if self.old == self.size => Answer::Forked,
+                Ok(size) if size != self.old => WitnessAnswer::MovedTo(size),
+                _ if self.old == self.size => WitnessAnswer::Forked,
                 _ => refused(),
             },
             // The proof fits this node's own tree, so the witness must have another one.
-            422 if self.old > 0 => Answer::Forked,
+            422 if self.old > 0 => WitnessAnswer::Forked,
             _ => refused(),
         }
     }
 
     /// Finds the signature by the configured key. A witness may sign with several keys, and in formats unknown to this
     /// version.
-    fn signature(self, body: &str) -> Answer {
+    fn signature(self, body: &str) -> WitnessAnswer {
         let mut lines = body.lines().filter_map(|line| NoteSignature::parse(line).ok());
         let ours = lines.find(|signature| signature.verified(self.key, self.text).is_some());
         ours.map_or_else(
-            || Answer::Refused("no signature in its answer is that key's over this checkpoint".to_owned()),
-            Answer::Signed,
+            || {
+                WitnessAnswer::Refused(
+                    "no signature in its answer is that key's over this checkpoint".to_owned(),
+                )
+            },
+            WitnessAnswer::Signed,
         )
     }
 }
@@ -65,7 +69,7 @@ mod tests {
         NoteSignature::cosignature(name, &SigningKey::from_seed([seed; 32]), text, 42)
     }
 
-    fn interpret(old: u64, status: u16, body: &str) -> Answer {
+    fn interpret(old: u64, status: u16, body: &str) -> WitnessAnswer {
         let public = SigningKey::from_seed([1; 32]).public();
         let key = VerifierKey { name: "w.test".into(), of: KeyType::Cosignature, key: public };
         WitnessRequest { key: &key, text: TEXT, size: 9, old }.interpret(status, body)
@@ -85,31 +89,34 @@ mod tests {
             format!("{ours}\n{stale}\n"),
             format!("\nsomething else\n{ours}"),
         ] {
-            assert_eq!(interpret(4, 200, &body), Answer::Signed(ours.clone()), "{body}");
+            assert_eq!(interpret(4, 200, &body), WitnessAnswer::Signed(ours.clone()), "{body}");
         }
         for body in [String::new(), format!("{renamed}\n{other}\n"), format!("{stale}\n")] {
-            assert!(matches!(interpret(4, 200, &body), Answer::Refused(_)), "{body}");
+            assert!(matches!(interpret(4, 200, &body), WitnessAnswer::Refused(_)), "{body}");
         }
     }
 
     #[test]
     fn fork_is_distinguished_from_another_signed_size() {
         for (old, status, body, means) in [
-            (4, 409, "7\n", Answer::MovedTo(7)),
-            (4, 409, "12\n", Answer::MovedTo(12)),
-            (9, 409, "12\n", Answer::MovedTo(12)),
-            (9, 409, "0\n", Answer::MovedTo(0)),
-            (9, 422, "", Answer::Forked),
-            (4, 422, "no proof\n", Answer::Forked),
+            (4, 409, "7\n", WitnessAnswer::MovedTo(7)),
+            (4, 409, "12\n", WitnessAnswer::MovedTo(12)),
+            (9, 409, "12\n", WitnessAnswer::MovedTo(12)),
+            (9, 409, "0\n", WitnessAnswer::MovedTo(0)),
+            (9, 422, "", WitnessAnswer::Forked),
+            (4, 422, "no proof\n", WitnessAnswer::Forked),
             // By the earlier version.
-            (9, 409, "9\n", Answer::Forked),
-            (9, 409, "", Answer::Forked),
+            (9, 409, "9\n", WitnessAnswer::Forked),
+            (9, 409, "", WitnessAnswer::Forked),
         ] {
             assert_eq!(interpret(old, status, body), means, "{old} {status} {body:?}");
         }
         for (old, status, body) in [(4, 409, "4\n"), (4, 409, ""), (0, 422, ""), (4, 404, ""), (4, 500, "x")]
         {
-            assert!(matches!(interpret(old, status, body), Answer::Refused(_)), "{old} {status} {body:?}");
+            assert!(
+                matches!(interpret(old, status, body), WitnessAnswer::Refused(_)),
+                "{old} {status} {body:?}"
+            );
         }
     }
 }

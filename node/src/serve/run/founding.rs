@@ -1,4 +1,4 @@
-//! Makes a node the first of its cluster. An `init` that is refused or interrupted at any point can be repeated.
+//! Bootstraps a cluster on this node. An `init` that is refused or interrupted at any point can be repeated.
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
@@ -16,20 +16,20 @@ use crate::serve::members::form;
 use crate::serve::members::identity::Identity;
 use only1mcp_storage::stores;
 
-/// The most ids listed for a caller who named an unknown one.
+/// The maximum number of ids listed for a caller who named an unknown one.
 const OPERATORS_SHOWN_MAX: usize = 20;
 
 /// An `init` request: the administrator's id, and the channel for the answer.
 pub type InitRequest = (String, oneshot::Sender<ControlAnswer>);
 
 impl Node {
-    /// Returns the identity stored in the folder; `None` for a node that is not a member yet, even if forming its
+    /// Returns the identity stored in the directory; `None` for a node that is not a member yet, even if forming its
     /// cluster was interrupted before the log began.
     pub(super) fn identity(&self, unsealed: &Unsealed) -> anyhow::Result<Option<Identity>> {
-        let Some(mut identity) = Identity::read(&self.folder)? else { return Ok(None) };
-        identity.belong_to(&self.config.name, &self.folder)?;
+        let Some(mut identity) = Identity::read(&self.directory)? else { return Ok(None) };
+        identity.belong_to(&self.config.name, &self.directory)?;
         if identity.is_founder() && self.config.join.is_none() {
-            let log = stores::log(self.folder.log(), unsealed.keys())?.state()?;
+            let log = stores::log(self.directory.log(), unsealed.keys())?.state()?;
             if log.vote.is_none() && log.last.is_none() && log.purged.is_none() {
                 return Ok(None);
             }
@@ -80,7 +80,7 @@ impl Node {
                     }
                 }
                 Some((request, answer)) => {
-                    drop(answer.send(not_ready(&request, "waiting", "is no member yet")))
+                    drop(answer.send(not_ready(&request, "waiting", "is not a member yet")))
                 }
                 None => anyhow::bail!("the control socket closed"),
             }

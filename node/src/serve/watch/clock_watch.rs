@@ -1,5 +1,5 @@
-//! Makes a node give up leadership, and record an alarm in the audit trail, while its wall clock differs too much from
-//! log time. `readiness.rs` makes it unready meanwhile.
+//! Gives up leadership and records an alarm while this node's wall clock deviates too much from log time.
+//! `readiness.rs` marks the node unready meanwhile.
 
 use std::sync::Arc;
 
@@ -21,14 +21,14 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
     loop {
         sleep(CHECK_INTERVAL).await;
         let offset = clock_offset_ms(&enforcer);
-        // Without a quorum, log time stands still and says nothing about the clock.
+        // Without a quorum, log time does not advance, so it cannot be compared with the clock.
         if offset.abs() <= CLOCK_OFFSET_MS_MAX || !enforcer.is_fresh() {
             strayed = 0;
             continue;
         }
         strayed += 1;
         if strayed == READINGS {
-            tracing::error!(offset_ms = offset, "this host's clock strays from the cluster's");
+            tracing::error!(offset_ms = offset, "this host's clock deviates from the cluster's");
             let detail = format!("the host's clock is {offset} ms from the cluster's");
             enforcer.notice(NoticeKind::Alarm, detail);
         }

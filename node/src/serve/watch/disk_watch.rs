@@ -1,6 +1,6 @@
-//! Stops a node from taking work before its disk is full. Calls, sessions and administrative additions are refused as
-//! `disk_low`, the node becomes unready and gives up leadership. Calls under way and replication still find room. If
-//! even that room ends, the log cannot be written and the node stops (P6).
+//! Stops a node from accepting work before its disk is full. Calls, sessions and administrative additions are refused
+//! as `disk_low`, and the node becomes unready and gives up leadership. In-flight calls and replication use the
+//! remaining space. If that runs out too, the log cannot be written and the node stops (P6).
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -31,19 +31,19 @@ impl Mark {
     }
 }
 
-/// Watches the free space until the node ends.
-pub async fn run(handle: Handle, enforcer: Arc<Enforcer>, folder: PathBuf, mark: Mark) {
+/// Watches the free space until the node stops.
+pub async fn run(handle: Handle, enforcer: Arc<Enforcer>, directory: PathBuf, mark: Mark) {
     let mut was = false;
     loop {
-        // If the free space cannot be read, it counts as enough: a failing write will show the truth.
-        let free = free_bytes(&folder).unwrap_or(u64::MAX);
+        // Unreadable free space counts as sufficient: a full disk still surfaces as a failed write.
+        let free = free_bytes(&directory).unwrap_or(u64::MAX);
         let low = mark.is_low(was, free);
         if low != was {
             enforcer.set_disk_low(low);
             report(&enforcer, low, free);
         }
         if low && !was {
-            // Only once: if the other nodes have as little space, this one may lead again.
+            // Only once: if the other nodes are equally low on space, this one may lead again.
             hand_over(&handle, Instant::now() + HAND_OVER_TIMEOUT).await;
         }
         was = low;

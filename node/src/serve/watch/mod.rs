@@ -1,7 +1,7 @@
-//! What runs in the background: duties of the cluster, and what a node watches of its host.
+//! Background tasks: singleton jobs, and monitoring of the host.
 
 pub mod clock_watch;
 pub mod disk_watch;
-pub mod duties;
-pub mod follow_folder;
+pub mod follow_directory;
 pub mod retention;
+pub mod singleton_jobs;

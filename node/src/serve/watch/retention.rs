@@ -1,6 +1,5 @@
-//! Runs the duty of retention: once a day, or when an administrator requests it, finds the segments of the audit trail
-//! that are past their retention time, and proposes to drop their payloads. The log decides which payloads are dropped,
-//! and every node then drops them.
+//! The retention job. Daily, or on request, it finds audit segments that are past their retention time and proposes
+//! to drop their payloads. The log decides which payloads are dropped, and every node then drops them.
 
 use std::sync::Arc;
 
@@ -23,7 +22,7 @@ const EVERY_MS: u64 = 24 * 3_600_000;
 const AGAIN_MS: u64 = 10 * 60_000;
 /// The time after a failed run that an administrator requested.
 const ASKED_AGAIN_MS: u64 = 30_000;
-/// The longest wait for a proposal.
+/// The timeout for a proposal.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Runs as long as the node.
@@ -31,7 +30,7 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
     loop {
         sleep(CHECK_INTERVAL).await;
         let state = handle.state();
-        let Some(duty) = assigned_duty(&state, handle.node()).filter(|duty| is_time(&state, duty)) else {
+        let Some(duty) = assigned_job(&state, handle.node()).filter(|duty| is_time(&state, duty)) else {
             continue;
         };
         if enforcer.is_disk_low() {
@@ -58,14 +57,14 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
         match propose_own(&handle, Command::AdvanceDuty(progress), PROPOSE_TIMEOUT).await {
             Ok(committed) if committed.outcome.is_ok() => {}
             Ok(committed) => {
-                tracing::info!(refused = ?committed.outcome, "retention: another node has this duty now")
+                tracing::info!(refused = ?committed.outcome, "retention: another node owns this job now")
             }
             Err(error) => tracing::info!(%error, "retention: the result is not in the log yet"),
         }
     }
 }
 
-fn assigned_duty(state: &State, node: NodeId) -> Option<Duty> {
+fn assigned_job(state: &State, node: NodeId) -> Option<Duty> {
     state.duties.get(&DutyId::Retention).filter(|duty| duty.node == Some(node)).cloned()
 }
 

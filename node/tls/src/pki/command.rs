@@ -23,7 +23,7 @@ pub struct PkiArgs {
 
 #[derive(Subcommand, Debug)]
 enum PkiCommand {
-    /// Prints a new join secret. Nodes that have it in `cluster.secret_file` make their certificates themselves.
+    /// Prints a new join secret. Nodes with it in `cluster.secret_file` issue their own certificates.
     Secret,
     /// Creates a new authority: ca.pem, which every node and client needs, and ca-key.pem, which must stay here.
     Ca(CaArgs),
@@ -42,8 +42,8 @@ enum PkiCommand {
 }
 
 #[derive(Args, Debug)]
-struct Folder {
-    /// The authority's folder.
+struct DirectoryArgs {
+    /// The authority's directory.
     #[arg(long, default_value = "pki")]
     dir: PathBuf,
 }
@@ -51,7 +51,7 @@ struct Folder {
 #[derive(Args, Debug)]
 struct CaArgs {
     #[command(flatten)]
-    folder: Folder,
+    directory: DirectoryArgs,
     /// How many days the root is valid.
     #[arg(long, default_value_t = 3_650)]
     days: u32,
@@ -63,8 +63,8 @@ struct CaArgs {
 #[derive(Args, Debug)]
 struct IssueArgs {
     #[command(flatten)]
-    folder: Folder,
-    /// The folder for the certificate; by default the authority's folder.
+    directory: DirectoryArgs,
+    /// The directory for the certificate; by default the authority's directory.
     #[arg(long)]
     out: Option<PathBuf>,
     /// How many days it is valid.
@@ -117,7 +117,7 @@ enum RotateStep {
     /// Creates the new root and adds it to ca.pem.
     Start {
         #[command(flatten)]
-        folder: Folder,
+        directory: DirectoryArgs,
         /// How many days the new root is valid.
         #[arg(long, default_value_t = 3_650)]
         days: u32,
@@ -125,13 +125,13 @@ enum RotateStep {
     /// Makes the new root issue all further certificates.
     Switch {
         #[command(flatten)]
-        folder: Folder,
+        directory: DirectoryArgs,
     },
     /// Removes every root but the issuing one from ca.pem.
     Finish {
         #[command(flatten)]
-        folder: Folder,
-        /// Removes them even if a certificate in the folder was issued by one of them.
+        directory: DirectoryArgs,
+        /// Removes them even if a certificate in the directory was issued by one of them.
         #[arg(long)]
         force: bool,
     },
@@ -149,28 +149,28 @@ pub fn run_at(args: &PkiArgs, now: TimestampMs) -> Result<String, PkiError> {
     match &args.command {
         PkiCommand::Secret => Ok(super::JoinSecret::generate()),
         PkiCommand::Ca(ca) => {
-            let folder = PkiFolder::new(&ca.folder.dir);
+            let directory = PkiFolder::new(&ca.directory.dir);
             let root = Authority::create(Validity::new(now, ca.days)?)?;
-            folder.save_authority(&root, Overwrite::forced(ca.force))?;
+            directory.save_authority(&root, Overwrite::forced(ca.force))?;
             Ok(format!(
                 "{} is the authority; keep its key where no node runs",
-                folder.path(CA_BUNDLE_FILE).display()
+                directory.path(CA_BUNDLE_FILE).display()
             ))
         }
         PkiCommand::Node(node) => {
-            let folder = PkiFolder::new(&node.issue.folder.dir);
-            let (dns, ips) = hosts_of(node, &folder)?;
+            let directory = PkiFolder::new(&node.issue.directory.dir);
+            let (dns, ips) = hosts_of(node, &directory)?;
             let subject = NodeSubject { name: node.name.clone(), dns, ips };
-            let issued = folder.authority()?.issue_node(&subject, Validity::new(now, node.issue.days)?)?;
-            save(&folder, &node.issue, &node.name, &issued)
+            let issued = directory.authority()?.issue_node(&subject, Validity::new(now, node.issue.days)?)?;
+            save(&directory, &node.issue, &node.name, &issued)
         }
         PkiCommand::Client(client) => {
             let subject =
                 ClientSubject { tenant: client.tenant.clone(), principal: client.principal.clone() };
-            let folder = PkiFolder::new(&client.issue.folder.dir);
+            let directory = PkiFolder::new(&client.issue.directory.dir);
             let issued =
-                folder.authority()?.issue_client(&subject, Validity::new(now, client.issue.days)?)?;
-            save(&folder, &client.issue, &client_file_name(&subject), &issued)
+                directory.authority()?.issue_client(&subject, Validity::new(now, client.issue.days)?)?;
+            save(&directory, &client.issue, &client_file_name(&subject), &issued)
         }
         PkiCommand::Rotate(rotate) => run_rotate(&rotate.step, now),
         PkiCommand::Show { files } => show(files, now),
@@ -178,8 +178,8 @@ pub fn run_at(args: &PkiArgs, now: TimestampMs) -> Result<String, PkiError> {
 }
 
 /// Returns the host names and addresses that were given. A replaced certificate passes its own on if none were.
-fn hosts_of(node: &NodeArgs, folder: &PkiFolder) -> Result<(Vec<String>, Vec<IpAddr>), PkiError> {
-    let dir = node.issue.out.as_deref().unwrap_or(folder.dir());
+fn hosts_of(node: &NodeArgs, directory: &PkiFolder) -> Result<(Vec<String>, Vec<IpAddr>), PkiError> {
+    let dir = node.issue.out.as_deref().unwrap_or(directory.dir());
     let replaced = dir.join(format!("{}.pem", node.name));
     if !node.dns.is_empty() || !node.ip.is_empty() || !node.issue.force || !replaced.exists() {
         return Ok((node.dns.clone(), node.ip.clone()));
@@ -191,12 +191,12 @@ fn hosts_of(node: &NodeArgs, folder: &PkiFolder) -> Result<(Vec<String>, Vec<IpA
 }
 
 fn save(
-    folder: &PkiFolder,
+    directory: &PkiFolder,
     args: &IssueArgs,
     name: &str,
     issued: &super::Issued,
 ) -> Result<String, PkiError> {
-    let dir = args.out.as_deref().unwrap_or(folder.dir());
+    let dir = args.out.as_deref().unwrap_or(directory.dir());
     let CertificateFiles { certificate, key } =
         PkiFolder::save_issued(dir, name, issued, Overwrite::forced(args.force))?;
     Ok(format!("{}\n{}", certificate.display(), key.display()))
@@ -212,26 +212,26 @@ fn client_file_name(subject: &ClientSubject) -> String {
 
 fn run_rotate(step: &RotateStep, now: TimestampMs) -> Result<String, PkiError> {
     match step {
-        RotateStep::Start { folder, days } => {
-            let folder = PkiFolder::new(&folder.dir);
-            folder.rotate_start(Validity::new(now, *days)?)?;
+        RotateStep::Start { directory, days } => {
+            let directory = PkiFolder::new(&directory.dir);
+            directory.rotate_start(Validity::new(now, *days)?)?;
             Ok(format!(
                 "{} also contains the new root: give it to every node and client, then run `pki rotate switch`",
-                folder.path(CA_BUNDLE_FILE).display()
+                directory.path(CA_BUNDLE_FILE).display()
             ))
         }
-        RotateStep::Switch { folder } => {
-            PkiFolder::new(&folder.dir).rotate_switch()?;
+        RotateStep::Switch { directory } => {
+            PkiFolder::new(&directory.dir).rotate_switch()?;
             Ok("the new root now issues certificates: reissue every certificate with --force, give it to its node, \
                 then run `pki rotate finish`"
                 .to_owned())
         }
-        RotateStep::Finish { folder, force } => {
-            let folder = PkiFolder::new(&folder.dir);
-            folder.rotate_finish(*force)?;
+        RotateStep::Finish { directory, force } => {
+            let directory = PkiFolder::new(&directory.dir);
+            directory.rotate_finish(*force)?;
             Ok(format!(
                 "{} contains only the new root: give it to every node and client",
-                folder.path(CA_BUNDLE_FILE).display()
+                directory.path(CA_BUNDLE_FILE).display()
             ))
         }
     }

@@ -20,7 +20,7 @@ pub enum PkiError {
     )]
     OtherName { name: String, certificate: PathBuf, holder: CertIdentity },
     #[error(
-        "peers will refuse the certificate {} under the authorities in {}: {why}. Configure the `ca.pem` of the folder \
+        "peers will refuse the certificate {} under the authorities in {}: {why}. Configure the `ca.pem` of the directory \
          in which it was made, or make a new one there with `only1mcp pki node`", certificate.display(), ca.display()
     )]
     OtherAuthority { certificate: PathBuf, ca: PathBuf, why: String },
@@ -30,11 +30,11 @@ pub enum PkiError {
     Exists { path: PathBuf },
     #[error("{}: {detail}", path.display())]
     BadFile { path: PathBuf, detail: String },
-    #[error("the certificate cannot be made: {source}")]
+    #[error("cannot create the certificate: {source}")]
     Make { source: rcgen::Error },
     #[error("this is not a certificate: {detail}")]
     NotACertificate { detail: String },
-    #[error("{name:?} is no valid node name: {allowed}")]
+    #[error("{name:?} is not a valid node name: {allowed}")]
     BadNodeName { name: String, allowed: &'static str },
     #[error("a validity of {days} days is not between 1 and {days_max}")]
     BadValidity { days: u32, days_max: u32 },

@@ -49,7 +49,7 @@ pub struct CertificateFiles {
     pub key: PathBuf,
 }
 
-/// The folder of an authority, and by default also of the certificates that it issued.
+/// The directory of an authority, and by default also of the certificates that it issued.
 #[derive(Clone, Debug)]
 pub struct PkiFolder {
     dir: PathBuf,
@@ -68,12 +68,12 @@ impl PkiFolder {
         &self.dir
     }
 
-    /// Writes a new authority to this folder.
+    /// Writes a new authority to this directory.
     /// Errors: `Exists` if a file exists and must not be replaced. Nothing is written then.
     pub fn save_authority(&self, root: &Issued, overwrite: Overwrite) -> Result<(), PkiError> {
         let (bundle, key) = (self.path(CA_BUNDLE_FILE), self.path(CA_KEY_FILE));
         refuse_existing(&[&bundle, &key], overwrite)?;
-        make_folder(&self.dir)?;
+        make_directory(&self.dir)?;
         write_private(&key, &root.key_pem)?;
         write_public(&bundle, &root.certificate_pem)
     }
@@ -91,7 +91,7 @@ impl PkiFolder {
             key: dir.join(format!("{name}-key.pem")),
         };
         refuse_existing(&[&files.certificate, &files.key], overwrite)?;
-        make_folder(dir)?;
+        make_directory(dir)?;
         write_private(&files.key, &issued.key_pem)?;
         write_public(&files.certificate, &issued.certificate_pem)?;
         Ok(files)
@@ -182,7 +182,7 @@ pub fn rename(from: &Path, to: &Path) -> Result<(), PkiError> {
     fs::rename(from, to).map_err(|source| PkiError::Write { path: to.to_path_buf(), source })
 }
 
-fn make_folder(dir: &Path) -> Result<(), PkiError> {
+fn make_directory(dir: &Path) -> Result<(), PkiError> {
     fs::create_dir_all(dir).map_err(|source| PkiError::Write { path: dir.to_path_buf(), source })
 }
 
@@ -208,7 +208,7 @@ fn replace(path: &Path, text: &str, mode: u32) -> io::Result<()> {
     file.sync_all()?;
     drop(file);
     fs::rename(&beside, path)?;
-    // The rename is durable only after the folder is synced.
+    // The rename is durable only after the directory is synced.
     match path.parent() {
         Some(dir) if cfg!(unix) && !dir.as_os_str().is_empty() => fs::File::open(dir)?.sync_all(),
         _ => Ok(()),

@@ -1,4 +1,5 @@
-//! An authority that follows from a secret, so that nodes which share it certify themselves, and nobody copies certificates.
+//! A CA derived from a secret. Nodes that share the secret issue their own certificates, so none need to be
+//! distributed.
 
 use std::path::Path;
 
@@ -16,16 +17,17 @@ use super::error::PkiError;
 use super::files::{CA_BUNDLE_FILE, Overwrite, PkiFolder, write_public};
 use crate::host::HostEntropy;
 
-/// Every handshake lets its client try guesses at leisure, so the secret has to be long and random.
+/// Any handshake enables offline guessing, so the secret must be long and random.
 const SECRET_CHARS_MIN: usize = 32;
-/// The old one and the new one, while they are changed.
+/// The old and the new secret, during a rotation.
 const SECRETS_MAX: usize = 2;
 const CERTIFICATE_DAYS: u32 = 365;
-/// What stands before and after the 32 bytes of a key of P-256. Source: RFC 5915.
+/// The DER prefix and suffix around the 32 bytes of a P-256 key.
+/// Source: RFC 5915.
 const KEY_DER: [&[u8]; 2] =
     [b"\x30\x31\x02\x01\x01\x04\x20", b"\xa0\x0a\x06\x08\x2a\x86\x48\xce\x3d\x03\x01\x07"];
 
-/// The authorities of a file with one secret a line. The first issues, and all are trusted.
+/// The CAs derived from a file with one secret per line. The first issues, and all are trusted.
 pub struct JoinSecret {
     authority: Authority,
     roots_pem: String,
@@ -83,8 +85,8 @@ mod tests {
 
     #[test]
     fn nodes_trust_each_other_if_they_share_a_secret() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name: &str| directory.path().join(name);
         let certify = |dir: &str, text: &str| {
             let now = TimestampMs(1_800_000_000_000);
             std::fs::write(path("secret"), text).unwrap();

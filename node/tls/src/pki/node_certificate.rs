@@ -16,8 +16,8 @@ use super::files::certificates_in;
 use super::identity::CertIdentity;
 
 /// Checks a node's certificate. Its expiry is not checked here.
-/// Errors: `OtherName` and `OtherAuthority`. In both cases peers would refuse the node, and it would wait for them for
-/// ever.
+/// Errors: `OtherName` and `OtherAuthority`. In both cases peers would refuse the node, and it would wait for them
+/// forever.
 pub fn check_node_certificate(name: &str, certificate: &Path, ca: &Path) -> Result<(), PkiError> {
     let chain = certificates_in(certificate)?;
     let (leaf, intermediates) =

@@ -40,12 +40,12 @@ impl PkiFolder {
             return Err(PkiError::RotationNotStarted { path: next_key });
         }
         self.root_for_key(NEXT_KEY_FILE)?;
-        // The old key is replaced, because it must not issue any more certificates.
+        // The old key is replaced, because it must not issue anymore certificates.
         rename(&next_key, &self.path(CA_KEY_FILE))
     }
 
     /// Removes all roots but the issuing one from the trusted ones.
-    /// Errors: `NothingToDrop`, or `RotationStarted` before the switch. `StillInUse` if a certificate in this folder
+    /// Errors: `NothingToDrop`, or `RotationStarted` before the switch. `StillInUse` if a certificate in this directory
     /// was issued by another root, unless `force` is set.
     pub fn rotate_finish(&self, force: bool) -> Result<(), PkiError> {
         let next_key = self.path(NEXT_KEY_FILE);
@@ -63,7 +63,7 @@ impl PkiFolder {
         write_public(&self.path(CA_BUNDLE_FILE), &issuing.pem)
     }
 
-    /// Returns the names of the certificate files in this folder that another root issued.
+    /// Returns the names of the certificate files in this directory that another root issued.
     fn certificates_of_other_roots(&self, issuing: &Root) -> Result<Vec<String>, PkiError> {
         let subject = distinguished_names(&issuing.der)?.subject;
         let listed = fs::read_dir(self.dir())

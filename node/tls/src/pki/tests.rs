@@ -25,8 +25,8 @@ fn identity(dir: &Path, file: &str) -> CertIdentity {
 
 #[test]
 fn authority_issues_to_nodes_and_administrators() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path();
     pki(dir, "ca --dir DIR").unwrap();
     pki(dir, "node n1 --dns n1.example.org --ip 127.0.0.1 --ip ::1 --dir DIR").unwrap();
     pki(dir, "client ana@example.org --dir DIR").unwrap();
@@ -51,8 +51,8 @@ fn authority_issues_to_nodes_and_administrators() {
 
 #[test]
 fn existing_files_are_replaced_only_by_force() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path();
     pki(dir, "ca --dir DIR").unwrap();
     let before = std::fs::read(dir.join("ca-key.pem")).unwrap();
     assert!(matches!(pki(dir, "ca --dir DIR"), Err(PkiError::Exists { .. })));
@@ -74,8 +74,8 @@ fn existing_files_are_replaced_only_by_force() {
 #[test]
 fn only_the_owner_can_read_keys() {
     use std::os::unix::fs::PermissionsExt as _;
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path();
     // The permissions of a file left by an interrupted run must not be used for the key.
     std::fs::write(dir.join("n1-key.pem.new"), "left over").unwrap();
     pki(dir, "ca --dir DIR").unwrap();
@@ -89,8 +89,8 @@ fn only_the_owner_can_read_keys() {
 
 #[test]
 fn rotation_finishes_only_after_all_certificates_are_reissued() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path();
     pki(dir, "ca --dir DIR").unwrap();
     pki(dir, "node n1 --dir DIR").unwrap();
     assert!(matches!(pki(dir, "rotate switch --dir DIR"), Err(PkiError::RotationNotStarted { .. })));
@@ -118,8 +118,8 @@ fn rotation_finishes_only_after_all_certificates_are_reissued() {
 
 #[test]
 fn node_certificates_are_checked_by_name_and_authority() {
-    let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let dir = folder.path();
+    let (directory, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = directory.path();
     pki(dir, "ca --dir DIR").unwrap();
     pki(dir, "node n1 --days 1 --dir DIR").unwrap();
     pki(dir, "client ana --dir DIR").unwrap();
@@ -140,8 +140,8 @@ fn node_certificates_are_checked_by_name_and_authority() {
 
 #[test]
 fn invalid_arguments_are_refused() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path();
     pki(dir, "ca --dir DIR").unwrap();
     assert!(matches!(pki(dir, "node N1 --dir DIR"), Err(PkiError::BadNodeName { .. })));
     assert!(matches!(pki(dir, "node n1 --dir DIR --days 0"), Err(PkiError::BadValidity { .. })));

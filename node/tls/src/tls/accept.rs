@@ -17,7 +17,7 @@ use super::expired::{CertificateOwner, expired_certificate_owner};
 use super::{ServerTls, TlsError};
 use crate::pki::CertIdentity;
 
-/// The pause after a failed accept, so that a process without free file descriptors does not retry in a busy loop.
+/// The delay after a failed accept, so that a process without free file descriptors does not retry in a busy loop.
 /// Units: milliseconds.
 const ACCEPT_RETRY_MS: u64 = 50;
 
@@ -26,7 +26,7 @@ const ACCEPT_RETRY_MS: u64 = 50;
 pub struct AcceptLimits {
     /// The longest duration of a handshake.
     pub handshake_ms_max: u64,
-    /// The most handshakes at the same time. Further clients wait in the kernel's queue.
+    /// The maximum number of handshakes at the same time. Further clients wait in the kernel's queue.
     pub handshakes_max: usize,
 }
 
@@ -53,7 +53,7 @@ pub fn accept(
 ) -> Incoming {
     let (ready, incoming) = mpsc::channel(limits.handshakes_max.max(1));
     tokio::spawn(async move {
-        // The runtime that bound the port may be busy, so this one watches it from now on.
+        // The runtime that bound the port may be busy, so the listener moves to this one.
         let listener = match listener.into_std().and_then(TcpListener::from_std) {
             Ok(listener) => listener,
             Err(error) => return tracing::error!(%error, "cannot accept connections"),

@@ -1,4 +1,5 @@
-//! Certificates for tenants' own domains: a folder of `DOMAIN.pem` and `DOMAIN-key.pem`, chosen by the name a client asks for.
+//! Certificates for tenants' own domains: a directory of `DOMAIN.pem` and `DOMAIN-key.pem`, chosen by the name a
+//! client asks for.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -22,7 +23,7 @@ impl Domains {
         self.0.load().values().cloned().collect()
     }
 
-    /// Reads the folder again. Returns what cannot be used; a certificate that was in use for it stays.
+    /// Reloads the directory. Returns the unusable files; their previous certificates stay in use.
     pub async fn reload(&self, dir: &std::path::Path) -> Vec<TlsError> {
         let entries = match std::fs::read_dir(dir) {
             Ok(entries) => entries.flatten(),
@@ -60,7 +61,7 @@ impl Domains {
         problems
     }
 
-    /// Follows the folder, and logs each problem once.
+    /// Watches the directory, and logs each problem once.
     pub async fn watch(self: Arc<Self>, dir: PathBuf) {
         let mut logged = Vec::new();
         loop {

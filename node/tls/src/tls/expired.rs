@@ -9,7 +9,7 @@ use tokio::time::{Duration, Instant};
 
 /// How long a peer is kept, and the shortest interval between log lines about it.
 const KEEP_DURATION: Duration = Duration::from_secs(60);
-/// The most peers that are kept. Without a bound, strangers could fill the memory through a public port.
+/// The maximum number of tracked peers. Otherwise anonymous clients could exhaust memory through a public port.
 const PEERS_MAX: usize = 64;
 
 /// The side whose expired certificate ended a handshake.

@@ -1,5 +1,4 @@
-//! Serves requests over accepted connections, with HTTP/1.1 and HTTP/2, bounds on resources and a graceful
-//! shutdown.
+//! Serves HTTP/1.1 and HTTP/2 on accepted connections, with resource limits and graceful shutdown.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -24,11 +23,11 @@ use super::accept::Incoming;
 /// Limits on the resources that clients of an HTTP port can use.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct HttpLimits {
-    /// The most connections at the same time. Further ones wait.
+    /// The maximum number of connections at the same time. Further ones wait.
     pub connections_max: usize,
     /// The longest time in which a request's headers must arrive. It also bounds how long a connection is idle.
     pub headers_ms_max: u64,
-    /// The most streams of one HTTP/2 connection at the same time.
+    /// The maximum number of streams of one HTTP/2 connection at the same time.
     pub streams_max: u32,
     /// How long open requests may continue after the port was stopped.
     pub drain_ms_max: u64,
@@ -91,7 +90,7 @@ pub fn serve_http(
     limits: HttpLimits,
     stop: CancellationToken,
 ) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-    // Boxed here, the server of HTTP/1.1 and HTTP/2 is compiled once, and not again in each package that serves.
+    // Boxed here, the server of HTTP/1.1 and HTTP/2 is compiled once, and not again in each crate that serves.
     Box::pin(serve(incoming, handler, limits, stop))
 }
 
@@ -108,7 +107,7 @@ async fn serve(mut incoming: Incoming, handler: Handler, limits: HttpLimits, sto
         .timer(TokioTimer::new())
         .max_concurrent_streams(limits.streams_max)
         .keep_alive_interval(Duration::from_secs(20));
-    // ALPN decides between them, not the first bytes, which a client could withhold for ever.
+    // ALPN decides between them, not the first bytes, which a client could withhold forever.
     let (http1, http2) = (builder.clone().http1_only(), builder.http2_only());
     let cut = CancellationToken::new();
     loop {

@@ -1,5 +1,6 @@
-//! `GET /metrics` on the admin port, for `doctor`. Whoever may see the cluster's status may read it, so administration is
-//! asked for that status: it alone knows logins and client certificates.
+//! `GET /metrics` on the admin port, for `doctor`. Any caller who may read the cluster status may read it.
+//! Authorization is delegated to that status call, because only administration handles logins and client
+//! certificates.
 
 use axum::extract::State;
 use axum::http::StatusCode;

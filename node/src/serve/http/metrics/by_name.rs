@@ -56,7 +56,7 @@ impl Sources {
             let runs_here = match places.get(&tenant.id) {
                 None => true,
                 Some(Place::Nodes(nodes)) => nodes.contains(&self.handle.node()),
-                // That cluster answers for its availability.
+                // That cluster is responsible for the tenant's availability.
                 Some(Place::Cluster(_)) => return None,
             };
             let serves = is_ready && runs_here && self.personal.serves(state, &tenant.id).is_ok();
@@ -73,7 +73,7 @@ impl Sources {
             let labels = [("tenant", one.tenant.as_str()), ("upstream", one.upstream.as_str())];
             record.value.enabled.then(|| (labels, ConstGauge::new(failures)))
         });
-        let help = "Failures in a row of an upstream that fails, by its owner";
+        let help = "Consecutive failures of a failing upstream, by owner";
         writer.series("upstream_failing", help, MetricType::Gauge, failing.take(FAILING_MAX))
     }
 }
@@ -96,7 +96,7 @@ fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
             ([("kind", kind), ("tenant", tenant.as_str()), ("id", id)], ConstGauge::new(duty.attempts))
         })
     });
-    let help = "Failures in a row of a sink or webhook that fails, as last reported to the cluster";
+    let help = "Consecutive failures of a failing sink or webhook, as last reported to the cluster";
     writer.series("delivery_failing", help, MetricType::Gauge, failing.take(FAILING_MAX))
 }
 
@@ -127,7 +127,7 @@ fn upstreams(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
         MetricType::Counter,
         series,
     )?;
-    let help = "Admitted calls by calling tenant and upstream, start to end";
+    let help = "Duration of admitted calls by calling tenant and upstream";
     writer.family("upstream_call", help, Some(&Unit::Seconds), MetricType::Histogram, |mut encoder| {
         for (labels, counts) in each_upstream(calls) {
             let bounds = LATENCY_BUCKETS_MS.iter().map(|ms| to_f64(*ms) / 1e3).chain([f64::INFINITY]);
@@ -152,10 +152,10 @@ fn tools(calls: &CallsByName, writer: &mut Writer<'_>) -> fmt::Result {
     let series = each().map(|(labels, tool)| (labels, ConstCounter::new(tool.failures)));
     writer.series(
         "tool_failures",
-        "Those that neither succeeded nor were cancelled",
+        "Calls of a tool that neither succeeded nor were cancelled",
         MetricType::Counter,
         series,
     )?;
     let series = each().map(|(labels, tool)| (labels, ConstCounter::new(to_f64(tool.latency_sum_us) / 1e6)));
-    writer.series("tool_seconds", "Time that the calls of a tool took", MetricType::Counter, series)
+    writer.series("tool_seconds", "Duration of a tool's calls", MetricType::Counter, series)
 }

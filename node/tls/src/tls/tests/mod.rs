@@ -20,7 +20,7 @@ use super::*;
 use crate::host::HostClock;
 use crate::pki::{Authority, CertIdentity, ClientSubject, NodeSubject, Overwrite, PkiFolder, Validity};
 
-/// An authority in its own folder, with all certificates that it issues.
+/// An authority in its own directory, with all certificates that it issues.
 struct Cluster {
     dir: TempDir,
 }
@@ -29,11 +29,11 @@ impl Cluster {
     fn new() -> Self {
         let cluster = Self { dir: tempfile::tempdir().unwrap() };
         let root = Authority::create(validity()).unwrap();
-        cluster.folder().save_authority(&root, Overwrite::Refuse).unwrap();
+        cluster.directory().save_authority(&root, Overwrite::Refuse).unwrap();
         cluster
     }
 
-    fn folder(&self) -> PkiFolder {
+    fn directory(&self) -> PkiFolder {
         PkiFolder::new(self.dir.path())
     }
 
@@ -44,7 +44,7 @@ impl Cluster {
             dns: vec!["localhost".to_owned()],
             ips: vec!["127.0.0.1".parse().unwrap()],
         };
-        let issued = self.folder().authority().unwrap().issue_node(&subject, validity()).unwrap();
+        let issued = self.directory().authority().unwrap().issue_node(&subject, validity()).unwrap();
         PkiFolder::save_issued(self.dir.path(), name, &issued, Overwrite::Replace).unwrap();
         self.files(name)
     }
@@ -54,7 +54,7 @@ impl Cluster {
             tenant: TenantId::new("system").unwrap(),
             principal: PrincipalId::new(principal).unwrap(),
         };
-        let issued = self.folder().authority().unwrap().issue_client(&subject, validity()).unwrap();
+        let issued = self.directory().authority().unwrap().issue_client(&subject, validity()).unwrap();
         PkiFolder::save_issued(self.dir.path(), principal, &issued, Overwrite::Replace).unwrap();
         self.files(principal)
     }

@@ -92,13 +92,13 @@ async fn nodes_stay_connected_during_a_rotation() {
         assert_eq!(port_two.greet(&connector(&one), &named("n2")).await.unwrap(), "node n1");
     };
     both_ways().await;
-    cluster.folder().rotate_start(validity()).unwrap();
+    cluster.directory().rotate_start(validity()).unwrap();
     for (name, node) in [("n1", &one), ("n2", &two)] {
         install(name);
         assert!(node.reload().await.unwrap());
         both_ways().await;
     }
-    cluster.folder().rotate_switch().unwrap();
+    cluster.directory().rotate_switch().unwrap();
     let old = |file: &str| cluster.dir.path().join(file);
     fs::copy(cluster.files("n2").certificate, old("old.pem")).unwrap();
     fs::copy(cluster.files("n2").key, old("old-key.pem")).unwrap();
@@ -107,13 +107,13 @@ async fn nodes_stay_connected_during_a_rotation() {
         assert!(node.reload().await.unwrap());
         both_ways().await;
     }
-    cluster.folder().rotate_finish(true).unwrap();
+    cluster.directory().rotate_finish(true).unwrap();
     for (name, node) in [("n1", &one), ("n2", &two)] {
         install(name);
         assert!(node.reload().await.unwrap());
         both_ways().await;
     }
-    // The old root is not trusted any more, so a certificate that it issued is refused.
+    // The old root is not trusted anymore, so a certificate that it issued is refused.
     let stale = TlsFiles { certificate: old("old.pem"), key: old("old-key.pem"), ca: Some(install("old")) };
     port_one.greet(&connector(&keeper(&stale)), &named("n1")).await.unwrap_err();
 }

@@ -1,4 +1,4 @@
-//! Finds the records in a command that hold data to be sealed.
+//! Finds the records in a command that hold data to be encrypted.
 
 use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::command::{Command, RecordCommand, RecordWrite};
@@ -6,15 +6,15 @@ use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{ApprovalStep, Confidential, Principal, Provisioned, Tenant, Upstream};
 
 #[derive(Default)]
-pub(super) struct Sealable<'c> {
+pub(super) struct Encryptable<'c> {
     pub(super) tenants: Vec<&'c mut Tenant>,
     pub(super) principals: Vec<&'c mut Principal>,
     pub(super) upstreams: Vec<&'c mut Upstream>,
-    /// With the person that it is about.
+    /// Includes the person that it belongs to.
     pub(super) confidential: Option<(TenantId, PrincipalId, &'c mut Confidential)>,
 }
 
-impl<'c> Sealable<'c> {
+impl<'c> Encryptable<'c> {
     pub(super) fn of(command: &'c mut Command, actor: &PrincipalId) -> Self {
         let mut found = Self::default();
         match command {
@@ -32,17 +32,17 @@ impl<'c> Sealable<'c> {
                 let (tenant, person) = (proof.tenant.clone(), proof.principal.clone());
                 found.confidential = proof.kept.as_mut().map(|kept| (tenant, person, &mut kept.secrets));
             }
-            Command::KeepTokens(told) => {
-                let (tenant, person) = (told.tenant.clone(), told.principal.clone());
-                found.confidential = told.secrets.as_mut().map(|secrets| (tenant, person, secrets));
+            Command::KeepTokens(change) => {
+                let (tenant, person) = (change.tenant.clone(), change.principal.clone());
+                found.confidential = change.secrets.as_mut().map(|secrets| (tenant, person, secrets));
             }
-            Command::Approval(told) => {
-                if let ApprovalStep::Park { secrets, .. } = &mut told.step {
-                    found.confidential = Some((told.tenant.clone(), actor.clone(), secrets));
+            Command::Approval(change) => {
+                if let ApprovalStep::Park { secrets, .. } = &mut change.step {
+                    found.confidential = Some((change.tenant.clone(), actor.clone(), secrets));
                 }
             }
-            Command::Provision(told) => {
-                if let Provisioned::User { person, profile, .. } = &mut told.what {
+            Command::Provision(change) => {
+                if let Provisioned::User { person, profile, .. } = &mut change.what {
                     found.confidential = Some((person.tenant.clone(), person.id.clone(), profile));
                     found.principals.push(person);
                 }

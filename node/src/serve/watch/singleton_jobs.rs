@@ -1,4 +1,4 @@
-//! Runs duties on this node: the leader assigns them, and the assigned node does them.
+//! Runs singleton jobs: the leader assigns each to one node, which executes it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,11 +30,11 @@ use crate::serve::members::own::propose_own;
 use crate::serve::ports::sinks::SinksNode;
 use crate::serve::watch::retention;
 
-/// How often the leader checks that each duty is assigned to a live node.
+/// How often the leader checks that each job is assigned to a live node.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// How long notes gather before they are passed on to the runner.
+/// How long notifications are batched before they are forwarded to the runner.
 const GATHER_PAUSE: Duration = Duration::from_millis(50);
-/// The longest wait for a proposal.
+/// The timeout for a proposal.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Port {
@@ -96,7 +96,7 @@ fn staleness_ms_max(state: &State) -> u64 {
     settings.unwrap_or(limits::STALENESS_MS_DEFAULT)
 }
 
-/// Starts the tasks that assign and run duties on this node.
+/// Starts the tasks that assign and run singleton jobs on this node.
 pub fn start(
     handle: &Handle,
     enforcer: &Arc<Enforcer>,
@@ -108,10 +108,10 @@ pub fn start(
     let notes = handle.notes();
     let port = Arc::new(Port { handle: handle.clone(), enforcer: enforcer.clone() });
     let runner = Runner::new(port, Arc::new(Outside(outside)), Arc::new(node));
-    // It reads of every entry, so it runs where they are applied.
+    // It is notified of every entry, so it runs on the thread that applies them.
     tasks.spawn_on(forward_notes(notes, runner.clone()), &threads.consensus);
     tasks.spawn(runner.clone().run());
-    tasks.spawn(assign_duties(handle.clone()));
+    tasks.spawn(assign_jobs(handle.clone()));
     tasks.spawn(retention::run(handle.clone(), enforcer.clone()));
     runner
 }
@@ -122,7 +122,7 @@ async fn forward_notes(mut notes: Receiver<Arc<AppliedNote>>, runner: Runner) {
             Ok(note) if note.resync => runner.handle_missed_notes(),
             Ok(note) => {
                 runner.note(note.log_index, &note.effects);
-                // All that came meanwhile follow at once, so that a busy node is not woken by each.
+                // Forward everything queued at once, to avoid one wakeup per entry on a busy node.
                 if notes.is_empty() {
                     sleep(GATHER_PAUSE).await;
                 }
@@ -133,9 +133,9 @@ async fn forward_notes(mut notes: Receiver<Arc<AppliedNote>>, runner: Runner) {
     }
 }
 
-/// Assigns duties while this node leads. A duty is assigned to another node if its holder was silent for too long. For
-/// nodes that have not answered this leader yet, silence counts from the moment it took over.
-async fn assign_duties(handle: Handle) {
+/// Assigns jobs while this node leads. A job is reassigned if its owner was unresponsive for too long. For nodes that
+/// have not responded to this leader yet, the time counts from its election.
+async fn assign_jobs(handle: Handle) {
     let mut leads_since = None;
     loop {
         sleep(CHECK_INTERVAL).await;
@@ -158,9 +158,9 @@ async fn assign_duties(handle: Handle) {
         for only1mcp_sinks::Assignment { duty, node, after } in plan(&state, &alive) {
             let duty_text = duty.to_string();
             match propose_own(&handle, Command::AssignDuty { duty, node, after }, PROPOSE_TIMEOUT).await {
-                Ok(_) => tracing::info!(duty = duty_text, %node, "a duty was assigned"),
+                Ok(_) => tracing::info!(duty = duty_text, %node, "a singleton job was assigned"),
                 Err(error) => {
-                    tracing::info!(duty = duty_text, %error, "a duty could not be assigned yet");
+                    tracing::info!(duty = duty_text, %error, "a singleton job could not be assigned yet");
                     break;
                 }
             }

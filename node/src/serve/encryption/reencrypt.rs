@@ -1,9 +1,8 @@
-//! Seals stored data again under a new data key, step by step, while the node serves.
+//! Re-encrypts stored data under a new data key, incrementally, while the node serves.
 //!
-//! Rows, sealed segments and the node's files are sealed again here. Records of Raft's log and of the journal disappear
-//! as they are purged. A round that is interrupted, as by the node's end, starts again and skips what is done. After a
-//! round, keys that no stored data uses are dropped (`unused_keys.rs`). While some are still used this is checked
-//! again, ever more rarely.
+//! Rows, closed segments and the node's files are re-encrypted here. Raft log and journal records disappear as they
+//! are purged. An interrupted round starts again and skips finished work. After a round, unused keys are dropped
+//! (`unused_keys.rs`). While old keys remain in use, the check repeats with backoff.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
@@ -18,35 +17,35 @@ use crate::serve::proofs;
 
 /// Number of rows checked in one step, during which nothing else writes rows.
 const ROWS: usize = 128;
-/// The bytes that a checked row counts as if it need not be written.
+/// The bytes charged to the rate limit for a row that needs no rewrite.
 const ROW_BYTES: usize = 64;
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after a round until unused keys are looked for. It doubles each time, up to `UNUSED_LAST`.
+/// The delay after a round until unused keys are looked for. It doubles each time, up to `UNUSED_LAST`.
 const UNUSED_FIRST: Duration = Duration::from_secs(10);
 const UNUSED_LAST: Duration = Duration::from_secs(3_600);
-/// The pause after a step that failed.
+/// The delay after a step that failed.
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
 
 fn to_u64(count: usize) -> u64 {
     u64::try_from(count).unwrap_or(u64::MAX)
 }
 
-/// The data to seal again, and how fast.
+/// The data to re-encrypt, and the rate limit.
 #[derive(Clone)]
-pub struct Reseal {
+pub struct Reencryptor {
     pub stored: Stored,
     pub rotation: Arc<Rotation>,
-    /// 0: nothing is sealed again.
+    /// 0: nothing is re-encrypted.
     pub bytes_per_second: u64,
 }
 
-impl Reseal {
+impl Reencryptor {
     /// Runs until `stop` is cancelled.
     pub async fn run(self, stop: CancellationToken) {
         if self.bytes_per_second == 0 {
             return;
         }
-        // With a single data key, nothing can be sealed under another.
+        // With a single data key, nothing can be encrypted under another.
         let mut done =
             if self.rotation.data_keys().await > 1 { None } else { Some(self.rotation.sealing_key()) };
         let mut again = (Instant::now(), UNUSED_FIRST);
@@ -67,7 +66,7 @@ impl Reseal {
                         CHECK_INTERVAL
                     }
                     Err(error) => {
-                        tracing::error!(code = "NOT_RESEALED", %error, "data under older data keys could not be sealed again: it is tried again");
+                        tracing::error!(code = "NOT_RESEALED", %error, "data under older data keys could not be re-encrypted; retrying");
                         RETRY_PAUSE
                     }
                 }
@@ -132,12 +131,12 @@ impl Reseal {
             progress.bytes.fetch_add(bytes, Ordering::Relaxed);
             self.pause(bytes).await;
         }
-        let (folder, rotation) = (self.stored.folder.clone(), self.rotation.clone());
-        let bytes = blocking(move || proofs::reseal_signing_key(&folder, rotation.sealer())).await?;
+        let (directory, rotation) = (self.stored.directory.clone(), self.rotation.clone());
+        let bytes = blocking(move || proofs::reencrypt_signing_key(&directory, rotation.sealer())).await?;
         progress.bytes.fetch_add(bytes, Ordering::Relaxed);
         progress.rounds.fetch_add(1, Ordering::Relaxed);
         let bytes = progress.status().bytes.saturating_sub(before);
-        tracing::info!(data_key, bytes, "all rows and segments are sealed under the current data key");
+        tracing::info!(data_key, bytes, "all rows and segments are encrypted under the current data key");
         Ok(())
     }
 

@@ -1,6 +1,6 @@
-//! Follows a folder of records. What changes there while this node leads is applied, with the rights of the service account
-//! whose key the configuration names. A difference that was there before, or that somebody made by hand, is only told:
-//! mounted folders change at different times on different nodes.
+//! Watches a directory of records. Changes made while this node leads are applied with the permissions of the
+//! configured service account. Earlier differences and manual edits are only reported as drift, because mounted
+//! directories update at different times on different nodes.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -20,22 +20,22 @@ use tonic::{Request, Status};
 use crate::config::FollowConfig;
 use crate::host::HostEntropy;
 
-/// The pause between two looks at the folder. A change is applied once two looks in a row found the same.
+/// The polling interval. A change is applied once two consecutive polls find the same content.
 const LOOK_INTERVAL: Duration = Duration::from_secs(5);
-/// Looks between two comparisons with the stored records.
+/// Polls between two comparisons with the stored records.
 const LOOKS_PER_COMPARISON: u32 = 12;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Records named in the log. `ctl diff` shows all.
 const NAMED_MAX: usize = 10;
-/// The source of files that name none.
+/// The default source for files that name none.
 const SOURCE: &str = "folder";
 
-/// What the metrics tell of the folder. Zero on nodes that do not lead.
+/// The directory's status, for metrics. Zero on nodes that do not lead.
 #[derive(Default, Debug)]
-pub struct FolderStatus {
-    /// Records that differ from the folder.
+pub struct DirectoryStatus {
+    /// Records that differ from the directory.
     pub differences: AtomicU64,
-    /// The folder could not be read, compared or applied.
+    /// The directory could not be read, compared or applied.
     pub failed: AtomicBool,
 }
 
@@ -43,23 +43,23 @@ pub struct Follower {
     pub config: FollowConfig,
     pub handle: Handle,
     pub routes: Routes,
-    pub status: Arc<FolderStatus>,
+    pub status: Arc<DirectoryStatus>,
 }
 
-/// What to do after a look at the folder.
+/// The action to take after a poll.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Step {
     Nothing,
-    /// This node began to lead, or a while has passed.
+    /// This node became the leader, or the comparison interval has passed.
     Compare,
     Apply,
 }
 
-/// What was seen of the folder since this node leads.
+/// The directory contents seen since this node became the leader.
 struct Watch<C> {
     /// The content that was last compared or applied.
     known: Option<C>,
-    /// The content of the look before, if it was new.
+    /// The content of the previous poll, if it was new.
     new: Option<C>,
     looks: u32,
     /// The last step failed.
@@ -94,7 +94,7 @@ impl<C: PartialEq> Watch<C> {
     }
 }
 
-/// Gives files only the environment variables that the configuration names, and files of the folder itself.
+/// Restricts files to the configured environment variables and to files inside the directory.
 struct Limited<'c>(&'c FollowConfig);
 
 impl Sources for Limited<'_> {
@@ -107,9 +107,9 @@ impl Sources for Limited<'_> {
 
     fn file(&self, path: &Path) -> Result<String, String> {
         let real = |path: &Path| path.canonicalize().map_err(|error| format!("{}: {error}", path.display()));
-        let (folder, file): (PathBuf, PathBuf) = (real(&self.0.folder)?, real(path)?);
-        if !file.starts_with(&folder) {
-            return Err(format!("{} is outside of the folder that the node follows", path.display()));
+        let (directory, file): (PathBuf, PathBuf) = (real(&self.0.directory)?, real(path)?);
+        if !file.starts_with(&directory) {
+            return Err(format!("{} is outside of the directory that the node follows", path.display()));
         }
         only1mcp_text::read(&file).map(|text| text.to_string()).map_err(|error| error.to_string())
     }
@@ -120,7 +120,7 @@ fn read(config: &FollowConfig) -> Result<Document, String> {
     loaded.map_err(|faults| faults.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
 }
 
-/// Reads the folder and the key as the node would, and says what there is.
+/// Reads the directory and the key as the node would, and returns a summary.
 pub fn check(config: &FollowConfig) -> anyhow::Result<String> {
     let document = read(config).map_err(|problem| anyhow::anyhow!("apply.folder: {problem}"))?;
     only1mcp_text::read(&config.key_file).context("apply.key_file")?;
@@ -128,15 +128,15 @@ pub fn check(config: &FollowConfig) -> anyhow::Result<String> {
 }
 
 impl Follower {
-    /// Follows the folder until the node ends.
+    /// Follows the directory until the node stops.
     pub async fn run(self) {
-        let (mut watch, mut told) = (Watch::new(), String::new());
+        let (mut watch, mut last_problem) = (Watch::new(), String::new());
         loop {
             sleep(LOOK_INTERVAL).await;
             let status = self.handle.status();
             if status.leader != Some(status.node) {
                 watch = Watch::new();
-                self.tell(0, false);
+                self.report(0, false);
                 continue;
             }
             let loaded = self.load().await;
@@ -149,17 +149,17 @@ impl Follower {
                 Err(problem) => Err(problem),
             };
             watch.failed = done.is_err().then_some(step);
-            self.tell(*done.as_ref().unwrap_or(&0), done.is_err());
+            self.report(*done.as_ref().unwrap_or(&0), done.is_err());
             let problem = done.err().unwrap_or_default();
-            if !problem.is_empty() && problem != told {
-                let folder = self.config.folder.display();
-                tracing::warn!(code = "FOLDER_NOT_APPLIED", %folder, problem, "the followed folder has no effect");
+            if !problem.is_empty() && problem != last_problem {
+                let directory = self.config.folder.display();
+                tracing::warn!(code = "FOLDER_NOT_APPLIED", folder = %directory, problem, "the followed directory has no effect");
             }
-            told = problem;
+            last_problem = problem;
         }
     }
 
-    fn tell(&self, differences: u64, failed: bool) {
+    fn report(&self, differences: u64, failed: bool) {
         self.status.differences.store(differences, Ordering::Relaxed);
         self.status.failed.store(failed, Ordering::Relaxed);
     }
@@ -180,14 +180,14 @@ impl Follower {
 
     /// Compares or applies, and returns how many records differ afterwards.
     async fn take(&self, step: Step, request: pb::ApplyRequest) -> Result<u64, String> {
-        // At first there is nothing that an older folder could undo.
+        // At first there is nothing that an older directory could undo.
         let is_own = |source: &SourceId| {
             source.as_str().split_once('/').is_some_and(|(_, source)| source == request.source)
         };
         let is_first = !self.handle.state().sources.values().any(is_own);
         if step != Step::Apply && !is_first {
             let compared = self.send(pb::ApplyRequest { dry_run: true, ..request }).await?;
-            return Ok(self.tell_drift(&compared));
+            return Ok(self.report_drift(&compared));
         }
         let mut changed = 0;
         loop {
@@ -203,7 +203,7 @@ impl Follower {
         Ok(0)
     }
 
-    fn tell_drift(&self, compared: &pb::ApplyResponse) -> u64 {
+    fn report_drift(&self, compared: &pb::ApplyResponse) -> u64 {
         let count = u64::try_from(compared.differences.len()).unwrap_or(u64::MAX);
         if count > 0 && count != self.status.differences.load(Ordering::Relaxed) {
             let name = |difference: &pb::RecordDifference| {
@@ -213,13 +213,13 @@ impl Follower {
             let records: Vec<String> = compared.differences.iter().take(NAMED_MAX).map(name).collect();
             tracing::warn!(
                 code = "FOLDER_DIFFERS", count, records = records.join(", "), folder = %self.config.folder.display(),
-                "records differ from the followed folder; `ctl apply -f` would make them equal"
+                "records differ from the followed directory; `ctl apply -f` would make them equal"
             );
         }
         count.saturating_add(u64::from(compared.left))
     }
 
-    /// Sends a request the way that other clients' requests go, but without a socket.
+    /// Sends a request through the normal client request path, but without a socket.
     async fn send(&self, mut message: pb::ApplyRequest) -> Result<pb::ApplyResponse, String> {
         let key = only1mcp_text::read(&self.config.key_file).map_err(|error| error.to_string())?;
         let bearer = format!("Bearer {}", key.trim()).parse();
@@ -249,7 +249,7 @@ mod tests {
     #[test]
     fn change_is_applied_once_it_is_seen_twice() {
         let mut watch = Watch::new();
-        // Whatever was there when this node began to lead is compared only.
+        // Content that existed when this node became the leader is only compared.
         assert_eq!(watch.step(A), Step::Compare);
         assert_eq!(
             [A, B, A, B, B, B].map(|content| watch.step(content)),
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn folder_is_compared_now_and_then_and_what_failed_is_repeated() {
+    fn directory_is_compared_now_and_then_and_what_failed_is_repeated() {
         let mut watch = Watch::new();
         let next = |watch: &mut Watch<&str>| {
             (0..LOOKS_PER_COMPARISON * 2).map(|_| watch.step(A)).find(|step| *step != Step::Nothing).unwrap()
@@ -269,12 +269,12 @@ mod tests {
     }
 
     #[test]
-    fn files_reach_only_named_variables_and_the_folder_itself() {
-        let folder = tempfile::tempdir().unwrap();
-        let followed = folder.path().join("followed");
+    fn files_reach_only_named_variables_and_the_directory_itself() {
+        let directory = tempfile::tempdir().unwrap();
+        let followed = directory.path().join("followed");
         std::fs::create_dir(&followed).unwrap();
         std::fs::write(followed.join("token"), "inside").unwrap();
-        std::fs::write(folder.path().join("secret"), "outside").unwrap();
+        std::fs::write(directory.path().join("secret"), "outside").unwrap();
         let config = FollowConfig {
             folder: followed.clone(),
             key_file: PathBuf::new(),
@@ -285,7 +285,7 @@ mod tests {
         let limited = Limited(&config);
         assert!(limited.variable("PATH").is_ok() && limited.variable("HOME").is_err());
         assert_eq!(limited.file(&followed.join("token")).unwrap(), "inside");
-        for path in [followed.join("../secret"), folder.path().join("secret"), followed.join("none")] {
+        for path in [followed.join("../secret"), directory.path().join("secret"), followed.join("none")] {
             assert!(limited.file(&path).is_err(), "{}", path.display());
         }
     }
