@@ -111,7 +111,7 @@ groups:
 
   - name: only1mcp-calls
     rules:
-      # Silent when no node is ready at all: other alerts say that once, not for every tenant.
+      # Silent when no node is ready at all: other alerts report that once, not for every tenant.
       - alert: Only1mcpTenantUnavailable
         expr: |
           max by (job, namespace, tenant) (only1mcp_tenant_ready) == 0

@@ -1,10 +1,10 @@
-# Availability by tenant and calendar month (UTC), against the promise. A tenant is available while a ready node runs its
+# Availability by tenant and calendar month (UTC), against the target. A tenant is available while a ready node runs its
 # calls. Explained in deploy/manual/operations/monitoring.md. A cluster is a pair of `job` and `namespace`.
 groups:
   - name: only1mcp-availability
     interval: 15s # The rules of the month count each sample as 15 seconds.
     rules:
-      # While no node answers, the tenants last seen are down. A cluster that is no target is forgotten after a day.
+      # While no node answers, the tenants last seen are down. A cluster that is no longer scraped is dropped after a day.
       - record: only1mcp:tenant_available
         expr: |
           max by (job, namespace, tenant) (
@@ -25,11 +25,11 @@ groups:
       - record: only1mcp:month_elapsed_seconds
         expr: 0 * only1mcp:month_seconds + (scalar(day_of_month()) - 1) * 86400 + time() % 86400
 
-  # These go on for ten minutes after a month's end, so that their last value covers all of it.
+  # These continue for ten minutes after a month's end, so that their last value covers all of it.
   - name: only1mcp-availability-by-month
     interval: 2m
     rules:
-      # The promise. A series of this name with a label `tenant` overrides it for that tenant.
+      # The availability target. A series of this name with a label `tenant` overrides it for that tenant.
       - record: only1mcp:uptime_sla
         expr: vector(0.9999)
       - record: only1mcp:tenant_down_seconds:month
@@ -46,7 +46,7 @@ groups:
         expr: |
           0 * only1mcp:tenant_down_seconds:month + on (tenant) group_left () only1mcp:uptime_sla{tenant!=""}
           or 0 * only1mcp:tenant_down_seconds:month + on () group_left () only1mcp:uptime_sla{tenant=""}
-      # How much longer the tenant may be down in this month. Below 0 the promise is broken.
+      # How much longer the tenant may be down in this month. Below 0 the target is missed.
       - record: only1mcp:tenant_left_seconds:month
         expr: |
           round((1 - only1mcp:tenant_promise:month) * ignoring (tenant) group_left () last_over_time(only1mcp:month_seconds[10m]))

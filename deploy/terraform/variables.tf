@@ -1,4 +1,4 @@
-# What `only1mcp plan` writes to aws/terraform.tfvars.json, and from `networks` on what only you know.
+# `only1mcp plan` writes these to aws/terraform.tfvars.json. You supply those from `networks` on.
 
 variable "name" {
   description = "The cluster's name."

@@ -4,7 +4,7 @@
 image:
   repository: only1mcp        # where you pushed the image of `cargo xtask dist`
   tag: ''                     # default: the chart's appVersion
-  digest: ''                  # sha256:...; wins over the tag
+  digest: ''                  # sha256:...; overrides the tag
   pullPolicy: IfNotPresent
   pullSecrets: []             # names
 # Any image with `install`. Only pods that take a key file from a Secret use it, to make their private copy.
@@ -15,7 +15,7 @@ voters: 5                     # pods from this ordinal on are learners
 clusterName: only1mcp         # read when the cluster forms
 timing: near                  # or regions; read when the cluster forms
 region: ''                    # default: the pod's label topology.kubernetes.io/region
-zones: []                     # pods run in these alone, and voters must be spread evenly over them
+zones: []                     # pods run only in these, and voters must be spread evenly over them
 peers: []                     # HOST:PORT of all nodes, where other releases take part; default: this release's pods
 peerDomain: ''                # pod N advertises RELEASE-N.PEERDOMAIN; default: the headless service's domain
 clusterDomain: cluster.local
@@ -23,12 +23,12 @@ listenAddress: 0.0.0.0        # '[::]' where pods have IPv6
 readmit: []                   # ids of removed nodes whose names may come back
 
 tls:
-  # joinSecret:  nodes derive their authority from `secret` in the Secret RELEASE-join
+  # joinSecret:  nodes derive their CA from `secret` in the Secret RELEASE-join
   # secret:      the Secret RELEASE-tls has ca.pem, and POD.pem and POD-key.pem for each pod, made by `only1mcp pki`
   # certManager: a Certificate for each pod
   source: joinSecret
-  secretName: ''              # in place of RELEASE-join or RELEASE-tls
-  issuerRef: {}               # an issuer of cert-manager that signs for this cluster alone; default: the chart makes one
+  secretName: ''              # overrides RELEASE-join or RELEASE-tls
+  issuerRef: {}               # an issuer of cert-manager dedicated to this cluster; default: the chart creates one
   hosts: []                   # more DNS names for the nodes' certificates
 # Tenants' own domains: { name, issuerRef } for cert-manager, or { name, secretName } of a Secret of type TLS.
 # DOMAIN.pem and DOMAIN-key.pem in the Secret RELEASE-domains are served too, and need no restart.
@@ -60,8 +60,8 @@ backup:                       # a CronJob, with `key` of the Secret RELEASE-back
   deadlineSeconds: 3000
   bucket: ''                  # s3://BUCKET/PREFIX
   claim: ''                   # or a PersistentVolumeClaim of your own
-  awsKms: {}                  # what encrypts backups; without it the key file `keys` of the Secret RELEASE-backup
-  keyTableClaim: ''           # another claim, for the table of persons' keys; needs keys.recoveryPublicKey
+  awsKms: {}                  # the key that encrypts backups; without it the key file `keys` of the Secret RELEASE-backup
+  keyTableClaim: ''           # another claim, for the table of personal keys; needs keys.recoveryPublicKey
   serviceAccount: { awsRoleArn: '', annotations: {} }
   env: []                     # AWS_REGION, for a bucket
   envFrom: []
@@ -87,18 +87,18 @@ peerService:
 
 networkPolicy:                # lists are as `from` and `egress` of a NetworkPolicy
   enabled: true
-  httpFrom: []                # empty: everybody
-  adminFrom: []               # beside nodes and backups
+  httpFrom: []                # empty: all sources
+  adminFrom: []               # in addition to nodes and backups
   peers: []                   # where the nodes of other releases are
-  egress:                     # beside DNS and nodes: upstreams, identity providers, sinks, KMS, Kubernetes' API
+  egress:                     # in addition to DNS and nodes: upstreams, identity providers, sinks, KMS, Kubernetes' API
     - to: [{ podSelector: {} }]
     - ports: [{ port: 443 }, { port: 6443 }]
 
 antiAffinity: required        # one pod on a machine; or preferred
 partition: 0                  # pods below this ordinal are not upgraded
 minReadySeconds: 10           # how long a pod is ready before the next is upgraded
-preStopSeconds: 5             # how long a pod serves on while it is taken out of the services
-shutdownSeconds: 30           # how long its calls may take to end after that
+preStopSeconds: 5             # how long a pod keeps serving while it is removed from the services
+shutdownSeconds: 30           # how long its calls may take to drain after that
 resources:
   requests: { cpu: 500m, memory: 512Mi }
   limits: { cpu: 2000m, memory: 2Gi }
@@ -107,7 +107,7 @@ podSecurityContext:
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
-  # With Always, each start would open the key file to the group, and a node refuses such a file.
+  # With Always, each start would make the key file group-readable, and a node rejects such a file.
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 nodeSelector: {}

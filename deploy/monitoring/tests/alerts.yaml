@@ -1,4 +1,4 @@
-# For `promtool test rules`: each alert is silent at its bound or before its time, and then fires for the one who is beyond it.
+# For `promtool test rules`: each alert is silent at its bound or before its time, and fires once that is exceeded.
 rule_files: [../alerts.yaml]
 evaluation_interval: 1m
 tests:

@@ -1,4 +1,4 @@
-# For `promtool test rules`: the turn of a month. To be quick it looks once a day, and each look counts as 15 seconds.
+# For `promtool test rules`: a month boundary. For speed it evaluates once a day, and each sample counts as 15 seconds.
 rule_files: [../availability.yaml]
 evaluation_interval: 1d
 group_eval_order: [only1mcp-availability, only1mcp-availability-by-month]

@@ -1,4 +1,4 @@
-# Plans what `only1mcp plan` makes of node/plan/ha-deployment.yaml. The provider checks values, and is never connected.
+# Plans the output of `only1mcp plan` for node/plan/ha-deployment.yaml. The provider validates values, and never connects.
 
 mock_provider "aws" {
   mock_resource "aws_lb" {

@@ -10,7 +10,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: node
 {{- end }}
 
-{{/* Takes the root and what follows the release's name. Ends within the labels. */}}
+{{/* Arguments: the root and a name suffix. The output ends inside the labels. */}}
 {{- define "only1mcp.metadata" -}}
 {{- $root := first . -}}
 metadata:
@@ -34,7 +34,7 @@ metadata:
 {{- end }}
 {{- end }}
 
-{{/* Not empty where this release has the first of the peers, which forms the cluster. */}}
+{{/* Non-empty if this release has the first peer, which bootstraps the cluster. */}}
 {{- define "only1mcp.forms" -}}
 {{- $first := include "only1mcp.peers" . | fromYamlArray | first }}
 {{- range until (int .Values.replicas) }}
@@ -57,7 +57,7 @@ metadata:
 {{ .Values.tls.secretName | default (print .Release.Name (ternary "-tls" "-join" (eq .Values.tls.source "secret"))) }}
 {{- end }}
 
-{{/* The Secret and its entry in which clients find the authority's certificate. */}}
+{{/* The Secret and key that hold the CA certificate for clients. */}}
 {{- define "only1mcp.authority" -}}
 {{- if eq .Values.tls.source "certManager" -}}
 { name: {{ .Release.Name }}-0-tls, key: ca.crt }

@@ -1,4 +1,4 @@
-{{/* Keeps nodes apart, so that a lost machine or zone takes as few voters as can be. */}}
+{{/* Spreads nodes, so that losing a machine or zone loses as few voters as possible. */}}
 
 {{- define "only1mcp.zones" -}}
 nodeAffinity:
@@ -34,7 +34,7 @@ topologySpreadConstraints:
     labelSelector:
       matchLabels: {{- include "only1mcp.nodes" . | nindent 8 }}
   {{- if and .Values.zones (int .Values.voters) }}
-  # Voters are counted by themselves: pods that are spread evenly may still have their majority in one zone.
+  # Voters are spread separately: evenly spread pods may still have their majority in one zone.
   - topologyKey: topology.kubernetes.io/zone
     maxSkew: 1
     minDomains: {{ len .Values.zones }}

@@ -1,4 +1,4 @@
-{{/* What the pods of nodes, backups and maintenance share. */}}
+{{/* Shared settings of the node, backup and maintenance pods. */}}
 
 {{- define "only1mcp.pod" -}}
 automountServiceAccountToken: false
@@ -33,7 +33,7 @@ imagePullPolicy: {{ .pullPolicy }}
 {{ include "only1mcp.confined" . }}
 {{- end }}
 
-{{/* A key file must be its reader's alone, and a Secret's files are root's. Takes the root and the volume's name. */}}
+{{/* A key file must be private to its reader, but root owns a Secret's files. Arguments: the root and the volume name. */}}
 {{- define "only1mcp.copyKeys" -}}
 {{- $name := last . -}}
 - name: copy-{{ $name }}-keys
@@ -46,7 +46,7 @@ imagePullPolicy: {{ .pullPolicy }}
     - { name: run, mountPath: /run/only1mcp }
 {{- end }}
 
-{{/* The next three take the values of a service account. A pod acts as that, never with its machine's role. */}}
+{{/* The next three take a service account's values. A pod uses that identity, never its machine's role. */}}
 {{- define "only1mcp.env" -}}
 - { name: AWS_EC2_METADATA_DISABLED, value: 'true' }
 {{- with .awsRoleArn }}

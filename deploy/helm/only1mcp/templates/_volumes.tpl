@@ -67,7 +67,7 @@
       {{- else }}
       - secret: { name: {{ include "only1mcp.tlsSecret" . }} }
       {{- end }}
-# Optional: a tenant's certificate that is not issued yet keeps no node from starting.
+# Optional: a tenant certificate that is not issued yet must not block startup.
 - name: domains
   projected:
     defaultMode: 288
@@ -89,7 +89,7 @@
       - configMap: { name: kube-root-ca.crt }
       - downwardAPI: { items: [{ path: namespace, fieldRef: { fieldPath: metadata.namespace } }] }
 {{- if or .Values.apply.files .Values.apply.configMap }}
-# Optional: the key can be made only when the cluster runs.
+# Optional: the key can be created only once the cluster is running.
 - { name: apply, secret: { secretName: {{ .Release.Name }}-apply, optional: true, defaultMode: 288 } }
 - name: records
   configMap: { name: {{ .Values.apply.configMap | default (print .Release.Name "-records") }}, optional: true }

@@ -1,4 +1,4 @@
-# Who the nodes are, to Kubernetes and to AWS.
+# The nodes' identity in Kubernetes and AWS.
 apiVersion: v1
 kind: ServiceAccount
 {{ include "only1mcp.metadata" (list . "") }}

@@ -1,4 +1,4 @@
-{{- /* Backups on a schedule, under a service account of their own: nodes cannot touch what was saved. */}}
+{{- /* Scheduled backups, under a separate service account so that nodes cannot modify them. */}}
 {{- define "only1mcp.backup.container" -}}
 {{ include "only1mcp.container" . }}
 env:

@@ -1,4 +1,4 @@
-{{- /* What cert-manager is asked for: an authority, a certificate for each pod, and one for each tenant's domain. */}}
+{{- /* cert-manager resources: a CA, a certificate for each pod, and one for each tenant's domain. */}}
 {{- if eq .Values.tls.source "certManager" }}
 {{- if not .Values.tls.issuerRef }}
 ---

@@ -1,4 +1,4 @@
-{{- /* Refuses values that are each valid and do not work together. Renders nothing. */}}
+{{- /* Rejects invalid combinations of values. Renders nothing. */}}
 {{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
 {{- fail "the release names pods and services: begin it with a letter, and use up to 40 of a-z, 0-9 and -" }}
 {{- end }}

@@ -1,4 +1,4 @@
-# A configuration for each pod, which chooses its own by its name.
+# One configuration per pod, selected by pod name.
 apiVersion: v1
 kind: ConfigMap
 {{ include "only1mcp.metadata" (list . "-config") }}

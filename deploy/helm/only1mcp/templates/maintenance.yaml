@@ -5,7 +5,7 @@
 {{- $env := .Values.env }}
 {{- $envFrom := .Values.envFrom }}
 {{- if $restores }}
-{{- /* A variable may stand only once. */}}
+{{- /* A variable may appear only once. */}}
 {{- $env = concat $env .Values.backup.env | uniq }}
 {{- $envFrom = concat $envFrom .Values.backup.envFrom }}
 {{- if not .Values.backup.awsKms }}
@@ -17,7 +17,7 @@ apiVersion: batch/v1
 kind: Job
 {{ include "only1mcp.metadata" (list . (printf "-maintenance-%d" .Release.Revision)) }}
 spec:
-  # While the node is still stopping its folder is locked, and the command fails without a change.
+  # While the node is still stopping, its data directory is locked, and the command fails without a change.
   backoffLimit: 4
   template:
     metadata:

@@ -2,9 +2,9 @@
 {{- $policy := .Values.networkPolicy }}
 {{- $nodes := dict "podSelector" (dict "matchLabels" (include "only1mcp.nodes" . | fromYaml)) }}
 {{- $release := dict "podSelector" (dict "matchLabels" (include "only1mcp.release" . | fromYaml)) }}
-{{- /* Other releases' nodes at unknown addresses: the peer port is left to its mutual TLS. */}}
+{{- /* Other releases' nodes at unknown addresses: only mutual TLS protects the peer port. */}}
 {{- $anywhere := and (gt (len .Values.peers) (int .Values.replicas)) (not $policy.peers) -}}
-# What may reach the release's pods, and what they may reach. All else is dropped.
+# Allowed ingress and egress of the release's pods. Other traffic is dropped.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 {{ include "only1mcp.metadata" (list . "") }}

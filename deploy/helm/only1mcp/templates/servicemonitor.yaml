@@ -23,7 +23,7 @@ spec:
       # A pod's address changes with each start; its name stays.
       relabelings:
         - { action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance }
-        # Alert rules and dashboards tell clusters apart by namespace and job.
+        # Alert rules and dashboards distinguish clusters by namespace and job.
         - action: replace
           targetLabel: job
           replacement: {{ print "only1mcp-" .Values.clusterName | trimSuffix "-only1mcp" | quote }}

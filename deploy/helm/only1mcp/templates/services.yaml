@@ -1,4 +1,4 @@
-# A name for each pod, also before it is ready: nodes become ready by finding each other.
+# A DNS name for each pod, even before it is ready: nodes become ready by finding each other.
 apiVersion: v1
 kind: Service
 {{ include "only1mcp.metadata" (list . "-peers") }}
@@ -32,7 +32,7 @@ spec:
   ports:
     - { name: https, port: {{ .Values.service.port }}, targetPort: https }
 ---
-# For operators and backups. Apart, so that a load balancer for clients does not publish it.
+# For operators and backups. Separate, so that the client load balancer does not expose it.
 apiVersion: v1
 kind: Service
 {{ include "only1mcp.metadata" (list . "-admin") }}

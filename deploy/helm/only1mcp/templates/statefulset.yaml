@@ -1,4 +1,4 @@
-# The nodes. They start together, because none is ready before all have met.
+# The nodes. They start together, because none is ready until all have found each other.
 apiVersion: apps/v1
 kind: StatefulSet
 {{ include "only1mcp.metadata" (list . "") }}
@@ -52,7 +52,7 @@ spec:
             - { name: https, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }
             - { name: admin, containerPort: 7402 }
-          # A node is live without a quorum, its keys or a cluster: no restart would bring them.
+          # A node is live without a quorum, its keys or a cluster: a restart would not help.
           startupProbe:
             httpGet: { path: /health/live, port: https, scheme: HTTPS }
             periodSeconds: 2

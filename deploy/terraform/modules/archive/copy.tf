@@ -1,4 +1,4 @@
-# Copies the archive to another region. S3 does not copy a life cycle, so the copy gets its own.
+# Copies the archive to another region. S3 does not replicate lifecycle rules, so the copy gets its own.
 
 locals {
   copies  = var.settings.copy_region == null ? 0 : 1

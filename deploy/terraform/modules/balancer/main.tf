@@ -1,4 +1,4 @@
-# An Application Load Balancer before the nodes of one region, with TLS on both sides.
+# An Application Load Balancer in front of the nodes of one region, with TLS on both sides.
 
 resource "aws_security_group" "balancer" {
   region      = var.region

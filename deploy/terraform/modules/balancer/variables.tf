@@ -1,4 +1,4 @@
-# What this module takes.
+# Input variables.
 
 variable "name" {
   description = "The cluster's name."

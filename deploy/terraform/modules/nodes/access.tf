@@ -44,7 +44,7 @@ locals {
       Condition = { StringEquals = { "aws:ResourceTag/only1mcp:cluster" = var.name, "aws:RequestedRegion" = var.region } }
     },
   ]
-  # Who may tag a key could make it pass for one of its own. The keys that nodes make have no alias.
+  # A node that may tag any key could claim it as its own. Keys that nodes create have no alias.
   denied = {
     Effect    = "Deny"
     Action    = ["kms:TagResource", "kms:ScheduleKeyDeletion"]

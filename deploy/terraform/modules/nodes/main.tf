@@ -67,7 +67,7 @@ resource "aws_instance" "node" {
     volume_size = 20
   }
 
-  # A change of these would stop all nodes at once. Each takes them when it is replaced, by -replace.
+  # Changing these would stop all nodes at once. Each node picks them up when replaced with -replace.
   lifecycle {
     ignore_changes = [ami, instance_type, key_name, user_data]
   }
