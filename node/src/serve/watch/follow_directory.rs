@@ -107,7 +107,7 @@ impl Sources for Limited<'_> {
 
     fn file(&self, path: &Path) -> Result<String, String> {
         let real = |path: &Path| path.canonicalize().map_err(|error| format!("{}: {error}", path.display()));
-        let (directory, file): (PathBuf, PathBuf) = (real(&self.0.directory)?, real(path)?);
+        let (directory, file): (PathBuf, PathBuf) = (real(&self.0.folder)?, real(path)?);
         if !file.starts_with(&directory) {
             return Err(format!("{} is outside of the directory that the node follows", path.display()));
         }
