@@ -1,4 +1,6 @@
-//! `node.yaml`: the one configuration form. Unknown fields are errors; every error names its field and what to do.
+//! `node.yaml`, the node's configuration. Unknown fields are errors; every error names its field and a remedy.
+//!
+//! `cargo xtask docs` copies the doc comments of fields into the manual, so write them for operators.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -26,33 +28,38 @@ pub enum ConfigError {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeConfig {
-    /// The name in this node's certificate.
+    /// The node's name, as in its certificate; 1 to 128 bytes.
     pub name: String,
+    /// The data directory. Only one process can use it at a time.
     pub data_dir: PathBuf,
+    /// The node's region, for leader placement and data residency. `serve --region` overrides it.
     #[serde(default)]
     pub region: String,
+    /// The node's zone, for leader placement. `serve --zone` overrides it.
     #[serde(default)]
     pub zone: String,
     pub peer: PeerConfig,
     pub admin: AdminConfig,
     pub http: HttpConfig,
+    /// Trust settings for HTTPS upstreams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upstreams: Option<TrustConfig>,
+    /// Trust settings for HTTPS webhooks, sinks, identity providers and token issuers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhooks: Option<TrustConfig>,
-    /// Witnesses outside the cluster. The leader sends them each checkpoint of the audit chain.
+    /// External witnesses. The leader sends them each checkpoint of the audit chain.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub witnesses: Vec<WitnessConfig>,
-    /// A folder with records that the cluster follows.
+    /// A directory of record files that the leader keeps applying.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub apply: Option<FollowConfig>,
-    /// The peers with which this node forms its cluster, in place of `join` and `only1mcp init`.
+    /// Forms the cluster from a list of peers. Replaces `join` and `only1mcp init`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterConfig>,
-    /// Present on nodes that join; absent on the one that forms the cluster.
+    /// Present on nodes that join; absent on the node that forms the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<JoinConfig>,
-    /// Used when the cluster is formed. Afterwards the replicated settings apply.
+    /// Read only when the cluster is formed. After that, these values are cluster settings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub form: Option<FormConfig>,
     /// The Raft timing that this node expects. The node does not start if the cluster's timing differs.
@@ -60,21 +67,24 @@ pub struct NodeConfig {
     pub timing: Option<TimingConfig>,
     #[serde(default)]
     pub log: LogConfig,
+    /// Exports a span for each call to an OpenTelemetry collector.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traces: Option<TracesConfig>,
-    /// How fast the node reads its data folder to look for damage, over and over; 0: it never does.
+    /// The rate at which the node continuously reads its data directory to detect corruption; 0 disables scrubbing.
     #[serde(default = "default_scrub_bytes_per_second")]
     pub scrub_bytes_per_second: u64,
-    /// How long a shutdown may take before the node ends regardless.
+    /// The time limit for a graceful shutdown.
     #[serde(default = "default_shutdown_ms")]
     pub shutdown_ms: u64,
-    /// If less space is left on the data folder's file system, calls and most administrative writes are refused.
+    /// With less free space on the file system of `data_dir`, calls and most administrative writes are refused. At
+    /// least 4194304.
     #[serde(default = "default_disk_low_bytes")]
     pub disk_low_bytes: u64,
-    /// The source of the keys that encrypt everything on disk.
+    /// The source of the keys that encrypt the data directory.
     #[serde(default)]
     pub keys: KeysConfig,
-    /// The local socket for `init` and `recover-admin`; `DATA_DIR/control.sock` unless set.
+    /// The local socket for `init`, `leave`, `recover-admin` and `keys`; defaults to `DATA_DIR/control.sock`. Anyone
+    /// who can open it is an administrator of this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub control_socket: Option<PathBuf>,
 }
@@ -82,11 +92,11 @@ pub struct NodeConfig {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TlsFiles {
-    /// Certificate chain, PEM.
+    /// Certificate chain (PEM).
     pub cert: PathBuf,
-    /// Private key, PEM.
+    /// Private key (PEM).
     pub key: PathBuf,
-    /// Roots that the other side's certificate must lead to, PEM; several during a rotation.
+    /// Root CAs for the other side's certificate (PEM); several during a rotation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca: Option<PathBuf>,
 }
@@ -94,10 +104,12 @@ pub struct TlsFiles {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerConfig {
+    /// The address and port for other nodes.
     pub listen: SocketAddr,
-    /// Host and port at which other nodes reach this one; `listen` unless set.
+    /// The host and port at which other nodes reach this one; defaults to `listen`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<String>,
+    /// Mutual TLS, so `ca` is required. With a join secret, defaults to the derived certificate; otherwise required.
     #[serde(default)]
     pub tls: TlsFiles,
 }
@@ -105,13 +117,17 @@ pub struct PeerConfig {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AdminConfig {
+    /// The address and port for administration.
     pub listen: SocketAddr,
+    /// The host and port at which others reach this port; defaults to `listen`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<String>,
-    /// With `ca`, clients may also authenticate by a certificate that it signed, instead of by an API key.
+    /// With `ca`, client certificates are accepted as well as API keys. With a join secret, defaults to the derived
+    /// certificate; otherwise required.
     #[serde(default)]
     pub tls: TlsFiles,
-    /// Whether client certificates count as a second factor. Meant for keys on tokens or cards that ask for a PIN.
+    /// Whether client certificates count as a second factor. Intended for hardware tokens and smart cards that require
+    /// a PIN.
     #[serde(default)]
     pub certificates_are_second_factor: bool,
 }
@@ -119,26 +135,35 @@ pub struct AdminConfig {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HttpConfig {
+    /// The address and port for MCP clients, health checks and metrics.
     pub listen: SocketAddr,
+    /// The host and port at which others reach this port; defaults to `listen`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub advertise: Option<String>,
-    /// Absent: plain HTTP, which is accepted on loopback only.
+    /// Without it the port serves plain HTTP, which is allowed only on loopback or with `plain_http_beyond_loopback`.
+    /// With a join secret, the derived certificate is used where plain HTTP is not allowed or `domains_dir` is set.
+    /// `ca` has no effect, because MCP clients present no certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsFiles>,
-    /// A folder with `DOMAIN.pem` and `DOMAIN-key.pem` for tenants' own domains.
+    /// A directory with `DOMAIN.pem` and `DOMAIN-key.pem` for up to 1,000 custom tenant domains, selected by SNI and
+    /// reloaded without a restart. Requires TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub domains_dir: Option<PathBuf>,
-    /// Allows plain HTTP on addresses other than loopback, for a TLS proxy on the same trusted network.
+    /// Allows plain HTTP on non-loopback addresses, for a TLS proxy on the same trusted network.
     #[serde(default)]
     pub plain_http_beyond_loopback: bool,
+    /// The maximum size of a request body; 1 to 67108864.
     #[serde(default = "default_body_bytes_max")]
     pub body_bytes_max: usize,
-    /// MCP sessions whose home is this node.
+    /// The maximum number of MCP sessions whose home is this node.
     #[serde(default = "default_sessions_max")]
     pub sessions_max: usize,
+    /// The maximum number of those sessions for one principal.
     #[serde(default = "default_sessions_per_principal_max")]
     pub sessions_per_principal_max: usize,
-    /// How long an HTTP/1.1 connection may wait for its next request; 10 seconds unless set.
+    /// How long an HTTP/1.1 connection may wait for its next request; defaults to 10000. Behind a load balancer that
+    /// reuses connections, set it above the balancer's idle timeout. It also limits the time to send request headers,
+    /// so then allow only the balancer to reach the port.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub idle_timeout_ms: Option<std::num::NonZeroU32>,
 }
@@ -146,36 +171,36 @@ pub struct HttpConfig {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TrustConfig {
-    /// Roots that certificates of https upstreams, or of webhooks, may lead to besides the system's, PEM. Read when the
-    /// node starts.
+    /// Root CAs to trust in addition to the system's (PEM). Read at startup.
     pub ca: PathBuf,
 }
 
-/// An OpenTelemetry collector that gets a span of each call.
+/// An OpenTelemetry collector that receives a span for each call.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TracesConfig {
-    /// Where it takes OTLP over HTTP, as `http://127.0.0.1:4318/v1/traces`.
+    /// The collector's OTLP/HTTP endpoint, such as `http://127.0.0.1:4318/v1/traces`.
     pub url: String,
-    /// A file with lines `NAME: VALUE`, for its credentials.
+    /// A file of `NAME: VALUE` headers with the collector's credentials. Read at startup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub headers_file: Option<PathBuf>,
 }
 
-/// A folder of files as `ctl apply` takes them. Only the leading node follows it.
+/// A directory of record files. Only the leader applies it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FollowConfig {
+    /// The directory, with files as for `ctl apply`.
     pub folder: PathBuf,
-    /// The file that holds the API key of the service account whose rights apply.
+    /// A file with the API key of the service account whose permissions apply.
     pub key_file: PathBuf,
-    /// The tenant of the records that name none; the service account's by default.
+    /// The tenant of records that name none; defaults to the service account's tenant.
     #[serde(default)]
     pub tenant: String,
-    /// Whether records that the folder no longer holds are deleted, if it made them.
+    /// Whether to delete records that the directory created and no longer contains.
     #[serde(default)]
     pub prune: bool,
-    /// The environment variables of the node that the files may use.
+    /// The node's environment variables that the files may use.
     #[serde(default)]
     pub variables: Vec<String>,
 }
@@ -184,20 +209,21 @@ pub struct FollowConfig {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WitnessConfig {
-    /// The base URL of its C2SP tlog-witness interface.
+    /// The base URL of the witness's C2SP tlog-witness API.
     pub url: String,
-    /// Its public key, as `only1mcp witness` prints it.
+    /// The witness's public key, as printed by `only1mcp witness`.
     pub key: String,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JoinConfig {
-    /// Peer addresses (host:port) of members, tried in turn.
+    /// Peer addresses (`HOST:PORT`) of members, tried in order.
     pub peers: Vec<String>,
-    /// The file that holds the one-time token of `ctl cluster join-token`.
+    /// A file with the one-time token from `ctl cluster join-token`.
     pub token_file: PathBuf,
-    /// Whether the node becomes a voter once it has caught up. Otherwise it stays a learner.
+    /// Whether the node becomes a voter once it has caught up. Otherwise it stays a learner, which replicates and
+    /// serves calls but does not count toward a quorum.
     #[serde(default = "yes")]
     pub voter: bool,
 }
@@ -205,12 +231,16 @@ pub struct JoinConfig {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FormConfig {
+    /// The cluster's name.
     #[serde(default = "default_cluster_name")]
     pub cluster_name: String,
+    /// The Raft heartbeat interval; at least 10.
     #[serde(default = "default_heartbeat_ms")]
     pub heartbeat_ms: u64,
+    /// The minimum election timeout; at least three heartbeats.
     #[serde(default = "default_election_ms_min")]
     pub election_ms_min: u64,
+    /// The maximum election timeout; above `election_ms_min` and at most 60000.
     #[serde(default = "default_election_ms_max")]
     pub election_ms_max: u64,
 }
@@ -218,8 +248,11 @@ pub struct FormConfig {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TimingConfig {
+    /// The expected heartbeat interval.
     pub heartbeat_ms: u64,
+    /// The expected minimum election timeout.
     pub election_ms_min: u64,
+    /// The expected maximum election timeout.
     pub election_ms_max: u64,
 }
 
@@ -234,9 +267,10 @@ pub enum LogFormat {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogConfig {
+    /// `text` or `json`.
     #[serde(default)]
     pub format: LogFormat,
-    /// Filter in the syntax of `RUST_LOG`. That variable takes precedence where it is set.
+    /// A filter in `RUST_LOG` syntax. That variable takes precedence if it is set.
     #[serde(default = "default_filter")]
     pub filter: String,
 }
@@ -307,7 +341,7 @@ fn default_filter() -> String {
 }
 
 impl NodeConfig {
-    /// Reads and checks a file. Relative paths in it are relative to its folder.
+    /// Reads and checks a file. Relative paths in it are relative to its directory.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         let config = Self::read(path)?;
         config.problems().into_iter().next().map_or(Ok(config), Err)

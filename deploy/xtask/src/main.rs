@@ -6,6 +6,7 @@
 mod bench;
 mod check;
 mod dist;
+mod docs;
 mod fault_soak;
 mod fault_tools;
 mod house;
@@ -41,6 +42,8 @@ enum Task {
     Check(check::CheckArgs),
     /// Formats the code and applies what clippy can fix by itself.
     Fix,
+    /// Regenerates the reference pages for commands, configuration, errors and metrics from the code.
+    Docs,
     /// Finds or installs the peers, builds, and runs the default tests; `--all` runs every tier.
     Test(suite::TestArgs),
     /// Runs one benchmark in release mode, or lists them.
@@ -57,6 +60,7 @@ fn main() -> ExitCode {
     let result = match Cli::parse().task {
         Task::Check(args) => check::check(&args),
         Task::Fix => check::fix(),
+        Task::Docs => docs::generate(),
         Task::Test(args) => suite::test(&args),
         Task::Bench(args) => bench::bench(&args),
         Task::Soak(args) => soak::soak(&args),

@@ -1,4 +1,4 @@
-//! The section `cluster` of `node.yaml`: the list of peers that form and heal a cluster without a person.
+//! The section `cluster` of `node.yaml`: the peers that form and repair a cluster automatically.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -11,21 +11,27 @@ use super::{NodeConfig, TlsFiles, yes};
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClusterConfig {
-    /// The peer addresses of all nodes, in the same order on each. The first forms the cluster.
+    /// The advertised peer addresses of all nodes, in the same order on each; at most 16. The first peer forms the
+    /// cluster.
     pub peers: Vec<String>,
+    /// As `join.voter`. The first peer must be a voter.
     #[serde(default = "yes")]
     pub voter: bool,
-    /// The ids of removed nodes whose names may come back.
+    /// The IDs of removed nodes whose names may rejoin.
     #[serde(default)]
     pub readmit: Vec<u64>,
+    /// Where the first peer writes the first administrator key. The first peer requires this or
+    /// `administrator_key_secret`.
     pub administrator_key_file: Option<PathBuf>,
-    /// The name of a Secret in the pod's namespace.
+    /// A Secret in the pod's namespace that receives that key as `key`, along with `ca.pem`.
     pub administrator_key_secret: Option<String>,
+    /// The directory with `token`, `namespace` and `ca.crt` for writing that Secret; defaults to the Kubernetes mount.
     pub service_account_dir: Option<PathBuf>,
+    /// A file with the join secret: at least 32 random characters. Requires `certificate_dir`.
     pub secret_file: Option<PathBuf>,
-    /// Where the node writes the certificates that follow from the secret.
+    /// Where the node writes `ca.pem` and the certificate derived from the join secret. Requires `secret_file`.
     pub certificate_dir: Option<PathBuf>,
-    /// Further names for that certificate.
+    /// Names and addresses for that certificate, in addition to the advertised ones and `localhost`.
     #[serde(default)]
     pub hosts: Vec<String>,
     /// The configuration that this was read from.
@@ -34,7 +40,7 @@ pub struct ClusterConfig {
 }
 
 impl ClusterConfig {
-    /// Returns the section as the file has it now; as it was at the start if the file is of no use.
+    /// Returns the section as it is in the file now, or as it was at startup if the file is invalid.
     pub fn reread(&self) -> Self {
         NodeConfig::load(&self.file).ok().and_then(|config| config.cluster).unwrap_or_else(|| self.clone())
     }
@@ -119,7 +125,7 @@ impl NodeConfig {
         })
     }
 
-    /// Gives the certificate that follows from the join secret to each port that needs one and has none.
+    /// Assigns the certificate derived from the join secret to each port that needs one and has none.
     pub(super) fn use_own_certificates(&mut self) {
         let Some(own) = self.own_certificate() else { return };
         let for_clients = TlsFiles { ca: None, ..own.clone() };

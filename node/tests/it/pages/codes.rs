@@ -1,9 +1,7 @@
-//! Error codes, reasons, permissions and roles of the program: each has a row on its page, and each row has one in the
-//! program.
+//! Finds error codes in the source, and compares permissions and built-in roles with their page.
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::decide::Reason;
 use only1mcp_domain::model::{BUILT_IN_ROLES, Permission};
 
 use super::assert_documented;
@@ -13,7 +11,7 @@ use super::page::{Page, files, root};
 /// The source before a literal that makes a single word in capitals a code. Words joined by `_` always are one.
 const CODE_PREFIXES: [&str; 4] = ["code = ", "code: ", "failed(", "Fault::new("];
 
-/// The program's source files, without tests and benches.
+/// The product's source files, without tests and benches.
 fn sources() -> Vec<String> {
     let is_test = |name: &String| {
         name.contains("/tests/")
@@ -30,9 +28,9 @@ fn is_upper(text: &str) -> bool {
     text.len() > 3 && text.split('_').all(is_word)
 }
 
-/// Whether the literal names an environment variable, or a storage class of S3.
-fn is_variable(literal: &Literal<'_>) -> bool {
-    let read_by = ["env!(", "env = ", ".env(", "var(", "var_os("];
+/// Whether the literal belongs to something else: an environment variable, an S3 storage class or a Jira login reason.
+fn is_foreign(literal: &Literal<'_>) -> bool {
+    let read_by = ["env!(", "env = ", ".env(", "var(", "var_os(", "reason.contains("];
     let owners = ["ONLY1MCP_", "AWS_", "AZURE_", "KUBERNETES_", "XDG_", "STANDARD_IA"];
     owners.iter().any(|owner| literal.text.starts_with(owner))
         || read_by.iter().any(|by| literal.before.ends_with(by))
@@ -56,34 +54,22 @@ fn code(literal: &Literal<'_>) -> Option<String> {
         || before.ends_with(&format!("const {text}: &str = "))
         || before.rfind("fn ").is_some_and(|at| before[at..].starts_with("fn code("))
         || in_table();
-    (is_upper(text) && is_one && !is_variable(literal)).then(|| text.clone())
+    (is_upper(text) && is_one && !is_foreign(literal)).then(|| text.clone())
 }
 
-#[test]
-fn every_error_code_is_documented() {
+pub fn error_codes() -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for name in sources() {
         let source = std::fs::read_to_string(root().join(&name)).unwrap();
         found.extend(literals(&source).iter().filter_map(code));
     }
-    assert_documented(&Page::read("deploy/manual/reference/errors.md"), "code", &found);
+    found
 }
 
-#[test]
-fn every_refusal_reason_is_documented() {
-    let reasons = Reason::ALL.iter().map(|reason| reason.code().to_owned()).collect();
-    assert_documented(&Page::read("deploy/manual/reference/errors.md"), "reason", &reasons);
-}
-
-#[test]
-fn every_json_rpc_error_number_is_documented() {
+pub fn json_rpc_numbers() -> BTreeSet<String> {
     let source = std::fs::read_to_string(root().join("api/gateway/src/json/error.rs")).unwrap();
     let numbers = source.lines().filter_map(|line| line.split_once(": i64 = ")?.1.strip_suffix(';'));
-    assert_documented(
-        &Page::read("deploy/manual/reference/errors.md"),
-        "number",
-        &numbers.map(str::to_owned).collect(),
-    );
+    numbers.map(str::to_owned).collect()
 }
 
 #[test]

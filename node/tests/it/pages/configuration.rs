@@ -1,16 +1,11 @@
-//! Configurations of nodes: those on pages are valid, and every field has a row in a table.
-
-use std::collections::BTreeSet;
+//! Validates the YAML examples in the documentation: node configurations, record files and Prometheus files.
 
 use only1mcp_node::config::NodeConfig;
 use serde_norway::{Mapping, Value};
 
-use super::fields;
-use super::page::{Page, Row};
+use super::page::Page;
+use super::reference::METRICS;
 use crate::peers::peer;
-
-/// The pages that describe the fields.
-const PAGES: [&str; 2] = ["deploy/manual/operations/cluster.md", "deploy/manual/security/encryption-at-rest.md"];
 
 /// The required fields, which complete a partial configuration before it is read.
 const REQUIRED: &str = "
@@ -57,21 +52,7 @@ fn every_documented_file_of_records_is_read() {
             Ok(path.display().to_string())
         }
     }
-    let pages = [
-        "files",
-        "login",
-        "providers",
-        "passwords",
-        "scim",
-        "importing",
-        "rehearsing",
-        "conditions",
-        "masks",
-        "approvals",
-        "approvers",
-        "other-software",
-    ]
-    .map(|name| Page::read(&format!("deploy/manual/{name}.md")));
+    let pages = Page::all();
     let blocks = pages.iter().flat_map(|page| page.blocks.iter().map(move |block| (page, block)));
     let blocks: Vec<_> = blocks.filter(|(_, block)| block.kind == "yaml records").collect();
     assert!(blocks.len() >= 10);
@@ -87,7 +68,7 @@ fn every_documented_prometheus_file_is_valid() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("prometheus.yaml");
     let page = Page::read("deploy/manual/operations/monitoring.md");
-    let metrics = page.entries("metric");
+    let metrics = Page::read(METRICS).entries("metric");
     let blocks: Vec<_> = page.blocks.iter().filter(|block| block.kind == "yaml prometheus").collect();
     assert!(blocks.iter().any(|block| block.text.starts_with("groups:")), "the page has no rules");
     for block in blocks {
@@ -103,57 +84,4 @@ fn every_documented_prometheus_file_is_valid() {
             words.filter(|word| word.starts_with("only1mcp_") && !metrics.contains(*word)).collect();
         assert!(unknown.is_empty(), "{}:{}: no such metric: {unknown:?}", page.name, block.line);
     }
-}
-
-/// The fields that one row names, with abbreviations expanded. After `a.b_min`, `.c` means `a.c` and `_max` means
-/// `a.b_max`.
-/// `{ d, e }` in a later cell names fields inside the row's first one.
-fn named(row: &Row, prefix: &str) -> Vec<String> {
-    let mut found: Vec<String> = Vec::new();
-    for text in row.entries.iter().chain(&row.rest) {
-        let first = found.first().cloned().unwrap_or_default();
-        let cut = |at: char| first.rsplit_once(at).map_or("", |(before, _)| before).to_owned();
-        match text.chars().next() {
-            Some('{') => {
-                let inner = text.trim_matches(['{', '}', ' ']).split(',').map(str::trim);
-                found.extend(inner.map(|field| format!("{first}.{field}")));
-            }
-            Some('.') => found.push(cut('.') + text),
-            Some('_') => found.push(cut('_') + text),
-            _ => found.push(format!("{prefix}{text}")),
-        }
-    }
-    found
-}
-
-/// The tables are those whose first header cell is "field", or "field of" and a field in code font.
-#[test]
-fn every_configuration_field_is_documented() {
-    let (mut all, mut entries) = (BTreeSet::new(), BTreeSet::new());
-    for (head, rows) in PAGES.iter().flat_map(|name| Page::read(name).tables()) {
-        let Some(of) = head.strip_prefix("field") else { continue };
-        let prefix = match of.strip_prefix(" of `").and_then(|of| of.strip_suffix('`')) {
-            Some(outer) => format!("{outer}."),
-            None if of.is_empty() => String::new(),
-            None => continue,
-        };
-        for row in rows {
-            let own = Row { entries: row.entries.clone(), rest: Vec::new() };
-            entries.extend(named(&own, &prefix));
-            all.extend(named(&row, &prefix));
-        }
-    }
-    let fields = fields::of::<NodeConfig>();
-    let missing: Vec<_> = fields.difference(&all).collect();
-    assert!(missing.is_empty(), "no table of {PAGES:?} names the fields {missing:?}");
-    let is_known = |entry: &&String| fields.iter().any(|field| field.starts_with(entry.as_str()));
-    let unknown: Vec<_> = entries.iter().filter(|entry| !is_known(entry)).collect();
-    assert!(unknown.is_empty(), "{PAGES:?}: no node's configuration has {unknown:?}: take it out");
-}
-
-#[test]
-fn abbreviated_field_names_are_expanded() {
-    let texts = |texts: &[&str]| texts.iter().map(ToString::to_string).collect();
-    let row = Row { entries: texts(&["a.b_min", "_max", ".c"]), rest: texts(&["{ d, e }"]) };
-    assert_eq!(named(&row, "x."), ["x.a.b_min", "x.a.b_max", "x.a.c", "x.a.b_min.d", "x.a.b_min.e"]);
 }

@@ -1,8 +1,6 @@
 //! Links between pages: each leads to an existing page and heading.
 
-use std::path::Path;
-
-use super::page::{Page, root};
+use super::page::{Page, files, root};
 
 /// The targets of the links in a line, without those in code font.
 fn targets(line: &str) -> Vec<String> {
@@ -10,7 +8,7 @@ fn targets(line: &str) -> Vec<String> {
     plain.split("](").skip(1).filter_map(|rest| Some(rest.split_once(')')?.0.to_owned())).collect()
 }
 
-fn is_elsewhere(target: &str) -> bool {
+fn is_external(target: &str) -> bool {
     ["https://", "http://", "mailto:"].iter().any(|scheme| target.starts_with(scheme))
 }
 
@@ -34,7 +32,7 @@ fn every_link_between_pages_has_a_target() {
     let mut broken = Vec::new();
     for page in Page::all() {
         for (line, text) in &page.prose {
-            let links = targets(text).into_iter().filter(|target| !is_elsewhere(target));
+            let links = targets(text).into_iter().filter(|target| !is_external(target));
             let faults = links.filter_map(|target| Some((fault(&page, &target)?, target)));
             broken.extend(faults.map(|(why, target)| format!("{}:{line}: ({target}): {why}", page.name)));
         }
@@ -43,16 +41,14 @@ fn every_link_between_pages_has_a_target() {
 }
 
 #[test]
-fn every_page_of_the_manual_is_linked_from_another() {
-    let pages = Page::all();
-    for page in pages.iter().filter(|page| page.name.starts_with("deploy/manual/")) {
-        let own = Path::new(&page.name).file_name().unwrap().to_str().unwrap();
-        let leads_here = |other: &Page| {
-            let mut links = other.prose.iter().flat_map(|(_, line)| targets(line));
-            other.name != page.name && links.any(|target| target.split('#').next().unwrap().ends_with(own))
-        };
-        assert!(pages.iter().any(leads_here), "no page links {}", page.name);
-    }
+fn every_page_of_the_manual_is_in_the_index() {
+    let index = Page::read("deploy/manual/README.md");
+    let links = index.prose.iter().flat_map(|(_, line)| targets(line));
+    let listed: Vec<_> =
+        links.map(|link| format!("deploy/manual/{}", link.split('#').next().unwrap())).collect();
+    let mut missing = files("deploy/manual", ".md");
+    missing.retain(|name| *name != index.name && !listed.contains(name));
+    assert!(missing.is_empty(), "{} does not list {missing:?}", index.name);
 }
 
 #[test]

@@ -1,7 +1,7 @@
-//! Compares the documentation (`README.md`, `deploy/manual`, `raft`) with the program: links, commands, configurations,
-//! and the tables that list every code, reason, permission, metric and configuration field.
+//! Checks the documentation (`README.md`, `deploy/manual`, `raft`) against the code: links, example commands and
+//! configurations, and the generated reference pages.
 //!
-//! A table is recognised by its first header cell (`code`, `reason`, `metric`, …). Its entries are the texts in code
+//! A table is recognized by its first header cell (`code`, `reason`, `metric`, …). Its entries are the texts in code
 //! font in its first column.
 
 mod codes;
@@ -11,26 +11,25 @@ mod fields;
 mod links;
 mod literals;
 mod page;
+mod reference;
 
 use std::collections::BTreeSet;
 
 use page::Page;
 
-/// Asserts that the tables with this header cell list exactly what the program has.
-fn assert_documented(page: &Page, head: &str, in_program: &BTreeSet<String>) {
+/// Asserts that the tables with this header cell list exactly what the code has.
+fn assert_documented(page: &Page, head: &str, in_code: &BTreeSet<String>) {
     let on_page = page.entries(head);
-    let missing: Vec<_> = in_program.difference(&on_page).collect();
-    let unknown: Vec<_> = on_page.difference(in_program).collect();
+    let missing: Vec<_> = in_code.difference(&on_page).collect();
+    let unknown: Vec<_> = on_page.difference(in_code).collect();
     assert!(missing.is_empty(), "{}: no row of a table of `{head}` for {missing:?}", page.name);
-    assert!(unknown.is_empty(), "{}: the program has no {head} {unknown:?}: take it out", page.name);
+    assert!(unknown.is_empty(), "{}: the code has no {head} {unknown:?}: remove it", page.name);
 }
 
-/// Asserts that every metric in `exposition`, an answer of `/metrics`, has a row on its page.
+/// Asserts that the reference lists exactly the metrics in `exposition`, a response of `/metrics`.
 pub fn assert_metrics_documented(exposition: &str) {
-    let described = exposition.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
-    assert_documented(
-        &Page::read("deploy/manual/operations/monitoring.md"),
-        "metric",
-        &described.map(str::to_owned).collect(),
-    );
+    let exposed = exposition.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
+    let exposed: BTreeSet<_> = exposed.map(str::to_owned).collect();
+    let listed = Page::read(reference::METRICS).entries("metric");
+    assert_eq!(listed, exposed, "{} is stale: run `cargo xtask docs`", reference::METRICS);
 }

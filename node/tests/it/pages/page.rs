@@ -83,40 +83,14 @@ impl Page {
         anchors
     }
 
-    /// The page's tables, each with its first header cell.
-    pub fn tables(&self) -> Vec<(String, Vec<Row>)> {
-        let mut tables: Vec<(String, Vec<Row>)> = Vec::new();
-        let mut in_table = false;
-        for (_, line) in &self.prose {
-            let Some(row) = line.strip_prefix('|') else {
-                in_table = false;
-                continue;
-            };
-            let mut cells = row.split('|').map(str::trim);
-            let first = cells.next().unwrap_or_default();
-            if in_table {
-                let row = Row { entries: code(first), rest: cells.flat_map(code).collect() };
-                tables.last_mut().unwrap().1.push(row);
-            } else {
-                in_table = true;
-                tables.push((first.to_owned(), Vec::new()));
-            }
-        }
-        tables
-    }
-
-    /// The entries of all tables whose first header cell is `head`.
+    /// The texts in code font in the first column of all tables whose first header cell is `head`.
     pub fn entries(&self, head: &str) -> BTreeSet<String> {
-        let tables = self.tables().into_iter().filter(|(found, _)| found == head);
-        tables.flat_map(|(_, rows)| rows).flat_map(|row| row.entries).collect()
+        let tables = self.prose.split(|(_, line)| !line.starts_with('|'));
+        let columns = tables.map(|rows| rows.iter().map(|(_, row)| row.split('|').nth(1).unwrap().trim()));
+        let matching =
+            columns.filter_map(|mut column| column.next()?.eq_ignore_ascii_case(head).then_some(column));
+        matching.flatten().flat_map(code).collect()
     }
-}
-
-/// The texts in code font in one row of a table.
-pub struct Row {
-    /// Those in the first cell.
-    pub entries: Vec<String>,
-    pub rest: Vec<String>,
 }
 
 fn code(cell: &str) -> Vec<String> {
@@ -130,4 +104,11 @@ fn page_is_parsed_into_anchors_tables_and_blocks() {
     assert_eq!(page.anchors(), ["one-x", "one-x-1"].map(str::to_owned).into());
     assert_eq!(page.entries("code"), ["A", "B"].map(str::to_owned).into());
     assert_eq!((page.blocks[0].kind.as_str(), page.blocks[0].text.as_str()), ("yaml a b", "k: v\n"));
+}
+
+#[test]
+fn mermaid_diagrams_are_not_prose() {
+    let page = Page::parse("p", "```mermaid\nflowchart LR\n  a[x](y) -->\n|call| b\n```\n");
+    assert!(page.prose.is_empty());
+    assert_eq!(page.blocks[0].kind, "mermaid");
 }
