@@ -141,8 +141,9 @@ mod tests {
         {
             assert_eq!(usd(text), Ok(pico), "{text}");
         }
+        assert_eq!(usd("3e-06"), Ok(3_000_000));
         assert_eq!(usd_text(1_500_000_000_000), "1.5");
-        for bad in ["", "-1", "NaN", "1e3", "0.0000000000001", "79228162514264337593543950335"] {
+        for bad in ["", "-1", "NaN", "1e-13", "0.0000000000001", "79228162514264337593543950335"] {
             assert!(usd(bad).is_err(), "{bad}");
         }
         assert_eq!(usd_text(i128::MAX), format!("{}e-12", i128::MAX));

@@ -30,9 +30,9 @@ fn is_upper(text: &str) -> bool {
     text.len() > 3 && text.split('_').all(is_word)
 }
 
-/// Whether the literal names an environment variable, or a storage class of S3.
+/// Whether the literal names an environment variable, a storage class of S3, or a login reason of Jira.
 fn is_variable(literal: &Literal<'_>) -> bool {
-    let read_by = ["env!(", "env = ", ".env(", "var(", "var_os("];
+    let read_by = ["env!(", "env = ", ".env(", "var(", "var_os(", "reason.contains("];
     let owners = ["ONLY1MCP_", "AWS_", "AZURE_", "KUBERNETES_", "XDG_", "STANDARD_IA"];
     owners.iter().any(|owner| literal.text.starts_with(owner))
         || read_by.iter().any(|by| literal.before.ends_with(by))

@@ -114,7 +114,7 @@ async function tickets() {
   const told = { decision: 'refuse', approver: 'Boss@example.com', reason: `${ticket.key}:\nnot today` };
   for (const [status, ...request] of [
     [401, told, ''], [401, told, 'o1_wrong'], [404, told, robot], [404, told, key], [404, told, desk, 'acme'],
-    [400, { ...told, decision: 'maybe' }], [400, { ...told, reason: '' }], [413, { ...told, reason: 'r'.repeat(33_000) }],
+    [400, { ...told, decision: 'maybe' }], [400, { ...told, reason: '' }], [413, { ...told, reason: 'r'.repeat(66_000) }],
     ...['eve', 'ann', 'ann@example.com', 'desk', 'nobody@example.com'].map((approver) => [403, { ...told, approver }]),
   ]) assert.equal((await relay(byTicket, ...request)).status, status, JSON.stringify(request).slice(0, 200));
   for (const _ of ['once', 'again']) {
