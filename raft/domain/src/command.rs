@@ -6,7 +6,6 @@ use std::net::IpAddr;
 use zeroize::ZeroizeOnDrop;
 
 use crate::activity::Batch;
-use crate::apply::AnyRecord;
 use crate::cost::CostPlace;
 use crate::ids::{
     ApiKeyId, AuditIndex, BudgetId, CommandId, Digest, DiscountId, GrantId, McpSessionId, MeteringId, NodeId,
@@ -14,9 +13,9 @@ use crate::ids::{
 };
 use crate::ledger::AccountKey;
 use crate::model::{
-    ApiKey, Budget, ClusterSettings, DenyRule, DutyId, Erased, Grant, Held, JoinToken, NewLogin, NodeRole,
-    Offer, PayloadDrop, Principal, Proof, Provision, Renewal, Reset, RetentionDays, Role, Sighting, Slot,
-    SubjectKey, Tenant, TenantStatus, TokenChange, ToolRestriction, Upstream, Webhook,
+    AnyRecord, ApiKey, Budget, ClusterSettings, DenyRule, DutyId, Erased, Grant, Held, JoinToken, NewLogin,
+    NodeRole, Offer, PayloadDrop, Principal, Proof, Provision, Renewal, Reset, RetentionDays, Role, Sighting,
+    Slot, SubjectKey, Tenant, TenantStatus, TokenChange, ToolRestriction, Upstream, Webhook,
 };
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::time::TimestampMs;
@@ -218,7 +217,7 @@ pub enum Command {
     KeepTokens(Box<TokenChange>),
 
     // apply/kinds/matter.rs; feature level 15
-    ReportFindings(Box<crate::apply::Findings>),
+    ReportFindings(Box<crate::model::Findings>),
 
     // apply/approvals/; feature level 17
     Approval(Box<crate::model::ApprovalChange>),

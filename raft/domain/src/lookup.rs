@@ -6,7 +6,7 @@ use std::ops::Bound;
 use imbl::{OrdMap, OrdSet};
 
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, RoleId, RuleId, SubjectKeyId, TenantId};
-use crate::model::Principal;
+use crate::model::{BUILT_IN_ROLES, Principal, Role};
 use crate::state::{State, Versioned};
 use crate::time::TimestampMs;
 
@@ -262,6 +262,16 @@ pub(crate) fn count(counts: &mut OrdMap<TenantId, usize>, tenant: &TenantId, mor
     } else {
         counts.insert(tenant.clone(), after);
     }
+}
+
+pub(crate) fn is_built_in(role: &RoleId) -> bool {
+    BUILT_IN_ROLES.contains(&role.as_str())
+}
+
+/// Returns the role that `id` means in `tenant`. A built-in id means the built-in role in every tenant.
+pub(crate) fn role<'s>(state: &'s State, tenant: &TenantId, id: &RoleId) -> Option<&'s Role> {
+    let home = if is_built_in(id) { TenantId::system() } else { tenant.clone() };
+    state.roles.get(&(home, id.clone())).map(|record| &record.value)
 }
 
 #[cfg(test)]

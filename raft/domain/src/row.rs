@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use crate::activity::Admission;
-use crate::apply::{AnyRecord, PastRow, RecordName};
 use crate::audit::SealedEvent;
 use crate::command::Secret32;
 use crate::cost::CostRecord;
@@ -13,7 +12,8 @@ use crate::ids::{
 };
 use crate::ledger::{Account, AccountKey, Waiter};
 use crate::model::{
-    ClusterSettings, Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, Retention, Subject,
+    AnyRecord, ClusterSettings, Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, PastRow, RecordName,
+    Retention, Subject,
 };
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};
@@ -444,6 +444,22 @@ impl RowValue {
             Self::Retention(_) => RowKey::retention(),
             Self::Dropped(dropped) => RowKey::dropped(dropped.drop.first, dropped.drop.number),
             Self::Past(row) => row.key(),
+        }
+    }
+}
+
+impl PastRow {
+    /// No key names a principal, so the table need not hide its keys.
+    pub fn key(&self) -> RowKey {
+        let table = RowKey::of(Table::Past);
+        match self {
+            Self::Since(_) => table.number(1),
+            Self::Gap { from, .. } => table.number(2).number(from.0),
+            Self::Dropped { tenant, .. } => table.number(3).text(tenant),
+            Self::Version(version) => {
+                let Version { tenant, log_index, ordinal, .. } = &**version;
+                table.number(4).text(tenant).number(*log_index).number((*ordinal).into())
+            }
         }
     }
 }

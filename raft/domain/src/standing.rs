@@ -3,10 +3,9 @@
 
 use imbl::OrdMap;
 
-use crate::apply::Provider;
 use crate::decide::Reason;
 use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
-use crate::model::{ApiKey, TenantStatus};
+use crate::model::{ApiKey, Provider, TenantStatus};
 use crate::state::{State, Versioned};
 use crate::time::TimestampMs;
 

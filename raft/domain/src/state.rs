@@ -5,7 +5,6 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet, Vector};
 
 use crate::activity::Admission;
-use crate::apply::{Past, PlainRecords, RecordName};
 use crate::audit::ChainHead;
 use crate::command::Secret32;
 use crate::cost::MonthUsage;
@@ -18,7 +17,8 @@ use crate::ledger::Ledger;
 use crate::lookup::Lookup;
 use crate::model::{
     ApiKey, Budget, ClusterSettings, DenyRule, Dropped, Duty, DutyId, Erasure, Grant, JoinToken, NodeRecord,
-    Principal, Retention, Role, Subject, Tenant, ToolRestriction, Upstream, Webhook,
+    Past, PlainRecords, Principal, RecordName, Retention, Role, Subject, Tenant, ToolRestriction, Upstream,
+    Webhook,
 };
 use crate::outcome::Outcome;
 use crate::price::{Amounts, Currency, Discount, ExchangeRate, Metering, PriceEntry};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 
-use crate::apply::records::{Kind, RecordName};
+use crate::apply::records::Kind;
 use crate::apply::{audit, ledger, ledger_fault};
 use crate::audit::{AuditEvent, ChainHead, SealedEvent, encode};
 use crate::command::{Actor, Entry, Via};
@@ -16,7 +16,7 @@ use crate::ids::{
 };
 use crate::ledger::{Account, AccountKey};
 use crate::limits;
-use crate::model::{Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, Retention, Subject};
+use crate::model::{Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, RecordName, Retention, Subject};
 use crate::outcome::{Applied, Effect, Outcome, Rejection};
 use crate::price::Amounts;
 use crate::row::{RowChange, RowKey, RowValue};

@@ -4,7 +4,7 @@
 use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
-use crate::apply::kinds::{api_key, matter, tenant, tool_pin, upstream, upstream_login, webhook};
+use crate::apply::kinds::{alert_instance, api_key, tenant, tool_pin, upstream, upstream_login, webhook};
 use crate::apply::people::{administrators, ends, login, proof, provision};
 use crate::apply::{
     activity, approvals, authority, cluster, cost, duty, epoch, force_close, ledger, member, memory, past,
@@ -128,7 +128,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::RecoverAdmin { key } => api_key::recover_admin(change, key),
         Command::LogIn(login) => login::log_in(change, login),
         Command::RenewLogin(renewal) => login::renew(change, renewal),
-        Command::ReportFindings(found) => matter::report(change, found),
+        Command::ReportFindings(found) => alert_instance::report(change, found),
         Command::Approval(told) => approvals::take_step(change, told),
         Command::SeeTools(sighting) => tool_pin::see(change, sighting),
         Command::KeepTokens(told) => upstream_login::keep(change, told),

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use crate::ids::{PrincipalId, RoleId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{BUILT_IN_ROLES, Glob, Grant, Permission, Role};
+pub(super) use crate::lookup::{is_built_in, role};
+use crate::model::{Glob, Grant, Permission};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -108,16 +109,6 @@ impl Holdings {
 /// Returns the permission of this kind for every tool.
 fn for_every_tool(kind: impl Fn(Glob) -> Permission) -> Option<Permission> {
     Glob::new("*").ok().map(kind)
-}
-
-pub(super) fn is_built_in(role: &RoleId) -> bool {
-    BUILT_IN_ROLES.contains(&role.as_str())
-}
-
-/// Returns the role that `id` means in `tenant`. A built-in id means the built-in role in every tenant.
-pub(crate) fn role<'s>(state: &'s State, tenant: &TenantId, id: &RoleId) -> Option<&'s Role> {
-    let home = if is_built_in(id) { TenantId::system() } else { tenant.clone() };
-    state.roles.get(&(home, id.clone())).map(|record| &record.value)
 }
 
 /// The grants of a principal that are in force.

@@ -40,13 +40,14 @@ pub use audit::{change_statement, statement};
 pub use authority::{Required, required, required_for_change};
 pub use epoch::first_node_of_next_epoch;
 pub use holdings::Holdings;
-pub(crate) use holdings::role as role_in;
 pub use kinds::upstream::header_values;
-pub use kinds::{
-    AccessOffer, Alert, AlertStep, AnyRecord, Catalogue, Credential, Findings, Link, LoginPolicy, Mask,
-    Matter, Note, PlainRecords, Preset, Project, Protocol, Provider, ScimGroup, ScimUser, Sender, Sink,
-    SinkType, ToolPin, UpstreamLogin, VirtualServer, Watch, fill_template,
-};
-pub use past::{NotKept, Past, PastRow, Rewind, Version, Was};
-pub use records::{NamedRecords, RecordName};
+pub use records::NamedRecords;
 pub use rows::StateHasher;
+
+// Former paths of the record types. Import them from `model`.
+pub use crate::model::{
+    AccessOffer, Alert, AlertStep, AnyRecord, Catalogue, Credential, Findings, Link, LoginPolicy, Mask,
+    Matter, NotKept, Note, Past, PastRow, PlainRecords, Preset, Project, Protocol, Provider, RecordName,
+    Rewind, ScimGroup, ScimUser, Sender, Sink, SinkType, ToolPin, UpstreamLogin, Version, VirtualServer, Was,
+    Watch, fill_template,
+};

@@ -6,9 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
-use crate::apply::LoginPolicy;
 use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, TenantId};
-use crate::model::{Grant, Principal, Role};
+use crate::model::{Grant, LoginPolicy, Principal, Role};
 use crate::state::{State, Versioned};
 
 /// The records that compiled principals depend on, as they were when they were compiled.

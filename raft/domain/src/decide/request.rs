@@ -3,10 +3,9 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use crate::apply::Mask;
 use crate::decide::{Arguments, Hints, Reason};
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId};
-use crate::model::{Permission, SealMode};
+use crate::model::{Mask, Permission, SealMode};
 use crate::time::{TimestampMs, Zones};
 
 /// What the caller wants to do in `Request::tenant`.

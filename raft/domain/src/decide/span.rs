@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use crate::apply::{AnyRecord, Rewind, Version, Was};
 use crate::decide::scan::of_tenant;
 use crate::decide::{Ability, CompiledPolicy, Request, ability, split_item, with_pinned_hints};
 use crate::ids::{GrantId, PrincipalId, RecordId, TenantId, UpstreamId};
+use crate::model::{AnyRecord, Rewind, Version, Was};
 use crate::state::State;
 use crate::time::TimestampMs;
 

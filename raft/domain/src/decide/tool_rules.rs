@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use crate::apply::Mask;
 use crate::decide::calls::{Applies, Calls};
 use crate::decide::evaluate::{Caller, Refusal};
 use crate::decide::guard::{Facts, Failures, sorted};
@@ -13,7 +12,7 @@ use crate::decide::scan::of_tenant;
 use crate::decide::{Action, CompiledPolicy, Decision, Reason, Request};
 use crate::ids::{RoleId, RuleId, TenantId};
 use crate::limits;
-use crate::model::{Approvers, DenyRule, DenySubject, Permission, ToolRestriction};
+use crate::model::{Approvers, DenyRule, DenySubject, Mask, Permission, ToolRestriction};
 use crate::state::State;
 
 /// One tenant's rules, by the items that they match.

@@ -58,7 +58,7 @@ pub fn limit_of_account(state: &State, key: &AccountKey) -> Option<Limit> {
 
 pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId) -> Option<Limit> {
     let record = || state.tenants.get(tenant).map(|record| &record.value);
-    let role = |id| crate::apply::role_in(state, tenant, id).map(|role| &role.constraints);
+    let role = |id| crate::lookup::role(state, tenant, id).map(|role| &role.constraints);
     let grant = |id: &crate::ids::GrantId| {
         state.grants.get(&(tenant.clone(), id.clone())).map(|record| &record.value.conditions)
     };

@@ -40,7 +40,7 @@ impl fmt::Debug for Login {
 /// A person has proven itself at an identity provider, as a node has verified.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewLogin {
-    /// The person's link there: the id of an [`crate::apply::Link`].
+    /// The person's link there: the id of an [`crate::model::Link`].
     pub link: RecordId,
     /// The person's groups that the provider's record names.
     pub groups: Vec<String>,

@@ -1,31 +1,57 @@
 //! The records of the replicated state, one kind in each file. They are plain data: the rules are in `apply` and
 //! `decide`.
 
+mod access_offer;
+pub(crate) mod alert;
+mod alert_instance;
 mod api_key;
 mod approval;
 mod budget;
 mod call_conditions;
+mod catalogue;
 mod constraint;
+mod credential;
 mod duty;
 mod grant;
+mod link;
 mod login;
+mod login_policy;
+mod mask;
 mod node;
+mod note;
 mod oauth;
+pub(crate) mod past;
 mod permission;
 mod principal;
+mod project;
 mod proof;
+pub(crate) mod protocol;
+mod provider;
 mod provision;
+mod record;
 mod retention;
+mod rewind;
 mod role;
 mod rule;
+mod scim_group;
+mod scim_user;
+mod sender;
 mod settings;
 mod sighting;
+mod sink;
+pub(crate) mod sink_type;
 mod subject;
 mod tags;
 mod tenant;
+mod tool_pin;
 mod upstream;
+mod upstream_login;
+mod virtual_server;
 mod webhook;
 
+pub use access_offer::AccessOffer;
+pub use alert::{Alert, Watch, fill_template};
+pub use alert_instance::{AlertStep, Findings, Matter};
 pub use api_key::{ApiKey, JoinToken, RunAs, TokenRule};
 pub use approval::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, Approvers, StandingApproval, Wanted,
@@ -34,22 +60,40 @@ pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use call_conditions::{
     ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,
 };
+pub use catalogue::Catalogue;
 pub use constraint::{Constraints, TimeWindow, Weekdays};
+pub use credential::Credential;
 pub use duty::{Duty, DutyId};
 pub use grant::Grant;
+pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};
+pub use login_policy::LoginPolicy;
+pub use mask::Mask;
 pub use node::{NodeRecord, NodeRole};
+pub use note::Note;
 pub use oauth::{Flow, OAuth, TokenChange, TokenStep};
+pub use past::{Past, PastRow, Version, Was};
 pub use permission::{Glob, GlobError, Permission};
 pub use principal::{Principal, PrincipalKind};
+pub use project::Project;
 pub(crate) use proof::named;
 pub use proof::{Counter, Kept, Method, Proof, Reset, Step};
+pub use protocol::{Preset, Protocol};
+pub use provider::Provider;
 pub use provision::{Provision, Provisioned};
+pub(crate) use record::for_all_kinds;
+pub use record::{AnyRecord, PlainRecords, RecordName};
 pub use retention::{Dropped, PayloadDrop, Retention, RetentionDays};
+pub use rewind::{NotKept, Rewind};
 pub use role::{BUILT_IN_ROLES, Role, built_in_roles};
 pub use rule::{DenyRule, DenySubject, RateLimit, RatePeriod, ToolRestriction};
+pub use scim_group::ScimGroup;
+pub use scim_user::ScimUser;
+pub use sender::Sender;
 pub use settings::{ClusterSettings, SealMode};
 pub use sighting::{Look, SeenTool, Sighting};
+pub use sink::Sink;
+pub use sink_type::SinkType;
 pub use subject::{
     Confidential, Erased, Erasure, Held, Offer, Personal, Slot, SlotPart, Subject, SubjectKey, TenantKey,
     WrappedKey,
@@ -59,5 +103,8 @@ pub use tenant::{
     BillingAccount, Branding, IsolationMode, NetworkConfig, Quota, ResourceQuotas, Tenant, TenantStatus,
     TenantTier,
 };
+pub use tool_pin::ToolPin;
 pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};
+pub use upstream_login::UpstreamLogin;
+pub use virtual_server::VirtualServer;
 pub use webhook::{Disabled, OldKey, Webhook, WebhookEvent};

@@ -96,7 +96,7 @@ pub struct Proof {
     pub kept: Option<Kept>,
 }
 
-/// The fields of [`crate::apply::Credential`] that nodes write.
+/// The fields of [`crate::model::Credential`] that nodes write.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Kept {
     pub secrets: Confidential,

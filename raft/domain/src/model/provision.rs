@@ -16,7 +16,7 @@ pub struct Provision {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Provisioned {
-    /// `person.enabled` is whether the provider calls it active. The rest are fields of [`crate::apply::ScimUser`].
+    /// `person.enabled` is whether the provider calls it active. The rest are fields of [`crate::model::ScimUser`].
     User {
         person: Box<Principal>,
         profile: Confidential,

@@ -32,6 +32,7 @@ mod duties;
 mod fuzz_conditions;
 mod fuzz_kit;
 mod interop;
+mod layering;
 mod ledger;
 mod ledger_age;
 mod limits;

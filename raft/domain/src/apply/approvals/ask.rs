@@ -1,6 +1,5 @@
 //! Begins an approval: of a call that a node has parked, or of a role or tool that somebody asks for.
 
-use crate::apply::AccessOffer;
 use crate::apply::activity::check_item;
 use crate::apply::approvals::grants;
 use crate::apply::approvals::step::{forbidden, is_asker, store};
@@ -15,7 +14,7 @@ use crate::command::Via;
 use crate::ids::{Digest, PrincipalId, RuleId, TenantId};
 use crate::limits;
 use crate::lookup::records_of_tenant;
-use crate::model::{Approval, ApprovalChange, ApprovalStatus, Confidential, Glob, Wanted};
+use crate::model::{AccessOffer, Approval, ApprovalChange, ApprovalStatus, Confidential, Glob, Wanted};
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
 

@@ -1,6 +1,5 @@
 //! What all steps of an approval share: who may take one at all, and what its event says.
 
-use crate::apply::AccessOffer;
 use crate::apply::approvals::{ask, decide};
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -10,7 +9,7 @@ use crate::apply::records::{Kind as _, fits_row};
 use crate::apply::validate::ensure;
 use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{Approval, ApprovalChange, ApprovalStep, Wanted};
+use crate::model::{AccessOffer, Approval, ApprovalChange, ApprovalStep, Wanted};
 use crate::outcome::Rejection;
 use crate::standing::CallerId;
 use crate::state::State;

@@ -10,38 +10,9 @@ use crate::apply::validate::{Check, description, ensure, list};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{Approvers, Glob, Permission, Wanted};
+use crate::model::{AccessOffer, Permission};
 use crate::outcome::Rejection;
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct AccessOffer {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    /// Members of these roles may ask. Empty: everybody.
-    pub askers: Vec<RoleId>,
-    pub roles: Vec<RoleId>,
-    pub tools: Vec<Glob>,
-    /// They also end what was given, before its time.
-    pub approvers: Approvers,
-    /// The longest that can be asked for. Units: milliseconds.
-    pub for_ms_max: u64,
-    /// Its roles are taken without waiting for anybody.
-    pub break_glass: bool,
-    pub description: String,
-}
-
-impl AccessOffer {
-    /// Whether it offers that, to whomever and for however long.
-    pub fn offers(&self, wanted: &Wanted) -> bool {
-        match wanted {
-            Wanted::Role(role) => !self.break_glass && self.roles.contains(role),
-            Wanted::BreakGlass(role) => self.break_glass && self.roles.contains(role),
-            Wanted::Tool(item) => self.tools.iter().any(|tools| tools.matches(item)),
-            Wanted::Call { .. } => false,
-        }
-    }
-}
 
 impl Kind for AccessOffer {
     const NAME: &'static str = "access_offer";

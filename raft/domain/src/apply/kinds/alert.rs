@@ -8,14 +8,15 @@ use crate::apply::describe::texts_by_name;
 use crate::apply::duty;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::kinds::{matter, sink};
+use crate::apply::kinds::{alert_instance, sink};
 use crate::apply::records::{Kind, sum, texts};
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list_of, one_of, text, time_window};
 use crate::audit::{FIELDS, FieldFilter, Severity, is_field};
 use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{DutyId, Permission, TimeWindow, named};
+use crate::model::alert::FIRST_USES_MAX;
+use crate::model::{Alert, Permission, TimeWindow, Watch, fill_template};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -26,123 +27,12 @@ const ID_BYTES_MAX: usize = 60;
 const ENTRIES_MAX: usize = 16;
 /// So many events of each group are remembered.
 const THRESHOLD_MAX: u32 = 10_000;
-/// Alerts of one tenant on first uses, and the uses that each remembers. No quota bounds their matters.
-pub(super) const FIRST_USES_MAX: (usize, usize) = (2, 20_000);
 /// What figures have in place of the fields of events.
 const FIGURE_FIELDS: [&str; 4] = ["tenant", "item", "actor", "reason"];
 /// What templates have beside fields.
 const PLACEHOLDERS: [&str; 5] = ["alert", "count", "index", "subject", "time"];
 
-named! {
-    Watch {
-        Events = "events",
-        FirstUse = "first_use",
-        Budget = "budget",
-        SinkLag = "sink_lag",
-        NodeLost = "node_lost",
-        Certificate = "certificate",
-        Approval = "approval",
-        BreakGlass = "break_glass",
-    }
-}
-
-impl Watch {
-    /// What approvals have in place of the fields of events.
-    pub const APPROVAL_FIELDS: [&str; 10] =
-        ["tenant", "approval", "actor", "wanted", "item", "rule", "reason", "terms", "until", "link"];
-
-    /// Whether each of its matters is one approval.
-    pub fn is_of_approvals(self) -> bool {
-        matches!(self, Self::Approval | Self::BreakGlass)
-    }
-
-    pub fn reads_events(self) -> bool {
-        matches!(self, Self::Events | Self::FirstUse)
-    }
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Alert {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    /// `events`, `first_use`, `budget`, `sink_lag`, `node_lost`, `certificate`, `approval` or `break_glass`.
-    /// Empty: `events`.
-    pub watch: String,
-    pub enabled: bool,
-    /// Who is told.
-    pub sinks: Vec<String>,
-    /// As in a sink.
-    pub tenants: Vec<String>,
-    /// Patterns for fields of events or figures.
-    pub filter: BTreeMap<String, String>,
-    /// The fields that tell one matter from another.
-    pub group_by: Vec<String>,
-    /// A number of events, a budget's percent, or a certificate's days; 0: the default.
-    pub threshold: u32,
-    pub window_ms: u64,
-    /// Empty: `warning`.
-    pub severity: String,
-    /// Templates, with fields as `{actor}`.
-    pub title: String,
-    pub text: String,
-    /// How often a matter that grows is told again; 0: hourly.
-    pub repeat_ms: u64,
-    /// New matters that are told one by one in an hour; 0: ten.
-    pub notices_max: u32,
-    pub created_at_ms: u64,
-    /// Notices wait until these are over.
-    pub quiet_hours: Vec<TimeWindow>,
-}
-
-/// Replaces each `{name}` for which there is a value.
-pub fn fill_template(template: &str, mut value: impl FnMut(&str) -> Option<String>) -> String {
-    let mut parts = template.split('{');
-    let mut out = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        out += &part
-            .split_once('}')
-            .and_then(|(name, rest)| Some(value(name)? + rest))
-            .unwrap_or_else(|| format!("{{{part}"));
-    }
-    out
-}
-
 impl Alert {
-    /// An enabled alert of which nothing else is said yet.
-    pub fn new(tenant: TenantId, id: RecordId, watch: Watch) -> Self {
-        Self {
-            tenant,
-            id,
-            watch: watch.name().to_owned(),
-            enabled: true,
-            sinks: Vec::new(),
-            tenants: Vec::new(),
-            filter: BTreeMap::new(),
-            group_by: Vec::new(),
-            threshold: 0,
-            window_ms: 0,
-            severity: String::new(),
-            title: String::new(),
-            text: String::new(),
-            repeat_ms: 0,
-            notices_max: 0,
-            created_at_ms: 0,
-            quiet_hours: Vec::new(),
-        }
-    }
-
-    pub fn watch(&self) -> Watch {
-        Watch::parse(&self.watch).unwrap_or(Watch::Events)
-    }
-
-    pub fn matters_max(&self) -> usize {
-        if self.watch() == Watch::FirstUse { FIRST_USES_MAX.1 } else { limits::MATTERS_PER_ALERT_MAX }
-    }
-
-    pub fn duty(&self) -> DutyId {
-        DutyId::Watch { tenant: self.tenant.clone(), alert: self.id.clone() }
-    }
-
     fn check_fields_named(&self) -> Check {
         let of_events = self.watch().reads_events();
         let own: &[&str] =
@@ -320,7 +210,7 @@ impl Kind for Alert {
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         change.remove_duty(&self.duty());
-        matter::forget(change, self);
+        alert_instance::forget(change, self);
         report
     }
 

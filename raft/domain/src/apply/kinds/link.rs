@@ -4,20 +4,11 @@ use crate::apply::json::Object;
 use crate::apply::kinds::principal;
 use crate::apply::records::{Kind, texts};
 use crate::apply::validate::Check;
-use crate::ids::{PrincipalId, RecordId, TenantId};
+use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
-use crate::model::Permission;
+use crate::model::{Link, Permission};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Link {
-    pub tenant: TenantId,
-    /// Names the link at the provider by a keyed hash, from which nobody learns whose it is.
-    pub id: RecordId,
-    pub provider: RecordId,
-    pub principal: PrincipalId,
-}
 
 impl Kind for Link {
     const NAME: &'static str = "link";

@@ -1,101 +1,13 @@
 //! The login policy of a tenant: how long logins and tokens last, who needs a second factor, and how the pages look.
 
-use std::collections::BTreeMap;
-use std::fmt;
-
 use crate::apply::json::Object;
-use crate::apply::kinds::{Protocol, Provider, role};
+use crate::apply::kinds::role;
 use crate::apply::records::{Kind, sum, texts};
 use crate::apply::validate::{Check, distinct, document, ensure, invalid, list, safe_url};
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::lookup::of_tenant;
-use crate::model::{Method, Permission};
+use crate::model::{LoginPolicy, Method, Permission};
 use crate::state::State;
-
-/// A number that is 0 has its default.
-#[derive(Clone, PartialEq, Eq)]
-pub struct LoginPolicy {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    /// Secret. An RSA key in PEM signs the tenant's tokens; any other text goes into the keys that do.
-    pub jwt_secret: String,
-    pub access_token_ms: u64,
-    /// How long a refresh token may lie unused.
-    pub refresh_token_ms: u64,
-    /// These two hold for providers that say nothing of it.
-    pub session_ms: u64,
-    pub idle_ms: u64,
-    pub administrator_idle_ms: u64,
-    /// Roles that count only with a second factor.
-    pub mfa_roles: Vec<String>,
-    /// The second factors that people can set up here.
-    pub mfa_methods: Vec<String>,
-    pub backup_codes: u32,
-    /// Of the pages, as `#1f5fbf`.
-    pub colour: String,
-    /// Metadata documents of clients by their addresses, for nodes that cannot fetch them.
-    pub client_documents: BTreeMap<String, String>,
-}
-
-impl fmt::Debug for LoginPolicy {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "LoginPolicy({} of {})", self.id, self.tenant)
-    }
-}
-
-impl LoginPolicy {
-    /// A policy that changes nothing.
-    pub fn new(tenant: TenantId, id: RecordId) -> Self {
-        Self {
-            tenant,
-            id,
-            jwt_secret: String::new(),
-            access_token_ms: 0,
-            refresh_token_ms: 0,
-            session_ms: 0,
-            idle_ms: 0,
-            administrator_idle_ms: 0,
-            mfa_roles: Vec::new(),
-            mfa_methods: Vec::new(),
-            backup_codes: 0,
-            colour: String::new(),
-            client_documents: BTreeMap::new(),
-        }
-    }
-}
-
-impl State {
-    pub fn login_policy<'s>(&'s self, tenant: &'s TenantId) -> Option<&'s LoginPolicy> {
-        of_tenant(&self.plain.login_policies, tenant).next()
-    }
-
-    /// Returns a number of the tenant's policy, if it says one.
-    pub fn login_setting(&self, tenant: &TenantId, field: fn(&LoginPolicy) -> u64) -> Option<u64> {
-        self.login_policy(tenant).map(field).filter(|value| *value > 0)
-    }
-
-    /// How long a login at the provider lasts at most.
-    pub fn session_ms(&self, provider: &Provider) -> u64 {
-        let common = self.login_setting(&provider.tenant, |policy| policy.session_ms);
-        common.filter(|_| provider.session_ms == 0).unwrap_or_else(|| provider.session_ms())
-    }
-
-    /// Whether the tenant's policy asks a second factor of the role.
-    pub fn policy_asks_second_factor(&self, tenant: &TenantId, role: &RoleId) -> bool {
-        self.login_policy(tenant).is_some_and(|policy| policy.mfa_roles.iter().any(|id| id == role.as_str()))
-    }
-
-    /// The second factors that the provider's people can have here. Those of a company's provider have none unless
-    /// the tenant says so, because whoever sets up the first one shows no more than the provider asked for.
-    pub fn second_factors(&self, provider: &Provider) -> Vec<Method> {
-        let named =
-            self.login_policy(&provider.tenant).map(|policy| &*policy.mfa_methods).unwrap_or_default();
-        let all = named.is_empty() && provider.protocol() == Protocol::Password;
-        let counts = |method: &Method| all || named.iter().any(|name| name == method.name());
-        Method::FACTORS.into_iter().filter(counts).collect()
-    }
-}
 
 impl Kind for LoginPolicy {
     const NAME: &'static str = "login_policy";

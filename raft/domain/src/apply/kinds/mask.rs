@@ -5,32 +5,10 @@ use crate::apply::json::Object;
 use crate::apply::records::{Kind, sum, texts};
 use crate::apply::validate::{Check, description, ensure, list_of};
 use crate::audit::EventKind;
-use crate::ids::{RecordId, RoleId, TenantId};
+use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Glob, Permission};
+use crate::model::{Mask, Permission};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Mask {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub tools: Glob,
-    /// Whose answers it changes, whatever the conditions of their grants. Empty: everybody's.
-    pub roles: Vec<RoleId>,
-    /// Members of these are spared, where their conditions hold.
-    pub except_roles: Vec<RoleId>,
-    /// JSON pointers, in which `*` stands for each member or element.
-    pub remove: Vec<String>,
-    pub mask: Vec<String>,
-    /// The lists that `rows_max` cuts. Empty: the outermost ones.
-    pub rows: Vec<String>,
-    /// 0 for no limit, as `bytes_max`.
-    pub rows_max: u32,
-    pub bytes_max: u64,
-    /// Answers must fit the tool's `outputSchema`.
-    pub check_schema: bool,
-    pub description: String,
-}
 
 impl Kind for Mask {
     const NAME: &'static str = "mask";

@@ -5,19 +5,8 @@ use crate::apply::records::{Kind, texts};
 use crate::apply::validate::{Check, description, filled, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::Permission;
+use crate::model::{Note, Permission};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Note {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub title: String,
-    /// May have several lines.
-    pub description: String,
-    /// The address of a page that says more; may be empty.
-    pub link: String,
-}
 
 impl Kind for Note {
     const NAME: &'static str = "note";

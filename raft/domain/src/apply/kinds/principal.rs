@@ -5,8 +5,8 @@ use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
+use crate::apply::kinds::api_key;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::kinds::{Credential, Link, ScimUser, api_key};
 use crate::apply::records::{Kind, Must, sum, texts};
 use crate::apply::subject;
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
@@ -14,7 +14,10 @@ use crate::audit::EventKind;
 use crate::command::Command;
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, TenantId};
 use crate::limits;
-use crate::model::{ApiKey, Grant, Permission, Principal, PrincipalKind, Quota, ResourceQuotas, SlotPart};
+use crate::model::{
+    ApiKey, Credential, Grant, Link, Permission, Principal, PrincipalKind, Quota, ResourceQuotas, ScimUser,
+    SlotPart,
+};
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
 

@@ -6,16 +6,8 @@ use crate::apply::validate::{Check, description};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Environment, Permission};
+use crate::model::{Permission, Project};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Project {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub environment: Environment,
-    pub description: String,
-}
 
 impl Kind for Project {
     const NAME: &'static str = "project";

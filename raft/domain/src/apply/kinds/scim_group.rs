@@ -1,37 +1,12 @@
 //! SCIM groups, which a provider keeps here. Members name their groups, so that a group of any size fits into a row.
 
 use crate::apply::json::Object;
-use crate::apply::kinds::Provider;
 use crate::apply::records::{Kind, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::lookup::of_tenant;
-use crate::model::Permission;
-use crate::state::{State, Versioned};
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ScimGroup {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub provider: RecordId,
-    pub name: String,
-    /// Its id at the provider; may be empty.
-    pub external_id: String,
-    pub created_at_ms: u64,
-    pub updated_at_ms: u64,
-}
-
-impl State {
-    pub fn scim_group(&self, provider: &Provider, id: &str) -> Option<&Versioned<ScimGroup>> {
-        let found = self.plain.scim_groups.get(&(provider.tenant.clone(), RecordId::new(id).ok()?));
-        found.filter(|group| group.value.provider == provider.id)
-    }
-
-    pub fn scim_groups<'s>(&'s self, provider: &'s Provider) -> impl Iterator<Item = &'s ScimGroup> {
-        of_tenant(&self.plain.scim_groups, &provider.tenant).filter(|group| group.provider == provider.id)
-    }
-}
+use crate::model::{Permission, ScimGroup};
+use crate::state::State;
 
 impl Kind for ScimGroup {
     const NAME: &'static str = "scim_group";

@@ -1,44 +1,13 @@
 //! SCIM users: what a provider keeps of a person here. `people/provision.rs` writes them.
 
 use crate::apply::json::Object;
-use crate::apply::kinds::Provider;
 use crate::apply::records::{Kind, sum, texts};
 use crate::apply::validate::{Check, invalid};
-use crate::ids::{PrincipalId, RecordId, TenantId};
+use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::lookup::{Lookup, of_tenant, relist};
-use crate::model::{Confidential, Permission};
-use crate::state::{State, Versioned};
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ScimUser {
-    pub tenant: TenantId,
-    /// The person.
-    pub id: RecordId,
-    pub provider: RecordId,
-    /// All attributes, as JSON.
-    pub profile: Confidential,
-    /// Keyed hashes of the user name, which nobody else has, and then of external id and mail address.
-    pub names: Vec<String>,
-    /// Ids of SCIM groups.
-    pub groups: Vec<String>,
-    pub active: bool,
-    /// The provider has deleted it. The names stay, so that whoever has left is not taken for somebody new.
-    pub deleted: bool,
-}
-
-impl State {
-    /// Deleted ones too.
-    pub fn scim_user(&self, provider: &Provider, person: &PrincipalId) -> Option<&Versioned<ScimUser>> {
-        let found = self.plain.scim_users.get(&(provider.tenant.clone(), person.into()));
-        found.filter(|user| user.value.provider == provider.id)
-    }
-
-    /// Deleted ones too.
-    pub fn scim_users<'s>(&'s self, provider: &'s Provider) -> impl Iterator<Item = &'s ScimUser> {
-        of_tenant(&self.plain.scim_users, &provider.tenant).filter(|user| user.provider == provider.id)
-    }
-}
+use crate::lookup::{Lookup, relist};
+use crate::model::{Permission, ScimUser};
+use crate::state::State;
 
 impl Kind for ScimUser {
     const NAME: &'static str = "scim_user";

@@ -1,47 +1,14 @@
 //! Senders: how a tenant's mail and text messages reach people.
 
-use std::fmt;
-
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, texts};
 use crate::apply::validate::{Check, document, ensure, filled, invalid, safe_url, server, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::lookup::of_tenant;
-use crate::model::Permission;
+use crate::model::{Permission, Sender};
 use crate::state::State;
 
-#[derive(Clone, PartialEq, Eq)]
-pub struct Sender {
-    pub tenant: TenantId,
-    /// [`Sender::MAIL`] or [`Sender::SMS`].
-    pub id: RecordId,
-    /// The SMTP server, or Twilio's interface; empty: Twilio's own.
-    pub url: String,
-    /// Who signed the SMTP server's certificate, in PEM, if the system does not know.
-    pub certificate_authority: String,
-    pub user: String,
-    /// Secret.
-    pub password: String,
-    pub from: String,
-    /// Mail: the OAuth token endpoint, for XOAUTH2 with client credentials. `password` is then the client secret. This
-    /// field and those below need feature level 18.
-    pub token_url: String,
-    pub client_id: String,
-    /// Empty: that of Exchange Online.
-    pub scope: String,
-}
-
-impl fmt::Debug for Sender {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Sender({} of {})", self.id, self.tenant)
-    }
-}
-
 impl Sender {
-    pub const MAIL: &'static str = "mail";
-    pub const SMS: &'static str = "sms";
-
     /// The OAuth settings that are set.
     fn oauth_fields(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let all = [("token_url", &*self.token_url), ("client_id", &self.client_id), ("scope", &self.scope)];
@@ -55,12 +22,6 @@ impl Sender {
         filled("client_id", &self.client_id, limits::LABEL_BYTES_MAX)?;
         text("scope", &self.scope, limits::LABEL_BYTES_MAX)?;
         ensure(!self.user.is_empty(), "user", "is empty: give the mailbox to send from")
-    }
-}
-
-impl State {
-    pub fn sender<'s>(&'s self, tenant: &'s TenantId, id: &str) -> Option<&'s Sender> {
-        of_tenant(&self.plain.senders, tenant).find(|sender| sender.id.as_str() == id)
     }
 }
 

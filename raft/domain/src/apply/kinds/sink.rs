@@ -3,11 +3,7 @@
 mod checks;
 mod types;
 
-use std::collections::BTreeMap;
-use std::fmt;
-
 pub(super) use self::checks::selection;
-pub use self::types::SinkType;
 use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
@@ -19,150 +15,10 @@ use crate::audit::event_digest;
 use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{DutyId, Permission};
+use crate::model::{Permission, Sink, SinkType};
 use crate::outcome::Rejection;
 use crate::redact;
 use crate::state::State;
-
-/// `types.rs` says which fields each type has.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Sink {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    /// The kind of receiver, as `splunk` or `pagerduty`.
-    pub r#type: String,
-    /// A disabled sink keeps its place.
-    pub enabled: bool,
-    pub url: String,
-    pub user: String,
-    /// The token, key or password; for Slack and Teams the address. Never shown.
-    pub secret: String,
-    /// Who signed the receiver's certificate, in PEM, if the nodes do not know.
-    pub certificate_authority: String,
-    /// In `system`: whose events it gets, `*` for all. Empty: those of its own tenant.
-    pub tenants: Vec<String>,
-    /// Patterns for fields of events.
-    pub filter: BTreeMap<String, String>,
-    pub severity_min: String,
-    /// `json`, `ocsf` or `cef`; for S3 `export`, `parquet` or `costs`. Empty: the first.
-    pub form: String,
-    pub ocsf_version: String,
-    /// What becomes of personal data: `omit`, `pseudonym` or `clear`. Empty: `omit`.
-    pub personal: String,
-    /// A new sink also gets the events from before it was made.
-    pub from_start: bool,
-    /// The index or data stream.
-    pub index: String,
-    /// The header that carries the secret, if not `Authorization`.
-    pub header: String,
-    /// Whether to wait for Splunk's indexer, or for the end of syslog's TLS connection.
-    pub acknowledge: Option<bool>,
-    /// Where `reconcile` searches.
-    pub query_url: String,
-    /// Never shown.
-    pub query_secret: String,
-    /// The longest message of syslog, or the size at which a file rotates.
-    pub bytes_max: u64,
-    /// How many rotated files stay.
-    pub files_max: u32,
-    pub table: String,
-    /// After how long the receiver's copy is deleted; 0: never.
-    pub retention_days: u32,
-    /// The address of a store that is not AWS.
-    pub endpoint: String,
-    pub region: String,
-    /// Sign with the node's own credentials for AWS.
-    pub node_identity: bool,
-    /// How long events gather for one object.
-    pub gather_ms: u64,
-    /// `compliance` or `governance`: objects are locked for `retention_days`.
-    pub lock: String,
-    /// `s3` or `kms`.
-    pub encryption: String,
-    pub kms_key: String,
-    pub infrequent_after_days: u32,
-    pub glacier_after_days: u32,
-    /// The bucket must be replicated to another region.
-    pub replicated: bool,
-    /// The account in the paths of Security Lake.
-    pub account: String,
-    /// Mail addresses or telephone numbers.
-    pub to: Vec<String>,
-    pub project: String,
-    /// Further fields of a new ticket, each text or JSON.
-    pub fields: BTreeMap<String, String>,
-    /// Those that are set when it is closed.
-    pub closing_fields: BTreeMap<String, String>,
-    /// How syslog messages are delimited on a stream: `newline` or `octet_counting`. Empty: the latter. This field and
-    /// those below need feature level 18.
-    pub framing: String,
-    /// The IAM role to assume for each OCSF class that is written to Security Lake.
-    pub roles: BTreeMap<String, String>,
-    pub external_id: String,
-}
-
-impl fmt::Debug for Sink {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Sink({} of {})", self.id, self.tenant)
-    }
-}
-
-impl Sink {
-    pub const NEWLINE: &'static str = "newline";
-    pub const OCTET_COUNTING: &'static str = "octet_counting";
-
-    /// An enabled sink of which nothing else is said yet.
-    pub fn new(tenant: TenantId, id: RecordId, kind: SinkType) -> Self {
-        Self {
-            tenant,
-            id,
-            r#type: kind.name().to_owned(),
-            enabled: true,
-            url: String::new(),
-            user: String::new(),
-            secret: String::new(),
-            certificate_authority: String::new(),
-            tenants: Vec::new(),
-            filter: BTreeMap::new(),
-            severity_min: String::new(),
-            form: String::new(),
-            ocsf_version: String::new(),
-            personal: String::new(),
-            from_start: false,
-            index: String::new(),
-            header: String::new(),
-            acknowledge: None,
-            query_url: String::new(),
-            query_secret: String::new(),
-            bytes_max: 0,
-            files_max: 0,
-            table: String::new(),
-            retention_days: 0,
-            endpoint: String::new(),
-            region: String::new(),
-            node_identity: false,
-            gather_ms: 0,
-            lock: String::new(),
-            encryption: String::new(),
-            kms_key: String::new(),
-            infrequent_after_days: 0,
-            glacier_after_days: 0,
-            replicated: false,
-            account: String::new(),
-            to: Vec::new(),
-            project: String::new(),
-            fields: BTreeMap::new(),
-            closing_fields: BTreeMap::new(),
-            framing: String::new(),
-            roles: BTreeMap::new(),
-            external_id: String::new(),
-        }
-    }
-
-    pub fn duty(&self) -> DutyId {
-        DutyId::Sink { tenant: self.tenant.clone(), sink: self.id.clone() }
-    }
-}
 
 impl Kind for Sink {
     const NAME: &'static str = "sink";

@@ -11,30 +11,9 @@ use crate::audit::{EventKind, Severity};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::under;
-use crate::model::{Look, Permission, SeenTool, Sighting};
+use crate::model::{Look, Permission, SeenTool, Sighting, ToolPin};
 use crate::outcome::Rejection;
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ToolPin {
-    /// The upstream's owner.
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub upstream: UpstreamId,
-    pub tool: String,
-    /// Empty for a new tool.
-    pub approved: String,
-    /// What waits for approval; may be empty.
-    pub seen: String,
-    /// What is suspicious in the newer of the two.
-    pub marks: Vec<String>,
-}
-
-impl State {
-    pub fn tool_pin(&self, tenant: &TenantId, upstream: &UpstreamId, tool: &str) -> Option<&ToolPin> {
-        self.plain.tool_pins.get(&(tenant.clone(), RecordId::under(upstream, tool))).map(|pin| &pin.value)
-    }
-}
 
 /// Approves what the first look at an upstream finds. What differs later waits.
 pub(in crate::apply) fn see(change: &mut Change<'_>, sighting: &Sighting) -> Result<Report, Rejection> {

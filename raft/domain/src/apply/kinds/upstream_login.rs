@@ -9,39 +9,11 @@ use crate::apply::records::{Kind, fits_row, sum, texts};
 use crate::apply::validate::{Check, ensure, invalid, revision};
 use crate::audit::EventKind;
 use crate::decide::upstream_in;
-use crate::ids::{PrincipalId, RecordId, TenantId, UpstreamId};
+use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Confidential, Permission, TokenChange, TokenStep};
+use crate::model::{Permission, TokenChange, TokenStep, UpstreamLogin};
 use crate::outcome::Rejection;
-use crate::state::{State, Versioned};
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct UpstreamLogin {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub principal: PrincipalId,
-    pub upstream: UpstreamId,
-    pub secrets: Confidential,
-    /// The log time at which a node began to refresh them; 0 if none does. Units: milliseconds.
-    pub claimed_at_ms: u64,
-}
-
-impl UpstreamLogin {
-    pub fn is_claimed(&self, now_ms: u64) -> bool {
-        now_ms < self.claimed_at_ms.saturating_add(limits::REFRESH_CLAIM_MS)
-    }
-}
-
-impl State {
-    pub fn upstream_login(
-        &self,
-        tenant: &TenantId,
-        principal: &PrincipalId,
-        upstream: &UpstreamId,
-    ) -> Option<&Versioned<UpstreamLogin>> {
-        self.plain.upstream_logins.get(&(tenant.clone(), RecordId::under(upstream, principal.as_str())))
-    }
-}
+use crate::state::State;
 
 pub(in crate::apply) fn keep(change: &mut Change<'_>, told: &TokenChange) -> Result<Report, Rejection> {
     let TokenChange { tenant, principal, upstream, step, .. } = told;

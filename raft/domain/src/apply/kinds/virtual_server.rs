@@ -1,7 +1,5 @@
 //! Virtual servers: a choice of items at an address of its own. Policy knows the items by their real names alone.
 
-use std::collections::BTreeMap;
-
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::catalogue::check_search;
@@ -9,71 +7,8 @@ use crate::apply::records::{Kind, sum, texts};
 use crate::apply::validate::{Check, description, distinct, ensure, filled, invalid, list, text};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
-use crate::model::{Glob, Permission};
+use crate::model::{Permission, VirtualServer};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct VirtualServer {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub title: String,
-    pub description: String,
-    /// The only upstream, whose items then have no prefix; may be empty.
-    pub upstream: String,
-    /// Patterns of real names. Empty: all items of `upstream`.
-    pub items: Vec<String>,
-    /// What clients see instead, by real name.
-    pub names: BTreeMap<String, String>,
-    pub descriptions: BTreeMap<String, String>,
-    /// As in [`super::Catalogue`]; a `tools_max` of 0 takes both from there.
-    pub tools_max: u32,
-    pub most_used: u32,
-}
-
-impl VirtualServer {
-    /// The server that offers one upstream as it is.
-    pub fn of_upstream(tenant: TenantId, id: RecordId) -> Self {
-        let (title, description, items, names, descriptions) = Default::default();
-        Self {
-            tenant,
-            upstream: id.to_string(),
-            id,
-            title,
-            description,
-            items,
-            names,
-            descriptions,
-            tools_max: 0,
-            most_used: 0,
-        }
-    }
-
-    pub fn draws_on(&self, upstream: &UpstreamId) -> bool {
-        if !self.upstream.is_empty() {
-            return self.upstream == upstream.as_str();
-        }
-        let prefix = format!("{upstream}__");
-        let may_match =
-            |item: &String| item.split_once('*').is_some_and(|(start, _)| prefix.starts_with(start));
-        self.items.iter().any(|item| item.starts_with(&prefix) || may_match(item))
-    }
-
-    pub fn offers(&self, item: &str) -> bool {
-        let is_of_upstream =
-            self.upstream.is_empty() || item.split_once("__").is_some_and(|(id, _)| id == self.upstream);
-        let matches = |pattern| Glob::new(pattern).is_ok_and(|glob| glob.matches(item));
-        is_of_upstream && (self.items.is_empty() || self.items.iter().any(matches))
-    }
-
-    /// Returns the real name of the tool or prompt that clients know as `shown`.
-    pub fn real_name(&self, shown: &str) -> String {
-        match self.names.iter().find(|(_, name)| *name == shown) {
-            Some((real, _)) => real.clone(),
-            None if self.upstream.is_empty() => shown.to_owned(),
-            None => format!("{}__{shown}", self.upstream),
-        }
-    }
-}
 
 impl Kind for VirtualServer {
     const NAME: &'static str = "virtual_server";

@@ -7,13 +7,14 @@ use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
 use super::strip::Decides;
-use super::{Past, PastRow, Version, Was};
 use crate::apply::change::Change;
 use crate::apply::records::{Key as _, Stored, fits_row};
-use crate::apply::{LoginPolicy, Project, ToolPin};
 use crate::ids::TenantId;
 use crate::limits;
-use crate::model::{DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Upstream};
+use crate::model::{
+    DenyRule, Grant, LoginPolicy, Past, PastRow, Principal, Project, Role, Tenant, ToolPin, ToolRestriction,
+    Upstream, Version, Was,
+};
 use crate::row::RowValue;
 use crate::state::{State, Versioned};
 use crate::time::TimestampMs;

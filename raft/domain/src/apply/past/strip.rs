@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use crate::apply::records::Kind;
-use crate::apply::{AnyRecord, LoginPolicy, Project, ToolPin};
 use crate::decide::Hints;
 use crate::model::{
-    Approvers, BillingAccount, CostTags, DenyRule, Grant, Handling, IsolationMode, NetworkConfig, Principal,
-    ResourceQuotas, Role, SessionMode, Tenant, TenantTier, ToolRestriction, Transport, Upstream,
+    AnyRecord, Approvers, BillingAccount, CostTags, DenyRule, Grant, Handling, IsolationMode, LoginPolicy,
+    NetworkConfig, Principal, Project, ResourceQuotas, Role, SessionMode, Tenant, TenantTier, ToolPin,
+    ToolRestriction, Transport, Upstream,
 };
 use crate::time::TimestampMs;
 

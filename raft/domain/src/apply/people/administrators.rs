@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use crate::apply::change::Change;
 use crate::apply::holdings::{Holdings, grants, reachable_roles, role};
-use crate::apply::kinds::{LoginPolicy, Protocol, Provider};
 use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, ensure};
 use crate::command::{Changes, Command, RecordWrite, Via};
 use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{ApiKey, Grant, Permission};
+use crate::model::{ApiKey, Grant, LoginPolicy, Permission, Protocol, Provider};
 use crate::outcome::Rejection;
 use crate::state::State;
 

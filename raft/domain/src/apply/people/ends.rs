@@ -4,12 +4,11 @@ use crate::apply::activity::KEY_USE_PRECISION_MS;
 use crate::apply::activity_event::{detail, event_by_node};
 use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
-use crate::apply::kinds::{Protocol, Provider};
 use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventResource};
 use crate::ids::{ApiKeyId, PrincipalId, Revision};
 use crate::limits;
-use crate::model::{ApiKey, Permission};
+use crate::model::{ApiKey, Permission, Protocol, Provider};
 use crate::state::State;
 use crate::time::TimestampMs;
 

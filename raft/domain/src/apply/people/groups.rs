@@ -6,11 +6,11 @@ use sha3::{Digest as _, Sha3_256};
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
-use crate::apply::kinds::{Protocol, Provider, principal};
+use crate::apply::kinds::principal;
 use crate::apply::validate::{at_most, invalid, list};
 use crate::ids::{Digest, GrantId, PrincipalId, ProjectId, RoleId};
 use crate::limits;
-use crate::model::{Constraints, Grant, Principal};
+use crate::model::{Constraints, Grant, Principal, Protocol, Provider};
 use crate::outcome::Rejection;
 use crate::state::State;
 

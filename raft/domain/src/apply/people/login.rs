@@ -3,14 +3,14 @@
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
-use crate::apply::kinds::{Link, Protocol, Provider, api_key, principal};
+use crate::apply::kinds::{api_key, principal};
 use crate::apply::people::{ends, groups, person};
 use crate::apply::records::{self, How, Must};
 use crate::apply::validate::{Check, ensure, invalid};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
 use crate::limits;
-use crate::model::{ApiKey, Login, NewLogin, PrincipalKind, Renewal};
+use crate::model::{ApiKey, Link, Login, NewLogin, PrincipalKind, Protocol, Provider, Renewal};
 use crate::outcome::Rejection;
 use crate::state::State;
 

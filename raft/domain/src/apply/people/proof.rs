@@ -3,13 +3,15 @@
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
-use crate::apply::kinds::{Credential, Protocol, api_key};
+use crate::apply::kinds::api_key;
 use crate::apply::people::{login, person, run_as};
 use crate::apply::records::{Kind as _, fits_row};
 use crate::apply::validate::{ensure, invalid, revision};
 use crate::audit::{EventKind, Severity};
 use crate::limits;
-use crate::model::{ApiKey, Confidential, Counter, Kept, Login, Method, Proof, Reset, Step};
+use crate::model::{
+    ApiKey, Confidential, Counter, Credential, Kept, Login, Method, Proof, Protocol, Reset, Step,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;

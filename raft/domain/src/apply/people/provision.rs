@@ -5,14 +5,15 @@ use std::collections::BTreeSet;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, not_found};
-use crate::apply::kinds::{Provider, ScimGroup, ScimUser};
 use crate::apply::people::groups::{self, Told};
 use crate::apply::people::{login, person};
 use crate::apply::records::{self, How, Kind as _, Must, fits_row};
 use crate::apply::validate::{Check, at_most, ensure, filled, invalid, revision, text};
 use crate::ids::{PrincipalId, ProjectId};
 use crate::limits;
-use crate::model::{Confidential, Grant, Principal, PrincipalKind, Provision, Provisioned};
+use crate::model::{
+    Confidential, Grant, Principal, PrincipalKind, Provider, Provision, Provisioned, ScimGroup, ScimUser,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 

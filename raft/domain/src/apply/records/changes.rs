@@ -8,7 +8,7 @@ use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::visit_kind;
 use crate::apply::people::administrators;
-use crate::apply::records::source::{self, RecordName};
+use crate::apply::records::source::{self};
 use crate::apply::records::{
     ChangeVisitor, How, Key as _, Kind, KindVisitor, Must, RecordVisitor, visit_command, write,
 };
@@ -17,6 +17,7 @@ use crate::apply::validate::{at_most, ensure};
 use crate::command::{Changes, RecordCommand, RecordWrite};
 use crate::ids::TenantId;
 use crate::limits;
+use crate::model::RecordName;
 use crate::outcome::{Outcome, Rejection};
 
 pub(in crate::apply) fn apply_all(change: &mut Change<'_>, changes: &Changes) -> Result<Outcome, Rejection> {

@@ -1,5 +1,5 @@
 //! What a kind of record says of itself. A new kind implements [`Kind`] in a file of its own in `apply/kinds/`, and has
-//! one line in its `mod.rs`.
+//! its type in `model` and one line in `model/record.rs`.
 
 use std::fmt::Debug;
 
@@ -8,14 +8,13 @@ use imbl::OrdMap;
 use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
-use crate::apply::kinds::AnyRecord;
 use crate::apply::kinds::tenant::ensure_open;
 use crate::apply::validate::Check;
 use crate::audit::EventKind;
 use crate::ids::{ApiKeyId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, records_of_tenant};
-use crate::model::{CallConditions, Permission, Quota, ResourceQuotas};
+use crate::model::{AnyRecord, CallConditions, Permission, Quota, ResourceQuotas};
 use crate::outcome::Rejection;
 use crate::row::{RowKey, Table};
 use crate::state::{State, Versioned};

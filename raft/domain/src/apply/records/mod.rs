@@ -2,7 +2,7 @@
 //! deletes. What is particular to a kind stands in its file in `apply/kinds/`.
 //!
 //! Start at `kind.rs` (what a kind says of itself), then `write.rs` (how a record is created, changed and deleted).
-//! `apply/kinds/mod.rs` lists all kinds.
+//! `model/record.rs` lists all kinds.
 
 mod changes;
 mod command;
@@ -21,6 +21,5 @@ pub use read::NamedRecords;
 pub(in crate::apply) use size::{
     LINE_BYTES, TEXT_OVERHEAD_BYTES, constraints_bytes, fits_row, networks_bytes, sum, texts,
 };
-pub use source::RecordName;
 pub(in crate::apply) use table::{EachKind, KindVisitor, RecordVisitor, kinds, rows};
 pub(in crate::apply) use write::{How, Must, check, put};

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use imbl::ordmap::DiffItem;
 
 use crate::apply::change::Change;
-use crate::apply::kinds::{AnyRecord, each_kind, visit_kind};
-use crate::apply::records::{EachKind, Key as _, Kind, KindVisitor, RecordName, RecordVisitor, apply_all};
+use crate::apply::kinds::{each_kind, visit_kind};
+use crate::apply::records::{EachKind, Key as _, Kind, KindVisitor, RecordVisitor, apply_all};
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
+use crate::model::{AnyRecord, RecordName};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, Versioned};
 

@@ -6,15 +6,8 @@ use crate::apply::records::{Key as _, Kind};
 use crate::apply::validate::Check;
 use crate::command::Changes;
 use crate::ids::TenantId;
+use crate::model::RecordName;
 use crate::outcome::Rejection;
-
-/// The place of one record among all.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct RecordName {
-    pub kind: String,
-    pub tenant: TenantId,
-    pub name: String,
-}
 
 impl RecordName {
     pub(in crate::apply) fn of<T: Kind>(key: &T::Key, tenant: &TenantId) -> Self {

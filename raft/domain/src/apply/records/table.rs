@@ -1,10 +1,9 @@
-//! What follows from the list of all kinds in `apply/kinds/mod.rs`: a type for a record of any kind, where each kind is
-//! stored, and how to treat all alike.
+//! Code generated from the list of kinds in `model/record.rs`: where each kind is stored, and visitors over all kinds.
 
 use imbl::OrdMap;
 
-use crate::apply::kinds::AnyRecord;
 use crate::apply::records::Kind;
+use crate::model::AnyRecord;
 use crate::row::{RowKey, RowValue};
 use crate::state::Versioned;
 
@@ -13,21 +12,8 @@ macro_rules! kinds {
         tables { $($variant:ident($kind:ty: $key:ty) in $map:ident = $table:ident;)* }
         plain { $($(#[$doc:meta])* $new:ident($new_kind:ty) in $new_map:ident;)* }
     ) => {
-        /// A record of any kind.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum AnyRecord {
-            $($variant($kind),)*
-            $($new($new_kind),)*
-        }
-
-        /// The records of the kinds without a table of their own.
-        #[derive(Clone, PartialEq, Debug, Default)]
-        pub struct PlainRecords {
-            $($(#[$doc])* pub $new_map: OrdMap<(TenantId, RecordId), Versioned<$new_kind>>,)*
-        }
-
-        $(kinds!(@kind $variant($kind: $key) in $map = $table);)*
-        $(kinds!(@kind $new($new_kind: (TenantId, RecordId)) in plain.$new_map = PlainRecords);)*
+        $(kinds!(@kind ($kind: $key) in $map = $table);)*
+        $(kinds!(@kind ($new_kind: (TenantId, RecordId)) in plain.$new_map = PlainRecords);)*
 
         impl AnyRecord {
             /// Returns what `visitor` makes of the record.
@@ -74,7 +60,7 @@ macro_rules! kinds {
             }
         }
     };
-    (@kind $variant:ident($kind:ty: $key:ty) in $($map:ident).+ = $table:ident) => {
+    (@kind ($kind:ty: $key:ty) in $($map:ident).+ = $table:ident) => {
         impl Stored for $kind {
             type Key = $key;
             const TABLE: Table = Table::$table;
@@ -85,12 +71,6 @@ macro_rules! kinds {
 
             fn records_mut(state: &mut State) -> &mut OrdMap<Self::Key, Versioned<Self>> {
                 &mut state.$($map).+
-            }
-        }
-
-        impl From<$kind> for AnyRecord {
-            fn from(record: $kind) -> Self {
-                Self::$variant(record)
             }
         }
     };

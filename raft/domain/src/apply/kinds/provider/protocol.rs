@@ -2,82 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::Provider;
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
 use crate::apply::records::{sum, texts};
 use crate::apply::validate::{Check, document, ensure, filled, invalid, list, safe_url, server, text};
 use crate::ids::{PrincipalId, ProjectId};
 use crate::limits;
-use crate::model::{PrincipalKind, named};
+use crate::model::Protocol::{Ldap, OAuth, OpenId, Password, Saml, Tokens};
+use crate::model::protocol::{GITHUB, PLACEHOLDER};
+use crate::model::{PrincipalKind, Protocol, Provider};
 use crate::state::State;
-
-named! {
-    Protocol {
-        OpenId = "oidc",
-        OAuth = "oauth2",
-        Saml = "saml",
-        Ldap = "ldap",
-        /// The gateway's own passwords and passkeys.
-        Password = "password",
-        /// Nobody logs in: callers bring the issuer's access tokens.
-        Tokens = "tokens",
-    }
-}
-
-named! {
-    /// A product whose habits are known.
-    Preset {
-        Okta = "okta",
-        Entra = "entra",
-        Google = "google",
-        Keycloak = "keycloak",
-        Ping = "ping",
-        GitHub = "github",
-    }
-}
-
-use Protocol::{Ldap, OAuth, OpenId, Password, Saml, Tokens};
-
-const GITHUB: &str = "https://github.com";
-/// Stands in an issuer for the company's id at the provider, until somebody fills it in.
-const PLACEHOLDER: &str = "{tenant}";
 
 /// A field that is set: its name, the types that have it, and its texts.
 type Field = (&'static str, &'static [Protocol], Vec<String>);
 
 impl Provider {
-    pub fn protocol(&self) -> Protocol {
-        Protocol::parse(&self.r#type).unwrap_or(OpenId)
-    }
-
-    pub fn preset(&self) -> Option<Preset> {
-        Preset::parse(&self.preset)
-    }
-
-    pub fn is_github(&self) -> bool {
-        self.realm() == GITHUB
-    }
-
-    /// Whether its issuer still lacks the company's id. Nobody logs in there until then.
-    pub fn is_unfinished(&self) -> bool {
-        self.issuer.contains(PLACEHOLDER)
-    }
-
-    /// Within what a subject names one person: the issuer, where there is one.
-    pub fn realm(&self) -> String {
-        match (self.protocol(), self.preset()) {
-            (OpenId, _) if !self.issuer.is_empty() => self.issuer.clone(),
-            (OpenId | OAuth, Some(Preset::GitHub)) => GITHUB.to_owned(),
-            (OpenId, Some(Preset::Google)) => "https://accounts.google.com".to_owned(),
-            (OpenId, _) => String::new(),
-            (OAuth, _) if self.token_url == format!("{GITHUB}/login/oauth/access_token") => GITHUB.to_owned(),
-            (OAuth, _) => format!("oauth2:{}", self.token_url),
-            (Tokens, _) => format!("tokens:{}:{}", self.id, self.issuer),
-            (Saml | Ldap | Password, _) => format!("{}:{}", self.r#type, self.id),
-        }
-    }
-
     /// The fields of feature level 11 and later that are set.
     pub(super) fn newer_fields(&self) -> Vec<Field> {
         const ANY: &[Protocol] = Protocol::ALL;

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use super::SinkType::*;
-use super::{Sink, SinkType};
 use crate::apply::validate::{Check, document, ensure, filled, invalid, list, list_of, one_of, safe_url};
 use crate::audit::{FieldFilter, Severity};
 use crate::ids::TenantId;
 use crate::limits;
+use crate::model::{Sink, SinkType};
 
 const RECIPIENTS_MAX: usize = 16;
 

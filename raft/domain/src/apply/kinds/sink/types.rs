@@ -2,36 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Sink;
 use crate::apply::validate::is_on_loopback;
-use crate::model::named;
-
-named! {
-    SinkType {
-        Splunk = "splunk",
-        Syslog = "syslog",
-        Datadog = "datadog",
-        Elastic = "elastic",
-        Beats = "beats",
-        Otlp = "otlp",
-        Postgres = "postgres",
-        S3 = "s3",
-        File = "file",
-        Webhook = "webhook",
-        Mail = "mail",
-        Sms = "sms",
-        Slack = "slack",
-        Teams = "teams",
-        PagerDuty = "pagerduty",
-        Jira = "jira",
-        ServiceNow = "servicenow",
-    }
-}
-
-use SinkType::*;
+use crate::model::SinkType::*;
+use crate::model::sink_type::TRAIL;
+use crate::model::{Sink, SinkType};
 
 const ANY: &[SinkType] = SinkType::ALL;
-const TRAIL: &[SinkType] = &[Splunk, Syslog, Datadog, Elastic, Beats, Otlp, Postgres, S3, File, Webhook];
 const ADDRESSED: &[SinkType] = &[
     Splunk, Syslog, Datadog, Elastic, Beats, Otlp, Postgres, S3, File, Webhook, PagerDuty, Jira, ServiceNow,
 ];
@@ -45,34 +21,7 @@ const WITH_TLS: &[SinkType] = &[
 /// A field: its name, the types that have it, and its texts.
 type Field = (&'static str, &'static [SinkType], Vec<String>);
 
-impl SinkType {
-    /// Whether it gets the trail. The others get the notices of alerts alone.
-    pub fn takes_trail(self) -> bool {
-        TRAIL.contains(&self)
-    }
-
-    /// The first is the default.
-    pub(super) fn forms(self) -> &'static [&'static str] {
-        match self {
-            Splunk | Datadog | Elastic | Beats | Otlp | Webhook => &["json", "ocsf"],
-            Syslog | File => &["json", "ocsf", "cef"],
-            S3 => &["export", "parquet", "costs"],
-            Postgres => &["json"],
-            Mail | Sms | Slack | Teams | PagerDuty | Jira | ServiceNow => &["text"],
-        }
-    }
-}
-
 impl Sink {
-    /// The type. No stored sink has an unknown one.
-    pub fn kind(&self) -> SinkType {
-        SinkType::parse(&self.r#type).unwrap_or(Webhook)
-    }
-
-    pub fn form(&self) -> &str {
-        if self.form.is_empty() { self.kind().forms().first().unwrap_or(&"") } else { &self.form }
-    }
-
     /// Whether it is a database that is reached without TLS.
     pub fn is_local_database(&self) -> bool {
         self.kind() == Postgres

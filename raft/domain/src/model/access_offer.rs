@@ -1,0 +1,33 @@
+//! Access offers: the roles and tools that users may request, and who approves the requests.
+
+use crate::ids::{RecordId, RoleId, TenantId};
+use crate::model::{Approvers, Glob, Wanted};
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct AccessOffer {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    /// Members of these roles may ask. Empty: everybody.
+    pub askers: Vec<RoleId>,
+    pub roles: Vec<RoleId>,
+    pub tools: Vec<Glob>,
+    /// They also end what was given, before its time.
+    pub approvers: Approvers,
+    /// The longest that can be asked for. Units: milliseconds.
+    pub for_ms_max: u64,
+    /// Its roles are taken without waiting for anybody.
+    pub break_glass: bool,
+    pub description: String,
+}
+
+impl AccessOffer {
+    /// Whether it offers that, to whomever and for however long.
+    pub fn offers(&self, wanted: &Wanted) -> bool {
+        match wanted {
+            Wanted::Role(role) => !self.break_glass && self.roles.contains(role),
+            Wanted::BreakGlass(role) => self.break_glass && self.roles.contains(role),
+            Wanted::Tool(item) => self.tools.iter().any(|tools| tools.matches(item)),
+            Wanted::Call { .. } => false,
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! Credentials: a user's password and second factors, and the failed attempts that lock them.
+
+use crate::ids::{PrincipalId, RecordId, TenantId};
+use crate::limits;
+use crate::model::{Confidential, Counter, Method};
+use crate::state::State;
+use crate::time::TimestampMs;
+use std::collections::BTreeMap;
+use std::fmt;
+
+#[derive(Clone, PartialEq, Eq)]
+pub struct Credential {
+    pub tenant: TenantId,
+    /// The person.
+    pub id: RecordId,
+    pub secrets: Confidential,
+    /// The names of the methods that count. Secrets of others are void.
+    pub methods: Vec<String>,
+    /// Keyed hashes of the names under which the person logs in here. None for people of a company's provider, who
+    /// have second factors alone.
+    pub names: Vec<String>,
+    /// Moves with all of the above, and with the invitation.
+    pub version: u64,
+    /// The keyed hash of an open invitation; empty if there is none.
+    pub invitation: String,
+    pub invited_at_ms: u64,
+    /// Failures in a row, by the name of their counter.
+    pub failures: BTreeMap<String, u32>,
+    /// Log time. Units: milliseconds.
+    pub locked_until: BTreeMap<String, u64>,
+}
+
+impl fmt::Debug for Credential {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Credential({} of {}, version {})", self.id, self.tenant, self.version)
+    }
+}
+
+impl Credential {
+    pub fn has(&self, method: Method) -> bool {
+        self.methods.iter().any(|name| name == method.name())
+    }
+
+    pub fn has_second_factor(&self) -> bool {
+        Method::FACTORS.into_iter().any(|method| self.has(method))
+    }
+
+    pub fn is_locked(&self, counter: Counter, now: TimestampMs) -> bool {
+        self.locked_until.get(counter.name()).is_some_and(|until| now.0 < *until)
+    }
+
+    pub fn is_invited(&self, now: TimestampMs) -> bool {
+        !self.invitation.is_empty() && now < TimestampMs(self.invited_at_ms).plus_ms(limits::INVITATION_MS)
+    }
+}
+
+impl State {
+    /// Returns a person's credential; an empty one if it has none.
+    pub fn credential(&self, tenant: &TenantId, person: &PrincipalId) -> Credential {
+        let stored = self.plain.credentials.get(&(tenant.clone(), person.into()));
+        stored.map(|record| record.value.clone()).unwrap_or_else(|| Credential {
+            tenant: tenant.clone(),
+            id: person.into(),
+            secrets: Confidential::default(),
+            methods: Vec::new(),
+            names: Vec::new(),
+            version: 0,
+            invitation: String::new(),
+            invited_at_ms: 0,
+            failures: BTreeMap::new(),
+            locked_until: BTreeMap::new(),
+        })
+    }
+}

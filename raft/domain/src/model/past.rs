@@ -1,0 +1,75 @@
+//! Policy history: earlier versions of the records that decisions depend on.
+
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
+
+use crate::ids::TenantId;
+use crate::model::AnyRecord;
+use crate::time::TimestampMs;
+
+/// What a record was until an entry changed it.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Version {
+    pub tenant: TenantId,
+    pub log_index: u64,
+    /// The position among the versions that the entry replaced.
+    pub ordinal: u32,
+    /// The log time of the entry.
+    pub until: TimestampMs,
+    pub was: Was,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub enum Was {
+    /// The entry created the record.
+    Absent { kind: String, name: String },
+    /// Only what decides, see [`AnyRecord::deciding_part`].
+    Record(Box<AnyRecord>),
+}
+
+/// A row of `Table::Past`.
+#[derive(Clone, PartialEq, Debug)]
+pub enum PastRow {
+    /// Every change from this time on was noted.
+    Since(TimestampMs),
+    /// Changes between these times may have been lost with an earlier epoch.
+    Gap {
+        from: TimestampMs,
+        to: TimestampMs,
+    },
+    /// Versions of the tenant that were replaced up to this time were dropped.
+    Dropped {
+        tenant: TenantId,
+        until: TimestampMs,
+    },
+    Version(Arc<Version>),
+}
+
+/// Tenant, log index and ordinal of a version.
+pub(crate) type Place = (TenantId, u64, u32);
+
+/// The part of the state that remembers. It is empty below the feature level that brought it.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Past {
+    pub(crate) since: Option<TimestampMs>,
+    pub(crate) gaps: OrdMap<TimestampMs, TimestampMs>,
+    pub(crate) dropped: OrdMap<TenantId, TimestampMs>,
+    pub(crate) versions: OrdMap<Place, Arc<Version>>,
+    /// Derived from `versions`, like the next two.
+    pub(crate) by_age: OrdSet<(TimestampMs, Place)>,
+    pub(crate) bytes: OrdMap<TenantId, usize>,
+    /// The tenants that are above their bound.
+    pub(crate) overfull: OrdSet<TenantId>,
+}
+
+impl Past {
+    /// Returns the versions of a tenant, oldest first.
+    pub(crate) fn of_tenant<'p>(
+        &'p self,
+        tenant: &TenantId,
+    ) -> impl DoubleEndedIterator<Item = &'p Arc<Version>> + use<'p> {
+        let all = (tenant.clone(), 0, 0)..=(tenant.clone(), u64::MAX, u32::MAX);
+        self.versions.range(all).map(|(_, version)| version)
+    }
+}

@@ -1,0 +1,123 @@
+//! The list of all record kinds, and the types that hold a record of any kind.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+
+use crate::ids::{RecordId, TenantId};
+use crate::model::{
+    AccessOffer, Alert, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule, Grant, Link, LoginPolicy,
+    Mask, Matter, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink, Tenant,
+    ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
+};
+use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
+use crate::state::Versioned;
+use crate::time::TimestampMs;
+
+/// Invokes the macro `$generate` with the list of all kinds, so that the types here and the storage code in `apply` come
+/// from one list.
+macro_rules! for_all_kinds {
+    ($generate:ident) => {
+        $generate! {
+            // Kinds with tables of their own: the type, its key, and its map in the state. No kind is added here any more.
+            tables {
+                Tenant(Tenant: TenantId) in tenants = Tenants;
+                Principal(Principal: (TenantId, PrincipalId)) in principals = Principals;
+                ApiKey(ApiKey: ApiKeyId) in api_keys = ApiKeys;
+                Role(Role: (TenantId, RoleId)) in roles = Roles;
+                Grant(Grant: (TenantId, GrantId)) in grants = Grants;
+                Restriction(ToolRestriction: (TenantId, RuleId)) in restrictions = Restrictions;
+                Deny(DenyRule: (TenantId, RuleId)) in denies = Denies;
+                Upstream(Upstream: (TenantId, UpstreamId)) in upstreams = Upstreams;
+                Budget(Budget: (TenantId, BudgetId)) in budgets = Budgets;
+                Price(Arc<PriceEntry>: (TenantId, PriceId)) in prices = Prices;
+                Metering(Arc<Metering>: (TenantId, MeteringId)) in meterings = Meterings;
+                Discount(Arc<Discount>: (TenantId, DiscountId)) in discounts = Discounts;
+                ExchangeRate(ExchangeRate: (Currency, TimestampMs)) in rates = Rates;
+                Webhook(Webhook: (TenantId, WebhookId)) in webhooks = Webhooks;
+            }
+            // All others, in the order of their names.
+            plain {
+                /// Roles and tools that users may request.
+                AccessOffer(AccessOffer) in access_offers;
+                /// Alert rules.
+                Alert(Alert) in alerts;
+                /// Pending and decided approval requests.
+                Approval(Approval) in approvals;
+                /// How a tenant's tools are presented to clients.
+                Catalogue(Catalogue) in catalogues;
+                /// A person's password and second factors.
+                Credential(Credential) in credentials;
+                /// Which person a login at an identity provider belongs to.
+                Link(Link) in links;
+                /// How long a tenant's logins last, and who needs a second factor.
+                LoginPolicy(LoginPolicy) in login_policies;
+                /// Redactions of tool results.
+                Mask(Mask) in masks;
+                /// Alert instances.
+                Matter(Matter) in matters;
+                /// Notes for administrators.
+                Note(Note) in notes;
+                /// The environments of projects.
+                Project(Project) in projects;
+                /// Identity providers.
+                Provider(Provider) in providers;
+                /// Groups and users provisioned by SCIM.
+                ScimGroup(ScimGroup) in scim_groups;
+                ScimUser(ScimUser) in scim_users;
+                /// Email and SMS settings.
+                Sender(Sender) in senders;
+                /// Destinations of events and notifications.
+                Sink(Sink) in sinks;
+                /// The approved definitions of tools.
+                ToolPin(ToolPin) in tool_pins;
+                /// People's tokens for upstreams.
+                UpstreamLogin(UpstreamLogin) in upstream_logins;
+                /// Selections of items, each served at its own URL.
+                VirtualServer(VirtualServer) in virtual_servers;
+            }
+        }
+    };
+}
+
+pub(crate) use for_all_kinds;
+
+macro_rules! record_types {
+    (
+        tables { $($variant:ident($kind:ty: $key:ty) in $map:ident = $table:ident;)* }
+        plain { $($(#[$doc:meta])* $new:ident($new_kind:ty) in $new_map:ident;)* }
+    ) => {
+        /// A record of any kind.
+        #[derive(Clone, PartialEq, Debug)]
+        pub enum AnyRecord {
+            $($variant($kind),)*
+            $($new($new_kind),)*
+        }
+
+        /// The records of the kinds without a table of their own.
+        #[derive(Clone, PartialEq, Debug, Default)]
+        pub struct PlainRecords {
+            $($(#[$doc])* pub $new_map: OrdMap<(TenantId, RecordId), Versioned<$new_kind>>,)*
+        }
+
+        $(record_types!(@from $variant($kind));)*
+        $(record_types!(@from $new($new_kind));)*
+    };
+    (@from $variant:ident($kind:ty)) => {
+        impl From<$kind> for AnyRecord {
+            fn from(record: $kind) -> Self {
+                Self::$variant(record)
+            }
+        }
+    };
+}
+
+for_all_kinds!(record_types);
+
+/// Identifies one record.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct RecordName {
+    pub kind: String,
+    pub tenant: TenantId,
+    pub name: String,
+}

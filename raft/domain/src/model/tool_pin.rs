@@ -1,0 +1,26 @@
+//! Tool pins: the approved definition of a tool, and any different one seen since. Definitions are JSON that only
+//! nodes parse. A pin with an empty tool name marks the initial listing of its upstream as complete.
+
+use crate::ids::{RecordId, TenantId, UpstreamId};
+use crate::state::State;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ToolPin {
+    /// The upstream's owner.
+    pub tenant: TenantId,
+    pub id: RecordId,
+    pub upstream: UpstreamId,
+    pub tool: String,
+    /// Empty for a new tool.
+    pub approved: String,
+    /// What waits for approval; may be empty.
+    pub seen: String,
+    /// What is suspicious in the newer of the two.
+    pub marks: Vec<String>,
+}
+
+impl State {
+    pub fn tool_pin(&self, tenant: &TenantId, upstream: &UpstreamId, tool: &str) -> Option<&ToolPin> {
+        self.plain.tool_pins.get(&(tenant.clone(), RecordId::under(upstream, tool))).map(|pin| &pin.value)
+    }
+}
