@@ -1,4 +1,4 @@
-//! Codes on paper, for the day the telephone is lost.
+//! Single-use backup codes, for users who lose their device.
 
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
@@ -12,7 +12,7 @@ use crate::codes::{TYPED_BYTES_MAX, random};
 const SIGNS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 const CODES_MAX: usize = 100;
 
-/// The codes that somebody has not spent yet.
+/// A user's unused codes.
 /// Shape: each hash is SHA-256 of the salt's text and the code without dashes. Eighty random bits need no slow hash.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupCodes {
@@ -32,7 +32,7 @@ impl BackupCodes {
         Ok((Self { salt, hashes }, codes))
     }
 
-    /// Takes a code and forgets it.
+    /// Verifies a code and consumes it.
     /// Errors: `Wrong`, and nothing changes.
     pub fn spend(&mut self, code: &str) -> Result<(), FactorError> {
         if code.len() > TYPED_BYTES_MAX {
@@ -55,7 +55,7 @@ impl std::fmt::Debug for BackupCodes {
     }
 }
 
-/// Four groups of four signs, of five bits each.
+/// Four groups of four characters, five bits each.
 fn code() -> Result<String, FactorError> {
     let sign = |byte: &u8| SIGNS.get(usize::from(byte % 32)).copied().map(char::from);
     let groups: Vec<String> =

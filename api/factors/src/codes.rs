@@ -1,10 +1,10 @@
-//! Makes and compares short codes, so that neither a bias nor the time of a comparison helps to guess one.
+//! Generates short codes without bias, and compares them in constant time.
 
 use subtle::ConstantTimeEq as _;
 
 use crate::FactorError;
 
-/// The longest text that is looked at as a code.
+/// The longest input that is treated as a code.
 pub(crate) const TYPED_BYTES_MAX: usize = 64;
 
 pub(crate) fn random<const BYTES: usize>() -> Result<[u8; BYTES], FactorError> {
@@ -13,7 +13,7 @@ pub(crate) fn random<const BYTES: usize>() -> Result<[u8; BYTES], FactorError> {
     Ok(bytes)
 }
 
-/// Six random digits, to be sent to somebody.
+/// Six random digits, to be sent to a user.
 pub fn digits() -> Result<String, FactorError> {
     // Out of 128 bits the remainder's bias is below 2^-108.
     Ok(format!("{:06}", u128::from_le_bytes(random()?) % 1_000_000))

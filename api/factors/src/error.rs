@@ -1,14 +1,14 @@
-//! Why a factor was not taken, in words that the person may read.
+//! Why a factor was rejected, as a message that may be shown to the user.
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FactorError {
-    /// The proof does not hold. Why not is kept from whoever guesses.
+    /// Verification failed. The cause is withheld to avoid helping an attacker.
     #[error("That was not right. Try again.")]
     Wrong,
-    /// It cannot become a factor; the sentence says what to do.
+    /// The value cannot be used as a factor; the message says what to do.
     #[error("{0}")]
     Unfit(String),
-    /// Nothing was judged, so this is no failure of the person.
+    /// Nothing was verified, so this does not count as a failed attempt.
     #[error("This cannot be done right now. Try again in a moment.")]
     Busy,
 }

@@ -1,7 +1,7 @@
-//! What people of the gateway's own prove themselves with: passwords, codes and passkeys.
+//! Authentication factors of local users: passwords, codes and passkeys.
 //!
-//! It stores nothing, reads no clock and counts no failures. A check that takes `&mut` changes what it checks: the
-//! caller stores that change before it lets anybody in, or the proof counts twice. Each factor is one file; for
+//! It stores nothing, reads no clock and counts no failures. A check that takes `&mut` modifies the factor: the caller
+//! must store that change before completing the login, or the proof can be replayed. Each factor is one file; for
 //! passkeys start at [`RelyingParty`].
 
 mod backup;

@@ -1,4 +1,5 @@
-//! What is kept of a passkey. The form is our own, because it is stored for ever and the library's changes.
+//! The stored form of a passkey. The format is our own, because it is persisted indefinitely and the library's format
+//! changes.
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use serde::{Deserialize, Serialize};
@@ -8,7 +9,7 @@ use webauthn_rs::prelude::{
 };
 
 const STORED_BYTES_MAX: usize = 2048;
-/// The ways to an authenticator. Knowing them, a browser asks for the right one at once.
+/// Authenticator transports. With them a browser prompts for the right authenticator immediately.
 const TRANSPORTS: [&str; 5] = ["ble", "hybrid", "internal", "nfc", "usb"];
 
 /// The public half of a passkey.
@@ -30,7 +31,7 @@ enum Key {
 }
 
 impl Passkey {
-    /// The name that the authenticator gave it, in base64url. It stays when the counter moves.
+    /// The credential id, in base64url. It does not change with the counter.
     pub fn id(&self) -> &str {
         &self.id
     }
@@ -47,15 +48,16 @@ impl Passkey {
             (COSEAlgorithm::RS256, COSEKeyType::RSA(key)) => Key::Rs256 { n: text(&key.n), e: text(&key.e) },
             _ => return None,
         };
-        let named = |way: &&str| transports.as_array().is_some_and(|named| named.contains(&json!(way)));
+        let named =
+            |transport: &&str| transports.as_array().is_some_and(|named| named.contains(&json!(transport)));
         let transports = TRANSPORTS.into_iter().filter(named).map(str::to_owned).collect();
-        // Measured with the longest counter that it can come to have.
+        // Measured with the largest possible counter.
         let longest = Self { id: text(&made.cred_id), key, transports, counter: u32::MAX };
         let fits = !longest.id.is_empty() && serde_json::to_vec(&longest).ok()?.len() <= STORED_BYTES_MAX;
         fits.then_some(Self { counter: made.counter, ..longest })
     }
 
-    /// How a browser is told of it.
+    /// The credential descriptor that is sent to the browser.
     pub(crate) fn descriptor(&self) -> Value {
         json!({ "type": "public-key", "id": self.id, "transports": self.transports })
     }

@@ -1,4 +1,4 @@
-//! Hashes passwords slowly, and so few at once that a flood of logins leaves the node its memory and its cores.
+//! Slow password hashing with limited concurrency, so that a flood of logins cannot exhaust memory or CPU.
 //! Source: OWASP, "Password Storage Cheat Sheet", for the costs.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,7 @@ use crate::codes::random;
 
 const MEMORY_KIB: u32 = 19 * 1024;
 const PASSES: u32 = 2;
-/// A stored hash may ask for this many times today's memory and passes: room for a later version beside this one.
+/// A stored hash may use this multiple of the current memory and passes, so that a later version can raise the costs.
 const GROWTH_MAX: u32 = 4;
 const RUNNING_MAX: usize = 2;
 const WAITING_MAX: usize = 32;
@@ -45,7 +45,8 @@ impl Passwords {
         self.in_turn(move || hashed(&password)).await
     }
 
-    /// Checks a password. Without a usable hash the same work is done, so that time does not tell who has an account.
+    /// Checks a password. Without a usable hash the same work is done, so that timing does not reveal which accounts
+    /// exist.
     pub async fn verify(&self, password: &str, hash: Option<&str>) -> Result<(), FactorError> {
         if password.len() > BYTES_MAX {
             return Err(FactorError::Wrong);
@@ -67,7 +68,7 @@ impl Passwords {
         let admitted = Arc::clone(&self.admitted).try_acquire_owned().map_err(|_| FactorError::Busy)?;
         let running = Arc::clone(&self.running).acquire_owned().await.map_err(|_| FactorError::Busy)?;
         let done = tokio::task::spawn_blocking(move || {
-            // The work goes on when its caller hangs up, so it is the work that holds the places.
+            // Hashing continues if the caller disconnects, so the hashing task holds the permits.
             let _places = (admitted, running);
             work()
         });
@@ -98,7 +99,7 @@ fn fit(password: &str) -> Result<(), String> {
         return Err(format!("Choose a password of at least {CHARACTERS_MIN} characters."));
     }
     let signs: Vec<char> = password.to_lowercase().chars().collect();
-    // What is too short does not get better by being said twice.
+    // Repeating a short password does not make it stronger.
     let repeats = |length: usize| {
         length * 2 <= signs.len()
             && signs.iter().zip(signs.iter().skip(length)).all(|(one, next)| one == next)

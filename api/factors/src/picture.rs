@@ -1,10 +1,10 @@
-//! Draws the QR code for an authenticator app into the page itself, so that the secret has no address to be fetched at.
+//! Renders the QR code for an authenticator app inline, so that the secret is never served at a URL.
 
 use qrcodegen::{QrCode, QrCodeEcc};
 
-/// Longer names make a code too fine for a telephone's camera.
+/// Longer names make the code too dense for a phone camera.
 const NAME_BYTES_MAX: usize = 64;
-/// The white around the code that scanners need, in squares.
+/// The quiet zone that scanners need, in modules.
 const MARGIN: i32 = 4;
 const SQUARE_PIXELS: i32 = 4;
 

@@ -1,4 +1,4 @@
-//! Registers passkeys and logs in with them, in two halves each, so that any node can finish what another began.
+//! Passkey registration and login, each in two steps, so that any node can finish what another started.
 //! Source: W3C, "Web Authentication", sections 7.1 and 7.2.
 
 use serde::de::DeserializeOwned;
@@ -9,7 +9,7 @@ use webauthn_rs::{Webauthn, WebauthnBuilder};
 
 use crate::{FactorError, Passkey, passkey};
 
-/// The browser's half, for the end of a page. Its first lines say what it needs of a form.
+/// The client-side script, for the end of a page. Its first lines describe the form that it expects.
 pub const PASSKEY_SCRIPT: &str = include_str!("passkey.js");
 
 const JSON_BYTES_MAX: usize = 16 * 1024;
@@ -20,7 +20,7 @@ const KEYS_MAX: usize = 64;
 const FLAGS_AT: usize = 32;
 const BACKUP_ELIGIBLE: u8 = 0b1000;
 
-/// The gateway as passkeys know it: by the host name of its configured address.
+/// The gateway as a WebAuthn relying party, identified by the host name of its configured URL.
 #[derive(Debug, Clone)]
 pub struct RelyingParty {
     webauthn: Webauthn,
@@ -30,8 +30,8 @@ pub struct RelyingParty {
 pub struct Ceremony {
     /// JSON for the form's `data-options`, not yet escaped for HTML.
     pub options: String,
-    /// JSON for the second half. It names no person and no time: the caller seals it, lets it expire and takes it only
-    /// once. Many passkeys have no counter, and nothing else keeps their answer from being played again.
+    /// JSON for the second step. It contains no user and no time: the caller must encrypt it, expire it and accept it
+    /// only once. Many passkeys have no counter, and nothing else prevents replay of their response.
     pub state: String,
 }
 
@@ -60,7 +60,7 @@ impl RelyingParty {
             return Err(FactorError::Unfit("Remove a passkey before you add another.".to_owned()));
         }
         let name = shown(name, "account");
-        // Only the browser is told of the known keys, so that the state does not grow with them.
+        // Only the browser gets the known keys, so that the state does not grow with them.
         let begun = self.webauthn.start_passkey_registration(Uuid::from_bytes(handle), name, name, None);
         let (asked, state) = begun.map_err(|_| FactorError::Busy)?;
         let asked = asked.public_key;
@@ -91,7 +91,7 @@ impl RelyingParty {
 
     /// Asks for one of `known`; if that is empty, for any passkey that the browser finds for this host.
     pub fn begin_login(&self, known: &[Passkey]) -> Result<Ceremony, FactorError> {
-        // This kind of state holds no keys, so one that is removed meanwhile cannot live on in it.
+        // This state holds no keys, so a key removed in the meantime cannot be used through it.
         let (asked, state) =
             self.webauthn.start_discoverable_authentication().map_err(|_| FactorError::Busy)?;
         let asked = asked.public_key;
@@ -105,18 +105,18 @@ impl RelyingParty {
         Ok(Ceremony { options: options.to_string(), state: json!(state).to_string() })
     }
 
-    /// Whose keys to look up for an answer. It is a mere claim until [`Self::finish_login`] agrees.
+    /// The user handle in a response, for looking up keys. It is unverified until [`Self::finish_login`] succeeds.
     pub fn handle_of(answer: &str) -> Option<[u8; 16]> {
         parsed::<PublicKeyCredential>(answer).ok()?.response.user_handle?.try_into().ok()
     }
 
-    /// Checks an answer against one person's keys of now, and moves the counter of the one that signed.
+    /// Verifies a response against a user's current keys, and updates the counter of the key that signed.
     /// Errors: `Wrong`, and nothing changes.
     pub fn finish_login(&self, state: &str, answer: &str, known: &mut [Passkey]) -> Result<(), FactorError> {
         let answer: PublicKeyCredential = parsed(answer)?;
         let id = passkey::text(&answer.raw_id);
         let key = known.iter_mut().find(|key| key.id() == id).ok_or(FactorError::Wrong)?;
-        // No rule of ours asks whether a key is synchronised, so nobody is locked out when a device begins to do that.
+        // No policy depends on whether a key is synced, so a user is not locked out when a device starts syncing.
         let flags = answer.response.authenticator_data.get(FLAGS_AT).ok_or(FactorError::Wrong)?;
         let credential = key.credential(flags & BACKUP_ELIGIBLE != 0).ok_or(FactorError::Wrong)?;
         let proved = self.webauthn.finish_discoverable_authentication_v2(&answer, parsed(state)?, credential);

@@ -23,7 +23,7 @@ impl Totp {
         Ok(Self { secret: Secret::new_stack(random()?).to_base32(), last_step: None })
     }
 
-    /// The secret in base 32, for whoever cannot scan the picture.
+    /// The secret in base 32, for users who cannot scan the QR code.
     pub fn secret_text(&self) -> String {
         self.secret.clone()
     }
@@ -33,7 +33,7 @@ impl Totp {
         picture::for_app(&self.secret, issuer, account)
     }
 
-    /// Takes the code of this step or of a neighbour, if it is later than the last one taken.
+    /// Accepts the code of the current or an adjacent time step, if it is later than the last accepted one.
     /// Errors: `Wrong`, and nothing changes.
     pub fn verify(&mut self, code: &str, now_ms: u64) -> Result<(), FactorError> {
         let shown =

@@ -1,4 +1,4 @@
-//! Asks an LDAP directory who somebody is.
+//! Authenticates and looks up users in an LDAP directory.
 
 use only1mcp_domain::apply::Provider;
 use only1mcp_ldap::{AMBIGUOUS_NAME, Directory, LdapError};
@@ -10,7 +10,7 @@ use crate::person::{self, Person};
 use crate::preset;
 use crate::providers::Pending;
 
-/// Passwords that a node tries at once. Anybody can have one tried.
+/// Concurrent password checks per node. Unauthenticated callers can trigger them.
 const ATTEMPTS_MAX: usize = 32;
 
 pub struct Directories {
@@ -43,7 +43,7 @@ pub(crate) fn of(provider: &Provider) -> Directory<'_> {
 }
 
 impl Directories {
-    /// Returns the person of that name; `None` if there is none, it is disabled, or the password is not its own.
+    /// Returns the user with that name; `None` if the user does not exist, is disabled, or the password is wrong.
     pub fn ask<'a>(
         &'a self,
         provider: &'a Provider,
@@ -83,8 +83,8 @@ impl Directories {
         };
         let named = provider.roles.keys().chain(provider.projects.keys());
         let groups: Value = named.filter(|named| account.is_member_of(named)).cloned().collect();
-        let told = account.attributes.into_iter().filter(|(_, values)| !values.is_empty());
-        let mut claims: Map<String, Value> = told.map(|(name, values)| (name, values.into())).collect();
+        let reported = account.attributes.into_iter().filter(|(_, values)| !values.is_empty());
+        let mut claims: Map<String, Value> = reported.map(|(name, values)| (name, values.into())).collect();
         claims.insert("groups".to_owned(), groups);
         claims.insert("sub".to_owned(), account.id.into());
         Ok(Some(Person { refresh_token: Some(name.to_owned()), ..person::read(provider, &claims)? }))

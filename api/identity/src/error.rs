@@ -1,14 +1,14 @@
-//! Why a provider did not identify a person.
+//! Why a provider did not identify a user.
 
-/// Of a provider's own error text.
+/// Maximum length of a provider's error text.
 const REPORTED_CHARS_MAX: usize = 300;
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ProviderError {
-    /// The provider rejects the person or the code. The text can be shown to the person.
+    /// The provider rejects the user or the code. The text can be shown to the user.
     #[error("{0}")]
     Refused(String),
-    /// Likewise, with a cause that only the audit trail may have.
+    /// Like `Refused`, with a cause that only the audit trail may contain.
     #[error("{message}")]
     Denied { message: String, cause: String },
     #[error("the provider cannot be used: {0}")]
@@ -24,7 +24,7 @@ impl ProviderError {
 }
 
 pub(crate) fn unusable(error: impl std::error::Error) -> ProviderError {
-    // The source is often what says what to do.
+    // The source error is often the actionable part.
     let (mut text, mut source) = (error.to_string(), error.source());
     while let Some(error) = source {
         text = format!("{text}: {error}");

@@ -1,4 +1,4 @@
-//! Asks GitHub who somebody is. It speaks OAuth 2 with an interface of its own, and no OpenID Connect for people.
+//! Identifies users through GitHub, which offers OAuth 2 with its own API but no OpenID Connect for users.
 //! Source: GitHub Docs, "Authorizing OAuth apps" and "REST API endpoints for users".
 
 use http::Request;
@@ -13,9 +13,9 @@ use crate::providers::Ties;
 
 const ISSUER: &str = "https://github.com";
 const API: &str = "https://api.github.com";
-/// Addresses, organisations and teams.
+/// Addresses, organizations and teams.
 const SCOPES: &str = "read:user user:email read:org";
-/// Organisations or teams that are looked at.
+/// Maximum number of organizations or teams read.
 const LISTED_MAX: usize = 100;
 
 pub struct GitHub<'p>(pub(crate) OAuth<'p>);
@@ -35,7 +35,7 @@ impl GitHub<'_> {
         self.0.ask_for_code(&format!("{ISSUER}/login/oauth/authorize"), &self.scopes(), ties)
     }
 
-    /// Asks for what needs `scope`, if the record asks for that scope.
+    /// Fetches a resource that needs `scope`, if the provider record requests that scope.
     async fn get_within(&self, scope: &str, path: &str, token: &str) -> Result<Value, ProviderError> {
         let may = self.scopes().split(' ').any(|own| own == scope || own == "user");
         if may { self.get(&format!("{path}?per_page={LISTED_MAX}"), token).await } else { Ok(Value::Null) }
@@ -47,7 +47,7 @@ impl GitHub<'_> {
             &self.0.token_endpoint(&token_url).exchange(code, ties).await?.access_token.unwrap_or_default();
         let user = self.get("/user", token).await?;
         let text = |name: &str| user.get(name).and_then(Value::as_str).map(str::to_owned);
-        // Names can be given to somebody else, the number cannot.
+        // Login names can be reassigned; the numeric id cannot.
         let subject = user
             .get("id")
             .and_then(Value::as_u64)
@@ -90,7 +90,7 @@ impl GitHub<'_> {
         request.headers_mut().insert(USER_AGENT, http::HeaderValue::from_static("only1mcp"));
         let path = request.uri().path().to_owned();
         let answer = self.0.fetch.send(request).await.map_err(ProviderError::Unusable)?;
-        // An organisation with a sign-on of its own answers only after the person has used that.
+        // An organization with its own SSO responds only after the user has signed in through it.
         let sign_on = answer.headers().get("x-github-sso").and_then(|value| value.to_str().ok());
         if let Some((_, address)) = sign_on.and_then(|value| value.split_once("url=")) {
             let why = format!("your organisation wants you to log in at {address} first");
@@ -121,11 +121,11 @@ mod tests {
     use crate::Fetch;
     use crate::tests::provider;
 
-    /// Answers as GitHub's pages describe it, since it cannot be run here.
+    /// A mock that follows GitHub's documentation, since GitHub cannot be run locally.
     #[derive(Clone)]
-    struct Described(BTreeMap<&'static str, Value>);
+    struct MockGitHub(BTreeMap<&'static str, Value>);
 
-    impl Fetch for Described {
+    impl Fetch for MockGitHub {
         fn send(&self, request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>> {
             assert!(request.headers().contains_key(USER_AGENT));
             let answer = self.0.get(request.uri().path()).cloned();
@@ -143,7 +143,7 @@ mod tests {
 
     async fn ask(answers: BTreeMap<&'static str, Value>) -> Result<Person, ProviderError> {
         let provider = provider();
-        let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(Described(answers)) });
+        let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(MockGitHub(answers)) });
         let ties = Ties {
             without_optional_scopes: false,
             state: "s".to_owned(),
@@ -184,7 +184,7 @@ mod tests {
         let provider = Provider { r#type: "oauth2".to_owned(), scopes, ..provider() };
         let mut answers = answers();
         answers.remove("/user/emails");
-        let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(Described(answers)) });
+        let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(MockGitHub(answers)) });
         let ties = Ties {
             without_optional_scopes: false,
             state: String::new(),

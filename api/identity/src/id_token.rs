@@ -15,7 +15,7 @@ use serde_json::Value;
 use crate::discovery::{self, Metadata};
 use crate::error::ProviderError;
 use crate::issuers::{Fetch, same_issuer};
-use crate::token::Claims;
+use crate::token::TokenClaims;
 
 #[derive(Deserialize)]
 struct Header {
@@ -28,7 +28,7 @@ struct Signed<'t> {
     header: Header,
     message: &'t str,
     signature: Vec<u8>,
-    claims: Claims,
+    claims: TokenClaims,
 }
 
 pub(crate) struct Verifier<'a> {
@@ -50,7 +50,7 @@ impl<'t> Signed<'t> {
             header: serde_json::from_slice(&decode(header)?).ok()?,
             message,
             signature: decode(signature)?,
-            claims: Claims(serde_json::from_slice(&decode(payload)?).ok()?),
+            claims: TokenClaims(serde_json::from_slice(&decode(payload)?).ok()?),
         })
     }
 
@@ -75,7 +75,7 @@ impl Verifier<'_> {
         text: &str,
         nonce: Option<&str>,
         now: TimestampMs,
-    ) -> Result<Claims, ProviderError> {
+    ) -> Result<TokenClaims, ProviderError> {
         let (claims, client_id) = (self.signed(text).await?, &self.provider.client_id);
         if !claims.text("iss").is_some_and(|issuer| same_issuer(&issuer, &self.metadata.issuer)) {
             return Err(invalid("its issuer is another one"));
@@ -112,7 +112,7 @@ impl Verifier<'_> {
     }
 
     /// Checks the signature alone.
-    pub(crate) async fn signed(&self, text: &str) -> Result<Claims, ProviderError> {
+    pub(crate) async fn signed(&self, text: &str) -> Result<TokenClaims, ProviderError> {
         let token = Signed::parse(text).filter(|token| token.header.crit.is_none());
         let token = token
             .ok_or_else(|| invalid("it is not a signed JWT; turn token encryption off for this client"))?;

@@ -1,5 +1,4 @@
-//! Gets the public keys of issuers, and remembers them. An issuer names the address of its keys in its OpenID
-//! configuration.
+//! Fetches and caches the public keys of issuers. The URL comes from the issuer's OpenID configuration.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,19 +17,19 @@ use crate::token::TokenError;
 const FRESH: Duration = Duration::from_secs(600);
 /// How long keys are used while their issuer cannot be reached.
 const KEPT: Duration = Duration::from_secs(24 * 3_600);
-/// The pause between two attempts, so that tokens with unknown keys do not become requests to their issuer.
+/// Minimum interval between fetches, so that tokens with unknown keys cannot flood the issuer with requests.
 const PAUSE: Duration = Duration::from_secs(10);
-/// Issuers beyond this number are forgotten, all at once.
+/// The cache is cleared when it exceeds this number of issuers.
 const ISSUERS_MAX: usize = 1_000;
 
 /// Sends requests to issuers and providers.
 pub trait Fetch: Send + Sync + 'static {
-    /// Returns the answer. The request has a deadline, follows no redirects, and its answer a bounded size.
+    /// Returns the response. The request has a deadline, follows no redirects and limits the response size.
     /// Errors: the reason, as text for the caller.
     fn send(&self, request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>>;
 }
 
-/// Returns the body of a successful answer.
+/// Returns the body of a successful response.
 pub(crate) async fn get(fetch: &dyn Fetch, request: Request<Vec<u8>>) -> Result<Vec<u8>, String> {
     let answer = fetch.send(request).await?;
     let status = answer.status();
@@ -74,10 +73,10 @@ impl Issuers {
         if let Some(keys) = issuer.keys(id, FRESH) {
             return Ok(keys);
         }
-        // In a task of its own, because a caller who leaves must not keep others from the keys.
+        // Runs in its own task, so that a canceled caller does not abort the fetch for the others.
         let fetch =
             |attempt| tokio::spawn(issuer.clone().fetch(self.fetch.clone(), name.to_owned(), attempt));
-        // A known key goes on while the keys are fetched again, so that nobody waits for an issuer that is away.
+        // A known key stays valid during the refresh, so that no call waits for an unavailable issuer.
         if let Some(keys) = issuer.keys(id, KEPT) {
             issuer.attempt.clone().try_lock_owned().ok().map(fetch);
             return Ok(keys);
@@ -123,7 +122,7 @@ impl Issuer {
                 String::new()
             }
             Err(why) => {
-                tracing::warn!(issuer = name, why, "the keys of a token issuer cannot be fetched");
+                tracing::warn!(issuer = name, why, "failed to fetch the keys of a token issuer");
                 why
             }
         };

@@ -63,7 +63,7 @@ fn public_key(value: serde_json::Value) -> Option<PublicKey> {
     let signs = jwk.common.public_key_use.as_ref().is_none_or(|purpose| {
         [PublicKeyUse::Signature, PublicKeyUse::Other("jwt-svid".to_owned())].contains(purpose)
     });
-    // A shared secret is no public key: whoever reads the set could sign with it.
+    // A symmetric secret is not a public key: any reader of the set could sign with it.
     let is_public = !matches!(jwk.algorithm, AlgorithmParameters::OctetKey(_));
     let key = DecodingKey::from_jwk(&jwk).ok().filter(|_| signs && is_public)?;
     Some(PublicKey { id: jwk.common.key_id, algorithm: jwk.common.key_algorithm, key })

@@ -1,10 +1,11 @@
-//! Knows callers by what others vouch for: verifies tokens (JWT) of other issuers, and finds the API key that a token
-//! proves.
+//! Identifies callers through external identity providers: verifies JWTs of other issuers, and finds the API key that a
+//! token authenticates as.
 //!
-//! `token.rs` reads and verifies one token, `issuers.rs` gets the public keys of issuers. `providers.rs` asks a company's
-//! provider who somebody is, and `own.rs` signs the tokens that people get here. What a proven key may do is not decided
+//! `token.rs` parses and verifies one token, and `issuers.rs` fetches issuer keys. `providers.rs` identifies users
+//! through a tenant's provider, and `own.rs` signs the tokens that this cluster issues. Authorization is not decided
 //! here.
 
+mod diagnosis;
 mod directory;
 mod discovery;
 mod error;
@@ -25,7 +26,6 @@ mod signing;
 mod tests;
 mod token;
 mod token_endpoint;
-mod trial;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,6 +37,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 
+pub use self::diagnosis::{Diagnosis, try_provider};
 pub use self::error::{ProviderError, reported};
 use self::issuers::Issuers;
 pub use self::issuers::{Fetch, same_issuer};
@@ -47,12 +48,11 @@ pub use self::providers::{LoginRequest, Providers, Ties, UNFINISHED, Voucher};
 pub use self::recent::Recent;
 pub use self::saml::{check_service_key, reduce_metadata, service_metadata};
 pub use self::signing::check_jwt_secret;
-use self::token::Claims;
+use self::token::TokenClaims;
 pub use self::token::{LoggedOut, Token, TokenError};
-pub use self::trial::{Diagnosis, try_provider};
 
-/// Checks the keys of an issuer that somebody gives instead of letting nodes fetch them.
-/// Errors: what is wrong with them, as text for the caller.
+/// Validates statically configured issuer keys.
+/// Errors: the problem, as text for the caller.
 pub fn check_given_keys(jwks: &str) -> Result<(), String> {
     if keys::holds_private_key(jwks) {
         return Err("they hold a private key: give the public ones alone".to_owned());
@@ -60,7 +60,7 @@ pub fn check_given_keys(jwks: &str) -> Result<(), String> {
     KeySet::parse(jwks.as_bytes()).map(drop)
 }
 
-/// What a provider says when it vouches for a person.
+/// The contents of a provider's identity assertion for a user.
 pub struct Vouched {
     pub person: Person,
     pub client_id: String,
@@ -94,7 +94,7 @@ impl Tokens {
         self.find(token, &valid, now).await
     }
 
-    /// Returns whose access token it is, for a provider of the type `tokens`. Its scopes stand as groups.
+    /// Returns the owner of an access token from a provider of type `tokens`. Its scopes are treated as groups.
     pub async fn bearer(
         &self,
         provider: &Provider,
@@ -111,8 +111,8 @@ impl Tokens {
         claims.person(provider).map_err(|_| TokenError::Claim("sub".to_owned()))
     }
 
-    /// Returns the first of `keys` that the token proves.
-    /// Errors: what is wrong with the token for the key that it comes nearest to.
+    /// Returns the first of `keys` that the token authenticates as.
+    /// Errors: the failure for the closest matching key.
     async fn find<'k>(
         &self,
         token: &Token<'_>,
@@ -120,7 +120,7 @@ impl Tokens {
         now: TimestampMs,
     ) -> Result<&'k ApiKey, TokenError> {
         // Many keys can have the same issuer, whose signature is verified once.
-        let mut verified: BTreeMap<&str, Result<Claims, TokenError>> = BTreeMap::new();
+        let mut verified: BTreeMap<&str, Result<TokenClaims, TokenError>> = BTreeMap::new();
         let mut nearest = TokenError::Untrusted;
         for &key in keys {
             let Some(rule) = key.token.as_deref().filter(|rule| rule.issuer == *token.issuer()) else {
@@ -156,7 +156,7 @@ impl Tokens {
         token.verify_signature(&keys)?.logged_out(&provider.client_id, now)
     }
 
-    /// Returns for whom a provider vouches towards a client. `issuer` is the server that the assertion must be for.
+    /// Verifies a provider's identity assertion for a client. `issuer` is the audience that the assertion must name.
     pub async fn vouched(
         &self,
         provider: &Provider,
@@ -186,7 +186,7 @@ impl Tokens {
         token: &Token<'_>,
         rule: &TokenRule,
         now: TimestampMs,
-    ) -> Result<Claims, TokenError> {
+    ) -> Result<TokenClaims, TokenError> {
         let keys = if rule.jwks.is_empty() {
             self.issuers.keys(&rule.issuer, token.key_id()).await?
         } else {

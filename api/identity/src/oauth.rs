@@ -1,4 +1,4 @@
-//! Asks a provider that speaks plain OAuth 2 who somebody is: a code gives a token, and the token a description.
+//! Identifies users through a plain OAuth 2 provider: the code yields a token, and the token a user profile.
 //! Source: RFC 6749, RFC 7636.
 
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Asks a company's OpenID provider who somebody is. Source: OpenID Connect Core 1.0.
+//! Identifies users through an OpenID provider.
+//! Source: OpenID Connect Core 1.0.
 
 use std::sync::Arc;
 
@@ -11,20 +12,18 @@ use openidconnect::{
     AuthUrl, AuthenticationFlow, ClientId, CsrfToken, IssuerUrl, JsonWebKeySet, Nonce, PkceCodeChallenge,
     PkceCodeVerifier, RedirectUrl, Scope,
 };
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::discovery::Metadata;
 use crate::error::{ProviderError, unusable};
 use crate::id_token::Verifier;
 use crate::issuers::{Fetch, get};
-use crate::person::{self, Person};
+use crate::person::{self, Claims, Person};
 use crate::preset;
 use crate::providers::{Ties, return_address};
 use crate::token_endpoint::{TokenEndpoint, TokenResponse};
 
-type Claims = Map<String, Value>;
-
-/// A provider whose metadata was read a moment ago.
+/// A provider with recently fetched metadata.
 pub struct OpenId<'p> {
     pub(crate) provider: &'p Provider,
     pub(crate) fetch: Arc<dyn Fetch>,
@@ -43,7 +42,7 @@ impl OpenId<'_> {
         Some(address.into())
     }
 
-    /// The preset's scopes that the metadata does not list. Okta may have such a scope all the same, so they are left out
+    /// The preset's scopes that the metadata does not list. Okta may have such a scope anyway, so they are left out
     /// only after the provider has rejected them.
     pub(crate) fn optional_scopes(&self) -> Vec<String> {
         let (listed, mut scopes) = (&self.metadata.scopes, preset::scopes(self.provider));
@@ -86,9 +85,9 @@ impl OpenId<'_> {
             Ok(more) => merge(&mut claims, more)?,
             // A login removes the attributes that it lacks, and a deny rule may depend on one.
             Err(error) if !person::has_attributes(self.provider, &claims) => return Err(error),
-            // The ID token proves the person. Groups that are missing grant nothing.
+            // The ID token proves the user. Groups that are missing grant nothing.
             Err(error) => {
-                tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %self.provider.id, %error, "a login uses only its ID token");
+                tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %self.provider.id, %error, "userinfo request failed; using only the ID token");
             }
         }
         self.describe(tokens, &claims)

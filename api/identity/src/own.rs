@@ -1,4 +1,4 @@
-//! Tokens of this cluster, which prove a login for a quarter of an hour.
+//! Access tokens issued by this cluster, which authenticate a login for 15 minutes.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -25,19 +25,19 @@ pub struct Access {
     pub iss: String,
     /// The address of the gateway that it is for.
     pub aud: String,
-    /// The person.
+    /// The user.
     pub sub: String,
     /// The login: the id of an API key.
     pub sid: String,
     /// Units: seconds since the Unix epoch.
     pub iat: u64,
     pub exp: u64,
-    /// The log index from which on nodes know the login.
+    /// The log index from which nodes know the login.
     pub idx: u64,
 }
 
-/// Ends the audience of tokens that administer, after the issuer. All others are for MCP alone, so that no client can
-/// administer in a person's name who only let it use tools.
+/// The audience suffix, after the issuer, of administration tokens. All other tokens are for MCP only, so that a client
+/// authorized to use tools cannot administer in the user's name.
 pub const ADMINISTRATION: &str = "/admin";
 
 impl Access {
@@ -45,7 +45,7 @@ impl Access {
         self.aud.strip_prefix(&self.iss) == Some(ADMINISTRATION)
     }
 
-    /// Returns the key that got the token, if it is still good: a login, or the key of a program.
+    /// Returns the key that the token was issued to, if it is still valid: a login or a service's API key.
     pub fn key<'s>(&self, state: &'s State, now: TimestampMs) -> Option<&'s ApiKey> {
         let key = &state.api_keys.get(&ApiKeyId::new(&self.sid).ok()?)?.value;
         let by = |provider: &&Provider| {
@@ -53,8 +53,8 @@ impl Access {
                 key.login.as_ref().is_none_or(|login| !login.waits && login.provider == provider.id);
             may_be_its && provider.own_issuer() == self.iss
         };
-        let is_let_in = state.login_providers(&key.tenant).any(|provider| by(&provider));
-        (is_let_in && key.check(now).is_ok()).then_some(key)
+        let is_provider_enabled = state.login_providers(&key.tenant).any(|provider| by(&provider));
+        (is_provider_enabled && key.check(now).is_ok()).then_some(key)
     }
 
     fn is_valid(&self, now: TimestampMs) -> bool {
@@ -62,7 +62,7 @@ impl Access {
     }
 }
 
-/// Tokens whose signature is remembered. When there are more, all are forgotten.
+/// Size of the cache of verified signatures. It is cleared when full.
 const KNOWN_MAX: usize = 10_000;
 
 /// Signs and verifies tokens. Keys are derived once a month, and a signature is verified once, because a client sends its
@@ -75,7 +75,7 @@ pub struct OwnTokens {
     known: Mutex<HashMap<[u8; 32], Access>>,
 }
 
-/// Keys, and what they were made of.
+/// Derived keys and their inputs.
 struct Derived {
     cluster: Secret32,
     given: Option<String>,
@@ -92,7 +92,8 @@ fn secrets<'s>(state: &'s State, tenant: &'s TenantId) -> Option<Secrets<'s>> {
     Some((&state.cluster.as_ref()?.session_key, given.map(|given| (tenant, given))))
 }
 
-/// The id of a token. Whoever has the tenant's RSA key cannot make one, and so no token that counts here.
+/// The id of a token. It cannot be computed from the tenant's RSA key, so holders of that key cannot forge tokens
+/// accepted here.
 fn token_id(cluster: &Secret32, access: &Access) -> Option<String> {
     Some(secret::mac(cluster, &format!("token {}", serde_json::to_string(access).ok()?)).to_string())
 }
@@ -135,7 +136,8 @@ impl OwnTokens {
         self.sign_by(secrets(state, tenant)?, access, now)
     }
 
-    /// Signs what the cluster says of a caller to others. It names no login, so it proves nothing here.
+    /// Signs an identity assertion about a caller for third parties. It names no login, so this cluster does not accept
+    /// it.
     pub fn vouch(
         &self,
         state: &State,
@@ -176,7 +178,7 @@ impl OwnTokens {
             return Some(access.is_valid(now).then(|| access.clone()).ok_or(TokenError::Expired));
         }
         let access = token.verify(&keys.public, now).and_then(|claims| {
-            // Digests are compared, so that the time of it tells nothing.
+            // Digests are compared to avoid a timing side channel.
             let id = claims.text("jti").map(Sha256::digest);
             let is_ours = |access: &Access| {
                 !keys.is_given() || (id.is_some() && id == token_id(secrets.0, access).map(Sha256::digest))

@@ -1,4 +1,4 @@
-//! Reads a person from what a provider says: claims of tokens, SAML attributes and entries of directories alike.
+//! Builds a user from a provider's token claims, SAML attributes or directory entry.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,12 +15,12 @@ const SAML_METHODS: &str = "http://schemas.microsoft.com/claims/authnmethodsrefe
 /// Claims that say whether the claim `email` is verified.
 pub(crate) const VERIFIED_FLAGS: [&str; 3] = ["email_verified", "verified_email", "xms_edov"];
 
-type Claims = Map<String, Value>;
+pub(crate) type Claims = Map<String, Value>;
 
-/// A person, as a provider describes it.
+/// A user, as described by a provider.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Person {
-    /// Names the person at the provider, for ever.
+    /// The user's permanent id at the provider.
     pub subject: String,
     /// May be empty.
     pub name: String,
@@ -28,12 +28,12 @@ pub struct Person {
     pub email: Option<String>,
     pub groups: Vec<String>,
     pub attributes: BTreeMap<String, String>,
-    /// Other names that the provider alone gives out, and may have told by SCIM.
+    /// Other identifiers that only the provider assigns, and that it may have provisioned by SCIM.
     pub aliases: Vec<String>,
     pub second_factor: bool,
-    /// With what the provider can be asked again: its token, or the name in a directory.
+    /// The credential for querying the provider again: its refresh token, or the name in a directory.
     pub refresh_token: Option<String>,
-    /// Names the login when the person logs out at the provider.
+    /// Names the login when the user logs out at the provider.
     pub id_token: Option<String>,
     /// The provider's session, by which it may report a logout.
     pub session_id: Option<String>,
@@ -45,12 +45,12 @@ impl fmt::Debug for Person {
     }
 }
 
-/// The attributes that a person gets here, each with its name at the provider.
+/// The user's mapped attributes, each with its name at the provider.
 pub fn mapped_attributes(provider: &Provider) -> impl Iterator<Item = (&String, &String)> {
     provider.attribute_mapping.iter().filter(|(ours, _)| !FIELDS.contains(&ours.as_str()))
 }
 
-/// A name with dots that is no claim leads into one.
+/// A dotted name that is not itself a claim is a path into one.
 fn claim<'c>(claims: &'c Claims, name: &str) -> Option<&'c Value> {
     let mut path = name.split('.');
     let first = path.next()?;
@@ -122,7 +122,7 @@ pub(crate) fn read(provider: &Provider, claims: &Claims) -> Result<Person, Provi
 }
 
 fn is_verified(provider: &Provider, claims: &Claims, address: &str) -> bool {
-    // The flag speaks of the claim `email` alone.
+    // The flag applies only to the `email` claim.
     let flag = VERIFIED_FLAGS.into_iter().find_map(|name| claims.get(name));
     match flag.filter(|_| claims.get("email").is_some_and(|own| own == address)) {
         Some(flag) => is_true(flag),
@@ -131,16 +131,16 @@ fn is_verified(provider: &Provider, claims: &Claims, address: &str) -> bool {
 }
 
 fn groups(provider: &Provider, claims: &Claims) -> Result<Vec<String>, ProviderError> {
-    let told = field(provider, claims, "groups");
-    // Entra ID leaves out the groups of a person who is in more than 200, and says so here.
+    let reported = field(provider, claims, "groups");
+    // Entra ID leaves out the groups of a user who is in more than 200, and says so here.
     let is_elsewhere =
         |name: &&str| claims.get("_claim_names").is_some_and(|names| names.get(name).is_some());
     let left_out = preset::names(provider, "groups").iter().any(is_elsewhere)
         || claims.get("hasgroups").is_some_and(is_true)
         || claims.contains_key(SAML_OVERAGE);
-    // SCIM tells of any number of groups.
+    // SCIM has no limit on the number of groups.
     if left_out
-        && told.is_none()
+        && reported.is_none()
         && provider.scim_principal.is_empty()
         && provider.protocol() != Protocol::Tokens
     {
@@ -148,7 +148,7 @@ fn groups(provider: &Provider, claims: &Claims) -> Result<Vec<String>, ProviderE
                    only those assigned to this application";
         return Err(ProviderError::Refused(why.to_owned()));
     }
-    if let (Protocol::Tokens, Some(Value::String(scopes))) = (provider.protocol(), told) {
+    if let (Protocol::Tokens, Some(Value::String(scopes))) = (provider.protocol(), reported) {
         return Ok(scopes.split(' ').map(str::to_owned).collect());
     }
     // Zitadel sends roles as the member names of an object.
@@ -159,9 +159,9 @@ fn groups(provider: &Provider, claims: &Claims) -> Result<Vec<String>, ProviderE
             .map(|(name, _)| name.clone())
             .collect()
     };
-    let mut groups = told.and_then(Value::as_object).map_or_else(|| texts(told), held);
+    let mut groups = reported.and_then(Value::as_object).map_or_else(|| texts(reported), held);
     if provider.preset() == Some(Preset::Keycloak) {
-        groups.extend(texts(told).iter().filter_map(|path| path.strip_prefix('/')).map(str::to_owned));
+        groups.extend(texts(reported).iter().filter_map(|path| path.strip_prefix('/')).map(str::to_owned));
     }
     Ok(groups)
 }

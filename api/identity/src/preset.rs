@@ -1,4 +1,4 @@
-//! The habits of protocols and products: what is asked for, and under which names the answers come.
+//! Defaults per protocol and product: the scopes to request and the names of the returned claims.
 
 use only1mcp_domain::apply::{Preset, Protocol, Provider};
 
@@ -22,9 +22,9 @@ pub(crate) fn scopes(provider: &Provider) -> Vec<String> {
     usual.split(' ').map(str::to_owned).collect()
 }
 
-/// What is added to the address at which people log in.
+/// Extra query parameters of the authorization URL.
 pub(crate) fn parameters(provider: &Provider) -> &'static [(&'static str, &'static str)] {
-    // Without them Google gives no refresh token, and could not be asked who has left.
+    // Without them Google issues no refresh token, so departed users could not be detected.
     if provider.preset() == Some(Preset::Google) {
         &[("access_type", "offline"), ("prompt", "consent")]
     } else {
@@ -32,7 +32,7 @@ pub(crate) fn parameters(provider: &Provider) -> &'static [(&'static str, &'stat
     }
 }
 
-/// The names under which one of [`FIELDS`] may come, the best first.
+/// The claim names that may carry one of [`FIELDS`], in order of preference.
 pub(crate) fn names<'p>(provider: &'p Provider, field: &str) -> Vec<&'p str> {
     let older = Some(&provider.groups_claim).filter(|claim| field == "groups" && !claim.is_empty());
     if let Some(mapped) = provider.attribute_mapping.get(field).or(older) {
@@ -65,7 +65,7 @@ pub(crate) fn names<'p>(provider: &'p Provider, field: &str) -> Vec<&'p str> {
         (_, "subject") => vec!["sub"],
         (_, "email") => vec!["email"],
         (_, "name") => vec!["name", "preferred_username"],
-        // Google tells of no groups, but of the company's domain.
+        // Google reports no groups, only the organization's domain.
         _ if provider.preset() == Some(Preset::Google) => vec!["hd"],
         _ => vec!["groups"],
     }

@@ -1,4 +1,4 @@
-//! Asks a company's provider who somebody is, whatever it speaks.
+//! Identifies users through a tenant's identity provider, whatever its protocol.
 
 use std::sync::Arc;
 
@@ -23,7 +23,7 @@ use crate::saml::{self, Saml};
 pub const UNFINISHED: &str = "nobody can log in there while its issuer holds {tenant}: write the id of your directory \
                               in its place, or set AZURE_TENANT_ID, and apply the file again";
 
-/// What ties the answer of a provider to the request that a browser took there.
+/// The values that bind a provider's response to the browser's request.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Ties {
     pub state: String,
@@ -34,13 +34,12 @@ pub struct Ties {
     pub without_optional_scopes: bool,
 }
 
-/// Where the provider sends people back to. Each has an address of its own, so that no answer of one passes for that of
-/// another.
+/// The redirect URI. Each provider has its own, which prevents mix-up attacks.
 pub(crate) fn return_address(provider: &Provider) -> String {
     format!("{}/login/{}", provider.own_issuer(), provider.id)
 }
 
-/// A provider to which browsers are sent.
+/// A provider with a browser redirect flow.
 pub enum Voucher<'p> {
     OpenId(OpenId<'p>),
     OAuth(OAuth<'p>),
@@ -49,7 +48,7 @@ pub enum Voucher<'p> {
 }
 
 impl Voucher<'_> {
-    /// Returns how a browser gets to the provider's login page.
+    /// Returns the request that takes a browser to the provider's login page.
     pub fn login_request(&self, ties: &Ties, now: TimestampMs) -> Result<LoginRequest, ProviderError> {
         match self {
             Self::OpenId(openid) => openid.login_address(ties).map(LoginRequest::Redirect),
@@ -64,7 +63,7 @@ impl Voucher<'_> {
         matches!(self, Self::OpenId(openid) if !openid.optional_scopes().is_empty())
     }
 
-    /// Returns the address at which a person logs out, if there is one.
+    /// Returns the address at which a user logs out, if there is one.
     pub fn logout_address(&self, id_token: Option<&str>) -> Option<String> {
         if let Self::OpenId(openid) = self { openid.logout_address(id_token) } else { None }
     }
@@ -93,7 +92,7 @@ impl Voucher<'_> {
 /// Boxed, so that the code is generated once, in this crate.
 pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, ProviderError>>;
 
-/// Opens providers, and remembers their metadata for a while.
+/// Opens providers and caches their metadata.
 pub struct Providers {
     fetch: Arc<dyn Fetch>,
     openid: Recent<Arc<Metadata>>,
@@ -139,8 +138,9 @@ impl Providers {
         }
     }
 
-    /// Asks again who the person is, by [`Person::refresh_token`]. Errors with `Refused` if it is let in no more.
-    /// `token` becomes the next one as soon as the provider gives that, also if something fails afterwards: the old one is used up.
+    /// Queries the user again with [`Person::refresh_token`]. Fails with `Refused` if the provider no longer accepts
+    /// the user. `token` is replaced as soon as the provider rotates it, even if a later step fails, because the old
+    /// one is consumed.
     pub fn person_again<'a>(
         &'a self,
         provider: &'a Provider,

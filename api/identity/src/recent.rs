@@ -1,4 +1,4 @@
-//! Remembers what was found out for a minute, so that strangers cannot have it done over and over.
+//! Caches results for a minute, so that unauthenticated callers cannot trigger the work repeatedly.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use tokio::time::{Duration, Instant};
 
 const REMEMBERED: Duration = Duration::from_secs(60);
-/// Entries beyond this number are forgotten, all at once.
+/// The cache is cleared when it exceeds this number of entries.
 const KNOWN_MAX: usize = 1_000;
 
 pub struct Recent<T>(Mutex<BTreeMap<String, (Instant, T)>>);
@@ -18,7 +18,7 @@ impl<T> Default for Recent<T> {
 }
 
 impl<T: Clone> Recent<T> {
-    /// Returns what is known under the name, or else awaits `fetch`.
+    /// Returns the cached value for the name, or awaits `fetch`.
     pub async fn get<E>(&self, name: &str, fetch: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         let known = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, found)) = known().get(name).filter(|(at, _)| at.elapsed() < REMEMBERED) {

@@ -1,4 +1,4 @@
-//! Asks a SAML provider who somebody is.
+//! Identifies users through a SAML provider.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::issuers::{Fetch, get};
 use crate::person::{self, Person};
 use crate::providers::{Ties, return_address};
 
-/// Anybody can send a response, and reading a large one takes a core for a while: one at a time in a process.
+/// Responses are unauthenticated and large ones are CPU-intensive to parse, so a process handles one at a time.
 static VERIFYING: Semaphore = Semaphore::const_new(1);
 const WAIT: Duration = Duration::from_secs(10);
 
@@ -29,7 +29,7 @@ impl From<SamlError> for ProviderError {
         match error {
             SamlError::Unusable(why) => Self::Unusable(why),
             SamlError::Refused(why) => Self::Refused(why),
-            // Anybody can write a status, so its text is not shown on a page.
+            // The status is unauthenticated, so its text is not shown on a page.
             SamlError::Denied(status) => {
                 let cause = format!("{} {}", status.codes.join("/"), status.message);
                 Self::Denied { message: status.summary(), cause }
@@ -51,7 +51,7 @@ pub(crate) async fn discover(
     Ok(Arc::new(IdentityProvider::parse(&String::from_utf8_lossy(&text))?))
 }
 
-/// Does something with the gateway, as the provider knows it.
+/// Runs a closure with the gateway's service provider configuration.
 fn as_service<T>(
     provider: &Provider,
     work: impl FnOnce(&Service<'_>) -> Result<T, SamlError>,

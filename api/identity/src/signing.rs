@@ -20,7 +20,7 @@ enum Pair {
 pub(crate) struct Keys {
     id: String,
     pair: Pair,
-    /// With those of the months beside it, because clocks differ and tokens outlast a month's end.
+    /// Includes the keys of the adjacent months, because clocks differ and tokens outlive the end of a month.
     pub(crate) public: KeySet,
     pub(crate) listed: String,
 }
@@ -83,7 +83,7 @@ impl Keys {
         Some(Self { id, pair, public: KeySet::parse(listed.as_bytes()).ok()?, listed })
     }
 
-    /// Whether somebody outside the cluster has the key too.
+    /// Whether the key is also known outside the cluster.
     pub(crate) fn is_given(&self) -> bool {
         matches!(self.pair, Pair::Rsa(_))
     }

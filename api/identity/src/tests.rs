@@ -78,8 +78,8 @@ impl Fetch for Client {
                 return Err("no answer".to_owned());
             }
             if url == format!("{ISSUER}/.well-known/openid-configuration") {
-                let told = json!({"issuer": ISSUER, "jwks_uri": format!("{ISSUER}/keys")});
-                return Ok(Response::new(told.to_string().into()));
+                let metadata = json!({"issuer": ISSUER, "jwks_uri": format!("{ISSUER}/keys")});
+                return Ok(Response::new(metadata.to_string().into()));
             }
             assert_eq!(url, format!("{ISSUER}/keys"));
             network.fetched.fetch_add(1, Ordering::SeqCst);
@@ -228,7 +228,7 @@ async fn keys_are_fetched_when_they_change_but_not_for_every_stranger() {
     }
     assert_eq!(fetched(), 2, "a token of a stranger is no reason to ask again at once");
 
-    // While the issuer is away its known keys go on at once, for a day.
+    // While the issuer is down, its cached keys stay valid for a day without delaying calls.
     network.is_down.store(true, Ordering::SeqCst);
     advance(Duration::from_secs(12 * 3_600)).await;
     let text = new.sign(&claims());

@@ -17,7 +17,7 @@ pub(crate) const LEEWAY_S: u64 = 60;
 /// How long a logout token without `exp` is accepted. Units: seconds.
 const LOGOUT_AGE_S_MAX: f64 = 300.0;
 
-/// Why a token proves no key. Later reasons are given to callers whose tokens come nearer.
+/// Why a token matches no key. Later variants indicate a closer match.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, thiserror::Error)]
 pub enum TokenError {
     #[error("this tenant takes no tokens of that issuer")]
@@ -67,7 +67,7 @@ impl<'t> Token<'t> {
         }
         let header = decode_header(text).ok()?;
         let Issued { iss, sub } = jsonwebtoken::dangerous::insecure_decode_claims(text).ok()?;
-        // A SPIFFE token need not name an issuer: its trust domain stands for that.
+        // A SPIFFE token need not name an issuer: its trust domain represents that.
         let domain = sub.as_ref().and_then(|sub| sub.as_str()?.strip_prefix("spiffe://")?.split('/').next());
         let issuer = iss.or_else(|| domain.map(|domain| format!("spiffe://{domain}")))?;
         Some(Self { text, header, issuer })
@@ -92,13 +92,13 @@ impl<'t> Token<'t> {
     }
 
     /// Verifies signature and times. Returns the claims.
-    pub(crate) fn verify(&self, keys: &KeySet, now: TimestampMs) -> Result<Claims, TokenError> {
+    pub(crate) fn verify(&self, keys: &KeySet, now: TimestampMs) -> Result<TokenClaims, TokenError> {
         let claims = self.verify_signature(keys)?;
         claims.check_times(now)?;
         Ok(claims)
     }
 
-    pub(crate) fn verify_signature(&self, keys: &KeySet) -> Result<Claims, TokenError> {
+    pub(crate) fn verify_signature(&self, keys: &KeySet) -> Result<TokenClaims, TokenError> {
         let algorithm = self.header.alg;
         if matches!(algorithm, Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512) {
             return Err(TokenError::Forged);
@@ -109,23 +109,23 @@ impl<'t> Token<'t> {
         (signature.validate_exp, signature.validate_aud) = (false, false);
         let verified = |key| decode::<Map<String, Value>>(self.text, key, &signature).ok();
         let token = keys.candidates(self.key_id(), algorithm).find_map(verified).ok_or(TokenError::Forged)?;
-        Ok(Claims(token.claims))
+        Ok(TokenClaims(token.claims))
     }
 }
 
 /// The claims of a verified token.
-pub(crate) struct Claims(pub(crate) Map<String, Value>);
+pub(crate) struct TokenClaims(pub(crate) Map<String, Value>);
 
 /// What a logout token ends.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum LoggedOut {
-    /// All logins of the person.
+    /// All logins of the user.
     Subject(String),
     /// The logins that began in one session at the provider.
     Session(String),
 }
 
-impl Claims {
+impl TokenClaims {
     /// Some issuers send fractions, or numbers as text. Units: seconds since the Unix epoch.
     fn time(&self, name: &str) -> Option<f64> {
         let value = self.0.get(name)?;
@@ -152,7 +152,7 @@ impl Claims {
         self.0.get(name).and_then(Value::as_str).map(str::to_owned)
     }
 
-    /// Whether the token is still good then, by its own clock.
+    /// Whether the token is still valid at that time, by its own claims.
     pub(crate) fn lasts_beyond(&self, then: TimestampMs) -> bool {
         self.time("exp").is_none_or(|expires| expires > (then.0 / 1_000) as f64)
     }
@@ -196,7 +196,7 @@ impl Claims {
         ended.ok_or_else(|| TokenError::Claim("sub".to_owned()))
     }
 
-    /// Checks whether the claims are what `rule` asks for.
+    /// Checks that the claims satisfy `rule`.
     pub(crate) fn meet(&self, rule: &TokenRule) -> Result<(), TokenError> {
         let has = |name: &str, fits: &dyn Fn(&str) -> bool| match self.0.get(name) {
             Some(Value::Array(several)) => several.iter().any(|one| says(one, fits)),
@@ -214,7 +214,7 @@ impl Claims {
     }
 }
 
-/// Whether a claim is a single value that fits.
+/// Whether a claim is a single matching value.
 fn says(value: &Value, fits: &dyn Fn(&str) -> bool) -> bool {
     match value {
         Value::String(text) => fits(text),

@@ -12,7 +12,7 @@ use crate::error::{ProviderError, reported, unusable};
 use crate::issuers::Fetch;
 use crate::providers::{Ties, return_address};
 
-/// Errors that end a login, because the person must log in again or may not. All others mean that the provider is at
+/// Errors that end a login, because the user must log in again or may not. All others mean that the provider is at
 /// fault. Those that no standard defines are from GitHub and Auth0.
 const REFUSALS: [&str; 10] = [
     "invalid_grant",

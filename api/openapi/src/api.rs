@@ -47,7 +47,7 @@ impl Api {
         let sources = api.sources(&root, version)?;
         let mut spent_bytes = 0;
         for (source, name) in sources.iter().zip(names::of_tools(&sources)) {
-            // What was spent in vain counts too, so that this bounds the work as well as the size.
+            // Work on skipped operations counts too, so that this bounds CPU time as well as size.
             let operation = name.and_then(|name| {
                 Operation::read(&root, version, source, name, &api.reserved, &mut spent_bytes)
             });

@@ -1,6 +1,6 @@
-//! What can go wrong, in words that tell an operator or a model what to do next.
+//! Errors, with messages that are actionable for an operator or a model.
 
-/// Why a document gives no tools at all.
+/// Why a document yields no tools.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DocumentError {
     #[error("the OpenAPI document has more than {0}: remove the operations that are not needed")]
@@ -11,7 +11,7 @@ pub enum DocumentError {
     Version,
 }
 
-/// Why a call gives no request.
+/// Why no request can be built for a call.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     #[error("there is no such tool: list the tools again")]

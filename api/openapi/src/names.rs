@@ -20,7 +20,7 @@ const SYMBOLS: [(&str, &str); 10] = [
     ("%", "percent"),
 ];
 
-/// A name for each source. All that want the same name, or too long a one, get a mark of their method and path.
+/// A name for each source. Colliding or overlong names get a hash of their method and path.
 pub(crate) fn of_tools(sources: &[Source<'_>]) -> Vec<Result<String, Reason>> {
     let mut names: Vec<String> = sources.iter().map(wanted).collect();
     let clashes = repeated(&names);
@@ -62,7 +62,7 @@ pub(crate) fn of_arguments(parameters: &[(&str, &str)], has_body: bool) -> Vec<(
     parameters.iter().zip(basic_names).map(choose).collect()
 }
 
-/// Spells out comparisons, and if the name `collides` with another, all that may tell the two apart.
+/// Spells out comparisons, and if the name `collides` with another, all that may distinguish the two.
 fn descriptive(name: &str, collides: bool) -> String {
     let mut name = cut(name, 256).to_owned();
     let is_time =

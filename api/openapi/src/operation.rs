@@ -1,4 +1,4 @@
-//! A tool and the plan of its request are made together, so that what is offered is what can be sent.
+//! Builds a tool together with its request plan, so that the schema offers only what can be sent.
 
 use std::collections::BTreeSet;
 
@@ -122,7 +122,7 @@ fn tool(source: &Source<'_>, name: &str, input: &Map<String, Value>) -> Value {
         "description": cut(&description, DESCRIPTION_BYTES_MAX),
         "inputSchema": input,
         "annotations": {
-            // So a pin notices when the operation moves.
+            // Included so that a tool pin detects a changed method or path.
             "only1mcp/operation": format!("{} {}", source.method, source.path),
             "readOnlyHint": source.method.is_safe(),
             // A POST may do anything.

@@ -32,7 +32,7 @@ pub(crate) struct Segment {
 }
 
 impl Template {
-    /// A fragment only tells operations apart in the document, and is not sent.
+    /// A fragment only distinguishes operations in the document, and is not sent.
     pub fn read(path: &str) -> Result<Self, Reason> {
         if path.len() > PATH_BYTES_MAX {
             return Err("its path is longer than 1024 bytes");

@@ -35,7 +35,7 @@ pub(crate) fn build(
     for parameter in &operation.parameters {
         let Parameter { argument, name, place, style, .. } = parameter;
         let refuse = |advice| refused(argument, advice);
-        // The base URL's value stands, whatever the call says.
+        // The base URL's value takes precedence over the call's.
         if *place == Place::Query && among(&fixed, name) {
             continue;
         }

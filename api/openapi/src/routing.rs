@@ -38,7 +38,7 @@ pub(crate) fn check(
     Ok(())
 }
 
-/// Whether decoded text is one step down, also to a server that drops what follows `;`.
+/// Whether decoded text is exactly one path segment, even for a server that strips what follows `;`.
 pub(crate) fn stays(text: &str) -> bool {
     let stem = text.split(';').next().unwrap_or_default().trim();
     !matches!(stem, "" | "." | "..") && !text.contains(|c: char| c == '/' || c == '\\' || c.is_control())

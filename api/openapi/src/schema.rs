@@ -40,7 +40,7 @@ impl<'a> Schemas<'a> {
         self.spent_bytes
     }
 
-    /// Counts something looked at or kept, with its punctuation: about what it takes as JSON.
+    /// Charges an examined or copied value against the budget, at about its size as JSON.
     pub fn spend(&mut self, bytes: usize) -> Result<(), Reason> {
         self.spent_bytes += bytes + 3;
         if self.spent_bytes > SCHEMA_BYTES_MAX {
@@ -133,11 +133,11 @@ impl<'a> Schemas<'a> {
     fn refer(&mut self, reference: &'a str) -> Result<Value, Reason> {
         self.spend(reference.len())?;
         let schema = target(self.root, reference)?;
-        // A circle of nothing but references would hang a validator.
+        // A cycle of pure references would hang a validator.
         follow(self.root, schema)?;
         let count = self.names.len();
         let name = self.names.entry(reference).or_insert_with(|| {
-            // A name that is kept has no colon, so the two kinds never meet.
+            // A preserved name has no colon, so the two kinds cannot collide.
             let prefix =
                 if self.root.get("openapi").is_some() { "#/components/schemas/" } else { "#/definitions/" };
             let kept = reference.strip_prefix(prefix).filter(|name| plain(name, "_-.") == *name);

@@ -1,4 +1,4 @@
-//! URLs, headers and forms hold only text: this is how lists and objects are spelled in them.
+//! Serializes arrays and objects as text for URLs, headers and forms.
 
 use serde_json::Value;
 

@@ -1,4 +1,4 @@
-//! Answers and refusals in SCIM's own form, since directories show administrators no other.
+//! Responses and errors in SCIM format, the only one that directories show to administrators.
 //! Source: RFC 7644, 3.4.2 and 3.12.
 
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};

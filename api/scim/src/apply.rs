@@ -10,7 +10,7 @@ use crate::schema::Attribute;
 use crate::store::Group;
 use crate::values::{Object, is_nothing, is_primary, items, text};
 
-/// Of one list of a user.
+/// Maximum number of items in one multi-valued attribute of a user.
 const ITEMS_MAX: usize = 100;
 
 /// `path` is what remains of the change's path at this object.
@@ -73,7 +73,7 @@ fn to_chosen(before: &[Value], rest: &[&Attribute], change: &Change) -> Result<V
     let is_chosen = |item: &Value| change.filter.as_ref().is_none_or(|filter| filter.matches(item));
     let mut list = before.to_vec();
     if change.verb != Verb::Remove && !list.iter().any(is_chosen) {
-        // This is how Entra ID gives somebody a first address.
+        // This is how Entra ID gives a user a first address.
         let item = change.filter.as_ref().map_or(Some(Object::new()), Filter::described).map(Value::Object);
         list.push(
             item.filter(is_chosen).ok_or_else(|| Problem::bad("noTarget", "no item passes the filter"))?,
@@ -84,7 +84,7 @@ fn to_chosen(before: &[Value], rest: &[&Attribute], change: &Change) -> Result<V
         if let Some(parts) = change.value.as_object() {
             item.extend(parts.clone());
         } else if change.verb == Verb::Remove && rest.first().is_none_or(|part| part.name == "value") {
-            // Labels without their value say nothing.
+            // Labels without a value are meaningless.
             item.clear();
         }
     }

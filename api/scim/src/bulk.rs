@@ -1,4 +1,4 @@
-//! Many writes in one request, for clients that load a whole company. Each stands or falls alone.
+//! Bulk requests, for clients that load a whole organization. Each operation succeeds or fails independently.
 //! Source: RFC 7644, 3.7.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,7 +42,7 @@ pub(crate) async fn bulk(store: &dyn Store, base: &str, body: &Value) -> Result<
     Ok(json!({"schemas": ["urn:ietf:params:scim:api:messages:2.0:BulkResponse"], "Operations": results}))
 }
 
-/// The first that waits, or what it needs before. In a circle it is one that will fail.
+/// The first pending operation, or one that it depends on. In a cycle it returns one that will fail.
 fn next(waiting: &[Operation<'_>]) -> usize {
     let needed = |at: &usize| {
         let needs = &waiting.get(*at)?.needs;
@@ -64,7 +64,7 @@ struct Operation<'b> {
 impl<'b> Operation<'b> {
     fn read(given: &'b Value) -> Self {
         let (endpoint, id) = split(text(given, "path").unwrap_or_default());
-        // The decoder is that of forms, where these signs mean something.
+        // The decoder is for form encoding, where these characters are special.
         let id = id.replace('+', "%2B").replace('&', "%26").replace('=', "%3D");
         let mut id: String = url::form_urlencoded::parse(id.as_bytes()).map(|(id, _)| id).collect();
         let mut data = get(given, "data").cloned().unwrap_or_default();

@@ -1,5 +1,5 @@
-//! Reads POST, PUT and PATCH as one list of changes, so that all three forgive the same things.
-//! What is unknown or read only is passed over: a stray mapping in the directory must not keep a leaver in.
+//! Parses POST, PUT and PATCH into one list of changes, so that all three are equally lenient. Unknown and read-only
+//! attributes are ignored: a stray mapping in the directory must not block deprovisioning.
 //! Source: RFC 7644, 3.5.2.
 
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ pub(crate) struct Change {
     pub value: Value,
 }
 
-/// The changes that make this resource out of nothing.
+/// The changes that create this resource from scratch.
 pub(crate) fn of_resource(kind: Kind, body: &Value) -> Result<Vec<Change>, Problem> {
     let mut reader = Reader { kind, changes: Vec::new(), skips_invalid_items: false };
     reader.each(Verb::Add, "", body)?;
@@ -103,7 +103,7 @@ impl Reader {
         if given.is_none() && verb != Verb::Remove {
             return Err(Problem::value(format!("the value for {} is missing", last.name)));
         }
-        // Parts that are not named stay. But nothing of a former manager belongs to the next.
+        // Sub-attributes that are not named stay, except that a new manager inherits nothing from the previous one.
         let is_whole = last.is_list || (last.part("value").is_some() && get(value, "value").is_some());
         if verb != Verb::Remove && last.of == Type::Complex && value.is_object() && !is_whole {
             return self.each(verb, &format!("{name}."), value);
@@ -120,7 +120,7 @@ impl Reader {
             Verb::Add if is_nothing(&value) && (last.is_list || given.is_some_and(is_nothing)) => {
                 return Ok(());
             }
-            // Saying nothing lets no leaver back in.
+            // Omitting the value must not reactivate a deprovisioned user.
             Verb::Add | Verb::Replace if value.is_null() && last.name == "active" => return Ok(()),
             _ if value.is_null() => Verb::Remove,
             _ => verb,
@@ -152,7 +152,7 @@ impl Reader {
         match (grammar::parse(filter, &|name| resolve(list.parts, name))?, self.kind) {
             ((filter, None), _) => Ok(Some((path, Some(filter)))),
             (_, Kind::User) => Ok(None),
-            // Passing over this would leave somebody in a group, and tell the directory that it did not.
+            // Ignoring this would leave a user in a group while reporting success to the directory.
             ((_, Some(unknown)), Kind::Group) => Err(Problem::filter(format!("members have no {unknown}"))),
         }
     }

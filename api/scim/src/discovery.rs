@@ -1,4 +1,4 @@
-//! What the service says of itself, for clients that ask before they write.
+//! The discovery endpoints, which describe the service to clients.
 //! Source: RFC 7643, 5 to 7.
 
 use serde_json::{Value, json};

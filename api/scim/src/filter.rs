@@ -1,4 +1,4 @@
-//! What a filter means, and what it gives away beforehand, so that most searches read one record and not all.
+//! Evaluates filters, and extracts lookup keys from them so that most searches read one record.
 //! Source: RFC 7644, 3.4.2.2.
 
 use std::cmp::Ordering;
@@ -49,7 +49,7 @@ impl Filter {
         }
     }
 
-    /// Texts of which every match has one in one of these attributes, if the filter says that much.
+    /// Values of which every match must have one in these attributes, if the filter implies that.
     pub fn pinned(&self, names: &[&str]) -> Option<Vec<&str>> {
         match self {
             Self::All(all) => all.iter().find_map(|filter| filter.pinned(names)),

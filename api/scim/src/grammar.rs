@@ -13,10 +13,10 @@ use crate::schema::{Path, Type, resolve};
 use crate::values::canonical;
 
 const BYTES_MAX: usize = 2048;
-/// Brackets of both kinds within one another.
+/// Maximum nesting of brackets and parentheses.
 const DEPTH_MAX: usize = 16;
 
-/// Says what the names mean at this place of a filter.
+/// Resolves attribute names at this position in a filter.
 type Scope<'s> = &'s dyn Fn(&str) -> Option<Path>;
 
 /// Returns the filter and a name in it that the scope does not know, if there is one.

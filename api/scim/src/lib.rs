@@ -1,6 +1,6 @@
-//! SCIM 2.0 as Entra ID and Okta speak it: how a company's directory tells us who came, moved and left.
-//! It reads leniently and hands the [`Store`] only what the schema knows. It never authenticates, keeps nothing and
-//! reads no clock. Start at `routes.rs`.
+//! SCIM 2.0 as Entra ID and Okta implement it, for provisioning and deprovisioning users and groups. It parses
+//! leniently and passes only schema attributes to the [`Store`]. It never authenticates, stores nothing and reads no
+//! clock. Start at `routes.rs`.
 //! Source: RFC 7643, RFC 7644.
 
 mod answer;

@@ -1,5 +1,5 @@
-//! Applies the removals of a request that failed for another reason. Directories do not repeat a request that got a client
-//! error, so a person who left would otherwise keep access. This departs from the atomicity of RFC 7644, 3.5.2.
+//! Applies the removals of a request that failed for another reason. Directories do not repeat a request that got a
+//! client error, so a user who left would otherwise keep access. This departs from the atomicity of RFC 7644, 3.5.2.
 
 use serde_json::Value;
 

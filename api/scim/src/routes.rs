@@ -1,4 +1,4 @@
-//! The one way in, so that every request is bounded and every failure is answered in SCIM's form.
+//! The single entry point, so that every request is bounded and every failure is returned in SCIM format.
 //! Source: RFC 7644, 3.2.
 
 use http::header::LOCATION;
@@ -30,7 +30,7 @@ pub struct Request<'a> {
     pub body: &'a [u8],
 }
 
-/// Answers a request of somebody whom the caller has authenticated.
+/// Handles a request that the caller has already authenticated.
 pub async fn serve(store: &dyn Store, request: Request<'_>) -> Response<Vec<u8>> {
     route(store, request).await.unwrap_or_else(|problem| answer(problem.status, Some(problem.body())))
 }
@@ -79,7 +79,7 @@ async fn written(
     let view = View::new(store, request.base, kind, asked)?;
     let body = if matches!(method, "POST" | "PUT" | "PATCH") { object(request.body)? } else { Value::Null };
     let (status, id) = write(store, method, kind, id, &body).await?;
-    // Who adds one member does not want to hear of all the others.
+    // A client that adds one member does not need the full member list back.
     if method == "DELETE" || (method == "PATCH" && kind == Kind::Group && !view.is_narrowed()) {
         return Ok(answer(StatusCode::NO_CONTENT, None));
     }

@@ -144,7 +144,7 @@ const META: &[Attribute] = &[
 const GROUP: &[Attribute] =
     &[one("displayName", Type::Name), list("members", &link("User", text("type").read_only()))];
 
-/// Without `password`: Okta sends one unasked, and it is dropped like all that is not here.
+/// Excludes `password`: Okta sends one unasked, and it is dropped like any unknown attribute.
 #[rustfmt::skip]
 const USER: &[Attribute] = &[
     one("userName", Type::Name),

@@ -51,7 +51,8 @@ pub(crate) async fn search(
     Ok(list(&page, start, total))
 }
 
-/// Errors: it names what is not kept. "Nobody" would make a directory create those whom it looked for.
+/// Errors: the filter names an attribute that is not stored. An empty result would make the directory create
+/// duplicates.
 fn filter_text<'a>(kinds: &[Kind], asked: &'a Value) -> Result<Option<&'a str>, Problem> {
     let Some(text) = get(asked, "filter").filter(|text| !text.is_null()) else { return Ok(None) };
     let text = text.as_str().ok_or_else(|| Problem::filter("a filter is a text"))?;
@@ -61,7 +62,7 @@ fn filter_text<'a>(kinds: &[Kind], asked: &'a Value) -> Result<Option<&'a str>, 
     }
 }
 
-/// Sorted, so that pages follow one another on whichever node.
+/// Sorted, so that pagination is consistent across nodes.
 fn candidates(store: &dyn Store, kind: Kind, filter: Option<&Filter>) -> Vec<String> {
     let pinned = |names: &[&str]| filter?.pinned(names);
     let mut ids = match (kind, pinned(&["id"]), pinned(&["userName", "externalId"])) {

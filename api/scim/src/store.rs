@@ -1,4 +1,4 @@
-//! What SCIM needs of whoever keeps people and groups, so that the protocol knows nothing of the cluster.
+//! The storage interface for users and groups, which keeps the protocol independent of the cluster.
 
 use std::collections::BTreeSet;
 
@@ -8,8 +8,8 @@ use serde_json::{Map, Value};
 use crate::schema::ENTERPRISE;
 use crate::values::{field, is_primary, items, text};
 
-/// Keeps one tenant's people and groups. A put compares `stamp.revision` before it sets, and returns the id. Reads
-/// after a write see it.
+/// Keeps one tenant's users and groups. A put compares `stamp.revision` before it sets, and returns the id. Reads after
+/// a write see it.
 pub trait Store: Send + Sync {
     /// In any order.
     fn user_ids(&self) -> Vec<String>;
@@ -20,7 +20,7 @@ pub trait Store: Send + Sync {
     /// In any order.
     fn group_ids(&self) -> Vec<String>;
     fn group(&self, id: &str) -> Option<Group>;
-    /// Errors: somebody else has the `userName`.
+    /// Errors: another user has the `userName`.
     fn put_user(&self, user: User) -> BoxFuture<'_, Result<String, StoreError>>;
     /// Members that are no users are left out. Errors: another group has the name.
     fn put_group(&self, group: Group) -> BoxFuture<'_, Result<String, StoreError>>;
@@ -28,12 +28,12 @@ pub trait Store: Send + Sync {
     fn delete_group<'a>(&'a self, id: &'a str) -> BoxFuture<'a, Result<(), StoreError>>;
 }
 
-/// Why the store did not do it. The client is shown the text.
+/// Why a store operation failed. The text is returned to the client.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
     #[error("{0}")]
     Taken(String),
-    /// The revision has moved: the record is read and changed anew.
+    /// The revision changed: the record is read and modified again.
     #[error("others are changing this at the same time: try again")]
     Changed,
     #[error("there is no such resource")]
@@ -86,7 +86,7 @@ impl User {
         self.text("externalId").unwrap_or_default()
     }
 
-    /// Somebody of whom nothing is said is active.
+    /// Users are active by default.
     pub fn is_active(&self) -> bool {
         self.document.get("active").is_none_or(|active| *active == true)
     }

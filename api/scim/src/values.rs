@@ -1,4 +1,4 @@
-//! Brings values into one form, because directories send the same thing in many.
+//! Normalizes values, because directories encode the same value in many ways.
 
 use serde_json::{Map, Value, json};
 
@@ -7,7 +7,7 @@ use crate::schema::{Attribute, Type};
 
 pub(crate) type Object = Map<String, Value>;
 
-/// One value of an attribute (of a list: one item) as it is stored. Null stands for none.
+/// One value of an attribute (of a list: one item) as it is stored. Null represents none.
 pub(crate) fn canonical(attribute: &Attribute, value: &Value) -> Result<Value, Problem> {
     let wrong = || Problem::value(format!("{} has a value of the wrong type", attribute.name));
     Ok(match (attribute.of, value) {
@@ -33,7 +33,7 @@ pub(crate) fn canonical(attribute: &Attribute, value: &Value) -> Result<Value, P
     })
 }
 
-/// Names in SCIM have no case.
+/// SCIM names are case-insensitive.
 pub(crate) fn field<'v>(object: &'v Object, name: &str) -> Option<&'v Value> {
     object.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
 }

@@ -1,4 +1,4 @@
-//! Shows records as resources, with no more than was asked for: the members of a group can be very many.
+//! Renders records as resources with only the requested attributes, because groups can be very large.
 //! Source: RFC 7644, 3.9.
 
 use jiff::Timestamp;

@@ -1,4 +1,4 @@
-//! Read, change, compare and set: directories write in parallel, and repeat much that is already so.
+//! Read-modify-write with compare-and-set: directories write in parallel and often resend unchanged values.
 
 use http::StatusCode;
 use serde_json::Value;
@@ -13,7 +13,7 @@ use crate::store::{Group, Store, StoreError, User};
 use crate::values::Object;
 
 const DOCUMENT_BYTES_MAX: usize = 8 << 10;
-/// Of what a store looks records up by.
+/// Maximum length of the names that a store indexes.
 const NAME_BYTES_MAX: usize = 512;
 const ATTEMPTS_MAX: usize = 8;
 
@@ -32,7 +32,7 @@ pub(crate) async fn write(
     };
     match apply_removals(store, (kind, id), body, method == "PATCH").await {
         Ok(true) => Err(problem.with_note("only the deactivation or the removal of members was applied")),
-        // These tell the directory to try again.
+        // These statuses make the directory retry.
         Err(error @ (StoreError::Changed | StoreError::NotNow(_))) => Err(error.into()),
         Ok(false) | Err(_) => Err(problem),
     }
@@ -78,7 +78,7 @@ struct Edit<'e> {
     store: &'e dyn Store,
     id: &'e str,
     changes: Vec<Change>,
-    /// What the changes do not name goes.
+    /// Attributes that the changes do not name are removed.
     is_whole: bool,
 }
 
@@ -89,17 +89,17 @@ impl Edit<'_> {
         let before = before.ok_or(StoreError::NotFound)?;
         let mut user = before.clone();
         if self.is_whole {
-            // A PUT that forgets `active` lets no leaver back in.
+            // A PUT without `active` must not reactivate a deprovisioned user.
             user.document = Object::from_iter([("active".to_owned(), before.is_active().into())]);
         }
         let too_large = || Problem::value(format!("a user has at most {DOCUMENT_BYTES_MAX} bytes as JSON"));
         for change in &self.changes {
-            // Asked first, since one value can be copied into every item of a list.
+            // Checked first, since one value can be copied into every item of a list.
             if change.value.to_string().len() > DOCUMENT_BYTES_MAX {
                 return Err(too_large());
             }
             apply::to_object(&mut user.document, &change.path, change)?;
-            // On the way there is room for the new beside the old.
+            // Intermediate states may hold both the old and the new value.
             if bytes(&user.document) > 2 * DOCUMENT_BYTES_MAX {
                 return Err(too_large());
             }
@@ -127,7 +127,7 @@ impl Edit<'_> {
     }
 }
 
-/// Measured as deactivated, so that there is always room for that.
+/// Measured as deactivated, so that deactivation never exceeds the limit.
 fn bytes(document: &Object) -> usize {
     let mut document = document.clone();
     document.insert("active".to_owned(), false.into());

@@ -1,12 +1,12 @@
-//! Why a message did not go out. Servers repeat the recipient in their own words, so only their codes are passed on.
+//! Why a message was not sent. Server messages can echo the recipient, so only their codes are passed on.
 
-/// What an administrator can do about it. It holds neither secrets nor the recipient.
+/// An actionable message for administrators. It contains neither secrets nor the recipient.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
-    /// It will fail again until something is changed.
+    /// Permanent: it fails until the configuration changes.
     #[error("{0}")]
     Refused(String),
-    /// It may work later. After a time-out or a broken connection the message may have gone out all the same.
+    /// Transient. After a timeout or a broken connection the message may still have been sent.
     #[error("{0}")]
     NotNow(String),
 }

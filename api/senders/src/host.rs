@@ -1,4 +1,4 @@
-//! Reads a server's address, by one rule for both senders: secrets travel in the clear only within this machine.
+//! Parses server URLs for both senders. Secrets are sent in plain text only over loopback.
 
 use std::net::IpAddr;
 
@@ -7,7 +7,7 @@ use url::Url;
 /// The longest address, name or password.
 pub(crate) const SETTING_BYTES_MAX: usize = 2048;
 
-/// The address and its host. `None` also if it has parts that would be ignored without a word.
+/// The URL and its host. Also `None` if it has parts that would be silently ignored.
 pub(crate) fn parsed(address: &str) -> Option<(Url, String)> {
     if address.len() > SETTING_BYTES_MAX {
         return None;

@@ -1,6 +1,6 @@
-//! Tells one person one thing, by [`Mail`] or by [`Sms`].
+//! Sends one message to one recipient, by [`Mail`] or [`Sms`].
 //!
-//! It keeps no queue, never tries again and limits no rate: only the caller knows whether a message is still of use.
+//! It has no queue, retries or rate limit: only the caller knows whether a message is still useful.
 
 mod error;
 mod host;

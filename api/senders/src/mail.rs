@@ -1,4 +1,4 @@
-//! Makes a mail of plain text, such that nothing a person typed becomes a header or a second recipient.
+//! Builds a plain-text email in which user input cannot inject headers or recipients.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use lettre::{Address, Message};
 use crate::error::refused;
 use crate::{SendError, smtp};
 
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 const ADDRESS_BYTES_MAX: usize = 254;
 const HEADER_BYTES_MAX: usize = 512;
 const TEXT_BYTES_MAX: usize = 64 * 1024;
 
-/// A mail server, and who we are there.
+/// A mail server and the account to use there.
 #[derive(Clone, Copy)]
 pub struct Mail<'a> {
     /// `smtps://host[:465]`, or `smtp://host[:587]`, which requires STARTTLS except on loopback without `authority`.
@@ -31,15 +31,15 @@ pub struct Mail<'a> {
 }
 
 impl Mail<'_> {
-    /// Hands a mail for one bare address to the server, within ten seconds.
+    /// Submits an email for one bare address to the server, within ten seconds.
     pub async fn send(&self, to: &str, subject: &str, text: &str) -> Result<(), SendError> {
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
         let message = self.message(to, subject, text)?;
         let sent = tokio::time::timeout_at(deadline, Box::pin(smtp::hand_over(self, &message))).await;
         let late =
             "the mail server takes too long: check its port, and whether that is for smtp:// or smtps://";
         let mut connection = sent.map_err(|_| SendError::NotNow(late.to_owned()))??;
-        // The mail is taken, whatever becomes of the farewell.
+        // The server has accepted the email, so the result of QUIT is irrelevant.
         let _ = tokio::time::timeout_at(deadline, connection.quit()).await;
         Ok(())
     }
@@ -54,7 +54,7 @@ impl Mail<'_> {
                 "shorten the mail to {HEADER_BYTES_MAX} bytes of subject and {TEXT_BYTES_MAX} of text"
             )));
         }
-        // RFC 3834: nobody's note of absence shall answer it.
+        // RFC 3834: suppresses automatic replies.
         let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
         Message::builder()
             .from(from)

@@ -1,4 +1,4 @@
-//! Words a request for an SMS and reads the answer. The caller sends it, so that a node has one HTTP client.
+//! Builds an SMS request and parses the response. The caller sends it, so that a node has one HTTP client.
 //! Source: Twilio Docs, "Message Resource".
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
@@ -15,7 +15,7 @@ const TEXT_CHARACTERS_MAX: usize = 1600;
 const ID_BYTES_MAX: usize = 64;
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 
-/// An account with Twilio, or with a service that has its interface.
+/// An account with Twilio or a compatible service.
 #[derive(Clone, Copy)]
 pub struct Sms<'a> {
     /// What stands before `/2010-04-01`: `https://…`, on loopback also `http://…`. Empty for Twilio's own.
@@ -59,18 +59,20 @@ impl Sms<'_> {
             .map_err(|_| unfit())
     }
 
-    /// Whether the service has taken the message. That it arrives is not known by then.
+    /// Whether the service accepted the message. Delivery is not confirmed at this point.
     pub fn outcome(answer: &Response<Vec<u8>>) -> Result<(), SendError> {
         let body = Some(answer.body()).filter(|body| body.len() <= ANSWER_BYTES_MAX);
-        let told: Value = body.and_then(|body| serde_json::from_slice(body).ok()).unwrap_or_default();
-        let failed =
-            matches!(told.get("status").and_then(Value::as_str), Some("failed" | "undelivered" | "canceled"));
-        // A page that says 200 to everything is no SMS service.
-        if answer.status().is_success() && told.is_object() && !failed {
+        let reply: Value = body.and_then(|body| serde_json::from_slice(body).ok()).unwrap_or_default();
+        let failed = matches!(
+            reply.get("status").and_then(Value::as_str),
+            Some("failed" | "undelivered" | "canceled")
+        );
+        // A server that returns 200 for everything is not an SMS service.
+        if answer.status().is_success() && reply.is_object() && !failed {
             return Ok(());
         }
         let status = answer.status().as_u16();
-        let code = told.get("code").or_else(|| told.get("error_code")).and_then(Value::as_u64);
+        let code = reply.get("code").or_else(|| reply.get("error_code")).and_then(Value::as_u64);
         let named = code.map(|code| format!(", error {code}")).unwrap_or_default();
         // Twilio changes its codes, so the status decides and they only choose the advice.
         if matches!(status, 408 | 429 | 500..) {

@@ -1,5 +1,5 @@
-//! Talks to the mail server step by step, so that a failure names the setting to look at.
-//! Source: RFC 8314 (TLS from the start), RFC 3207 (STARTTLS), RFC 4954 (AUTH).
+//! Runs the SMTP dialog step by step, so that a failure identifies the setting to check.
+//! Source: RFC 8314 (implicit TLS), RFC 3207 (STARTTLS), RFC 4954 (AUTH).
 
 use std::error::Error as _;
 use std::io::ErrorKind;
@@ -24,7 +24,7 @@ pub(crate) async fn hand_over(
     if mail.user.len().max(mail.password.len()) > SETTING_BYTES_MAX {
         return Err(refused("the user or the password for the mail server is too long: correct it"));
     }
-    // Some relays turn away whoever greets them as localhost.
+    // Some relays reject clients that identify as localhost.
     let domain = message.envelope().from().map(|from| from.domain()).filter(|domain| domain.is_ascii());
     let greeting = domain.map(|domain| ClientId::Domain(domain.to_owned())).unwrap_or_default();
     let mut connection = Box::pin(connect(mail, &greeting)).await?;
@@ -84,7 +84,7 @@ fn failed(step: &'static str, advice: &'static str) -> impl Fn(Error) -> SendErr
     move |error| {
         let mut causes = std::iter::successors(error.source(), |&cause| cause.source());
         let broken = causes.find_map(|cause| cause.downcast_ref::<std::io::Error>());
-        // This is how rustls reports; its words are about certificates and the protocol alone.
+        // This is a rustls error; its message covers only certificates and the protocol.
         if let Some(tls) = broken.filter(|broken| broken.kind() == ErrorKind::InvalidData) {
             return refused(format!(
                 "TLS with the mail server fails ({tls}): check its authority, its host name and its port"

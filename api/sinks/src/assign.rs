@@ -1,5 +1,5 @@
-//! Assigns duties to nodes. A duty goes to the live node with the fewest. It stays there while that node lives, so a
-//! node that comes back causes no reassignment.
+//! Assigns singleton jobs to nodes. A job goes to the live node with the fewest jobs and stays there while that node is
+//! up, so a node that rejoins causes no reassignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::attempt::REQUEST_TIMEOUT;
 /// Assignments in one round. The rest follow in the next.
 const ROUND_MAX: usize = 64;
 
-/// An assignment of a duty to `node`. It takes effect only if the duty's fence is still `after`.
+/// An assignment of a singleton job to `node`. It takes effect only if the job's fence is still `after`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Assignment {
     pub duty: DutyId,
@@ -22,20 +22,20 @@ pub struct Assignment {
     pub after: u64,
 }
 
-/// Returns how long a node must be silent before its duties go to another. By then the silent node has stopped sending:
-/// it begins no request once its state is stale, and each request has a timeout.
+/// Returns how long a node must be unresponsive before its jobs are reassigned. By then it has stopped sending: it
+/// starts no request once its state is stale, and every request has a timeout.
 pub fn silence(staleness_ms_max: u64) -> Duration {
     const MARGIN: Duration = Duration::from_secs(1);
     REQUEST_TIMEOUT + Duration::from_millis(staleness_ms_max.saturating_mul(11) / 10) + MARGIN
 }
 
-/// Plans the assignments that the leader is to propose. `alive` holds the nodes that it hears from.
+/// Plans the assignments for the leader to propose. `alive` lists the responsive nodes.
 pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
     let mut load: BTreeMap<NodeId, usize> = alive.iter().map(|node| (*node, 0)).collect();
     let mut unassigned = Vec::new();
     let (retention, new_duty) = (DutyId::Retention, Duty::unassigned());
     let level = state.feature_level();
-    // No request creates the retention duty. It exists from the feature level on at which every node supports it.
+    // No request creates the retention job. It exists from the feature level at which every node supports it.
     if level >= limits::FEATURE_LEVEL_RETENTION && !state.duties.contains_key(&retention) {
         unassigned.push((&retention, &new_duty));
     }

@@ -1,4 +1,4 @@
-//! One attempt to deliver: its time, why it fails, and its requests over HTTP. Only a 2xx status means that a request was accepted.
+//! One delivery attempt: its timeout, failure reason and HTTP requests. Only a 2xx status counts as accepted.
 
 use std::time::Duration;
 
@@ -14,25 +14,25 @@ use crate::retry_after::retry_after;
 /// Time within which an attempt must end.
 /// Source: Standard Webhooks, "Request timeouts".
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
-/// An answer whose body never ends counts by its status.
+/// If the response body never ends, the status alone decides.
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 const AGENT: &str = concat!("only1mcp/", env!("CARGO_PKG_VERSION"));
 
-/// Why the receiver did not accept something, or may not have.
+/// Why a delivery failed or has an unknown outcome.
 #[derive(Default, Debug)]
 pub(crate) struct Failure {
-    /// The reason, without secrets, addresses, and the receiver's own words, which may repeat either.
+    /// The reason. It excludes secrets, URLs and the receiver's message, which could echo either.
     pub(crate) why: String,
-    /// Of the answer; 0 without one.
+    /// The response status; 0 if there was no response.
     pub(crate) status: u16,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Bytes,
-    /// The pause that the receiver asks for, cut to the longest one allowed.
+    /// The delay that the receiver requested, capped at the maximum.
     pub(crate) retry_after: Option<Duration>,
     pub(crate) is_late: bool,
 }
 
-pub(crate) type Tried<T = ()> = Result<T, Failure>;
+pub(crate) type AttemptResult<T = ()> = Result<T, Failure>;
 
 impl<T: Into<String>> From<T> for Failure {
     fn from(why: T) -> Self {
@@ -45,7 +45,7 @@ impl Failure {
         Self { status: 413, .."takes nothing so large".into() }
     }
 
-    /// Whether the receiver refuses the content, so that repeating it is of no use.
+    /// Whether the receiver rejected the content, so that a retry cannot succeed.
     pub(crate) fn is_final(&self) -> bool {
         matches!(self.status, 400 | 413 | 422) && self.retry_after.is_none()
     }
@@ -55,7 +55,7 @@ impl Failure {
     }
 }
 
-pub(crate) async fn in_time<T>(attempt: impl Future<Output = Tried<T>>) -> Tried<T> {
+pub(crate) async fn in_time<T>(attempt: impl Future<Output = AttemptResult<T>>) -> AttemptResult<T> {
     let late = |_| Failure {
         is_late: true,
         ..format!("did not answer within {} s", REQUEST_TIMEOUT.as_secs()).into()
@@ -94,7 +94,7 @@ impl Outgoing {
         http: &dyn HttpPort,
         now_ms: u64,
         bytes_max: usize,
-    ) -> Tried<(HeaderMap, Bytes)> {
+    ) -> AttemptResult<(HeaderMap, Bytes)> {
         let request = Request::builder().method(self.method).uri(self.url).header("user-agent", AGENT);
         let request =
             self.headers.into_iter().fold(request, |request, (name, value)| request.header(name, value));

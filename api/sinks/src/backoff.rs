@@ -1,12 +1,12 @@
-//! The pauses between failed deliveries: one second at first, then twice as long each time, up to five minutes.
+//! Exponential backoff between failed deliveries, from one second to five minutes.
 
 use std::time::Duration;
 
 const FIRST_MS: u64 = 1_000;
 const LONGEST_MS: u64 = 300_000;
 
-/// Returns the pause after the `failures`-th failure in a row. `random` chooses between half of the full pause and all
-/// of it, so that a receiver of many webhooks does not get all their requests at once when it is back.
+/// Returns the delay after `failures` consecutive failures. `random` jitters it between half and all of the full delay,
+/// so that a recovering receiver is not hit by all its webhooks at once.
 pub(crate) fn pause(failures: u32, random: u64) -> Duration {
     let doublings = failures.saturating_sub(1).min(16);
     let full = FIRST_MS.saturating_mul(1 << doublings).min(LONGEST_MS);

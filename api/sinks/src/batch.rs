@@ -1,4 +1,5 @@
-//! Reads from the trail what one attempt sends. Nothing is queued: a receiver that is down for days costs no memory.
+//! Reads the batch for one attempt from the audit trail. Nothing is queued, so a receiver that is down for days uses no
+//! memory.
 
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, Expired, SealedEvent, decode};
@@ -8,10 +9,10 @@ use crate::ports::DutyPort;
 
 /// Events read from the trail at one time.
 const READ_MAX: usize = 128;
-/// Events that one batch looks at, wanted or not.
+/// Maximum number of events scanned for one batch, selected or not.
 pub(crate) const SPAN_MAX: u64 = 16_384;
 pub(crate) const DAY_MS: u64 = 24 * 3_600_000;
-/// Of the events in one batch, as they are stored.
+/// Maximum stored size of the events in one batch.
 const BYTES_MAX: usize = 4 << 20;
 
 pub(crate) struct Item {
@@ -19,7 +20,7 @@ pub(crate) struct Item {
     pub(crate) event: AuditEvent,
 }
 
-/// The wanted events among those with an index above `after`, up to `to`.
+/// The selected events with an index above `after`, up to `to`.
 pub(crate) struct Batch {
     pub(crate) after: u64,
     pub(crate) to: u64,
@@ -52,13 +53,13 @@ impl Batch {
     }
 }
 
-/// Reads the next events above `after`, at least one, and lets other tasks run.
+/// Reads at least one event after `after`, then yields to other tasks.
 pub(crate) async fn page(port: &dyn DutyPort, after: u64, to: u64) -> Result<Vec<SealedEvent>, String> {
     tokio::task::yield_now().await;
     let limit = usize::try_from(to.saturating_sub(after)).unwrap_or(READ_MAX).min(READ_MAX);
     let events = port
         .events(AuditIndex(after + 1), limit)
-        .inspect_err(|error| tracing::error!(error, "the audit trail cannot be read"));
+        .inspect_err(|error| tracing::error!(error, "failed to read the audit trail"));
     events
         .ok()
         .filter(|events| !events.is_empty())

@@ -1,5 +1,5 @@
-//! What an administrator asks of a sink: how far behind it is, whether it works, and whether its receiver has everything. The
-//! asked node does it, beside the delivery.
+//! Administrative operations on a sink: lag, test and reconciliation. They run on the node that got the request,
+//! independently of delivery.
 
 use std::ops::RangeInclusive;
 
@@ -7,13 +7,13 @@ use only1mcp_cluster::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
 use only1mcp_domain::apply::Sink;
 
 use crate::Runner;
-use crate::attempt::Tried;
+use crate::attempt::AttemptResult;
 use crate::batch::{Batch, DAY_MS, last_before};
-use crate::receiver::{Link, guarantee};
+use crate::receiver::{Connector, guarantee};
 
 impl SinksPort for Runner {
     fn lag<'a>(&'a self, sink: &'a Sink) -> SinkAnswer<'a, Lag> {
-        Box::pin(async { lag(&Link::new(&self.shared, sink)).await })
+        Box::pin(async { lag(&Connector::new(&self.shared, sink)).await })
     }
 
     fn guarantee(&self, sink: &Sink) -> &'static str {
@@ -22,8 +22,8 @@ impl SinksPort for Runner {
 
     fn test<'a>(&'a self, sink: &'a Sink) -> SinkAnswer<'a, ()> {
         Box::pin(async {
-            let link = Link::new(&self.shared, sink);
-            flawless(link.test().await, &link)
+            let link = Connector::new(&self.shared, sink);
+            without_warnings(link.test().await, &link)
         })
     }
 
@@ -35,25 +35,25 @@ impl SinksPort for Runner {
         resend: Resend,
     ) -> SinkAnswer<'a, Reconciled> {
         Box::pin(async move {
-            reconcile(&Link::new(&self.shared, sink), range, from_ms, resend)
+            reconcile(&Connector::new(&self.shared, sink), range, from_ms, resend)
                 .await
                 .map_err(|failure| failure.why)
         })
     }
 }
 
-fn flawless(tried: Tried, link: &Link) -> Result<(), String> {
+fn without_warnings(tried: AttemptResult, link: &Connector) -> Result<(), String> {
     tried.map_err(|failure| failure.why)?;
     Some(link.remarked()).filter(|remark| !remark.is_empty()).map_or(Ok(()), Err)
 }
 
-pub(crate) async fn lag(link: &Link) -> Result<Lag, String> {
+pub(crate) async fn lag(link: &Connector) -> Result<Lag, String> {
     let (port, state) = (&*link.shared.port, link.shared.port.state());
     let head = state.chain.index.0;
     let cursor = state.duties.get(&link.sink.duty()).map_or(head, |duty| duty.cursor.0);
     let mut batch = Batch::read(port, (cursor, head), 1, |event| link.wants(event)).await?;
     if batch.items.is_empty() {
-        // What lies beyond one batch has not been looked at, and may be wanted.
+        // Events beyond one batch were not scanned and may match.
         batch = Batch::read(port, (batch.to, head), 1, |_| true).await?;
     }
     let overdue_ms = |at| state.log_time.0.saturating_sub(link.gathered_ms(at));
@@ -65,13 +65,13 @@ pub(crate) async fn lag(link: &Link) -> Result<Lag, String> {
 }
 
 async fn reconcile(
-    link: &Link,
+    link: &Connector,
     range: RangeInclusive<u64>,
     from_ms: u64,
     resend: Resend,
-) -> Tried<Reconciled> {
+) -> AttemptResult<Reconciled> {
     let (port, (from, to)) = (&*link.shared.port, range.into_inner());
-    // What the receiver was told to delete is not brought back.
+    // Do not resend events that the receiver was configured to delete.
     let kept_ms =
         if link.sink.retention_days == 0 { u64::MAX } else { u64::from(link.sink.retention_days) * DAY_MS };
     let from_ms = from_ms.max(port.state().log_time.0.saturating_sub(kept_ms));

@@ -1,17 +1,17 @@
-//! The ways out of the audit trail: sinks, the webhooks of budgets, and alerts. It decides nothing about the state, and sees
-//! the cluster only through [`ports`].
+//! Delivers the audit trail to sinks and budget webhooks, and evaluates alerts. This crate makes no decisions about the
+//! state, and reaches the cluster only through [`ports`].
 //!
-//! Each is a *duty*. The log assigns it to one node ([`plan`], which the leader carries out), and the log index of that
-//! assignment fences the node's reports. The node reads its own trail from the replicated cursor on, sends what is wanted in
-//! order, repeats it until the receiver accepts it, and then advances the cursor. An alert sends nothing: its notices become
-//! events, which sinks deliver.
+//! Each sink, webhook and alert is a *singleton job*. The log assigns it to one node ([`plan`], executed by the
+//! leader), and the log index of the assignment fences that node's reports. The node reads its own trail from the
+//! replicated cursor, sends the selected events in order, retries until the receiver accepts them, and then advances
+//! the cursor. An alert sends nothing: its notifications become events, which sinks deliver.
 //!
-//! A node sends only while its state is fresh, so a node that is cut off stops before its duty goes to another
-//! ([`silence`]). Delivery is still at least once, because a node may die between the answer and the log. Receivers know a
-//! repetition by the event's index and hash.
+//! A node sends only while its state is fresh, so a partitioned node stops before its job is reassigned ([`silence`]).
+//! Delivery is at least once, because a node may crash between the response and the commit. Receivers deduplicate by
+//! the event's index and hash.
 //!
-//! Start at `runner.rs`, then `worker.rs`. `form/` says what events look like, `receiver/` how each kind of receiver is spoken
-//! to, and `VENDORS.md` what that rests on.
+//! Start at `runner.rs`, then `worker.rs`. `form/` has the output formats, `receiver/` the protocol of each receiver,
+//! and `VENDORS.md` the vendor documentation that they rely on.
 
 mod alert;
 mod assign;

@@ -3,18 +3,18 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-/// Marks a duty that has nothing to deliver.
+/// Marks a singleton job that has nothing to deliver.
 const IDLE: u64 = u64::MAX;
 
-/// The delivery status of a duty that this node holds. It counts until the duty's worker drops it.
+/// The delivery status of a singleton job that this node holds. It counts until the job's worker drops it.
 #[derive(Debug)]
-pub(crate) struct DutyStatus {
+pub(crate) struct JobStatus {
     failing: AtomicBool,
     /// Audit index up to which everything is delivered, or `IDLE`.
     done_to: AtomicU64,
 }
 
-impl DutyStatus {
+impl JobStatus {
     pub(crate) fn idle(&self) {
         self.set(false, IDLE);
     }
@@ -34,7 +34,7 @@ impl DutyStatus {
 pub(crate) struct Metrics {
     delivered: AtomicU64,
     failed: AtomicU64,
-    held: Mutex<Vec<Weak<DutyStatus>>>,
+    held: Mutex<Vec<Weak<JobStatus>>>,
 }
 
 /// The values of all metrics at one moment.
@@ -59,9 +59,9 @@ impl Metrics {
         self.failed.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Counts one more duty, until the returned status is dropped.
-    pub(crate) fn hold(&self) -> Arc<DutyStatus> {
-        let status = Arc::new(DutyStatus { failing: AtomicBool::new(false), done_to: AtomicU64::new(IDLE) });
+    /// Counts one more job, until the returned status is dropped.
+    pub(crate) fn hold(&self) -> Arc<JobStatus> {
+        let status = Arc::new(JobStatus { failing: AtomicBool::new(false), done_to: AtomicU64::new(IDLE) });
         let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         held.retain(|status| status.strong_count() > 0);
         held.push(Arc::downgrade(&status));
@@ -70,7 +70,7 @@ impl Metrics {
 
     pub(crate) fn snapshot(&self, head: u64) -> MetricsSnapshot {
         let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
-        let held: Vec<Arc<DutyStatus>> = held.iter().filter_map(Weak::upgrade).collect();
+        let held: Vec<Arc<JobStatus>> = held.iter().filter_map(Weak::upgrade).collect();
         let done_to = held.iter().map(|status| status.done_to.load(Ordering::Relaxed)).min();
         let failing = held.iter().filter(|status| status.failing.load(Ordering::Relaxed)).count();
         let count = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
@@ -79,7 +79,7 @@ impl Metrics {
             failed: self.failed.load(Ordering::Relaxed),
             held: count(held.len()),
             failing: count(failing),
-            // `IDLE` is above every index, so idle duties have no lag.
+            // `IDLE` is above every index, so idle singleton jobs have no lag.
             lag: head.saturating_sub(done_to.unwrap_or(IDLE)),
         }
     }

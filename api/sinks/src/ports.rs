@@ -30,8 +30,8 @@ pub trait DutyPort: Send + Sync + 'static {
     /// Returns the state that this node last applied.
     fn state(&self) -> Arc<State>;
 
-    /// Watches the index of applied entries, at least of those that change duties or webhooks. Once it shows an index, the
-    /// state is at least as new.
+    /// Watches the applied index, at least for entries that change singleton jobs or webhooks. The state is at least as
+    /// new as the index shown.
     fn applied(&self) -> watch::Receiver<u64>;
 
     /// Whether a quorum confirmed this node's state within the staleness bound (P4).
@@ -57,9 +57,9 @@ pub trait HttpPort: Send + Sync + 'static {
     fn send(&self, request: Request<Full<Bytes>>) -> BoxFuture<'_, Result<Response<Incoming>, String>>;
 }
 
-/// What sinks and alerts need of the node beside its duties. Errors are words for administrators.
+/// Node services that sinks and alerts need in addition to singleton jobs. Errors are messages for administrators.
 pub trait NodePort: Send + Sync + 'static {
-    /// Returns clients that trust these authorities beside the node's own. It may read files.
+    /// Returns clients that trust these CAs in addition to the node's own. May read files.
     fn trusting(
         &self,
         authorities: Vec<CertificateDer<'static>>,
@@ -83,7 +83,7 @@ pub trait NodePort: Send + Sync + 'static {
         to: TimestampMs,
     ) -> BoxFuture<'a, Result<Vec<CostRecord>, String>>;
 
-    /// Asks all members how they are.
+    /// Queries the health of all members.
     fn members(&self) -> BoxFuture<'_, Vec<Member>>;
 }
 

@@ -1,4 +1,4 @@
-//! Runs one task for each duty that the log assigns to this node, until the duty is assigned anew.
+//! Runs one task for each singleton job assigned to this node, until the job is reassigned.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use tokio::time::{Duration, sleep};
 use crate::budget::{RequestSlots, TenantEvents};
 use crate::metrics::{Metrics, MetricsSnapshot};
 use crate::ports::{DutyPort, HttpPort, NodePort};
-use crate::receiver::Link;
+use crate::receiver::Connector;
 use crate::selection::is_closed;
 use crate::worker::{Target, Worker};
 
-/// How long entries gather before their duties are looked at. A busy node would otherwise be woken by each.
+/// Debounces job reconciliation, so that a busy node is not woken for every entry.
 const GATHER_PAUSE: Duration = Duration::from_millis(50);
 
 /// The values that all tasks share.
@@ -122,7 +122,7 @@ impl Runner {
         }
     }
 
-    /// Starts and aborts tasks, so that they match the duties and records of `state`.
+    /// Starts and aborts tasks, so that they match the singleton jobs and records of `state`.
     fn follow(&self, state: &State, tasks: &mut JoinSet<()>, running: &mut BTreeMap<DutyId, RunningTask>) {
         let me = self.shared.port.node();
         let mut previous = std::mem::take(running);
@@ -141,7 +141,7 @@ impl Runner {
             let task = match work {
                 Work::Budgets(webhook) => tasks.spawn(deliver(Target::Budgets(Box::new(webhook.clone())))),
                 Work::Sink(sink) => {
-                    tasks.spawn(deliver(Target::Sink(Box::new(Link::new(&self.shared, sink)))))
+                    tasks.spawn(deliver(Target::Sink(Box::new(Connector::new(&self.shared, sink)))))
                 }
                 Work::Alert(alert) => {
                     tasks.spawn(crate::alert::watch(self.shared.clone(), alert.clone(), fence))
@@ -159,7 +159,7 @@ enum Work<'s> {
     Alert(&'s Alert),
 }
 
-/// Returns the enabled record that a duty is done for, and its revision.
+/// Returns the enabled record that a singleton job is done for, and its revision.
 fn work_of<'s>(state: &'s State, id: &DutyId) -> Option<(u64, Work<'s>)> {
     match id.clone() {
         DutyId::Sink { tenant, .. } | DutyId::Watch { tenant, .. } if is_closed(state, &tenant) => None,

@@ -1,4 +1,4 @@
-//! Which events a sink or an alert asks for. INVARIANT: P7
+//! The events that a sink or an alert selects. INVARIANT: P7
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use only1mcp_domain::audit::FieldFilter;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::TenantStatus;
 
-/// Nobody can change the records of a closed tenant, so its sinks and alerts rest by themselves.
+/// The records of a closed tenant cannot be changed, so its sinks and alerts pause automatically.
 pub(crate) fn is_closed(state: &State, tenant: &TenantId) -> bool {
     state.tenants.get(tenant).is_none_or(|record| record.value.status == TenantStatus::Closed)
 }
@@ -23,7 +23,7 @@ pub(crate) struct Selection {
 impl Selection {
     pub(crate) fn new(owner: &TenantId, tenants: &[String], filter: &BTreeMap<String, String>) -> Self {
         let tenants = if tenants.is_empty() { vec![owner.to_string()] } else { tenants.to_vec() };
-        // Which fields a record may name was checked when it was made.
+        // Field names were validated when the record was written.
         Self { tenants, filter: FieldFilter::parse(filter, &Watch::APPROVAL_FIELDS).ok() }
     }
 

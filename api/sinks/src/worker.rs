@@ -1,6 +1,6 @@
-//! Delivers to one receiver while this node holds its duty. The worker reads the audit trail from the replicated cursor on,
-//! sends in order, and repeats until the receiver accepts. It ends when the log assigns the duty to another node.
-//! `worker/progress.rs` reports the progress to the log.
+//! Delivers to one receiver while this node holds its singleton job. The worker reads the audit trail from the
+//! replicated cursor, sends in order, and retries until the receiver accepts. It stops when the job is reassigned.
+//! `worker/progress.rs` commits the progress.
 
 mod progress;
 mod refused;
@@ -14,12 +14,12 @@ use only1mcp_domain::model::{Duty, DutyId, Webhook};
 use tokio::time::{Instant, sleep};
 
 use self::refused::Lookahead;
-use crate::attempt::{Failure, Tried, in_time};
+use crate::attempt::{AttemptResult, Failure, in_time};
 use crate::backoff::pause;
 use crate::batch::{Batch, SPAN_MAX};
 use crate::budget;
-use crate::metrics::{DutyStatus, Metrics};
-use crate::receiver::Link;
+use crate::metrics::{JobStatus, Metrics};
+use crate::receiver::Connector;
 use crate::runner::Shared;
 
 /// Shortest time between two reports of a cursor without deliveries, or of repeated failures.
@@ -28,20 +28,20 @@ pub(crate) const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 pub(crate) const SKIP_MIN: u64 = 1_000;
 /// Pause before a failed proposal is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
-/// How often sinks and alerts look at the trail. No entry wakes them.
+/// How often sinks and alerts poll the trail. Applied entries do not wake them.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a node with a stale state checks whether it is fresh again.
 const FRESHNESS_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The duty is not assigned to this node any more.
-struct DutyLost;
+/// The job is not assigned to this node anymore.
+struct JobLost;
 
 pub(crate) enum Target {
     Budgets(Box<Webhook>),
-    Sink(Box<Link>),
+    Sink(Box<Connector>),
 }
 
-/// The delivery to one receiver, under one assignment of its duty.
+/// The delivery to one receiver, under one assignment of its job.
 pub(crate) struct Worker {
     shared: Arc<Shared>,
     id: DutyId,
@@ -49,17 +49,17 @@ pub(crate) struct Worker {
     target: Target,
     /// Revision of the target's record.
     revision: u64,
-    status: Arc<DutyStatus>,
+    status: Arc<JobStatus>,
     /// The cursor that was last reported to the log.
     cursor: AuditIndex,
     /// Index of the last event that this node has handled.
     position: AuditIndex,
-    /// Whether the log lacks a delivery, or shows a failure that is over.
+    /// Whether the log is missing a delivery, or still shows a failure that has cleared.
     has_news: bool,
     /// Failed attempts in a row.
     failures: u32,
     lookahead: Lookahead,
-    /// Events in the next attempt: fewer after one that was too large or took too long.
+    /// Size of the next batch; reduced after one that was too large or too slow.
     items_max: usize,
     /// Log index up to which the events of all entries are handled.
     read_to: u64,
@@ -75,7 +75,7 @@ impl Target {
         }
     }
 
-    fn link(&self) -> Option<&Link> {
+    fn link(&self) -> Option<&Connector> {
         match self {
             Self::Budgets(_) => None,
             Self::Sink(link) => Some(link),
@@ -96,7 +96,7 @@ impl Worker {
             has_news: duty.attempts > 0,
             failures: 0,
             lookahead: Lookahead::default(),
-            items_max: target.link().map_or(1, Link::items_max),
+            items_max: target.link().map_or(1, Connector::items_max),
             target,
             read_to: 0,
             reported_at: None,
@@ -104,12 +104,12 @@ impl Worker {
     }
 
     pub(crate) async fn run(mut self) {
-        tracing::info!(duty = %self.id, fence = self.fence, cursor = self.cursor.0, "this node delivers");
+        tracing::info!(duty = %self.id, fence = self.fence, cursor = self.cursor.0, "delivery started on this node");
         while let Ok(due_ms) = self.catch_up().await {
             self.status.idle();
             self.wait(due_ms).await;
         }
-        tracing::info!(duty = %self.id, fence = self.fence, "this node no longer delivers");
+        tracing::info!(duty = %self.id, fence = self.fence, "delivery stopped on this node");
     }
 
     async fn wait(&self, due_ms: u64) {
@@ -130,8 +130,9 @@ impl Worker {
         }
     }
 
-    /// Handles all events up to the present head of the trail. Returns the log time until which the rest gathers.
-    async fn catch_up(&mut self) -> Result<u64, DutyLost> {
+    /// Handles all events up to the current head of the trail. Returns the log time until which the rest is held for
+    /// batching.
+    async fn catch_up(&mut self) -> Result<u64, JobLost> {
         let state = self.shared.port.state();
         let (head, applied, now_ms, mut due_ms) =
             (state.chain.index, state.last_applied, state.log_time.0, 0);
@@ -170,10 +171,11 @@ impl Worker {
     }
 
     /// Makes one attempt, and moves on if the receiver accepts it.
-    async fn deliver(&mut self, batch: Batch) -> Result<(), DutyLost> {
+    async fn deliver(&mut self, batch: Batch) -> Result<(), JobLost> {
         let link = self.target.link();
-        let (most, is_stream) = (link.map_or(1, Link::items_max), link.is_some_and(Link::is_stream));
-        if !link.is_some_and(Link::is_gapless) {
+        let (most, is_stream) =
+            (link.map_or(1, Connector::items_max), link.is_some_and(Connector::is_stream));
+        if !link.is_some_and(Connector::is_gapless) {
             self.position =
                 AuditIndex(batch.items.first().map_or(batch.to, |first| first.sealed.index.0 - 1));
             if batch.items.is_empty() {
@@ -189,7 +191,7 @@ impl Worker {
             if failure.status == 413 || failure.is_late {
                 self.items_max = (count / 2).max(1);
             }
-            if failure.is_final() && self.target.link().is_some_and(Link::may_skip_refused) {
+            if failure.is_final() && self.target.link().is_some_and(Connector::may_skip_refused) {
                 return self.handle_refusal(failure, to).await;
             }
             return if failure.status == 413 && count > 1 { Ok(()) } else { self.back_off(failure).await };
@@ -205,7 +207,7 @@ impl Worker {
         Ok(())
     }
 
-    async fn attempt(&self, batch: &Batch) -> Result<Tried, DutyLost> {
+    async fn attempt(&self, batch: &Batch) -> Result<AttemptResult, JobLost> {
         let Shared { port, http, request_slots, .. } = &*self.shared;
         match &self.target {
             Target::Sink(link) => {
@@ -227,18 +229,18 @@ impl Worker {
         }
     }
 
-    async fn back_off(&mut self, failure: Failure) -> Result<(), DutyLost> {
+    async fn back_off(&mut self, failure: Failure) -> Result<(), JobLost> {
         sleep(self.count_failure(&failure).await?).await;
         Ok(())
     }
 
     /// Returns the pause before the next attempt.
-    async fn count_failure(&mut self, failure: &Failure) -> Result<Duration, DutyLost> {
+    async fn count_failure(&mut self, failure: &Failure) -> Result<Duration, JobLost> {
         let Failure { why, status, retry_after, .. } = failure;
         self.failures = self.failures.saturating_add(1);
         self.target.metrics(&self.shared).failed();
         self.status.busy(true, self.position.0);
-        tracing::warn!(duty = %self.id, index = self.position.0 + 1, failures = self.failures, why, "not delivered");
+        tracing::warn!(duty = %self.id, index = self.position.0 + 1, failures = self.failures, why, "delivery failed");
         self.report_failure(self.failures, why).await?;
         if *status == 410 {
             self.disable(why).await?;
@@ -246,18 +248,18 @@ impl Worker {
         Ok(pause(self.failures, self.shared.port.random()).max(retry_after.unwrap_or_default()))
     }
 
-    /// Waits while this node's state is stale, because the duty may have been assigned to another node.
+    /// Waits while this node's state is stale, because the job may have been assigned to another node.
     /// Errors: it was.
-    async fn wait_until_fresh(&self) -> Result<(), DutyLost> {
+    async fn wait_until_fresh(&self) -> Result<(), JobLost> {
         loop {
             if self.shared.port.is_fresh() {
-                return if self.holds_duty() { Ok(()) } else { Err(DutyLost) };
+                return if self.holds_job() { Ok(()) } else { Err(JobLost) };
             }
             sleep(FRESHNESS_POLL_INTERVAL).await;
         }
     }
 
-    fn holds_duty(&self) -> bool {
+    fn holds_job(&self) -> bool {
         let state = self.shared.port.state();
         let me = Some(self.shared.port.node());
         state.duties.get(&self.id).is_some_and(|duty| duty.assigned_at == self.fence && duty.node == me)

@@ -27,7 +27,7 @@ use only1mcp_domain::model::{
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::{Cluster, Versioned};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_enforcer::bench::{BenchPurse, Turn};
+use only1mcp_enforcer::bench::{BenchAllowances, Turn};
 
 /// Number of accounts that one call touches.
 const ACCOUNTS: [usize; 4] = [1, 2, 4, 8];
@@ -187,7 +187,7 @@ fn completion(call: CallId, holds: &[Hold]) -> Record {
 fn lent_plenty() -> State {
     let mut log = Log::open();
     let accounts: Vec<AccountKey> = (0..BUDGETS).map(account).collect();
-    let (_, asked) = BenchPurse::open(NODE).hold(&log.state, call_id(0), &accounts, START);
+    let (_, asked) = BenchAllowances::open(NODE).hold(&log.state, call_id(0), &accounts, START);
     log.batch(asked);
     let mut state = log.state;
     for number in 0..BUDGETS {
@@ -203,21 +203,21 @@ fn hold_and_settle(state: &State, accounts: usize) -> (f64, f64) {
     let accounts: Vec<AccountKey> = (0..accounts).map(account).collect();
     let mut quietest = (f64::MAX, f64::MAX);
     for _ in 0..ROUNDS {
-        let purse = BenchPurse::open(NODE);
+        let allowances = BenchAllowances::open(NODE);
         let (mut holding, mut settling) = (Duration::ZERO, Duration::ZERO);
         for batch in 0..CALLS / BATCH {
             let mut records = Vec::with_capacity(BATCH);
             for number in 0..BATCH {
                 let call = call_id((batch * BATCH + number) as u64);
                 let began = Instant::now();
-                let (mut turn, asked) = purse.hold(state, call, &accounts, START);
+                let (mut turn, asked) = allowances.hold(state, call, &accounts, START);
                 let holds = turn.held().unwrap();
                 holding += began.elapsed();
                 assert!(asked.is_empty());
                 records.push(completion(call, black_box(&holds)));
             }
             let began = Instant::now();
-            black_box(purse.applied(state, &records));
+            black_box(allowances.applied(state, &records));
             settling += began.elapsed();
         }
         let per_call = |took: Duration| took.as_nanos() as f64 / CALLS as f64;
@@ -240,7 +240,7 @@ struct Steady {
 /// Simulates one node at a steady rate of calls, each touching two accounts.
 async fn steady(per_second: u32) -> Steady {
     let mut log = Log::open();
-    let purse = BenchPurse::open(NODE);
+    let allowances = BenchAllowances::open(NODE);
     let accounts: Vec<AccountKey> = (0..2).map(account).collect();
     let mut counts = Steady { admits: 0, grants: 0, waited: 0 };
     let mut waiting: VecDeque<(CallId, Turn)> = VecDeque::new();
@@ -251,7 +251,7 @@ async fn steady(per_second: u32) -> Steady {
     while began.elapsed() < SIMULATED {
         number += 1;
         let call = call_id(number);
-        let (mut turn, asked) = purse.hold(&log.state, call, &accounts, START);
+        let (mut turn, asked) = allowances.hold(&log.state, call, &accounts, START);
         records.extend(asked);
         match turn.held() {
             Some(holds) => {
@@ -275,7 +275,7 @@ async fn steady(per_second: u32) -> Steady {
         });
         counts.grants += asks.sum::<u64>();
         log.batch(batch.clone());
-        records.extend(purse.applied(&log.state, &batch));
+        records.extend(allowances.applied(&log.state, &batch));
         waiting.retain_mut(|(call, turn)| match turn.held() {
             Some(holds) => {
                 counts.admits += 1;

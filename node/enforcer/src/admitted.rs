@@ -1,4 +1,4 @@
-//! An admitted call: when its answer may leave the node (P2), and how its end is recorded.
+//! An admitted call: when its response may leave the node (P2), and how its completion is recorded.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -21,7 +21,7 @@ use crate::batcher::Progress;
 use crate::enforcer::Enforcer;
 use crate::truncate::truncate;
 
-/// An admitted call. Dropping it without [`Admitted::complete`] records the call as cancelled.
+/// An admitted call. Dropping it without [`Admitted::complete`] records the call as canceled.
 pub struct Admitted {
     enforcer: Arc<Enforcer>,
     admission: Admission,
@@ -77,7 +77,7 @@ impl Admitted {
         self.admission.call
     }
 
-    /// Returns how the usage of the call is found in its answer, as configured when the call was admitted.
+    /// Returns how the usage of the call is found in its response, as configured when the call was admitted.
     pub fn metering(&self) -> Option<&Metering> {
         self.metering.as_deref()
     }
@@ -86,19 +86,19 @@ impl Admitted {
         !self.admission.rules.approvals.is_empty()
     }
 
-    /// Returns the masks that its answer must pass.
+    /// Returns the masks that its response must pass.
     pub fn masks(&self) -> &[Arc<Mask>] {
         &self.masks
     }
 
-    /// Notes for the call's completion what masks took out. Lines beyond the bound are left out.
+    /// Records what masks removed, for the call's completion. Lines above the limit are omitted.
     pub fn took_out(&self, mut lines: Vec<(String, u64)>) {
         lines.truncate(limits::TAKEN_OUT_MAX);
         lines.iter_mut().for_each(|(what, _)| truncate(what, 2 * limits::CONDITION_TEXT_BYTES_MAX));
         let _ = self.taken_out.set(lines);
     }
 
-    /// Resolves when the call may be sent: at once, except in `before_dispatch` mode and where it uses an approval up.
+    /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode or if it consumes an approval.
     pub async fn may_dispatch(&self) -> Result<(), Refused> {
         match self.admission.mode {
             SealMode::BeforeDispatch => self.applied().await.map(drop),
@@ -107,8 +107,7 @@ impl Admitted {
         }
     }
 
-    /// Resolves when the upstream's answer may leave the node.
-    /// INVARIANT: P2
+    /// Resolves when the upstream's response may leave the node. INVARIANT: P2
     pub async fn sealed(&self) -> Result<Receipt, Refused> {
         let audit = match self.admission.mode {
             SealMode::Journaled => match *self.progress.borrow() {
@@ -182,7 +181,7 @@ impl Admitted {
         }
         let record = self.completion(outcome, result_digest, result_bytes, used);
         if self.admission.mode != SealMode::Completion {
-            // An answer does not wait for this record: a restart finds the call open and records it as unknown.
+            // A response does not wait for this record: a restart finds the call open and records it as unknown.
             self.enforcer.intake.submit_required(record, false);
             return Ok(());
         }

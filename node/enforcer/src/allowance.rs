@@ -1,5 +1,5 @@
-//! Holds what a call needs while it runs. `needs.rs` determines that, `purse` decides when the call has it, and this
-//! file waits for it. INVARIANT: P1
+//! Acquires the holds that a call needs while it runs. `needs.rs` computes them, `local_allowances` grants them, and
+//! this file waits for them. INVARIANT: P1
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,15 +15,15 @@ use tokio::time::Instant;
 
 use crate::call::{Call, NotAdmitted};
 use crate::enforcer::Enforcer;
+use crate::local_allowances::{LocalAllowances, Need, QueueGuard};
 use crate::needs::{Plan, Terms};
-use crate::purse::{InLine, Need, Purse};
 
 /// The longest that a call waits for allowances that are lent to other nodes.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// What an admitted call holds on its accounts. Everything is released if this is dropped before the call is charged.
 pub(crate) struct Held {
-    purse: Arc<Purse>,
+    local_allowances: Arc<LocalAllowances>,
     call: CallId,
     pub(crate) holds: Vec<Hold>,
     /// Permits in use until the call ends. They cost nothing and appear in no record.
@@ -50,7 +50,7 @@ impl Held {
     /// Returns the permits of a call that ended. The result is the records to send for that.
     pub(crate) fn end(&mut self, newest: impl FnOnce() -> Arc<State>) -> Vec<Record> {
         let permits = std::mem::take(&mut self.permits);
-        if permits.is_empty() { Vec::new() } else { self.purse.return_permits(newest, &permits) }
+        if permits.is_empty() { Vec::new() } else { self.local_allowances.return_permits(newest, &permits) }
     }
 
     /// Keeps the holds even if this is dropped. The admission is being written, so only a completion may end them.
@@ -62,13 +62,13 @@ impl Held {
 impl Drop for Held {
     fn drop(&mut self) {
         if !self.charged {
-            self.purse.release(self.call, &self.permits);
+            self.local_allowances.release(self.call, &self.permits);
         }
     }
 }
 
 impl Enforcer {
-    /// Holds the most that the call may cost, on every account it touches or on none.
+    /// Holds the call's maximum cost on every account it touches, or on none.
     pub(crate) async fn hold(
         &self,
         call: &Call<'_>,
@@ -79,25 +79,32 @@ impl Enforcer {
             let plan = terms.plan(call, evidence)?;
             Ok((plan.needs(), plan))
         };
-        let (held, mut plan) = self.wait_in_line(call.id, deadline, plan).await?;
+        let (held, mut plan) = self.wait_in_queue(call.id, deadline, plan).await?;
         plan.drop_lifted_limits(&self.parts.cluster.state(), &held);
         let (permits, holds) = held.into_iter().partition(|hold| hold.account.limit.counts_permits());
-        Ok(Held { purse: self.purse.clone(), call: call.id, holds, permits, plan, charged: false })
+        Ok(Held {
+            local_allowances: self.local_allowances.clone(),
+            call: call.id,
+            holds,
+            permits,
+            plan,
+            charged: false,
+        })
     }
 
     /// Holds the permit for one more MCP session of the tenant. Holds nothing if sessions are not limited.
     pub(crate) async fn hold_session(&self, tenant: &TenantId) -> Result<Vec<Hold>, NotAdmitted> {
         let call = CallId(self.random());
         let permit = |terms: &Terms<'_>| Ok((terms.session_permit(tenant)?, ()));
-        let (permits, ()) = self.wait_in_line(call, Instant::now() + WAIT_MAX, permit).await?;
-        // The session waited in line like a call. It must not keep periods open while it lives, as a call does.
-        self.purse.release(call, &[]);
+        let (permits, ()) = self.wait_in_queue(call, Instant::now() + WAIT_MAX, permit).await?;
+        // The session was queued like a call, but unlike a call it must not keep periods open while it lives.
+        self.local_allowances.release(call, &[]);
         Ok(permits)
     }
 
     /// Enters `call`, determines its needs at the time it is given, and waits until it holds them: at most until
     /// `deadline`, and no longer than `WAIT_MAX`.
-    async fn wait_in_line<T>(
+    async fn wait_in_queue<T>(
         &self,
         call: CallId,
         deadline: Instant,
@@ -106,8 +113,8 @@ impl Enforcer {
         let newest = || self.parts.cluster.state();
         let (now, entered, needs, plan) = {
             let (state, view) = (newest(), self.view());
-            let now = self.purse.enter(call, view.now());
-            let entered = EntryGuard { purse: Some(self.purse.clone()), call };
+            let now = self.local_allowances.enter(call, view.now());
+            let entered = EntryGuard { local_allowances: Some(self.local_allowances.clone()), call };
             let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
             let (needs, plan) = needs(&Terms { state: &state, view: &view, personal, zones, now })?;
             (now, entered, needs, plan)
@@ -119,30 +126,30 @@ impl Enforcer {
         let wait = deadline.saturating_duration_since(Instant::now()).min(WAIT_MAX);
         let until = Instant::now() + wait;
         let until_log = now.plus_ms(u64::try_from(wait.as_millis()).unwrap_or(u64::MAX));
-        let (answer, records) = self.purse.hold(newest, call, needs, (until, until_log));
+        let (answer, records) = self.local_allowances.hold(newest, call, needs, (until, until_log));
         records.into_iter().for_each(|record| self.intake.submit_required(record, true));
         entered.disarm();
-        let held = InLine::new(self.purse.clone(), call, answer).wait(until, newest).await?;
+        let held = QueueGuard::new(self.local_allowances.clone(), call, answer).wait(until, newest).await?;
         Ok((held, plan))
     }
 }
 
-/// Withdraws the call from the purse if it fails before it waits in line.
+/// Withdraws the call from the local allowances if it fails before it is queued.
 struct EntryGuard {
-    purse: Option<Arc<Purse>>,
+    local_allowances: Option<Arc<LocalAllowances>>,
     call: CallId,
 }
 
 impl EntryGuard {
     fn disarm(mut self) {
-        self.purse = None;
+        self.local_allowances = None;
     }
 }
 
 impl Drop for EntryGuard {
     fn drop(&mut self) {
-        if let Some(purse) = &self.purse {
-            purse.withdraw(self.call);
+        if let Some(local_allowances) = &self.local_allowances {
+            local_allowances.withdraw(self.call);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Brings the approvals of a call to its decision. The evaluator knows only which rules are satisfied.
+//! Supplies a call's approvals to the decision. The evaluator only knows which rules are satisfied.
 
 use only1mcp_domain::decide::{Action, Decision, Denial, Reason};
 use only1mcp_domain::ids::{Digest, RecordId, RuleId};
@@ -6,13 +6,13 @@ use only1mcp_domain::model::{Approval, ApprovalStatus};
 
 use crate::call::{CallFacts, NotAdmitted};
 use crate::enforcer::Enforcer;
-use crate::judge::Judge;
+use crate::judge::Evaluator;
 use crate::view::View;
 
-/// The approvals of one call whose time is not over.
-pub(crate) struct OfCall<'a>(Vec<&'a Approval>);
+/// The unexpired approvals of one call.
+pub(crate) struct CallApprovals<'a>(Vec<&'a Approval>);
 
-impl<'a> OfCall<'a> {
+impl<'a> CallApprovals<'a> {
     pub(crate) fn find(view: &'a View, facts: &'a CallFacts, item: &'a str, digest: Digest) -> Self {
         let CallFacts { tenant, caller_tenant, principal, .. } = facts;
         let all = view.state.approvals_of_call((tenant, principal), item, digest);
@@ -29,7 +29,7 @@ impl<'a> OfCall<'a> {
         self.0.iter().copied().find(|one| one.status == ApprovalStatus::Refused)
     }
 
-    /// Says so if the approval that a call lacks was refused.
+    /// Adds an explanation if the approval that the call lacks was denied.
     pub(crate) fn explain(&self, why: NotAdmitted) -> NotAdmitted {
         match (self.refused(), &why.denial) {
             (Some(refused), Some(denial)) if why.reason == Reason::ApprovalRequired => {
@@ -42,12 +42,12 @@ impl<'a> OfCall<'a> {
 }
 
 impl Enforcer {
-    /// Returns the rule whose approval is all that keeps the call from running: one that was refused, or else the next that
-    /// asks. Records nothing.
+    /// If only a missing approval blocks the call, returns the rule that requires it: a denied one first, otherwise the
+    /// next pending one. Records nothing.
     pub fn rule_that_asks(&self, facts: &CallFacts, item: &str, argument_digest: Digest) -> Option<RuleId> {
         let view = self.view();
-        let approvals = OfCall::find(&view, facts, item, argument_digest);
-        let judge = Judge { approved: approvals.approved().0, ..self.judge(&view, facts) };
+        let approvals = CallApprovals::find(&view, facts, item, argument_digest);
+        let judge = Evaluator { approved: approvals.approved().0, ..self.judge(&view, facts) };
         match judge.decide(Action::Execute(item), None) {
             Decision::Deny(Denial { reason: Reason::ApprovalRequired, rule, .. }) => {
                 approvals.refused().map(|refused| refused.rule.clone()).or(rule)

@@ -11,7 +11,7 @@ use only1mcp_domain::limits;
 use tokio::time::{Duration, Instant};
 
 const MINUTE: Duration = Duration::from_secs(60);
-/// The most readers distinguished within a minute. Further readers are recorded each time.
+/// Maximum number of readers distinguished within a minute. Further readers are recorded each time.
 const READERS_MAX: usize = 10_000;
 
 /// The tenant of the trail, whether all trails were read, the reader's tenant and id, and how it was read.
@@ -92,7 +92,7 @@ fn record(read: AuditRead) -> Record {
     Record::AuditRead(Box::new(read))
 }
 
-/// Adds a reading to a sum. Each different query is listed once, as far as there is room.
+/// Adds a read to a summary. Each distinct query is listed once, up to the size limit.
 fn add_to_sum(sum: &mut AuditRead, read: AuditRead) {
     sum.count = sum.count.saturating_add(read.count);
     sum.events = sum.events.saturating_add(read.events);

@@ -1,4 +1,4 @@
-//! Exposes the purse to `benches/purse.rs`. Nothing else uses this module.
+//! Exposes the local allowances to `benches/purse.rs`. Nothing else uses this module.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,14 +10,14 @@ use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::Instant;
 
-use crate::purse::{Answer, Need, Posting, Purse};
+use crate::local_allowances::{Answer, LocalAllowances, Need, Posting};
 
-const PATIENCE: Duration = Duration::from_secs(5);
+const WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// A node's purse that may spend.
-pub struct BenchPurse(Purse);
+/// A node's local allowances, ready for spending.
+pub struct BenchAllowances(LocalAllowances);
 
-/// A call's turn.
+/// A pending hold.
 pub struct Turn(Answer);
 
 impl Turn {
@@ -27,11 +27,11 @@ impl Turn {
     }
 }
 
-impl BenchPurse {
+impl BenchAllowances {
     pub fn open(node: NodeId) -> Self {
-        let purse = Purse::new(node, Arc::default());
-        purse.open();
-        Self(purse)
+        let local_allowances = LocalAllowances::new(node, Arc::default());
+        local_allowances.open();
+        Self(local_allowances)
     }
 
     /// Holds one unit on each account for a call admitted at `now`. Returns the records to send for that.
@@ -46,11 +46,11 @@ impl BenchPurse {
         let needs =
             accounts.iter().map(|account| Need { account: account.clone(), end, amount: 1 }).collect();
         self.0.enter(call, now);
-        let (answer, records) = self.0.hold(|| state, call, needs, (Instant::now() + PATIENCE, end));
+        let (answer, records) = self.0.hold(|| state, call, needs, (Instant::now() + WAIT_MAX, end));
         (Turn(answer), records)
     }
 
-    /// Updates the purse after a batch of this node was applied. Returns the records to send.
+    /// Updates the local allowances after a batch of this node was applied. Returns the records to send.
     pub fn applied(&self, state: &State, batch: &[Record]) -> Vec<Record> {
         self.0.applied(state, &Posting::of(batch))
     }

@@ -1,4 +1,4 @@
-//! What a caller asks of this node, and why it is not granted.
+//! A call to admit, and the reasons for refusing it.
 
 use std::net::IpAddr;
 
@@ -13,7 +13,7 @@ use only1mcp_domain::model::Tags;
 use only1mcp_domain::price::{CostError, QuoteFault};
 use only1mcp_domain::time::TimestampMs;
 
-use crate::purse::Shortage;
+use crate::local_allowances::Shortage;
 use crate::routes::{Route, RouteKey};
 
 /// What the gateway knows about one request.
@@ -32,7 +32,7 @@ pub struct CallFacts {
     pub mfa: bool,
     pub user_agent: String,
     pub request_id: String,
-    /// Tags that the call gives itself. They count as far as its tenant allows.
+    /// Tags supplied by the call. They apply as far as its tenant allows.
     pub tags: Tags,
     /// Size of its arguments as received.
     pub input_bytes: u64,
@@ -83,15 +83,15 @@ pub(crate) struct Call<'a> {
     pub(crate) argument_digest: Digest,
 }
 
-/// Why a call or a session is not admitted, and what its caller is told about that.
+/// Why a call or session was not admitted, and the details returned to the caller.
 #[derive(Debug)]
 pub(crate) struct NotAdmitted {
     pub(crate) reason: Reason,
     /// The decision, if the policy refused.
     pub(crate) denial: Option<Denial>,
-    /// The limit that has no room, and when its next period begins.
+    /// The exhausted limit, and the start of its next period.
     pub(crate) limit: Option<(AccountKey, TimestampMs)>,
-    /// More for the caller, such as the fault in the call's price.
+    /// Extra detail for the caller, such as a pricing error.
     pub(crate) detail: Option<String>,
 }
 
@@ -116,7 +116,7 @@ impl From<Shortage> for NotAdmitted {
                 LimitId::QuotaConnections => (Reason::ConnectionsExceeded, account, end),
                 _ => (Reason::ConcurrencyExceeded, account, end),
             },
-            Shortage::NoRoom { account, end } => (Reason::AccountsExhausted, account, end),
+            Shortage::TooManyAccounts { account, end } => (Reason::AccountsExhausted, account, end),
             Shortage::Overloaded => return Reason::Overloaded.into(),
         };
         Self { limit: Some((account, end)), ..reason.into() }

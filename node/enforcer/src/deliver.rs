@@ -34,10 +34,10 @@ pub(crate) enum Delivery {
     Applied,
 }
 
-/// Proposes the batch until `delivery` is set to applied, which the batcher does. `before` is the delivery of the batch
-/// before it, if that one is not applied yet.
-/// Errors: the cluster refuses the batch, because another process took over this node's history or the bytes differ.
-/// That ends the node.
+/// Proposes the batch until the batcher sets `delivery` to applied. `before` is the delivery of the previous batch, if
+/// that is not applied yet.
+/// Errors: the cluster rejects the batch because another process took over this node's history or the bytes differ.
+/// This is fatal for the node.
 pub(crate) async fn deliver(
     parts: Parts,
     (entry, records): (Entry, Bytes),

@@ -1,5 +1,5 @@
-//! Runs the admission of one call: freshness, decision, holds, journal, commit. What is decided on the way comes from
-//! `judge.rs` and `needs.rs`.
+//! Runs the admission of one call: freshness, decision, holds, journal, commit. The decisions are made in `judge.rs`
+//! and `needs.rs`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,32 +17,32 @@ use tokio::time::Instant;
 
 use crate::admitted::Admitted;
 use crate::allowance::Held;
-use crate::approvals::OfCall;
+use crate::approvals::CallApprovals;
 use crate::audit_reads::AuditReads;
 use crate::batcher::{Intake, Progress};
 use crate::call::{Call, CallFacts, NotAdmitted};
 use crate::freshness::{Freshness, NotFresh, stale_wait, staleness_ms_max};
-use crate::judge::Judge;
+use crate::judge::Evaluator;
 use crate::key_use::UsedThisMinute;
+use crate::local_allowances::LocalAllowances;
 use crate::metrics::Metrics;
 use crate::pace::Paces;
 use crate::ports::Parts;
-use crate::purse::Purse;
-use crate::refusals::Fold;
+use crate::refusals::RefusalAggregator;
 use crate::routes::Route;
 use crate::truncate::ITEM_BYTES_MAX;
 use crate::view::{View, ViewCell};
 
-/// The most effects that a receiver may lag behind.
+/// Maximum number of effects that a receiver may lag behind.
 const EFFECTS_MAX: usize = 1_024;
 
 /// Decides on calls and records them, for one node. Cheap to share.
 pub struct Enforcer {
     pub(crate) parts: Parts,
     pub(crate) intake: Intake,
-    pub(crate) purse: Arc<Purse>,
+    pub(crate) local_allowances: Arc<LocalAllowances>,
     pub(crate) metrics: Arc<Metrics>,
-    pub(crate) fold: Fold,
+    pub(crate) fold: RefusalAggregator,
     pub(crate) audit_reads: AuditReads,
     pub(crate) view: ViewCell,
     pub(crate) freshness: Freshness,
@@ -54,15 +54,20 @@ pub struct Enforcer {
 }
 
 impl Enforcer {
-    pub(crate) fn new(parts: Parts, intake: Intake, purse: Arc<Purse>, metrics: Arc<Metrics>) -> Self {
+    pub(crate) fn new(
+        parts: Parts,
+        intake: Intake,
+        local_allowances: Arc<LocalAllowances>,
+        metrics: Arc<Metrics>,
+    ) -> Self {
         Self {
             view: ViewCell::new(&*parts.cluster),
             freshness: Freshness::new(parts.clock.clone()),
             parts,
             intake,
-            purse,
+            local_allowances,
             metrics,
-            fold: Fold::default(),
+            fold: RefusalAggregator::default(),
             audit_reads: AuditReads::default(),
             used: UsedThisMinute::default(),
             paces: Arc::default(),
@@ -119,8 +124,8 @@ impl Enforcer {
         self.draining.load(Ordering::Acquire)
     }
 
-    /// While disk space is low, calls and sessions are refused as `disk_low`. The remaining space is for work under
-    /// way.
+    /// While disk space is low, calls and sessions are refused as `disk_low`. The remaining space is for work in
+    /// progress.
     pub fn set_disk_low(&self, low: bool) {
         self.disk_low.store(low, Ordering::Release);
     }
@@ -129,9 +134,9 @@ impl Enforcer {
         self.disk_low.load(Ordering::Acquire)
     }
 
-    /// Returns what this node holds for calls under way, by account; empty if there are none.
+    /// Returns what this node holds for calls in progress, by account; empty if there are none.
     pub fn held(&self) -> std::collections::BTreeMap<only1mcp_domain::ledger::AccountKey, i128> {
-        self.purse.committed()
+        self.local_allowances.committed()
     }
 
     /// Checks whether this node may serve calls of the tenant at all.
@@ -139,16 +144,16 @@ impl Enforcer {
         self.parts.personal.serves(&self.view().state, tenant)
     }
 
-    /// Decides on the current view whether the request could be allowed: arguments and annotations that `facts` lack count
-    /// for the caller. Records nothing.
+    /// Decides on the current view whether the request could be allowed: arguments and annotations missing from `facts`
+    /// are assumed to pass. Records nothing.
     pub fn decide(&self, facts: &CallFacts, action: Action<'_>) -> Decision {
-        Judge { lenient: true, ..self.judge(&self.view(), facts) }.decide(action, None)
+        Evaluator { lenient: true, ..self.judge(&self.view(), facts) }.decide(action, None)
     }
 
-    pub(crate) fn judge<'a>(&'a self, view: &'a View, facts: &'a CallFacts) -> Judge<'a> {
+    pub(crate) fn judge<'a>(&'a self, view: &'a View, facts: &'a CallFacts) -> Evaluator<'a> {
         let (personal, zones) = (&*self.parts.personal, &*self.parts.zones);
         let arguments = facts.arguments.as_deref().map(Arguments::new);
-        Judge { view, facts, personal, zones, arguments, approved: Vec::new(), lenient: false }
+        Evaluator { view, facts, personal, zones, arguments, approved: Vec::new(), lenient: false }
     }
 
     /// Checks whether this node admits calls of the item at the moment, whoever makes them.
@@ -228,9 +233,9 @@ impl Enforcer {
             NotFresh::QueueFull => Reason::Overloaded,
         })?;
         let view = self.view();
-        let of_call = OfCall::find(&view, call.facts, call.item, call.argument_digest);
+        let of_call = CallApprovals::find(&view, call.facts, call.item, call.argument_digest);
         let (approved, approvals) = of_call.approved();
-        let judge = Judge { approved, ..self.judge(&view, call.facts) };
+        let judge = Evaluator { approved, ..self.judge(&view, call.facts) };
         let evidence = judge.may_execute(call.item, &call.route.found).map_err(|why| of_call.explain(why))?;
         let (held, evidence) = self.hold_by_any_path(&judge, call, evidence, deadline).await?;
         Ok((held, evidence, approvals))
@@ -243,7 +248,7 @@ impl Enforcer {
         evidence: &Evidence,
         approvals: Vec<RecordId>,
     ) -> Admission {
-        // Only the log can say that an approval is used once.
+        // Only the log can guarantee that an approval is used once.
         let mode = match evidence.seal_mode {
             SealMode::Journaled | SealMode::Sealed if !approvals.is_empty() => SealMode::BeforeDispatch,
             mode => mode,

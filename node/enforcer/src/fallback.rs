@@ -1,5 +1,5 @@
-//! Tries other role paths when the deciding one's own limit is used up. Paths are alternatives, so another one that
-//! allows the call may pay for it.
+//! Tries other role paths when the limit of the deciding path is exhausted. Any path that allows the call may pay for
+//! it.
 
 use only1mcp_domain::decide::{Action, Evidence, Reason};
 use only1mcp_domain::ledger::LimitId;
@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use crate::allowance::Held;
 use crate::call::{Call, NotAdmitted};
 use crate::enforcer::Enforcer;
-use crate::judge::Judge;
+use crate::judge::Evaluator;
 
 impl NotAdmitted {
     /// Whether the exhausted limit belongs to the role path, so that another path would count elsewhere.
@@ -34,11 +34,11 @@ impl NotAdmitted {
 }
 
 impl Enforcer {
-    /// Holds for the call as [`Enforcer::hold`] does, by the first allowing path that has room. Errors: those of the
-    /// deciding path.
+    /// Holds for the call as [`Enforcer::hold`] does, on the first allowing path whose limits are not exhausted.
+    /// Errors: those of the deciding path.
     pub(crate) async fn hold_by_any_path(
         &self,
-        judge: &Judge<'_>,
+        judge: &Evaluator<'_>,
         call: &Call<'_>,
         decided: Evidence,
         deadline: Instant,

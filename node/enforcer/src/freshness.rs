@@ -39,7 +39,7 @@ impl Moment {
 /// The time as of which this node's state is known to be the cluster's.
 pub struct Freshness {
     clock: Arc<dyn Clock>,
-    /// When the last answered request was sent; `None` before the first answer.
+    /// When the last answered request was sent; `None` before the first response.
     as_of: watch::Sender<Option<Moment>>,
     waiters: Mutex<BTreeMap<TenantId, usize>>,
 }
@@ -57,7 +57,7 @@ impl Freshness {
         Self { clock, as_of: watch::Sender::new(None), waiters: Mutex::new(BTreeMap::new()) }
     }
 
-    /// Returns the age of the state; `None` before the first answer of a quorum.
+    /// Returns the age of the state; `None` before the first response of a quorum.
     pub fn age(&self) -> Option<Duration> {
         self.as_of.borrow().map(|as_of| as_of.age(&*self.clock))
     }
@@ -72,7 +72,7 @@ impl Freshness {
         self.is_fresh(staleness_ms_max).then(load)
     }
 
-    /// Requests read indexes until dropped. A late answer makes the node fresh only as of when the request was sent.
+    /// Requests read indexes until dropped. A late response makes the node fresh only as of when the request was sent.
     /// INVARIANT: P4
     pub(crate) async fn keep_fresh(&self, cluster: &dyn ClusterPort, view: &ViewCell) {
         let mut moved = view.watch();
@@ -116,24 +116,24 @@ impl Freshness {
         }
     }
 
-    fn queue(&self, tenant: &TenantId) -> Option<Place<'_>> {
+    fn queue(&self, tenant: &TenantId) -> Option<QueueSlot<'_>> {
         let mut waiters = self.waiters.lock().unwrap_or_else(PoisonError::into_inner);
         let count = waiters.entry(tenant.clone()).or_insert(0);
         if *count >= limits::STALE_WAITERS_PER_TENANT_MAX {
             return None;
         }
         *count += 1;
-        Some(Place { freshness: self, tenant: tenant.clone() })
+        Some(QueueSlot { freshness: self, tenant: tenant.clone() })
     }
 }
 
-/// A place in a tenant's queue of waiting requests, given back when dropped.
-struct Place<'a> {
+/// A slot in a tenant's queue of waiting requests, released on drop.
+struct QueueSlot<'a> {
     freshness: &'a Freshness,
     tenant: TenantId,
 }
 
-impl Drop for Place<'_> {
+impl Drop for QueueSlot<'_> {
     fn drop(&mut self) {
         let mut waiters = self.freshness.waiters.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(count) = waiters.get_mut(&self.tenant) {
@@ -145,8 +145,8 @@ impl Drop for Place<'_> {
     }
 }
 
-/// How long a node that is cut off may still count as fresh. It keeps the bound that it last heard of, so a larger one
-/// counts for its own length after it was lowered. INVARIANT: P4
+/// How long a partitioned node may still consider itself fresh. It uses the last bound it saw, so after the bound is
+/// lowered the old one applies for its own duration. INVARIANT: P4
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Fence {
     bound_ms: u64,
@@ -164,7 +164,7 @@ impl Fence {
         Self { bound_ms, earlier_until: lowered.or(self.earlier_until) }
     }
 
-    /// Returns when no state from before `committed` is fresh any more, with a tenth more for the rates of clocks.
+    /// Returns when no state from before `committed` is fresh anymore, with a tenth more for the rates of clocks.
     pub(crate) fn after(self, committed: Instant) -> Instant {
         let by_bound = committed + Duration::from_millis(self.bound_ms.saturating_mul(11) / 10);
         self.earlier_until.map_or(by_bound, |earlier| earlier.max(by_bound))
@@ -223,7 +223,7 @@ mod tests {
             async move { freshness.wait(&tenant, 2_000, Instant::now() + Duration::from_secs(5)).await }
         });
         sleep(Duration::from_millis(100)).await;
-        // A late answer: the request was sent longer ago than the bound allows.
+        // A late response: the request was sent longer ago than the bound allows.
         freshness.as_of.send_replace(Some(ago(2_001)));
         sleep(Duration::from_millis(100)).await;
         assert!(!waiting.is_finished());

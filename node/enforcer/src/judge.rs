@@ -1,5 +1,5 @@
-//! Judges a request on one view: whether it is allowed, and by which role path. It waits for nothing and changes
-//! nothing. INVARIANT: P4
+//! Evaluates a request on one view: whether it is allowed, and by which role path. It never waits and changes nothing.
+//! INVARIANT: P4
 
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::decide::{
@@ -13,7 +13,7 @@ use only1mcp_domain::time::Zones;
 use crate::call::{CallFacts, NotAdmitted};
 use crate::view::View;
 
-pub(crate) struct Judge<'a> {
+pub(crate) struct Evaluator<'a> {
     pub(crate) view: &'a View,
     pub(crate) facts: &'a CallFacts,
     pub(crate) personal: &'a dyn PersonalPort,
@@ -21,11 +21,11 @@ pub(crate) struct Judge<'a> {
     pub(crate) arguments: Option<Arguments<'a>>,
     /// The restrictions under which this very call is approved.
     pub(crate) approved: Vec<RuleId>,
-    /// Nothing is admitted by this judge, so what is not known counts for the caller.
+    /// This evaluation admits nothing, so unknown facts are assumed to pass.
     pub(crate) lenient: bool,
 }
 
-impl<'a> Judge<'a> {
+impl<'a> Evaluator<'a> {
     /// Decides by policy, after checking that this node may serve the tenant.
     pub(crate) fn decide(&self, action: Action<'a>, found: Option<&Found>) -> Decision {
         if let Err(reason) = self.personal.serves(&self.view.state, &self.facts.tenant) {

@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use only1mcp_domain::ids::ApiKeyId;
 
-/// The most keys remembered in one minute. Uses of further keys are recorded in the next.
+/// Maximum number of keys remembered in one minute. Uses of further keys are recorded in the next.
 const KEYS_MAX: usize = 100_000;
 
 #[derive(Debug, Default)]

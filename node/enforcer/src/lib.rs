@@ -1,9 +1,9 @@
 //! Local enforcement: the compiled policy, freshness, the admission of calls and the batching of a node's activity.
 //!
 //! It opens no socket and no file: the cluster, the journal, clocks and randomness come in through `ports.rs`. Start at
-//! `enforcer.rs`, which runs the admission of one call: `judge.rs` decides whether it is allowed, `needs.rs` what it has
-//! to hold, `purse` when it has that, and `batcher` makes the record durable and replicated. `service.rs` runs all of
-//! them.
+//! `enforcer.rs`, which runs the admission of one call: `judge.rs` decides whether it is allowed, `needs.rs` computes
+//! its holds, `local_allowances` grants them, and `batcher` makes the record durable and replicated. `service.rs` runs
+//! all of them.
 
 mod admitted;
 mod allowance;
@@ -22,6 +22,7 @@ mod freshness;
 mod journal_record;
 mod judge;
 mod key_use;
+mod local_allowances;
 mod metrics;
 #[cfg(feature = "mutants")]
 mod mutants;
@@ -29,7 +30,6 @@ mod needs;
 mod pace;
 mod ports;
 mod priced;
-mod purse;
 mod recall;
 mod recover;
 mod refusals;

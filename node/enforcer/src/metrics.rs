@@ -91,7 +91,7 @@ pub struct MetricsSnapshot {
     pub batch_records: BucketsSnapshot,
     pub commit_us: BucketsSnapshot,
     pub revoked_in_flight: u64,
-    /// Contradictions found in the ledger, which are defects.
+    /// Contradictions found in the ledger, which are bugs.
     pub ledger_broken: u64,
 }
 

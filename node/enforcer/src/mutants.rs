@@ -1,4 +1,5 @@
-//! Faults that simulations put into recovery, freshness, the purse and the batcher on purpose (feature `mutants`).
+//! Bugs that simulations deliberately inject into recovery, freshness, the local allowances and the batcher (feature
+//! `mutants`).
 
 use bytes::Bytes;
 use only1mcp_domain::activity::Record;
@@ -6,10 +7,13 @@ use only1mcp_domain::ledger::Account;
 use only1mcp_domain::mutants::{Mutant, is};
 use only1mcp_proto::codec::encode_records;
 
-type Batches = Vec<(Bytes, Vec<Record>)>;
+type RecoveredBatches = Vec<(Bytes, Vec<Record>)>;
 
 /// Returns the completions and batches of a recovery, without the charges that the chosen mutant drops.
-pub(crate) fn refunded(mut unknown: Vec<Record>, mut unposted: Batches) -> (Vec<Record>, Batches) {
+pub(crate) fn refunded(
+    mut unknown: Vec<Record>,
+    mut unposted: RecoveredBatches,
+) -> (Vec<Record>, RecoveredBatches) {
     if is(Mutant::RefundAtRestart) || is(Mutant::ReleaseUnknown) {
         forgive(&mut unknown);
     }
@@ -27,7 +31,7 @@ pub(crate) fn refunds() -> bool {
     is(Mutant::RefundAtRestart)
 }
 
-/// Whether a node counts as fresh from when the answer arrived, instead of when the request was sent.
+/// Whether a node counts as fresh from when the response arrived, instead of when the request was sent.
 pub(crate) fn is_fresh_at_receipt() -> bool {
     is(Mutant::FreshnessAtReceipt)
 }

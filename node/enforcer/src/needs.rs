@@ -16,8 +16,8 @@ use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{TimestampMs, Zones};
 
 use crate::call::{Call, NotAdmitted};
+use crate::local_allowances::Need;
 use crate::priced::{Priced, PricedCall, TagSources, Touched, UTC};
-use crate::purse::Need;
 use crate::routes::Accounts;
 use crate::view::View;
 
@@ -49,7 +49,7 @@ impl Terms<'_> {
                 _ => &find(),
             };
         let month = self.zones.period(UTC, PeriodKind::Month, self.now).ok_or(Reason::BrokenRule)?;
-        // Attributes that another tenant gives its people must not appear in this tenant's records.
+        // Attributes that another tenant gives its users must not appear in this tenant's records.
         let own =
             (facts.caller_tenant == facts.tenant).then(|| (facts.tenant.clone(), facts.principal.clone()));
         let sealed = own.as_ref().and_then(|(tenant, principal)| {
@@ -127,7 +127,7 @@ impl Terms<'_> {
 }
 
 impl Plan {
-    /// Returns what the node must have in hand before the call is sent. An account that the call cannot cost anything
+    /// Returns the amounts that the node must hold before the call is sent. An account on which the call costs nothing
     /// needs no slice.
     pub(crate) fn needs(&self) -> Vec<Need> {
         let held = self.touched.iter().filter(|touched| touched.hard && touched.hold.amount > 0);

@@ -2,7 +2,7 @@
 //!
 //! Each node delays by itself, for its share of the quota: the quota divided by the number of members, learners
 //! included, because they serve calls too. So the cluster as a whole stays within the quota, and a tenant whose calls
-//! all run on one node gets that node's share. The record of past bytes is lost when the node ends, and a message
+//! all run on one node gets that node's share. The record of past bytes is lost when the node stops, and a message
 //! passes as a whole, so one burst may exceed a node's share.
 
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep_until};
 const BURST: Duration = Duration::from_secs(1);
 /// The longest time that one message can take, whatever the quota. Its call has ended long before.
 const TOOK_MAX: Duration = Duration::from_secs(24 * 3_600);
-/// The most tenants remembered before idle ones are removed.
+/// Maximum number of tenants remembered before idle ones are removed.
 const REMEMBERED: usize = 1_024;
 
 /// For each tenant, when all bytes accepted so far will have passed at its rate.
@@ -39,7 +39,7 @@ impl Paces {
         turn.complete();
     }
 
-    fn enter(self: &Arc<Self>, tenant: &TenantId, took: Duration, now: Instant) -> Turn {
+    fn enter(self: &Arc<Self>, tenant: &TenantId, took: Duration, now: Instant) -> Reservation {
         let mut paces = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if paces.len() >= REMEMBERED {
             paces.retain(|_, over| *over > now);
@@ -47,7 +47,7 @@ impl Paces {
         let before = paces.get(tenant).copied().unwrap_or(now).max(now);
         paces.insert(tenant.clone(), before + took);
         let at = before.checked_sub(BURST).unwrap_or(now).max(now);
-        Turn { paces: Some(self.clone()), tenant: tenant.clone(), took, at }
+        Reservation { paces: Some(self.clone()), tenant: tenant.clone(), took, at }
     }
 }
 
@@ -61,7 +61,7 @@ fn time_for(state: &State, tenant: &TenantId, bytes: u64) -> Option<Duration> {
     Some(u64::try_from(nanos).map_or(TOOK_MAX, Duration::from_nanos).min(TOOK_MAX))
 }
 
-struct Turn {
+struct Reservation {
     /// `None` once the message has passed.
     paces: Option<Arc<Paces>>,
     tenant: TenantId,
@@ -69,13 +69,13 @@ struct Turn {
     at: Instant,
 }
 
-impl Turn {
+impl Reservation {
     fn complete(mut self) {
         self.paces = None;
     }
 }
 
-impl Drop for Turn {
+impl Drop for Reservation {
     fn drop(&mut self) {
         let Some(paces) = &self.paces else { return };
         let mut paces = paces.0.lock().unwrap_or_else(PoisonError::into_inner);

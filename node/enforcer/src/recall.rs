@@ -1,5 +1,5 @@
-//! Returns what this node has in hand of a tenant's limits and no call holds, because an operator wants it on other
-//! nodes.
+//! Returns this node's uncommitted allowances for a tenant's limits, at an operator's request, so that other nodes can
+//! use them.
 
 use std::ops::Bound;
 
@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::batcher::Progress;
 use crate::enforcer::Enforcer;
-use crate::purse::returns;
+use crate::local_allowances::returns;
 
 /// The returned amounts were sent, but it is unknown whether they were applied by the deadline.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -32,7 +32,7 @@ impl Enforcer {
         let accounts = lent(&state, self.parts.cluster.node(), tenant, limit);
         // There must be no await until the records are submitted: what is committed for them would otherwise stay
         // committed.
-        let (parts, more) = self.purse.recall(|| self.parts.cluster.state(), &accounts);
+        let (parts, more) = self.local_allowances.recall(|| self.parts.cluster.state(), &accounts);
         let mut recalled = Recalled { more, ..Recalled::default() };
         for part in &parts {
             recalled.accounts += 1;

@@ -43,7 +43,7 @@ pub(crate) struct Recovered {
 
 /// Opens a new incarnation, and recovers the batches that earlier ones left. Waits for the cluster as long as
 /// necessary.
-/// Errors: the journal is unreadable or unwritable, or the cluster refuses the node; each ends the node.
+/// Errors: the journal is unreadable or unwritable, or the cluster refuses the node; each stops the node.
 pub(crate) async fn recover(parts: &Parts) -> Result<Recovered, String> {
     let (journal, background) = (parts.journal.clone(), parts.cluster.background());
     let contents = background.run(move || JournalContents::read(&journal.read_all()?)).await?;
@@ -154,7 +154,7 @@ fn cost_of_unknown(state: &State, parts: &Parts, admission: &Admission) -> Optio
     let quote = admission.quote.as_deref()?;
     let cost_center = state.tenants.get(&admission.tenant).map_or("", |tenant| &tenant.value.cost_center);
     // If this host's clock was ahead, the month of `observed_at` may not have begun by log time. The log would then
-    // refuse the batch, and the node would end at every start.
+    // refuse the batch, and the node would stop at every start.
     let at = admission.observed_at.min(state.log_time);
     let month = parts.zones.period(UTC, PeriodKind::Month, at)?.start;
     // The admission does not contain the metering, so the current one is used.
@@ -263,7 +263,7 @@ impl JournalContents {
                     || (incarnation == posted_in && highest >= sequence.saturating_sub(activity.unjournaled))
             }
         };
-        // A log that stood for the journal is trusted as little once it was cut.
+        // A log that replaced the journal is equally untrusted once it was truncated.
         let log_is_whole = !(parts.cluster.log_was_cut() && is_only_member(state, node));
         // A batch that neither has may have been in a log that was replaced by an older one.
         let next = self.posted(state, parts).saturating_add(1);
@@ -369,7 +369,7 @@ mod tests {
         })
     }
 
-    /// A batch beyond either bound would be refused, which would end the node.
+    /// A batch beyond either bound would be refused, which would stop the node.
     #[test]
     fn recovered_records_fit_into_batches() {
         let open = 2_000;

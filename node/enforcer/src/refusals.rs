@@ -1,4 +1,4 @@
-//! Folds refusals beyond a bound into one event a second, so that they cannot flood the audit trail.
+//! Aggregates refusals above a limit into one event per second, so that they cannot flood the audit trail.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -12,14 +12,15 @@ use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 
-/// The most kinds of refusal distinguished within one second. Further ones are folded into one for each trail.
+/// Maximum number of kinds of refusal distinguished within one second. Further ones are folded into one for each trail.
 const KINDS_MAX: usize = 10_000;
-/// The most source addresses distinguished within one second. The most frequent of them are named in the event.
+/// Maximum number of source addresses distinguished within one second. The most frequent of them are named in the
+/// event.
 const SOURCES_MAX: usize = 10_000;
-/// The most providers distinguished within one second. Failures at further ones name none.
+/// Maximum number of providers distinguished within one second. Failures at further ones name none.
 const PROVIDERS_MAX: usize = 32;
 
-/// The tenant of the trail, the caller's tenant and id, the reason, and the limit that left no room.
+/// The tenant of the trail, the caller's tenant and id, the reason, and the exhausted limit.
 type Kind = (TenantId, TenantId, PrincipalId, Reason, Option<AccountKey>);
 
 #[derive(Debug, Default)]
@@ -30,7 +31,7 @@ struct Second {
     unauthenticated: BTreeMap<LoginPlace, Failed>,
 }
 
-/// The provider at which somebody tried to log in; `None` for keys and tokens.
+/// The provider at which the login was attempted; `None` for keys and tokens.
 type LoginPlace = Option<(TenantId, RecordId)>;
 
 #[derive(Debug, Default)]
@@ -42,13 +43,13 @@ struct Failed {
     last_at: TimestampMs,
 }
 
-/// Folds the refusals of one second. [`Fold::flush`] is called at the end of each.
+/// Aggregates the refusals of one second. [`RefusalAggregator::flush`] is called at the end of each.
 #[derive(Debug, Default)]
-pub(crate) struct Fold {
+pub(crate) struct RefusalAggregator {
     second: Mutex<Second>,
 }
 
-impl Fold {
+impl RefusalAggregator {
     /// Returns the record to write at once; `None` if the refusal is folded. `trail` is the tenant in whose audit trail
     /// it appears. The caller cannot choose it freely, unlike the tenant that it asked for.
     pub(crate) fn refused(&self, refusal: Refusal, trail: TenantId) -> Option<Record> {
@@ -96,15 +97,15 @@ impl Fold {
         now: TimestampMs,
     ) {
         let mut second = self.second.lock().unwrap_or_else(PoisonError::into_inner);
-        let has_room =
+        let has_capacity =
             second.unauthenticated.len() < PROVIDERS_MAX || second.unauthenticated.contains_key(&at);
-        let failed = second.unauthenticated.entry(at.filter(|_| has_room)).or_default();
+        let failed = second.unauthenticated.entry(at.filter(|_| has_capacity)).or_default();
         if failed.count == 0 {
             failed.first_at = now;
         }
         failed.last_at = now;
         // Failures that name no provider go to the trail of `system`, where a tenant's causes do not belong.
-        let is_new = |cause: &String| has_room && !failed.causes.contains(cause);
+        let is_new = |cause: &String| has_capacity && !failed.causes.contains(cause);
         failed
             .causes
             .extend(cause.filter(is_new).filter(|_| failed.causes.len() < Unauthenticated::CAUSES_MAX));
@@ -180,7 +181,7 @@ mod tests {
 
     #[test]
     fn flood_is_folded_and_hides_no_other_caller() {
-        let fold = Fold::default();
+        let fold = RefusalAggregator::default();
         let single = (0..1_000).filter_map(|_| fold.refused(refusal("mallory"), acme())).count();
         assert_eq!(single, limits::REFUSALS_PER_SECOND_MAX as usize);
         assert!(fold.refused(refusal("alice"), acme()).is_some());
@@ -197,7 +198,7 @@ mod tests {
     /// INVARIANT: P7
     #[test]
     fn refusals_beyond_kinds_max_stay_in_their_own_trail() {
-        let fold = Fold::default();
+        let fold = RefusalAggregator::default();
         for number in 0..KINDS_MAX {
             assert!(fold.refused(refusal(&format!("p{number}")), acme()).is_some());
         }
@@ -225,7 +226,7 @@ mod tests {
             let account = AccountKey { tenant: acme(), limit, subject: "".into(), start };
             Refusal { limit: Some((account, TimestampMs(9))), ..refusal("alice") }
         };
-        let fold = Fold::default();
+        let fold = RefusalAggregator::default();
         for _ in 0..limits::REFUSALS_PER_SECOND_MAX + 3 {
             let _ = fold.refused(of("a"), acme());
             let _ = fold.refused(of("b"), acme());
@@ -240,7 +241,7 @@ mod tests {
 
     #[test]
     fn failed_logins_are_counted_by_source() {
-        let fold = Fold::default();
+        let fold = RefusalAggregator::default();
         for i in 0..100u8 {
             fold.unauthenticated(None, Some(IpAddr::from([10, 0, 0, i % 20])), TimestampMs(u64::from(i)));
         }

@@ -64,8 +64,8 @@ impl Enforcer {
             let of = if account.subject.is_empty() { "" } else { " of " };
             format!("limit {}{of}{}", account.limit, account.subject)
         });
-        for told in named.into_iter().chain(detail) {
-            refused.message = format!("{} ({told})", refused.message);
+        for detail_text in named.into_iter().chain(detail) {
+            refused.message = format!("{} ({detail_text})", refused.message);
         }
         refused.limit = limit;
         refused
@@ -135,7 +135,7 @@ impl Enforcer {
         self.fold.unauthenticated(None, source, self.now());
     }
 
-    /// Counts a failed login of which nobody knows whose it was. `cause` may be empty.
+    /// Counts a failed login by an unidentified user. `cause` may be empty.
     pub fn login_failed(&self, provider: &Provider, source: Option<IpAddr>, cause: &str) {
         let level = self.view().state.feature_level();
         let at = (level >= FEATURE_LEVEL_PEOPLE).then(|| (provider.tenant.clone(), provider.id.clone()));
@@ -145,7 +145,7 @@ impl Enforcer {
     }
 }
 
-/// Providers quote the person's mail address in their errors, and nothing could erase it from the trail.
+/// Providers quote the user's email address in their errors, and nothing could erase it from the trail.
 fn without_addresses(text: &str) -> String {
     let words = text.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
     let words = words.map(|word| if word.contains('@') || word.contains("%40") { "[address]" } else { word });

@@ -1,6 +1,6 @@
-//! What is known of a call before it comes: its caller with all grants, its upstream and its accounts. The first call
-//! compiles that into a *route*, and further ones find it with one look-up. Routes end with the records that they were
-//! compiled from. Each call is still decided, priced and held by itself.
+//! A *route* caches what is known about a call in advance: its caller with all grants, its upstream and its accounts.
+//! The first call compiles it, and later ones find it with one lookup. Routes are invalidated when their source records
+//! change. Each call is still decided, priced and held individually.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
@@ -28,10 +28,10 @@ pub struct RouteKey<'a> {
     pub item: &'a str,
 }
 
-/// An enabled upstream with its secrets, once they were opened. All routes to it share one.
+/// An enabled upstream with its decrypted secrets, shared by all routes to it.
 type OpenedUpstream = Arc<OnceLock<Arc<Upstream>>>;
 
-/// The way of one caller's calls to one item.
+/// The cached data for one caller's calls to one item.
 #[derive(Debug)]
 pub struct Route {
     caller: (Option<ApiKeyId>, TenantId, PrincipalId, Option<ProjectId>),
@@ -44,7 +44,7 @@ pub struct Route {
     pub(crate) accounts: OnceLock<Accounts>,
 }
 
-/// What counts the calls that one role path allows.
+/// The accounts charged for calls that one role path allows.
 #[derive(Debug)]
 pub(crate) struct Accounts {
     pub(crate) path: Arc<RolePath>,
@@ -115,7 +115,7 @@ impl View {
         let RouteKey { key, caller_tenant, principal, project, tenant, upstream, item } = key;
         let found = self.policy.find(CallerId { tenant: caller_tenant, principal, key }, tenant, item);
         let mut known = known.write().unwrap_or_else(PoisonError::into_inner);
-        // Compiling takes microseconds, so whoever fills the table costs others little. INVARIANT: P7
+        // Compiling takes microseconds, so a caller that fills the table costs others little. INVARIANT: P7
         let full = (known.routes.len() >= limits::ROUTES_MAX).then(|| std::mem::take(&mut *known));
         let route = Arc::new(Route {
             caller: (key.cloned(), caller_tenant.clone(), principal.clone(), project.cloned()),

@@ -12,9 +12,9 @@ use tokio::time::Instant;
 
 use crate::batcher::{self, Intake};
 use crate::enforcer::Enforcer;
+use crate::local_allowances::LocalAllowances;
 use crate::metrics::Metrics;
 use crate::ports::Parts;
-use crate::purse::Purse;
 use crate::recover::recover;
 
 /// The enforcer with its background tasks. `stop` ends them once all activity is applied.
@@ -33,11 +33,12 @@ impl Service {
 
     async fn start_tasks(parts: Parts) -> Result<Self, String> {
         let metrics = Arc::new(Metrics::default());
-        let purse = Arc::new(Purse::new(parts.cluster.node(), metrics.clone()));
+        let local_allowances = Arc::new(LocalAllowances::new(parts.cluster.node(), metrics.clone()));
         let (intake, submitted) = Intake::new(parts.personal.clone());
         let compile = {
-            let (parts, purse, metrics) = (parts.clone(), purse.clone(), metrics.clone());
-            move || Arc::new(Enforcer::new(parts, intake, purse, metrics))
+            let (parts, local_allowances, metrics) =
+                (parts.clone(), local_allowances.clone(), metrics.clone());
+            move || Arc::new(Enforcer::new(parts, intake, local_allowances, metrics))
         };
         let enforcer = parts.cluster.background().run(compile).await;
         let stop = watch::Sender::new(false);
@@ -61,7 +62,7 @@ impl Service {
         tasks.spawn(forward_effects(enforcer.clone()));
         tasks.spawn(flush_refusals(enforcer.clone()));
         let recovered = recover(&parts).await?;
-        tasks.spawn(batcher::run(parts, metrics, purse, (submitted, recovered), stop.subscribe()));
+        tasks.spawn(batcher::run(parts, metrics, local_allowances, (submitted, recovered), stop.subscribe()));
         Ok(Self { enforcer, tasks, stop })
     }
 
@@ -69,7 +70,7 @@ impl Service {
         self.enforcer.clone()
     }
 
-    /// Resolves with the reason when a task fails, which ends the node.
+    /// Resolves with the reason when a task fails, which stops the node.
     pub async fn failed(&mut self) -> String {
         loop {
             match self.tasks.join_next().await {
@@ -118,14 +119,14 @@ async fn flush_refusals(enforcer: Arc<Enforcer>) -> Result<(), String> {
 fn log_budget(metrics: &Metrics, effect: &Effect) {
     match effect {
         Effect::BudgetLevel { account, level, posted, limit } => {
-            tracing::warn!(%account, level = level.text(), posted, limit, "a budget passed a share of its limit");
+            tracing::warn!(%account, level = level.text(), posted, limit, "budget threshold reached");
         }
         Effect::Overrun { account, amount } => {
             tracing::warn!(%account, amount, "a call used more than was held for it");
         }
         Effect::LedgerBroken { account } => {
             metrics.ledger_broken();
-            tracing::error!(%account, "an account's numbers contradict each other: the event `ledger.broken` tells how");
+            tracing::error!(%account, "ledger account is inconsistent; see the `ledger.broken` event");
         }
         Effect::PolicyChanged { .. }
         | Effect::UpstreamsChanged { .. }

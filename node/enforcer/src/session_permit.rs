@@ -36,8 +36,10 @@ impl Drop for SessionPermit {
         if self.permits.is_empty() {
             return;
         }
-        let returned =
-            self.enforcer.purse.return_permits(|| self.enforcer.parts.cluster.state(), &self.permits);
+        let returned = self
+            .enforcer
+            .local_allowances
+            .return_permits(|| self.enforcer.parts.cluster.state(), &self.permits);
         returned.into_iter().for_each(|record| self.enforcer.intake.submit_required(record, true));
     }
 }

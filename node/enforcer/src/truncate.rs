@@ -1,5 +1,5 @@
-//! Truncates the texts of records before they are journaled. Every node would refuse a batch with a longer text for
-//! ever, so no caller may be able to cause one.
+//! Truncates the texts of records before they are journaled. Every node would refuse a batch with a longer text
+//! forever, so no caller may be able to cause one.
 
 use only1mcp_domain::activity::{Caller, Record};
 use only1mcp_domain::limits;

@@ -57,12 +57,12 @@ pub enum Record {
         kind: NoticeKind,
         detail: String,
     },
-    /// Somebody read the audit trail or costs.
+    /// A read of the audit trail or of costs.
     AuditRead(Box<AuditRead>),
-    /// Begins a batch of the cluster's only member, whose log stands for its journal: the state keeps the calls that the
-    /// batch admits until they end. Feature level 12.
+    /// Starts a batch of a single-node cluster, whose log replaces its journal: the state tracks the calls that the
+    /// batch admits until they complete. Feature level 12.
     Alone {
-        /// Whether the journal holds this batch all the same.
+        /// Whether the journal holds this batch anyway.
         journaled: bool,
     },
 }
@@ -95,10 +95,10 @@ pub struct Caller {
     pub key: Option<ApiKeyId>,
     pub session: Option<McpSessionId>,
     pub project: Option<ProjectId>,
-    /// `None` if it is sealed. The user agent is empty then.
+    /// `None` if it is encrypted. The user agent is empty then.
     pub ip: Option<IpAddr>,
     pub user_agent: String,
-    /// Address and user agent, sealed before the record was journaled.
+    /// Address and user agent, encrypted before the record was journaled.
     pub personal: Option<Slot>,
     pub request_id: String,
 }
@@ -134,7 +134,7 @@ pub struct Admission {
     pub rules: RulesMet,
 }
 
-/// What the admitting node has found of rules that `apply` cannot judge by itself. Feature level 17.
+/// The admitting node's results for rules that `apply` cannot evaluate. Feature level 17.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RulesMet {
     /// The approvals that the call uses up. It is sent only when its admission is applied.
@@ -211,7 +211,7 @@ pub enum CallOutcome {
     UpstreamFailed,
     TimedOut,
     Cancelled,
-    /// Authority was reduced while the call ran, or a mask keeps the answer back; the result was withheld.
+    /// Authority was reduced while the call ran, or a mask keeps the response back; the result was withheld.
     Withheld,
     /// The node stopped between admission and completion, as was found at its restart.
     Unknown,
@@ -232,7 +232,7 @@ pub struct Completion {
     pub charges: Vec<Charge>,
     /// The cost with its lines. `None` if the call had no price.
     pub cost: Option<Box<Cost>>,
-    /// What masks took out of the answer, in the words of their rules, and how often. Feature level 17.
+    /// What masks removed from the response, as their rules name it, with counts. Feature level 17.
     pub taken_out: Vec<(String, u64)>,
 }
 
@@ -288,7 +288,7 @@ pub struct AuditRead {
     /// The tenant whose trail or costs were read; `system` if it was those of all tenants.
     pub tenant: TenantId,
     pub everyone: bool,
-    /// The filter and range of the request, for people to read.
+    /// The filter and range of the request, for users to read.
     pub asked: String,
     /// The number of events that were returned, as far as it was known when the read began; 0 for a watch.
     pub events: u64,
@@ -300,7 +300,7 @@ pub struct AuditRead {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unauthenticated {
-    /// Where they tried to log in, if they did. Feature level 11.
+    /// The provider of the attempted login, if any. Feature level 11.
     pub provider: Option<(TenantId, RecordId)>,
     pub count: u64,
     /// At most [`Unauthenticated::SOURCES_MAX`] sources. Failures from others are included in `count` only.

@@ -38,10 +38,10 @@ pub struct Actor {
     pub principal: PrincipalId,
     pub key: Option<ApiKeyId>,
     pub via: Via,
-    /// `None` if it is sealed. The user agent is empty then.
+    /// `None` if it is encrypted. The user agent is empty then.
     pub ip: Option<IpAddr>,
     pub user_agent: String,
-    /// Address and user agent, sealed by the proposer.
+    /// Address and user agent, encrypted by the proposer.
     pub personal: Option<Slot>,
     /// Correlates the event with logs and with the caller's own records.
     pub request_id: String,
@@ -53,7 +53,7 @@ pub struct Entry {
     pub actor: Actor,
     /// Present on every administrative write; retrying under it is safe.
     pub command_id: Option<CommandId>,
-    /// Digest of the client's request (not of generated values), so that a retry is recognised.
+    /// Digest of the client's request (not of generated values), so that a retry is recognized.
     pub request_digest: Digest,
     /// The proposer's wall clock.
     pub observed_at: TimestampMs,
@@ -204,7 +204,7 @@ pub enum Command {
     },
 
     // apply/people/
-    /// Lets in a person who proved itself at an identity provider. Feature level 10.
+    /// Completes the login of a user who authenticated at an identity provider. Feature level 10.
     LogIn(Box<NewLogin>),
     RenewLogin(Box<Renewal>),
     /// These three need feature level 11.
@@ -216,7 +216,7 @@ pub enum Command {
     SeeTools(Sighting),
     KeepTokens(Box<TokenChange>),
 
-    // apply/kinds/matter.rs; feature level 15
+    // apply/kinds/alert_instance.rs; feature level 15
     ReportFindings(Box<crate::model::Findings>),
 
     // apply/approvals/; feature level 17
@@ -246,7 +246,7 @@ pub enum Command {
     },
 
     // apply/kinds/webhook.rs
-    /// Disables a webhook because its receiver refuses deliveries. Sent by the holder of the webhook's duty; `fence` is
+    /// Disables a webhook because its receiver refuses deliveries. Sent by the holder of the webhook's job; `fence` is
     /// the `assigned_at` of its assignment. Feature level 8.
     DisableWebhook {
         tenant: TenantId,
@@ -257,7 +257,7 @@ pub enum Command {
         why: String,
     },
     // apply/duty.rs
-    /// Assigns a duty to a node. Sent by the leader; `after` is the fence that it saw.
+    /// Assigns a singleton job to a node. Sent by the leader; `after` is the fence that it saw.
     AssignDuty {
         duty: DutyId,
         node: NodeId,
@@ -266,7 +266,7 @@ pub enum Command {
     AdvanceDuty(DutyProgress),
 
     // apply/subject.rs
-    /// Keys for persons that have none yet.
+    /// Keys for users that have none yet.
     AddSubjectKeys(Vec<SubjectKey>),
     /// Announces that a member has made the key of the next generation.
     OfferGeneration(Offer),
@@ -279,14 +279,14 @@ pub enum Command {
         node: NodeId,
         held: Held,
     },
-    /// Replaces the wrapped keys of persons by the same keys, wrapped by the generation in force.
+    /// Replaces the wrapped keys of users by the same keys, wrapped by the generation in force.
     RewrapSubjects(Vec<SubjectKey>),
-    /// Deletes a person's key, and with it the principal, its grants and its API keys.
+    /// Deletes a user's key, and with it the principal, its grants and its API keys.
     EraseSubject {
         tenant: TenantId,
         principal: PrincipalId,
     },
-    /// Sets the reason of a legal hold, which keeps a person from being erased. An empty reason lifts the hold.
+    /// Sets the reason of a legal hold, which keeps a user from being erased. An empty reason lifts the hold.
     HoldSubject {
         tenant: TenantId,
         principal: PrincipalId,
@@ -294,7 +294,7 @@ pub enum Command {
     },
     /// Asks for the next generation to begin now.
     WantGeneration,
-    /// Restores the keys of persons in a cluster that was restored from a backup. They are kept apart from the backup.
+    /// Restores the keys of users in a cluster that was restored from a backup. They are kept apart from the backup.
     AdoptKeys(Box<AdoptKeys>),
 
     // apply/retention.rs
@@ -305,7 +305,7 @@ pub enum Command {
     },
     /// Asks for a run that drops all payloads older than their class allows.
     RunRetention,
-    /// Records that payloads of a segment are dropped. Sent by the holder of the retention duty; `fence` is the
+    /// Records that payloads of a segment are dropped. Sent by the holder of the retention job; `fence` is the
     /// `assigned_at` of its assignment.
     DropPayloads {
         fence: u64,
@@ -432,8 +432,8 @@ pub enum RecordCommand {
 /// Changes of records that are applied together.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Changes {
-    /// Who makes them, such as a folder of files. The records that it creates are marked as its own, and it cannot change
-    /// those of another source.
+    /// Who makes them, such as a directory of files. The records that it creates are marked as its own, and it cannot
+    /// change those of another source.
     pub source: Option<SourceId>,
     /// Also change records of other sources, or of none, and mark them as this source's.
     pub take_over: bool,
@@ -462,13 +462,13 @@ pub enum RecordWrite {
     },
 }
 
-/// A part of the table of persons' keys that was saved apart from the backup. It may be newer than the backup.
+/// A part of the table of users' keys that was saved apart from the backup. It may be newer than the backup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AdoptKeys {
     pub generation: u32,
     pub check: Digest,
     pub keys: Vec<SubjectKey>,
-    /// Persons that are known to be erased.
+    /// Users that are known to be erased.
     pub erased: Vec<(TenantId, PrincipalId, Erased)>,
 }
 
@@ -510,7 +510,7 @@ pub struct BeginEpoch {
 pub enum EpochCause {
     /// A new cluster was restored from a backup. None of the old cluster's members is a member of it.
     Restored(Box<Restored>),
-    /// Most voters are lost for good. `node` continues alone, with the state it has.
+    /// Most voters are lost permanently. `node` continues alone, with the state it has.
     MajorityLost { node: NodeId },
 }
 
@@ -532,7 +532,7 @@ pub struct BackupNote {
     pub node: NodeId,
 }
 
-/// The progress that a duty's holder reports.
+/// The progress that a singleton job's holder reports.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DutyProgress {
     pub duty: DutyId,

@@ -21,7 +21,7 @@ pub enum IdError {
 enum Alphabet {
     /// `a-z`, `0-9`, `-`, starting with a letter or digit: safe in URLs, host names and tool prefixes.
     Slug,
-    /// Printable ASCII without spaces, quotes, backslash: mail addresses, roles, generated ids.
+    /// Printable ASCII without spaces, quotes, backslash: email addresses, roles, generated ids.
     Name,
 }
 
@@ -109,10 +109,10 @@ text_id!(
     /// A record of a kind without an id type of its own.
     RecordId, "record id", Name, limits::NAME_BYTES_MAX);
 text_id!(
-    /// Who applies records: a folder or repository of files.
+    /// Who applies records: a directory or repository of files.
     SourceId, "source", Name, limits::NAME_BYTES_MAX);
 text_id!(
-    /// A person or service account, unique within its tenant.
+    /// A user or service account, unique within its tenant.
     PrincipalId, "principal id", Name, limits::NAME_BYTES_MAX);
 text_id!(
     /// A role, unique within its tenant; built-in ids (`admin`, `developer`, `viewer`, `auditor`) are everywhere.
@@ -148,7 +148,7 @@ text_id!(
     /// A webhook, unique within its tenant.
     WebhookId, "webhook id", Name, limits::NAME_BYTES_MAX);
 
-/// Records about one person have its id. Both kinds of ids have the same form.
+/// Records about one user have its id. Both kinds of ids have the same form.
 impl From<&PrincipalId> for RecordId {
     fn from(id: &PrincipalId) -> Self {
         Self(id.0.clone())
@@ -288,7 +288,7 @@ bytes_id!(
     /// Identifies one MCP session (the token's inner id, not the token).
     McpSessionId, 16);
 bytes_id!(
-    /// Identifies the key under which one person's data is sealed.
+    /// Identifies the key under which one user's data is encrypted.
     SubjectKeyId, 16);
 bytes_id!(
     /// A SHA3-256 digest or hash, or one of the Merkle tree's.

@@ -34,38 +34,38 @@ pub const GRANTS_PER_PRINCIPAL_MAX: usize = 64;
 pub const KEYS_PER_PRINCIPAL_MAX: usize = 32;
 /// Identity providers of a tenant.
 pub const PROVIDERS_PER_TENANT_MAX: usize = 32;
-/// How long a login lasts if its provider's record does not say.
+/// The lifetime of a login if its provider does not set one.
 pub const LOGIN_MS_DEFAULT: u64 = 8 * 3_600_000;
 pub const LOGIN_MS_MIN: u64 = 15 * 60_000;
 pub const LOGIN_MS_MAX: u64 = 30 * 24 * 3_600_000;
-/// How long a login's access token is good. A client that is in use renews it as often.
+/// The lifetime of a login's access token, and so the refresh interval of an active client.
 pub const ACCESS_TOKEN_MS: u64 = 15 * 60_000;
-/// What a tenant may choose instead.
+/// The range that a tenant may configure instead.
 pub const ACCESS_TOKEN_MS_MIN: u64 = 60_000;
 pub const ACCESS_TOKEN_MS_MAX: u64 = 3_600_000;
-/// How long an administrator's login may go unused, if the tenant does not say.
+/// The idle timeout of an administrator's login if the tenant does not set one.
 pub const ADMINISTRATOR_IDLE_MS: u64 = 15 * 60_000;
-/// How long a person may take to log in.
+/// How long a user may take to log in.
 pub const LOGIN_STEPS_MS: u64 = 10 * 60_000;
 /// Failures in a row that lock a password or the second factors.
 pub const FAILURES_MAX: u32 = 5;
-/// How long they lock. Locks that no stranger can cause double each time, up to the second bound.
+/// The lockout duration. Lockouts that an outsider cannot trigger double each time, up to the second limit.
 pub const LOCK_MS: u64 = 15 * 60_000;
 pub const LOCK_MS_MAX: u64 = 24 * 3_600_000;
-/// How long an invitation to choose a password is good.
+/// How long an invitation to choose a password is valid.
 pub const INVITATION_MS: u64 = 72 * 3_600_000;
-/// Backup codes of a person, if the tenant does not say.
+/// Backup codes per user if the tenant does not set a number.
 pub const BACKUP_CODES_DEFAULT: u32 = 10;
 pub const BACKUP_CODES_MAX: u32 = 20;
-/// How long somebody may act as another person.
+/// The maximum duration of an impersonation.
 pub const RUN_AS_MS_MAX: u64 = 4 * 3_600_000;
 /// A document within a record, such as SAML metadata or certificates, in bytes.
 pub const DOCUMENT_BYTES_MAX: usize = 40 << 10;
-/// Groups that SCIM keeps in a tenant, and of one person.
+/// Groups that SCIM keeps in a tenant, and of one user.
 pub const SCIM_GROUPS_PER_TENANT_MAX: usize = 10_000;
 pub const SCIM_GROUPS_PER_PERSON_MAX: usize = 1_000;
-/// How long the id of a login is known at least, also if it has ended. A provider's assertion names one, so that it counts
-/// once, and must expire sooner.
+/// How long a login's id is kept at least, even after it ends. This makes a provider's assertion single-use, so
+/// assertions must expire sooner.
 pub const ASSERTION_MS_MAX: u64 = 10 * 60_000;
 /// How long a refresh token that was just used gives the same result once more.
 pub const RENEWAL_GRACE_MS: u64 = 60_000;
@@ -85,8 +85,8 @@ pub const RULES_PER_TENANT_MAX: usize = 1_000;
 pub const UPSTREAMS_PER_TENANT_MAX: usize = 500;
 /// Budgets of one tenant.
 pub const BUDGETS_PER_TENANT_MAX: usize = 1_000;
-/// The highest amount of a budget, in units of its measure: a billion dollars in pico-USD, with room to add and to
-/// multiply.
+/// The highest amount of a budget, in units of its measure: a billion dollars in pico-USD, with headroom for sums and
+/// products.
 pub const BUDGET_AMOUNT_MAX: i128 = 1_000_000_000 * 1_000_000_000_000;
 /// The subject of an account, in bytes. A longer one is replaced by its beginning and a digest.
 pub const SUBJECT_BYTES_MAX: usize = 160;
@@ -233,7 +233,7 @@ pub const UPSTREAM_CONCURRENCY_MAX: u32 = 10_000;
 pub const TOOL_DEFINITION_BYTES_MAX: usize = 28 << 10;
 /// Pinned tools of one upstream, waiting ones included.
 pub const PINS_PER_UPSTREAM_MAX: usize = 10_000;
-/// How long one node alone may refresh a person's tokens for an upstream, in milliseconds.
+/// How long one node alone may refresh a user's tokens for an upstream, in milliseconds.
 pub const REFRESH_CLAIM_MS: u64 = 30_000;
 /// The longest timeout of one call, in milliseconds.
 pub const CALL_TIMEOUT_MS_MAX: u64 = 24 * 3_600_000;
@@ -243,69 +243,70 @@ pub const EARLIER_CALL_TIMEOUT_MS_MAX: u64 = 3_600_000;
 pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
-/// The newest feature level that this program supports.
+/// The newest feature level that this binary supports.
 pub const FEATURE_LEVEL_MAX: u32 = 18;
-/// The feature level from which on nodes have signing keys, and events name the signers.
+/// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
-/// The feature level from which on the number of persons is limited, and members report when a destroyed generation key
-/// is beyond recovery.
+/// The feature level from which the number of users is limited, and members report when a destroyed generation key is
+/// beyond recovery.
 pub const FEATURE_LEVEL_GENERATION_KEYS: u32 = 4;
-/// The feature level from which on payloads of audit events are dropped after their retention time.
+/// The feature level from which payloads of audit events are dropped after their retention time.
 pub const FEATURE_LEVEL_RETENTION: u32 = 5;
-/// The feature level from which on a tenant's data stays in its region, under a key of its own.
+/// The feature level from which a tenant's data stays in its region, under a key of its own.
 pub const FEATURE_LEVEL_RESIDENCY: u32 = 6;
-/// The sealed data of a principal in a tenant whose data stays in a region, including attributes, in bytes. An event
+/// The encrypted data of a principal in a tenant whose data stays in a region, including attributes, in bytes. An event
 /// contains it twice.
 pub const RESIDENT_BYTES_MAX: usize = 16 << 10;
-/// The feature level from which on the record of dropped payloads is signed in a form that a reader of the event can
+/// The feature level from which the record of dropped payloads is signed in a form that a reader of the event can
 /// verify.
 pub const FEATURE_LEVEL_SIGNED_RECORD: u32 = 6;
-/// The feature level from which on every level that a budget reaches is reported, whatever caused it.
+/// The feature level from which every level that a budget reaches is reported, whatever caused it.
 pub const FEATURE_LEVEL_BUDGET_LEVELS: u32 = 6;
-/// The feature level from which on every call that used more than was held for it is reported.
+/// The feature level from which every call that used more than was held for it is reported.
 pub const FEATURE_LEVEL_OVERRUNS: u32 = 7;
-/// The feature level from which on the event of a refused call names the limit that was used up.
+/// The feature level from which the event of a refused call names the limit that was used up.
 pub const FEATURE_LEVEL_REFUSED_LIMITS: u32 = 7;
-/// The feature level from which on changes of a node's data keys are recorded in the chain.
+/// The feature level from which changes of a node's data keys are recorded in the chain.
 pub const FEATURE_LEVEL_KEY_NOTICES: u32 = 7;
-/// The feature level from which on `cost_limit_daily` is bounded as budgets are.
+/// The feature level from which `cost_limit_daily` is bounded as budgets are.
 pub const FEATURE_LEVEL_COST_BOUND: u32 = 7;
-/// The feature level from which on every critical event is signed, even if its proposer could not foresee it.
+/// The feature level from which every critical event is signed, even if its proposer could not foresee it.
 pub const FEATURE_LEVEL_SIGNED_CRITICAL: u32 = 7;
-/// The feature level from which on a budget in money refuses calls without a price.
+/// The feature level from which a budget in money refuses calls without a price.
 pub const FEATURE_LEVEL_UNPRICED: u32 = 7;
-/// The feature level from which on an entry that posts money or tokens without a matching cost record is reported as a
-/// defect.
+/// The feature level from which an entry that posts money or tokens without a matching cost record is reported as a
+/// bug.
 pub const FEATURE_LEVEL_UNTOLD_COSTS: u32 = 7;
-/// The feature level from which on events show addresses and commands without parts that may be secret.
+/// The feature level from which events show addresses and commands without parts that may be secret.
 pub const FEATURE_LEVEL_REDACTED_ADDRESSES: u32 = 8;
-/// The feature level from which on a receiver can stop its webhook, replaced secrets keep signing for a while, and
+/// The feature level from which a receiver can stop its webhook, replaced secrets keep signing for a while, and
 /// deliveries are identified by the hash of their event.
 pub const FEATURE_LEVEL_STANDARD_WEBHOOKS: u32 = 8;
-/// The feature level from which on several changes of records are one entry, records remember who applied them, every
+/// The feature level from which several changes of records are one entry, records remember who applied them, every
 /// record fits into a row, and nobody adds to a role of their own what they do not hold.
 pub const FEATURE_LEVEL_RECORDS: u32 = 9;
-/// The feature level from which on tokens can prove an API key, and people log in through their company's identity provider.
+/// The feature level from which tokens can prove an API key, and users log in through an external identity
+/// provider.
 pub const FEATURE_LEVEL_TOKENS: u32 = 10;
-/// The level from which on there are providers of all types, credentials, SCIM and run-as, and idle logins are ended.
+/// The level from which there are providers of all types, credentials, SCIM and run-as, and idle logins are ended.
 pub const FEATURE_LEVEL_PEOPLE: u32 = 11;
-/// The level from which on the log of a cluster's only member stands for its journal.
+/// The level from which the log of a single-node cluster replaces its journal.
 pub const FEATURE_LEVEL_ALONE: u32 = 12;
-/// The level from which on upstreams may be stateful or warm, limit silence, and take a day for a call.
+/// The level from which upstreams may be stateful or warm, limit silence, and take a day for a call.
 pub const FEATURE_LEVEL_HANDLING: u32 = 13;
-/// The level from which on there are virtual servers, catalogues, pinned tools, upstreams with OAuth or OpenAPI, tasks, and
+/// The level from which there are virtual servers, catalogs, pinned tools, upstreams with OAuth or OpenAPI, tasks, and
 /// clients without a session.
 pub const FEATURE_LEVEL_CATALOGUE: u32 = 14;
-/// The level from which on there are sinks and alerts.
+/// The level from which there are sinks and alerts.
 pub const FEATURE_LEVEL_SINKS: u32 = 15;
-/// The level from which on listed peers join and replace themselves, and tenants' isolation is enforced.
+/// The level from which listed peers join and replace themselves, and tenants' isolation is enforced.
 pub const FEATURE_LEVEL_LISTED: u32 = 16;
-/// The level from which on there are conditions on calls, masks and approvals, and earlier policy is kept.
+/// The level from which there are conditions on calls, masks and approvals, and earlier policy is kept.
 pub const FEATURE_LEVEL_POLICY: u32 = 17;
-/// The level from which on digests of arguments and results are keyed, conditions can test directories and hosts, and
+/// The level from which digests of arguments and results are keyed, conditions can test directories and hosts, and
 /// providers, upstreams, sinks and senders have the settings that third-party software needs.
 pub const FEATURE_LEVEL_INTEROP: u32 = 18;
-/// The feature level from which an adopted key table never returns the key of an erased person.
+/// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
 pub const NOTE_BYTES_MAX: usize = 64 << 10;
@@ -317,7 +318,7 @@ pub const STABLE_MS_DEFAULT: u64 = 500;
 pub const STABLE_MS_MAX: u64 = 3_600_000;
 /// Closed MCP sessions that are remembered.
 pub const CLOSED_SESSIONS_MAX: usize = 1_000_000;
-/// The most records of each kind that one entry forgets, so that a jump of log time makes no entry slow.
+/// Maximum number of records of each kind that one entry forgets, so that a jump of log time makes no entry slow.
 pub const FORGET_PER_ENTRY_MAX: usize = 256;
 /// Entries of one append between members, in bytes. One entry is always sent, whatever its size.
 pub const APPEND_BYTES_MAX: usize = 4 << 20;
@@ -327,10 +328,10 @@ pub const PEER_MESSAGE_BYTES_MAX: usize = 8 << 20;
 pub const SNAPSHOT_FRAME_BYTES_MAX: usize = 512 << 10;
 /// A snapshot as a joiner keeps it on disk while receiving, in bytes.
 pub const SNAPSHOT_BYTES_MAX: u64 = 16 << 30;
-/// Events of one sealed segment of the audit trail, by default. It is the same on every node, so that all make the same
+/// Events of one closed segment of the audit trail, by default. It is the same on every node, so that all make the same
 /// segments.
 pub const SEGMENT_EVENTS: usize = 16_384;
-/// The most events that a segment may be configured for, or contain.
+/// Maximum number of events that a segment may be configured for, or contain.
 pub const SEGMENT_EVENTS_MAX: usize = 65_536;
 /// Bytes of a segment that one message between members carries.
 pub const SEGMENT_CHUNK_BYTES_MAX: usize = 256 << 10;
@@ -370,7 +371,7 @@ pub const CONTEXT_BYTES_PER_TOKEN: u64 = 4;
 pub const REPORT_RECORDS_MAX: usize = 5_000_000;
 /// Groups that such a report lists by default.
 pub const REPORT_GROUPS_DEFAULT: usize = 100;
-/// The most groups that may be requested.
+/// Maximum number of groups that may be requested.
 pub const REPORT_GROUPS_MAX: usize = 1_000;
 /// Groups that are kept apart while records are read. Records of further ones are summed up together.
 pub const REPORT_GROUPS_HELD_MAX: usize = 50_000;
@@ -378,7 +379,7 @@ pub const REPORT_GROUPS_HELD_MAX: usize = 50_000;
 pub const COST_CHARGES_MAX: usize = 64;
 /// Discounts of one tenant.
 pub const DISCOUNTS_PER_TENANT_MAX: usize = 32;
-/// A JSON pointer to a number in an answer, in bytes.
+/// A JSON pointer to a number in a response, in bytes.
 pub const POINTER_BYTES_MAX: usize = 512;
 /// Numbers subtracted from another one, so that no unit is counted on two meters.
 pub const POINTERS_MAX: usize = 8;
@@ -386,13 +387,13 @@ pub const POINTERS_MAX: usize = 8;
 pub const APPLIED_RECORDS_MAX: usize = 50_000;
 /// Changes of records in one entry.
 pub const CHANGES_MAX: usize = 10_000;
-/// Records of one tenant, of each kind that says no other bound.
+/// Records per tenant, for each kind without its own limit.
 pub const RECORDS_PER_TENANT_MAX: usize = 1_000;
 /// Sinks of one tenant. Each reads the whole trail.
 pub const SINKS_PER_TENANT_MAX: usize = 32;
 /// Alerts of one tenant.
 pub const ALERTS_PER_TENANT_MAX: usize = 64;
-/// Open matters of one alert. Further ones are counted together.
+/// Firing instances of one alert. Further ones are aggregated.
 pub const MATTERS_PER_ALERT_MAX: usize = 500;
 /// The text of an alert, as a template and filled in, in bytes.
 pub const ALERT_TEXT_BYTES_MAX: usize = 2_000;
@@ -406,31 +407,31 @@ pub const WEBHOOK_OVERLAP_MS_DEFAULT: u64 = 24 * 3_600_000;
 pub const WEBHOOK_OVERLAP_MS_MAX: u64 = 30 * 24 * 3_600_000;
 /// The longest pause that a webhook's receiver can ask for, in milliseconds: one hour.
 pub const WEBHOOK_RETRY_AFTER_MS_MAX: u64 = 3_600_000;
-/// The error of a duty's last attempt as it is stored in the log, in bytes.
+/// The error of a singleton job's last attempt as it is stored in the log, in bytes.
 pub const DUTY_ERROR_BYTES_MAX: usize = 256;
-/// The part of a webhook's answer that is read, in bytes. The rest is ignored.
+/// The part of a webhook's response that is read, in bytes. The rest is ignored.
 pub const WEBHOOK_ANSWER_BYTES_MAX: usize = 64 << 10;
 /// Requests to webhooks that run at once on one node, in addition to one of each tenant.
 pub const WEBHOOK_REQUESTS_MAX: usize = 33;
 /// Requests to webhooks of one tenant that run at once on one node, including that one.
 pub const WEBHOOK_REQUESTS_PER_TENANT_MAX: usize = 4;
-/// Persons of one tenant, including those who were deleted or erased. Beyond it no new person can be created. Existing
+/// Users of one tenant, including those who were deleted or erased. Beyond it no new user can be created. Existing
 /// principals can still get a key, and be held and erased, so there are at most `PRINCIPALS_PER_TENANT_MAX` more.
 pub const SUBJECTS_PER_TENANT_MAX: usize = 200_000;
-/// Keys of persons that one entry adds or wraps anew.
+/// Keys of users that one entry adds or wraps again.
 pub const SUBJECT_KEYS_MAX: usize = 1_000;
-/// The time within which an erased person becomes unrecoverable, in milliseconds: 30 days.
+/// The time within which an erased user becomes unrecoverable, in milliseconds: 30 days.
 pub const ERASURE_MS_MAX: u64 = 30 * 24 * 3_600_000;
 /// How long a destroyed key-encryption key of a generation may still be restored at its provider, in milliseconds: 7
 /// days. A member that reports a later time is refused.
 pub const DELETION_MS_MAX: u64 = 7 * 24 * 3_600_000;
 /// The fewest days that a class of audit events may be kept.
 pub const RETENTION_DAYS_MIN: u32 = 30;
-/// The most days: a hundred years.
+/// Maximum number of days: a hundred years.
 pub const RETENTION_DAYS_MAX: u32 = 36_500;
 /// How often payloads may be dropped from one segment.
 pub const RETENTION_DROPS_PER_SEGMENT_MAX: usize = 64;
-/// Persons under a legal hold at one time. While there are more, no payload is dropped.
+/// Users under a legal hold at one time. While there are more, no payload is dropped.
 pub const RETENTION_HOLDS_MAX: usize = 256;
 /// A node with less free disk space accepts no work, unless its configuration sets another threshold.
 pub const DISK_LOW_BYTES: u64 = 512 << 20;
@@ -453,15 +454,15 @@ pub const ARGUMENT_MEMBERS_MAX: usize = 1_024;
 pub const RULES_OF_CALL_MAX: usize = 32;
 /// The pointers in each list of a mask.
 pub const MASK_POINTERS_MAX: usize = 64;
-/// The lines that a completion has on what masks took out.
+/// Lines in a completion that describe what masks removed.
 pub const TAKEN_OUT_MAX: usize = 64;
-/// Approvals that are not over yet, whatever their status.
+/// Unexpired approvals, whatever their status.
 pub const APPROVALS_PER_PRINCIPAL_MAX: usize = 32;
 pub const APPROVALS_PER_TENANT_MAX: usize = 1_000;
 /// The arguments of a call that can be parked.
 pub const APPROVAL_ARGUMENTS_BYTES_MAX: usize = 32 * 1_024;
 pub const APPROVAL_REASON_BYTES_MAX: usize = 1_024;
-/// How long an approval lasts unless its rule says otherwise, and how long at most.
+/// The default and the maximum lifetime of an approval.
 pub const APPROVAL_MS: u64 = 24 * 3_600_000;
 pub const APPROVAL_MS_MAX: u64 = 7 * APPROVAL_MS;
 /// The longest that a role, a tool or a standing approval is given for.

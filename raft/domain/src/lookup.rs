@@ -16,11 +16,11 @@ pub struct Lookup {
     pub(crate) grants_of: OrdSet<(TenantId, PrincipalId, GrantId)>,
     pub(crate) grants_to: OrdSet<(TenantId, RoleId, GrantId)>,
     pub(crate) keys_of: OrdSet<(TenantId, PrincipalId, ApiKeyId)>,
-    /// Keys that tokens prove, by tenant and issuer.
+    /// Keys that are used with tokens, by tenant and issuer.
     pub(crate) keys_by_issuer: OrdSet<(TenantId, String, ApiKeyId)>,
-    /// Links of persons to identity providers.
+    /// Links of users to identity providers.
     pub(crate) links_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
-    /// Logins and run-as keys that were not ended yet, by the time at which they are over.
+    /// Active logins and run-as keys, by expiry time.
     pub(crate) keys_by_end: OrdSet<(TimestampMs, ApiKeyId)>,
     /// The run-as keys among them.
     pub(crate) run_as: OrdSet<ApiKeyId>,
@@ -36,9 +36,9 @@ pub struct Lookup {
     pub(crate) records_in: OrdMap<(&'static str, TenantId), u64>,
     /// The bytes that the records of each tenant take, see `apply/storage.rs`.
     pub(crate) bytes_in: OrdMap<TenantId, u64>,
-    /// The person that each key belongs to. Erased persons have none.
+    /// The user that each key belongs to. Erased users have none.
     pub(crate) subject_of: OrdMap<SubjectKeyId, (TenantId, PrincipalId)>,
-    /// The number of persons in each tenant, erased ones included.
+    /// The number of users in each tenant, erased ones included.
     pub(crate) subjects_in: OrdMap<TenantId, usize>,
     pub(crate) approvals_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
     pub(crate) approvals_by_end: OrdSet<(TimestampMs, (TenantId, RecordId))>,
@@ -76,7 +76,7 @@ impl Lookup {
         of(&self.keys_of, tenant, principal)
     }
 
-    /// Ids of a tenant's keys that tokens prove, by issuer.
+    /// Ids of a tenant's keys that are used with tokens, by issuer.
     pub fn token_keys<'a>(&'a self, tenant: &'a TenantId) -> impl Iterator<Item = &'a ApiKeyId> {
         self.keys_by_issuer
             .range((Bound::Included(First(tenant.as_str(), "")), Bound::Unbounded))
@@ -84,7 +84,7 @@ impl Lookup {
             .map(|(_, _, id)| id)
     }
 
-    /// Ids of a tenant's keys that tokens of this issuer can prove, ascending.
+    /// Ids of a tenant's keys that accept tokens of this issuer, ascending.
     pub fn keys_by_issuer<'a>(
         &'a self,
         tenant: &'a TenantId,
@@ -93,7 +93,7 @@ impl Lookup {
         of(&self.keys_by_issuer, tenant, issuer)
     }
 
-    /// Ids of a person's links to identity providers, ascending.
+    /// Ids of a user's links to identity providers, ascending.
     pub fn links_of<'a>(
         &'a self,
         tenant: &'a TenantId,
@@ -111,7 +111,7 @@ impl Lookup {
         of(&self.approvals_of, tenant, principal)
     }
 
-    /// The persons who go by the name that has this keyed hash.
+    /// The users who go by the name that has this keyed hash.
     pub fn named(&self, tenant: &TenantId, hash: &str) -> Vec<PrincipalId> {
         of(&self.named, tenant, &hash.to_owned()).map(Into::into).collect()
     }
@@ -134,7 +134,7 @@ impl Lookup {
             .map(|(_, id)| id)
     }
 
-    /// Returns the person that the key belongs to; `None` if it was erased.
+    /// Returns the user that the key belongs to; `None` if it was erased.
     pub fn subject_of(&self, key: SubjectKeyId) -> Option<&(TenantId, PrincipalId)> {
         self.subject_of.get(&key)
     }

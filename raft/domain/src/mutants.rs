@@ -1,9 +1,9 @@
-//! Deliberate faults that prove that the simulator detects them. One is chosen by name when a program starts, in builds
-//! with the feature `mutants` only. No build that serves has it.
+//! Deliberate bugs that prove that the simulator detects them. One is chosen by name at process start, and only in
+//! builds with the feature `mutants`. No production build has it.
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
-/// A fault that is put into the product on purpose.
+/// A deliberately injected bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Mutant {
@@ -19,7 +19,7 @@ pub enum Mutant {
     BatchTwice,
     /// A lowered limit does not bind what is lent.
     GrantPastDecrease,
-    /// Reads are answered from the whole of the lease, which leaves clocks no room.
+    /// Reads are answered from the whole of the lease, which leaves no margin for clock drift.
     WholeLease,
     /// The time a host was suspended is not counted.
     SleepNotCounted,
@@ -29,7 +29,7 @@ pub enum Mutant {
     GapAccepted,
     /// A snapshot does not contain the membership.
     SnapshotWithoutMembership,
-    /// A node counts as fresh from the time of the answer, not of the question.
+    /// A node counts as fresh from the time of the response, not of the request.
     FreshnessAtReceipt,
     /// The effect of an entry depends on when it is applied.
     ApplyReadsClock,
@@ -71,7 +71,7 @@ impl Mutant {
 
 static CHOSEN: AtomicU8 = AtomicU8::new(0);
 
-/// Enables the fault for this process.
+/// Enables the bug for this process.
 pub fn choose(mutant: Mutant) {
     CHOSEN.store(mutant as u8, Ordering::Relaxed);
 }

@@ -115,7 +115,7 @@ pub enum Effect {
         account: AccountKey,
         amount: i128,
     },
-    /// An account's numbers contradict each other or its cost records. This is a defect in the program.
+    /// An account's numbers contradict each other or its cost records. This is a bug.
     LedgerBroken {
         account: AccountKey,
     },

@@ -41,7 +41,7 @@ impl State {
         self.nodes.values().rev().map(|record| &record.value).find(|node| node.name == name)
     }
 
-    /// Returns what the tenant has for itself; `None` if its record names nothing that can be enforced.
+    /// Returns the tenant's dedicated placement; `None` if its record names nothing that can be enforced.
     pub fn own_place(&self, tenant: &Tenant) -> Option<Place> {
         if self.feature_level() < limits::FEATURE_LEVEL_LISTED || tenant.status == TenantStatus::Closed {
             return None;

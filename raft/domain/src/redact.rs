@@ -1,5 +1,5 @@
-//! Removes possible secrets from addresses and commands. Hosted MCP servers take their key in the address, programs
-//! take it as an argument. Audit events, and everybody who may not change a record, see only the redacted form.
+//! Removes possible secrets from addresses and commands. Hosted MCP servers take their key in the URL, local ones as an
+//! argument. Audit events, and users who may not change a record, see only the redacted form.
 //!
 //! Events that `apply` writes contain this form, so it may change only with a feature level.
 
@@ -9,8 +9,7 @@ use crate::model::Transport;
 pub use secrets::Secrets;
 
 pub const REDACTED: &str = "[redacted]";
-/// Usual words in the addresses of servers. Every other part of a path may be a key, because a key cannot be told from
-/// a name.
+/// Common words in server URLs. Any other path segment may be a key, because keys cannot be distinguished from names.
 const PATH_WORDS: [&str; 20] = [
     "api", "apis", "events", "hook", "hooks", "http", "mcp", "message", "messages", "public", "rpc",
     "server", "servers", "service", "services", "sse", "stream", "tools", "webhook", "webhooks",
@@ -43,7 +42,7 @@ fn is_plain(part: &str) -> bool {
     part.is_empty() || version || PATH_WORDS.contains(&part)
 }
 
-/// Returns the program without its arguments, which may have been written into the same text.
+/// Returns the executable without any arguments that were written into the same text.
 fn program(command: &str) -> String {
     match command.split_once(char::is_whitespace) {
         Some((program, _)) => format!("{program} {REDACTED}"),

@@ -241,13 +241,13 @@ impl RowKey {
         Self::of(Table::Raised).text(tenant).text(metering)
     }
 
-    /// Returns the key of a duty: the kind of work, then the record it is done for.
+    /// Returns the key of a singleton job: the kind of work, then the record it is done for.
     pub fn duty(id: &DutyId) -> Self {
         match id {
             DutyId::Webhook { tenant, webhook } => {
                 Self::of(Table::Duties).text("webhook").text(tenant).text(webhook)
             }
-            // Sorts after the duties of webhooks, in the order of the kinds.
+            // Sorts after the singleton jobs of webhooks, in the order of the kinds.
             DutyId::Retention => Self::of(Table::Duties).text("work").text("retention"),
             DutyId::Sink { tenant, sink } => {
                 Self::of(Table::Duties).text("work").text("sink").text(tenant).text(sink)
@@ -281,7 +281,7 @@ impl RowKey {
     }
 
     pub(crate) fn of(table: Table) -> Self {
-        // Room for most keys.
+        // Enough for most keys.
         Self(Vec::with_capacity(32)).bytes(&[table.number()])
     }
 

@@ -1,5 +1,5 @@
-//! Whether a caller is still good: the one place that judges its tenant, its principal and its key, at a time that is given.
-//! What the caller may do is for the evaluator to say.
+//! The single place that checks whether a caller's tenant, principal and key are valid at a given time. Authorization
+//! is left to the evaluator.
 
 use imbl::OrdMap;
 
@@ -9,7 +9,7 @@ use crate::model::{ApiKey, Provider, TenantStatus};
 use crate::state::{State, Versioned};
 use crate::time::TimestampMs;
 
-/// Who calls, and by which key. Who proved itself otherwise has none.
+/// The caller and its key. Callers that authenticated otherwise have no key.
 #[derive(Clone, Copy, Debug)]
 pub struct CallerId<'c> {
     pub tenant: &'c TenantId,
@@ -36,7 +36,7 @@ pub fn check_principal(is_enabled: Option<bool>) -> Result<(), Reason> {
 }
 
 impl CallerId<'_> {
-    /// Checks the key by which the caller came. `find` returns a key by its id.
+    /// Checks the caller's key. `find` returns a key by its id.
     pub fn check_key<'k>(
         self,
         now: TimestampMs,
@@ -64,8 +64,8 @@ impl ApiKey {
 /// The identity providers of all tenants.
 pub(crate) type Providers = OrdMap<(TenantId, RecordId), Versioned<Provider>>;
 
-/// Whether the key is no login, or one whose provider still lets people in.
-pub(crate) fn is_let_in(providers: &Providers, key: &ApiKey) -> bool {
+/// Whether the key is not a login, or is a login whose provider is still enabled.
+pub(crate) fn is_provider_enabled(providers: &Providers, key: &ApiKey) -> bool {
     key.login.as_ref().is_none_or(|login| {
         let provider = providers.get(&(key.tenant.clone(), login.provider.clone()));
         provider.is_some_and(|provider| provider.value.enabled)
@@ -78,12 +78,14 @@ impl State {
         self.tenants.get(tenant).map(|record| record.value.status == TenantStatus::Active)
     }
 
-    /// Errors: the first reason why the caller is no longer good at `now`.
+    /// Errors: the first reason why the caller is no longer valid at `now`.
     pub fn check_caller(&self, caller: CallerId<'_>, now: TimestampMs) -> Result<(), Reason> {
         check_tenant(self.is_active(caller.tenant))?;
         let principal = self.principals.get(&(caller.tenant.clone(), caller.principal.clone()));
         check_principal(principal.map(|record| record.value.enabled))?;
         let key = |id: &ApiKeyId| self.api_keys.get(id).map(|record| &record.value);
-        caller.check_key(now, |id| key(id).filter(|key| is_let_in(&self.plain.providers, key))).map(drop)
+        caller
+            .check_key(now, |id| key(id).filter(|key| is_provider_enabled(&self.plain.providers, key)))
+            .map(drop)
     }
 }

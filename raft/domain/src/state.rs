@@ -79,7 +79,7 @@ pub struct State {
     pub nodes: OrdMap<NodeId, Versioned<NodeRecord>>,
     pub join_tokens: OrdMap<ApiKeyId, JoinToken>,
     pub activity: OrdMap<NodeId, NodeActivity>,
-    /// The running calls of which no journal knows.
+    /// Running calls that are not in any journal.
     pub open_calls: OrdMap<(NodeId, CallId), Arc<Admission>>,
     pub budgets: OrdMap<(TenantId, BudgetId), Versioned<Budget>>,
     pub ledger: Ledger,
@@ -101,13 +101,13 @@ pub struct State {
     /// The source that made a record, if one did.
     pub sources: OrdMap<RecordName, SourceId>,
     pub duties: OrdMap<DutyId, Duty>,
-    /// One record for each person whose data was ever sealed.
+    /// One record for each user whose data was ever encrypted.
     pub subjects: OrdMap<(TenantId, PrincipalId), Subject>,
     pub erasure: Erasure,
     pub retention: Retention,
     /// The records of dropped audit payloads, by the first event of the segment and the number of the drop.
     pub dropped: OrdMap<(AuditIndex, u32), Arc<Dropped>>,
-    /// What the records that decide were before.
+    /// Earlier versions of the records that affect decisions.
     pub past: Past,
     pub commands_seen: OrdMap<CommandId, CommandSeen>,
     /// `commands_seen` in the order of their log index, for forgetting the oldest.

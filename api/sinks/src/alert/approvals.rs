@@ -1,4 +1,5 @@
-//! Feeds the alerts on approvals that wait and on break-glass. Each approval is one matter, and no field holds its arguments.
+//! Feeds the alerts on pending approvals and break-glass access. Each approval is one alert instance; call arguments
+//! are never included.
 
 use std::borrow::Cow;
 
@@ -9,13 +10,13 @@ use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Approval, ApprovalStatus, Wanted};
 
-use super::book::Book;
 use super::rule;
+use super::tracker::InstanceTracker;
 use crate::form::{Json as _, parsed, time};
 use crate::selection::Selection;
 
-/// An approval, from its record or from one of its events.
-struct Asked<'a> {
+/// An approval, read from its record or from one of its events.
+struct ApprovalFields<'a> {
     state: &'a State,
     tenant: &'a TenantId,
     id: &'a str,
@@ -29,7 +30,7 @@ struct Asked<'a> {
     ends_at_ms: u64,
 }
 
-impl<'a> Asked<'a> {
+impl<'a> ApprovalFields<'a> {
     fn of_record(state: &'a State, approval: &'a Approval) -> Self {
         Self {
             state,
@@ -102,9 +103,10 @@ impl<'a> Asked<'a> {
     }
 }
 
-/// Tells the book which approvals are not over in `state`. Those that wait begin here, so also the ones older than the alert.
-pub(super) fn follow(book: &mut Book, state: &State, selection: &Selection) {
-    let alert = book.alert.clone();
+/// Reports the unresolved approvals in `state` to the tracker. Pending ones start firing here, including those older
+/// than the alert.
+pub(super) fn follow(tracker: &mut InstanceTracker, state: &State, selection: &Selection) {
+    let alert = tracker.alert.clone();
     let all: Vec<&Approval> = if alert.tenants.is_empty() {
         state.approvals(&alert.tenant).collect()
     } else {
@@ -115,31 +117,37 @@ pub(super) fn follow(book: &mut Book, state: &State, selection: &Selection) {
         Wanted::BreakGlass(_) => is_of_glass,
         _ => !is_of_glass && approval.status == ApprovalStatus::Waiting,
     };
-    let lasting = all.into_iter().filter(lasts).map(|approval| Asked::of_record(state, approval));
+    let lasting = all.into_iter().filter(lasts).map(|approval| ApprovalFields::of_record(state, approval));
     let mut subjects = Vec::new();
     for asked in lasting.filter(|asked| asked.is_among(selection)) {
         let subject = asked.subject(&alert);
-        if !is_of_glass && !book.open.contains_key(&subject) && book.open.len() < alert.matters_max() {
-            book.begin(asked.matter(&alert, state.chain.index.0));
+        if !is_of_glass && !tracker.open.contains_key(&subject) && tracker.open.len() < alert.matters_max() {
+            tracker.begin(asked.matter(&alert, state.chain.index.0));
         }
         subjects.push(subject);
     }
-    book.keep_open(subjects);
+    tracker.keep_open(subjects);
 }
 
 pub(super) fn is_step(event: &AuditEvent) -> bool {
     event.action.starts_with("approval.") && event.outcome == EventOutcome::Success
 }
 
-/// Break-glass begins with its event: the elevation may be over before anybody looks at the state.
-pub(super) fn observe(book: &mut Book, state: &State, selection: &Selection, event: &AuditEvent, index: u64) {
-    let asked = Asked::of_event(state, event);
-    let (subject, approver) = (asked.subject(&book.alert), event.field("details.approver"));
+/// Break-glass fires on its event, because the elevation may expire before the state is next read.
+pub(super) fn observe(
+    tracker: &mut InstanceTracker,
+    state: &State,
+    selection: &Selection,
+    event: &AuditEvent,
+    index: u64,
+) {
+    let asked = ApprovalFields::of_event(state, event);
+    let (subject, approver) = (asked.subject(&tracker.alert), event.field("details.approver"));
     let outcome = match event.action.as_str() {
         "approval.break_glass" => {
-            let is_new = book.alert.watch() == Watch::BreakGlass && !book.open.contains_key(&subject);
+            let is_new = tracker.alert.watch() == Watch::BreakGlass && !tracker.open.contains_key(&subject);
             if is_new && asked.is_among(selection) {
-                book.begin(asked.matter(&book.alert, index));
+                tracker.begin(asked.matter(&tracker.alert, index));
             }
             return;
         }
@@ -149,5 +157,5 @@ pub(super) fn observe(book: &mut Book, state: &State, selection: &Selection, eve
         "approval.end" => format!("Ended: {}.", event.reason.replace('_', " ")),
         _ => return,
     };
-    book.conclude(&subject, &outcome);
+    tracker.conclude(&subject, &outcome);
 }

@@ -1,9 +1,10 @@
-//! Alerts. `book.rs` decides, without clock or log, what becomes a matter and a notice; `watcher.rs` feeds it and reports.
+//! Alerts. `tracker.rs` is the pure logic that decides what fires and notifies; `watcher.rs` feeds it and proposes the
+//! results.
 
 mod approvals;
-mod book;
-mod figures;
+mod measurements;
 mod rule;
+mod tracker;
 mod watcher;
 
 pub(crate) use watcher::watch;

@@ -1,4 +1,4 @@
-//! An alert's defaults, and the words of its matters.
+//! Defaults of an alert rule, and the text of its instances.
 
 use std::borrow::Cow;
 
@@ -10,7 +10,7 @@ use crate::form::{cut, or, time};
 
 pub(super) const HOUR_MS: u64 = 3_600_000;
 
-/// The fields of an event or of a figure.
+/// The fields of an event or a measurement.
 pub(super) type Fields<'f> = &'f (dyn Fn(&str) -> Cow<'f, str> + 'f);
 
 pub(super) fn with_defaults(alert: Alert) -> Alert {
@@ -39,7 +39,7 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
         Watch::Certificate => {
             (30, 0, &["item"], "A certificate of the node {item} ends in {count} days", "Renew it.")
         }
-        // What the asker has written comes last, and the id first: ticket systems read it from there.
+        // The id comes first because ticket systems parse it; the requester's text comes last.
         Watch::Approval => (
             0,
             0,
@@ -57,7 +57,7 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
              only1mcp ctl approval withdraw {approval} --tenant {tenant}\n{terms}",
         ),
     };
-    // Each of these is somebody who waits, or an elevation that must be seen.
+    // Each of these is a waiting user or an elevation, so none may be missed.
     let notices_max = match alert.watch() {
         Watch::Approval => 100,
         Watch::BreakGlass => 1_000,
@@ -75,19 +75,19 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
     }
 }
 
-/// Callers choose some values, which must not forge lines.
+/// Some values are caller-controlled and must not inject lines.
 pub(super) fn plain(value: &str) -> String {
     value.replace(char::is_control, " ")
 }
 
-/// Tenants never share a matter.
+/// Tenants never share an alert instance.
 pub(super) fn subject(alert: &Alert, fields: Fields<'_>) -> String {
     let values: Vec<_> =
         std::iter::once("tenant").chain(alert.group_by.iter().map(String::as_str)).map(fields).collect();
     cut(plain(&values.join(" ")).trim_end(), limits::EVENT_TEXT_BYTES_MAX).to_owned()
 }
 
-/// `{count}` stays until a notice is given.
+/// `{count}` is substituted when a notification is sent.
 pub(super) fn matter(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64) -> Matter {
     let subject = subject(alert, fields);
     let value = |name: &str| match name {

@@ -1,5 +1,6 @@
-//! Watches for one alert while this node holds its duty. Matters, notice and cursor go into the log as one, so another node goes on
-//! without a notice lost or doubled. After any doubt the watcher begins again from the state.
+//! Evaluates one alert while this node holds its singleton job. Instances, notification and cursor are committed
+//! together, so another node can take over without losing or duplicating a notification. After an uncertain outcome the
+//! watcher restarts from the state.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -13,25 +14,25 @@ use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant, sleep};
 
-use super::book::Book;
-use super::{approvals, figures};
+use super::tracker::InstanceTracker;
+use super::{approvals, measurements};
 use crate::batch::{Batch, last_before};
 use crate::form::Notice;
 use crate::runner::Shared;
 use crate::selection::Selection;
 use crate::worker::{POLL_INTERVAL, REPORT_INTERVAL, SKIP_MIN};
 
-/// How long counts may change before the log has them.
+/// How long count changes may stay uncommitted.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-/// With as many changes from before, those of one batch fit into one entry.
+/// Chosen so that the changes of one batch, plus as many earlier ones, fit in one entry.
 const EVENTS_MAX: usize = limits::LIST_MAX / 2 - 1;
 
 struct Watcher<'w> {
     shared: &'w Arc<Shared>,
     fence: u64,
     selection: Selection,
-    book: Book,
-    /// The last event that the book has seen, and the last that the log knows of.
+    tracker: InstanceTracker,
+    /// The last event that the tracker has seen, and the last one committed to the log.
     position: u64,
     cursor: u64,
     saved_at: Instant,
@@ -42,30 +43,30 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
     loop {
         let state = shared.port.state();
         let Some(cursor) = state.duties.get(&alert.duty()).map(|duty| duty.cursor.0) else { return };
-        let (selection, book) = (
+        let (selection, tracker) = (
             Selection::new(&alert.tenant, &alert.tenants, &alert.filter),
-            Book::new(alert.clone(), state.matters_of(&alert)),
+            InstanceTracker::new(alert.clone(), state.matters_of(&alert)),
         );
         drop(state);
         let Err(why) = Watcher {
             shared: &shared,
             fence,
             selection,
-            book,
+            tracker,
             position: cursor,
             cursor,
             saved_at: Instant::now(),
         }
         .run()
         .await;
-        tracing::warn!(duty = %alert.duty(), why, "the alert begins again at its cursor");
+        tracing::warn!(duty = %alert.duty(), why, "restarting alert evaluation from its cursor");
         sleep(POLL_INTERVAL).await;
     }
 }
 
 impl Watcher<'_> {
     async fn run(mut self) -> Result<Infallible, String> {
-        let (port, alert) = (&*self.shared.port, self.book.alert.clone());
+        let (port, alert) = (&*self.shared.port, self.tracker.alert.clone());
         self.look_back().await?;
         loop {
             let state = port.state();
@@ -77,7 +78,7 @@ impl Watcher<'_> {
             if is_fresh {
                 self.look(head, now).await?;
             }
-            // Figures cost more to find.
+            // Measurements are more expensive to collect.
             sleep(if alert.watch().reads_events() || alert.watch().is_of_approvals() {
                 POLL_INTERVAL
             } else {
@@ -90,23 +91,23 @@ impl Watcher<'_> {
     async fn read(&self, range: (u64, u64)) -> Result<Batch, String> {
         let wants = |event: &AuditEvent| {
             let is_use = event.kind == EventKind::AccessGranted && event.resource.kind == "tool";
-            // Notices of notices would never end.
-            (is_use || self.book.alert.watch() == Watch::Events)
+            // Alerting on alert notifications would loop forever.
+            (is_use || self.tracker.alert.watch() == Watch::Events)
                 && self.selection.holds(|name| event.field(name))
                 && Notice::of(event).is_none()
         };
         Batch::read(&*self.shared.port, range, EVENTS_MAX, wants).await
     }
 
-    /// Windows are not in the log: the trail fills them again.
+    /// Windows are not replicated, so they are rebuilt from the audit trail.
     async fn look_back(&mut self) -> Result<(), String> {
         let (port, Alert { window_ms, created_at_ms, threshold, .. }) =
-            (&*self.shared.port, self.book.alert.clone());
+            (&*self.shared.port, self.tracker.alert.clone());
         if self.cursor == 0 {
             self.position =
                 last_before(port, created_at_ms.saturating_sub(window_ms), port.state().chain.index.0)
                     .await?;
-        } else if self.book.alert.watch() == Watch::Events && threshold > 1 {
+        } else if self.tracker.alert.watch() == Watch::Events && threshold > 1 {
             let Some(last) =
                 Batch::read(port, (self.cursor - 1, self.cursor), 1, |_| true).await?.items.pop()
             else {
@@ -120,17 +121,17 @@ impl Watcher<'_> {
             .await?;
             while after < self.cursor {
                 let batch = self.read((after, self.cursor)).await?;
-                batch.items.iter().for_each(|item| drop(self.book.count(&item.event)));
+                batch.items.iter().for_each(|item| drop(self.tracker.count(&item.event)));
                 after = batch.to;
             }
         }
         Ok(())
     }
 
-    /// The state tells what is over, and the events up to it tell how.
+    /// The state shows which approvals are resolved; the events up to that state give the outcome.
     async fn look_at_approvals(&mut self, state: &State) -> Result<(), String> {
         let head = state.chain.index.0;
-        if self.book.alert.watch() == Watch::Approval && self.book.open.is_empty() {
+        if self.tracker.alert.watch() == Watch::Approval && self.tracker.open.is_empty() {
             self.position = self.position.max(head);
         }
         while self.position < head {
@@ -139,42 +140,48 @@ impl Watcher<'_> {
             };
             let batch = Batch::read(&*self.shared.port, (self.position, head), EVENTS_MAX, wants).await?;
             for item in &batch.items {
-                approvals::observe(&mut self.book, state, &self.selection, &item.event, item.sealed.index.0);
+                approvals::observe(
+                    &mut self.tracker,
+                    state,
+                    &self.selection,
+                    &item.event,
+                    item.sealed.index.0,
+                );
             }
             self.position = batch.to;
         }
-        approvals::follow(&mut self.book, state, &self.selection);
+        approvals::follow(&mut self.tracker, state, &self.selection);
         Ok(())
     }
 
     async fn look(&mut self, head: u64, now: TimestampMs) -> Result<(), String> {
-        let watch = self.book.alert.watch();
+        let watch = self.tracker.alert.watch();
         if !watch.reads_events() && !watch.is_of_approvals() {
-            let figures = figures::beyond(self.shared, &self.book.alert, &self.selection).await;
-            self.book.measure(figures, now.0);
+            let measurements = measurements::beyond(self.shared, &self.tracker.alert, &self.selection).await;
+            self.tracker.measure(measurements, now.0);
             self.position = head;
         }
         while self.position < head {
-            if self.book.changed.len() >= EVENTS_MAX {
+            if self.tracker.changed.len() >= EVENTS_MAX {
                 self.save(None).await?;
             }
             let batch = self.read((self.position, head)).await?;
-            batch.items.iter().for_each(|item| self.book.observe(&item.event, item.sealed.index.0));
+            batch.items.iter().for_each(|item| self.tracker.observe(&item.event, item.sealed.index.0));
             self.position = batch.to;
         }
-        self.book.tidy(now.0);
+        self.tracker.tidy(now.0);
         let zones = self.shared.node.zones();
         let is_quiet = self
-            .book
+            .tracker
             .alert
             .quiet_hours
             .iter()
             .any(|window| zones.local(&window.zone, now).is_some_and(|local| window.holds(local)));
-        while !is_quiet && let Some(notice) = self.book.notice(now.0) {
+        while !is_quiet && let Some(notice) = self.tracker.notice(now.0) {
             self.save(Some(notice)).await?;
         }
         let since = self.saved_at.elapsed();
-        if (since >= SAVE_INTERVAL && !self.book.changed.is_empty())
+        if (since >= SAVE_INTERVAL && !self.tracker.changed.is_empty())
             || (since >= REPORT_INTERVAL && self.position - self.cursor >= SKIP_MIN)
         {
             self.save(None).await?;
@@ -182,9 +189,9 @@ impl Watcher<'_> {
         Ok(())
     }
 
-    /// Where the changes need several entries, notice and cursor are in the last.
+    /// If the changes span several entries, the last one carries the notification and the cursor.
     async fn save(&mut self, mut notice: Option<(AlertStep, Matter)>) -> Result<(), String> {
-        let Book { alert, open: all, changed, .. } = &mut self.book;
+        let InstanceTracker { alert, open: all, changed, .. } = &mut self.tracker;
         loop {
             let (mut open, mut forgotten) = (Vec::new(), Vec::new());
             for subject in std::iter::from_fn(|| changed.pop_first()).take(limits::LIST_MAX) {

@@ -25,8 +25,8 @@ pub(crate) fn request(
     now_ms: u64,
 ) -> Option<Outgoing> {
     let (kind, level) = classify(event)?;
-    // By the cluster's feature level, so that a message keeps its id when another node repeats it. An index is not unique:
-    // another event has it after a restore, or in another cluster.
+    // Depends on the cluster's feature level, so that a message keeps its id when another node retries it. An index
+    // alone is not unique: it is reused after a restore and in other clusters.
     let by_hash = state.feature_level() >= limits::FEATURE_LEVEL_STANDARD_WEBHOOKS;
     let id = if by_hash { sealed.hash.to_string() } else { sealed.index.to_string() };
     Some(signed(

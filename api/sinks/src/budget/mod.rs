@@ -1,4 +1,4 @@
-//! What is particular to the webhooks of budgets. Whoever sets one may not read the trail, and a tenant may have a hundred.
+//! Budget webhooks. Their creator may lack access to the audit trail, and a tenant can have a hundred of them.
 
 mod message;
 mod request_slots;

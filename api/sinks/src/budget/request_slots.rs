@@ -10,11 +10,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 pub(crate) struct RequestSlots {
     shared: Arc<Semaphore>,
-    tenants: Mutex<HashMap<TenantId, Weak<Tenant>>>,
+    tenants: Mutex<HashMap<TenantId, Weak<TenantSlots>>>,
 }
 
 /// The slots of one tenant. They exist while one of its requests has a slot or waits for one.
-struct Tenant {
+struct TenantSlots {
     /// All slots that the tenant may have at once, including its own.
     all: Arc<Semaphore>,
     /// The one slot that is reserved for the tenant.
@@ -25,7 +25,7 @@ struct Tenant {
 pub(crate) struct RequestSlot {
     _slot: OwnedSemaphorePermit,
     _of_tenant: OwnedSemaphorePermit,
-    _tenant: Arc<Tenant>,
+    _tenant: Arc<TenantSlots>,
 }
 
 impl Default for RequestSlots {
@@ -48,14 +48,14 @@ impl RequestSlots {
         Some(RequestSlot { _slot: slot.ok()?, _of_tenant: of_tenant, _tenant: tenant })
     }
 
-    fn tenant(&self, id: &TenantId) -> Arc<Tenant> {
+    fn tenant(&self, id: &TenantId) -> Arc<TenantSlots> {
         let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(tenant) = tenants.get(id).and_then(Weak::upgrade) {
             return tenant;
         }
         // Drops the entries of tenants without requests, so that the map does not grow.
         tenants.retain(|_, tenant| tenant.strong_count() > 0);
-        let tenant = Arc::new(Tenant {
+        let tenant = Arc::new(TenantSlots {
             all: Arc::new(Semaphore::new(limits::WEBHOOK_REQUESTS_PER_TENANT_MAX)),
             own: Arc::new(Semaphore::new(1)),
         });

@@ -25,18 +25,18 @@ impl LastEvents {
 
 pub(crate) struct TenantEvents {
     last_events: watch::Sender<LastEvents>,
-    /// Index up to which every entry was noted.
+    /// Index up to which every entry was recorded.
     seen: watch::Sender<u64>,
 }
 
 impl TenantEvents {
-    /// `applied` is the last entry that was applied before the first one that is noted.
+    /// `applied` is the last entry applied before tracking starts.
     pub(crate) fn new(applied: u64) -> Self {
         let last_events = LastEvents { tenants: BTreeMap::new(), missed: applied };
         Self { last_events: watch::Sender::new(last_events), seen: watch::Sender::new(0) }
     }
 
-    /// Notes the effects of an applied entry.
+    /// Records the effects of an applied entry.
     pub(crate) fn note(&self, log_index: u64, effects: &[Effect]) {
         for effect in effects {
             if let Effect::BudgetLevel { account, .. } | Effect::Overrun { account, .. } = effect {
@@ -48,7 +48,7 @@ impl TenantEvents {
         self.seen.send_replace(log_index);
     }
 
-    /// Notes that entries up to `applied` may have been missed.
+    /// Records that entries up to `applied` may have been missed.
     pub(crate) fn missed(&self, applied: u64) {
         self.last_events.send_modify(|last_events| last_events.missed = last_events.missed.max(applied));
         self.seen.send_if_modified(|seen| {
@@ -61,7 +61,7 @@ impl TenantEvents {
     /// Whether the entries after `from`, up to and including `to`, have no event for the webhooks of `tenant`. False if
     /// that is not certain.
     pub(crate) async fn is_quiet(&self, tenant: &TenantId, from: u64, to: u64) -> bool {
-        /// How long to wait for the notes of entries that are already applied. If they do not come, the trail is read.
+        /// How long to wait for the notifications of applied entries before falling back to reading the trail.
         const NOTES_TIMEOUT: Duration = Duration::from_secs(1);
         if self.last_events.borrow().last(tenant) > from {
             return false;

@@ -1,4 +1,4 @@
-//! What was charged on one day in UTC, as CSV for tools that manage costs. It names no person.
+//! The charges of one UTC day, as CSV for cost management tools. It contains no personal data.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,12 @@ use only1mcp_domain::time::TimestampMs;
 
 use super::dated;
 use crate::batch::DAY_MS;
-use crate::receiver::Link;
+use crate::receiver::Connector;
 
-/// Callers choose the names of projects. Further lines are summed up without their names.
+/// Project names are caller-controlled. Lines above this limit are summed without their names.
 const LINES_MAX: usize = 50_000;
 
-pub(crate) async fn file(link: &Link, at_ms: u64) -> Result<String, String> {
+pub(crate) async fn file(link: &Connector, at_ms: u64) -> Result<String, String> {
     let (start, day) = (TimestampMs(at_ms - at_ms % DAY_MS), dated(at_ms, "%F"));
     let tenants: Vec<_> = link
         .shared

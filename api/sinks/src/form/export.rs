@@ -1,5 +1,5 @@
-//! A signed file as `ctl audit export` writes it, but with personal data sealed: erasing a person's key then reaches a locked
-//! archive too. Other tenants' events are places in the chain. INVARIANT: P7
+//! A signed file in the format of `ctl audit export`, with personal data left encrypted, so that erasing a user's key
+//! also covers a locked archive. Other tenants' events appear only as chain links. INVARIANT: P7
 
 use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::ids::AuditIndex;
@@ -8,10 +8,10 @@ use only1mcp_proofs::{ExportSigner, ExportStatement, Origin, hex};
 use serde_json::json;
 
 use crate::batch::{Batch, page};
-use crate::receiver::Link;
+use crate::receiver::Connector;
 
-/// `whole`: has all wanted events of its range.
-pub(crate) async fn file(link: &Link, whole: &Batch) -> Result<String, String> {
+/// `whole`: the batch has all selected events of its range.
+pub(crate) async fn file(link: &Connector, whole: &Batch) -> Result<String, String> {
     let (port, state) = (&*link.shared.port, link.shared.port.state());
     let cluster = state.cluster.as_ref().ok_or("the cluster is not formed")?;
     let before = if whole.after == 0 { None } else { page(port, whole.after - 1, whole.after).await?.pop() };

@@ -1,4 +1,4 @@
-//! What events look like outside. OCSF and CEF are made of our own JSON, so personal data is dealt with in one place.
+//! Output formats of events. OCSF and CEF are derived from the native JSON, so personal data is handled in one place.
 
 pub(crate) mod cef;
 pub(crate) mod costs;

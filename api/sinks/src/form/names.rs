@@ -1,11 +1,11 @@
-//! Adds people's names to a notice when it is sent. Its event holds only ids, so that erasure need not reach it.
+//! Adds user names to a notification when it is sent. The event holds only ids, so it needs no erasure.
 
 use only1mcp_cluster::Opened;
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::SlotPart;
 
 use super::{Notice, cut};
-use crate::receiver::Link;
+use crate::receiver::Connector;
 
 /// Generated ids end with at least this many hexadecimal digits. Other ids are readable, and can be ordinary words.
 const GENERATED_DIGITS_MIN: usize = 10;
@@ -14,8 +14,8 @@ const NAME_BYTES_MAX: usize = 60;
 const TITLE_BYTES_MAX: usize = 1_024;
 
 impl Notice {
-    /// Puts the name behind each generated id of a person of the sink's tenant, if the sink has `personal: clear`.
-    pub(crate) fn with_names(self, link: &Link) -> Self {
+    /// Appends the user's name to each generated user id of the sink's tenant, if the sink has `personal: clear`.
+    pub(crate) fn with_names(self, link: &Connector) -> Self {
         if link.sink.personal != "clear" {
             return self;
         }
@@ -41,7 +41,7 @@ impl Notice {
     }
 }
 
-fn name_of(link: &Link, id: &str) -> Option<String> {
+fn name_of(link: &Connector, id: &str) -> Option<String> {
     let digits = id.rsplit_once('-')?.1;
     let is_generated =
         digits.len() >= GENERATED_DIGITS_MIN && digits.bytes().all(|byte| byte.is_ascii_hexdigit());

@@ -1,4 +1,4 @@
-//! Reads the notice of an alert from its event.
+//! Reads the notification of an alert from its event.
 
 use only1mcp_domain::apply::AlertStep;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome, Severity, event_digest};
@@ -8,7 +8,7 @@ use super::{Json as _, cut, parsed};
 pub(crate) struct Notice {
     pub(crate) step: AlertStep,
     pub(crate) severity: Severity,
-    /// The same in all notices of one matter, and another one when the matter comes again.
+    /// Stable across the notifications of one alert instance; changes when the instance fires again.
     pub(crate) key: String,
     pub(crate) title: String,
     pub(crate) text: String,
@@ -20,7 +20,7 @@ impl Notice {
     pub(crate) fn of(event: &AuditEvent) -> Option<Self> {
         let step = AlertStep::parse(event.action.strip_prefix("alert.")?)
             .filter(|_| event.outcome == EventOutcome::Success)?;
-        let told = parsed(event.after_state.as_ref()?);
+        let payload = parsed(event.after_state.as_ref()?);
         let matter = ["tenant", "item", "details.opened_at_ms", "details.subject"]
             .map(|name| event.field(name))
             .join(" ");
@@ -34,8 +34,8 @@ impl Notice {
             severity: event.severity,
             key: format!("only1mcp-{}", cut(&event_digest(matter.as_bytes()).to_string(), 32)),
             title: format!("{lead}{}", event.field("details.title")),
-            text: told.text("/text").to_owned(),
-            sinks: told.list("/sinks").iter().map(|id| id.text("").to_owned()).collect(),
+            text: payload.text("/text").to_owned(),
+            sinks: payload.list("/sinks").iter().map(|id| id.text("").to_owned()).collect(),
             at_ms: event.log_time.0,
         })
     }

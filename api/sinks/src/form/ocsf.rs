@@ -1,4 +1,4 @@
-//! The Open Cybersecurity Schema Framework. What has no place there stands under `unmapped`.
+//! The Open Cybersecurity Schema Framework. Fields without an OCSF equivalent go under `unmapped`.
 
 use std::net::IpAddr;
 
@@ -12,7 +12,7 @@ const AUTHENTICATION: u32 = 3002;
 const ENTITY: u32 = 3004;
 const API: u32 = 6003;
 const OTHER: u32 = 99;
-/// Our fields that have a place in every class.
+/// Native fields that every class can represent.
 const MAPPED: [&str; 8] =
     ["audit_index", "event_hash", "time", "severity", "tenant", "action", "reason", "call"];
 

@@ -1,4 +1,5 @@
-//! Our own JSON: the fields of an event under the names that filters use, with personal data as the sink says.
+//! The native JSON format: event fields under the names that filters use, with personal data handled as the sink
+//! specifies.
 
 use only1mcp_cluster::Opened;
 use only1mcp_domain::audit::{AuditEvent, FIELDS};
@@ -8,9 +9,9 @@ use serde_json::{Map, Value, json};
 
 use super::{Json as _, cut, or, parsed, time};
 use crate::batch::Item;
-use crate::receiver::Link;
+use crate::receiver::Connector;
 
-pub(crate) fn document(link: &Link, Item { sealed, event }: &Item) -> Value {
+pub(crate) fn document(link: &Connector, Item { sealed, event }: &Item) -> Value {
     let mut out = Map::with_capacity(32);
     let mut put = |name: &str, value: Value| drop(out.insert(name.to_owned(), value));
     put("audit_index", sealed.index.0.into());
@@ -22,7 +23,7 @@ pub(crate) fn document(link: &Link, Item { sealed, event }: &Item) -> Value {
         let is_person = event.resource.kind == "principal" && name.ends_with("_state");
         put(name, if is_person { person(link, &value).into() } else { value.into() });
     }
-    // Names that hold an account or an address are many, and each would become a column somewhere.
+    // Keys that contain an account or an address have high cardinality, and each would become a column downstream.
     let (mut details, mut amounts) = (Map::new(), Vec::new());
     for (name, value) in &event.details {
         match name.split_once(' ') {
@@ -49,7 +50,7 @@ pub(crate) fn summary(own: &Value) -> String {
     parts.join(" ")
 }
 
-/// Leaves what names the event and says what happened, for receivers that take no more.
+/// Keeps only the event's identity and outcome, for receivers with a size limit.
 pub(crate) fn shortened(own: &Value, bytes_max: usize) -> Value {
     let kept = ["tenant", "actor", "action", "resource_kind", "item", "reason"].map(|name| {
         (name, json!(cut(own.text(&format!("/{name}")), bytes_max).replace(char::is_control, " ")))
@@ -59,7 +60,7 @@ pub(crate) fn shortened(own: &Value, bytes_max: usize) -> Value {
     whole.into_iter().chain(kept).chain([("truncated", json!(true))]).collect::<Value>().tidy()
 }
 
-fn personal(link: &Link, event: &AuditEvent) -> Value {
+fn personal(link: &Connector, event: &AuditEvent) -> Value {
     let mut out: Map<_, _> = ["ip_address", "user_agent"]
         .into_iter()
         .map(|name| (name.to_owned(), shown(link, "", &event.field(name)).into()))
@@ -76,8 +77,8 @@ fn personal(link: &Link, event: &AuditEvent) -> Value {
     out.into()
 }
 
-/// Events from before personal data was sealed have it in the description of the principal.
-fn person(link: &Link, state: &str) -> String {
+/// Events that predate the encryption of personal data have it in the principal's description.
+fn person(link: &Connector, state: &str) -> String {
     let mut state = parsed(state);
     for name in ["email", "display_name"] {
         if let Some(Value::String(value)) = state.get_mut(name) {
@@ -87,8 +88,8 @@ fn person(link: &Link, state: &str) -> String {
     state.to_string()
 }
 
-/// Pseudonyms differ by sink and person, so nobody learns another's by causing events of their own.
-fn shown(link: &Link, person: &str, value: &str) -> String {
+/// Pseudonyms differ per sink and user, so nobody can learn another user's pseudonym by generating events.
+fn shown(link: &Connector, person: &str, value: &str) -> String {
     match (link.sink.personal.as_str(), &link.shared.port.state().cluster) {
         ("clear", _) => value.to_owned(),
         ("pseudonym", Some(cluster)) if !value.is_empty() => {

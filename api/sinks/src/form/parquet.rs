@@ -11,7 +11,7 @@ use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::Type;
 use serde_json::{Value, json};
 
-/// All that `ocsf.rs` writes.
+/// The schema of everything that `ocsf.rs` writes.
 fn shape() -> Value {
     let uid = json!({"uid": ""});
     json!({

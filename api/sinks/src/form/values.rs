@@ -1,9 +1,9 @@
-//! Small steps on JSON, texts and times that all forms take.
+//! JSON, string and time helpers shared by all formats.
 
 use only1mcp_proofs::hex;
 use serde_json::Value;
 
-/// Paths are JSON pointers. What is not there is empty.
+/// Paths are JSON pointers. Missing values read as empty.
 pub(crate) trait Json {
     fn at(&self, path: &str) -> &Value;
 
@@ -61,12 +61,12 @@ fn stays(value: &mut Value) -> bool {
     }
 }
 
-/// Null if it is no JSON.
+/// Returns null for invalid JSON.
 pub(crate) fn parsed(text: impl AsRef<[u8]>) -> Value {
     serde_json::from_slice(text.as_ref()).unwrap_or_default()
 }
 
-/// In records, 0 and the empty text stand for the default.
+/// In records, 0 and the empty string mean the default.
 pub(crate) fn or<T: Default + PartialEq>(value: T, default: T) -> T {
     if value == T::default() { default } else { value }
 }

@@ -9,23 +9,27 @@ use aws_sigv4::http_request::{
 use aws_sigv4::sign::v4::SigningParams;
 use http::{HeaderMap, Method};
 
-use super::Link;
+use super::Connector;
 use super::connect::{query, word};
 use super::xml::elements;
-use crate::attempt::{Outgoing, Tried, in_time};
+use crate::attempt::{AttemptResult, Outgoing, in_time};
 use crate::ports::Credentials;
 
 /// A role's session lasts an hour.
 const ROLE_REUSE_MS: u64 = 30 * 60_000;
 
 pub(super) struct Signer<'a> {
-    pub(super) link: &'a Link,
+    pub(super) link: &'a Connector,
     pub(super) credentials: &'a Credentials,
     pub(super) region: &'a str,
 }
 
 impl Signer<'_> {
-    pub(super) async fn send(&self, service: &str, mut request: Outgoing) -> Tried<(HeaderMap, String)> {
+    pub(super) async fn send(
+        &self,
+        service: &str,
+        mut request: Outgoing,
+    ) -> AttemptResult<(HeaderMap, String)> {
         let signed =
             self.signature(service, &request).ok_or("has an address or a key that cannot be signed")?;
         request.headers.extend(signed);
@@ -52,7 +56,7 @@ impl Signer<'_> {
     }
 
     /// Source: AWS Security Token Service API, `AssumeRole`.
-    pub(super) async fn assume_role(&self, role: &str) -> Tried<Credentials> {
+    pub(super) async fn assume_role(&self, role: &str) -> AttemptResult<Credentials> {
         let (link, sink) = (self.link, &self.link.sink);
         let known = link.memory().roles.get(role).cloned();
         if let Some((_, credentials)) = known.filter(|(until_ms, _)| link.now_ms() < *until_ms) {
@@ -65,7 +69,7 @@ impl Signer<'_> {
             ("RoleSessionName", "only1mcp"),
         ];
         fields.extend(Some(("ExternalId", &*sink.external_id)).filter(|(_, id)| !id.is_empty()));
-        // Stores that imitate S3 serve STS at their own address.
+        // S3-compatible stores serve STS at their own endpoint.
         let is_aws =
             sink.endpoint.is_empty() || sink.endpoint.trim_end_matches('/').ends_with(".amazonaws.com");
         let url =

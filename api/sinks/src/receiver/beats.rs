@@ -1,16 +1,16 @@
-//! The protocol of Beats (Lumberjack 2), which Logstash takes: one window of documents, and its acknowledgement.
+//! The protocol of Beats (Lumberjack 2), which Logstash takes: one window of documents, and its acknowledgment.
 
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::Link;
+use super::Connector;
 use super::connect::broken;
 use super::elastic::stamped;
-use crate::attempt::Tried;
+use crate::attempt::AttemptResult;
 use crate::batch::Item;
 use crate::form::Json as _;
 
-pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
+pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let number = |count: usize| u32::try_from(count).unwrap_or(u32::MAX).to_be_bytes();
     let mut frames = [b"2W".as_slice(), &number(items.len())].concat();
     for (at, item) in items.iter().enumerate() {

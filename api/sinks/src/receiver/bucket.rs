@@ -6,29 +6,29 @@ use http::{HeaderMap, Method};
 
 use super::aws::Signer;
 use super::xml::elements;
-use super::{Link, lifecycle};
-use crate::attempt::{Outgoing, Tried};
+use super::{Connector, lifecycle};
+use crate::attempt::{AttemptResult, Outgoing};
 use crate::form::or;
 use crate::ports::Credentials;
 
 pub(super) struct Bucket<'l> {
-    link: &'l Link,
+    link: &'l Connector,
     name: &'l str,
-    /// What the keys of all objects of the sink begin with.
+    /// The key prefix of all objects of the sink.
     pub(super) prefix: String,
     pub(super) region: &'l str,
     credentials: Credentials,
 }
 
 impl<'l> Bucket<'l> {
-    pub(super) async fn of(link: &'l Link) -> Tried<Self> {
+    pub(super) async fn of(link: &'l Connector) -> AttemptResult<Self> {
         let sink = &link.sink;
         let path = sink.url.trim_start_matches("s3://").trim_end_matches('/');
-        let (name, folder) = path.split_once('/').unwrap_or((path, ""));
+        let (name, directory) = path.split_once('/').unwrap_or((path, ""));
         let prefix = match sink.form() {
-            // A class follows, and Security Lake allows no further folder.
-            "parquet" => format!("{}-", or(folder, "ext/only1mcp")),
-            _ => format!("{}/{}/{}/", or(folder, "audit"), sink.tenant, sink.id),
+            // A class follows, and Security Lake allows no further directory.
+            "parquet" => format!("{}-", or(directory, "ext/only1mcp")),
+            _ => format!("{}/{}/{}/", or(directory, "audit"), sink.tenant, sink.id),
         };
         let credentials = if sink.node_identity {
             link.shared.node.aws_credentials().await?
@@ -38,7 +38,7 @@ impl<'l> Bucket<'l> {
         Ok(Self { link, name, prefix, region: or(&sink.region, "us-east-1"), credentials })
     }
 
-    /// `path`: a key, or a query about the bucket.
+    /// `path`: an object key, or a bucket-level query.
     pub(super) fn request(&self, method: Method, path: &str) -> Outgoing {
         let Self { name, region, .. } = self;
         let path =
@@ -50,11 +50,11 @@ impl<'l> Bucket<'l> {
         Outgoing::new(method, &format!("{endpoint}/{name}{path}"))
     }
 
-    pub(super) async fn send(&self, request: Outgoing) -> Tried<String> {
+    pub(super) async fn send(&self, request: Outgoing) -> AttemptResult<String> {
         Ok(self.exchange(request).await?.1)
     }
 
-    async fn exchange(&self, mut request: Outgoing) -> Tried<(HeaderMap, String)> {
+    async fn exchange(&self, mut request: Outgoing) -> AttemptResult<(HeaderMap, String)> {
         if request.method == Method::PUT {
             let sum = BASE64_STANDARD.encode(digest(&SHA256, &request.body));
             request =
@@ -65,8 +65,8 @@ impl<'l> Bucket<'l> {
             .await
     }
 
-    /// Returns the bucket as the IAM role for an OCSF class reaches it, or unchanged if the sink names none.
-    pub(super) async fn for_class(&self, class: &str) -> Tried<Self> {
+    /// Returns the bucket as accessed with the IAM role for an OCSF class, or unchanged if the sink has none.
+    pub(super) async fn for_class(&self, class: &str) -> AttemptResult<Self> {
         let signer = Signer { link: self.link, credentials: &self.credentials, region: self.region };
         let credentials = match self.link.sink.roles.get(class) {
             Some(role) => signer.assume_role(role).await?,
@@ -76,11 +76,11 @@ impl<'l> Bucket<'l> {
     }
 
     /// Empty if the bucket has none.
-    pub(super) async fn setting(&self, name: &str) -> Tried<String> {
+    pub(super) async fn setting(&self, name: &str) -> AttemptResult<String> {
         Ok(self.setting_with_headers(name).await?.1)
     }
 
-    pub(super) async fn setting_with_headers(&self, name: &str) -> Tried<(HeaderMap, String)> {
+    pub(super) async fn setting_with_headers(&self, name: &str) -> AttemptResult<(HeaderMap, String)> {
         match self.exchange(self.request(Method::GET, &format!("?{name}"))).await {
             Err(failure) if failure.status == 404 && !failure.why.ends_with("NoSuchBucket") => {
                 Ok(Default::default())
@@ -90,8 +90,8 @@ impl<'l> Bucket<'l> {
         }
     }
 
-    /// Nothing is written without the lock that was asked for. Other flaws are no reason to have no archive.
-    pub(super) async fn tend(&self) -> Tried {
+    /// Nothing is written without the requested object lock. Other misconfigurations do not block archiving.
+    pub(super) async fn maintain(&self) -> AttemptResult {
         if !self.link.sink.lock.is_empty()
             && elements(&self.setting("object-lock").await?, "ObjectLockEnabled") != ["Enabled"]
         {
@@ -111,7 +111,7 @@ impl<'l> Bucket<'l> {
         Ok(())
     }
 
-    async fn check_replication(&self) -> Tried {
+    async fn check_replication(&self) -> AttemptResult {
         if !self.link.sink.replicated {
             return Ok(());
         }

@@ -1,12 +1,13 @@
-//! Notices in Slack and Microsoft Teams. Callers choose words in them, so they go as plain text: no link, no mention.
+//! Notifications for Slack and Microsoft Teams. They contain caller-controlled text, so they are sent as plain text
+//! without links or mentions.
 
 use serde_json::json;
 
-use super::Link;
-use crate::attempt::{Outgoing, Tried};
+use super::Connector;
+use crate::attempt::{AttemptResult, Outgoing};
 use crate::form::Notice;
 
-pub(super) async fn slack(link: &Link, Notice { title, text, .. }: Notice) -> Tried {
+pub(super) async fn slack(link: &Connector, Notice { title, text, .. }: Notice) -> AttemptResult {
     let text = format!("{title}\n{text}").replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     link.fetch(Outgoing::post(
         &link.sink.secret,
@@ -16,7 +17,7 @@ pub(super) async fn slack(link: &Link, Notice { title, text, .. }: Notice) -> Tr
     .map(drop)
 }
 
-pub(super) async fn teams(link: &Link, Notice { title, text, .. }: Notice) -> Tried {
+pub(super) async fn teams(link: &Connector, Notice { title, text, .. }: Notice) -> AttemptResult {
     let block = |text, weight| json!({"type": "RichTextBlock", "inlines": [{"type": "TextRun", "text": text, "weight": weight}]});
     let lines = text.lines().filter(|line| !line.is_empty()).take(100).map(|line| block(line, "Default"));
     let card = json!({

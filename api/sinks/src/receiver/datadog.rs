@@ -1,20 +1,20 @@
-//! Datadog's intake of logs, and its search. The event stands under `audit`, away from the attributes that Datadog reserves.
+//! Datadog log intake and search. The event is nested under `audit` to avoid Datadog's reserved attributes.
 
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::Link;
-use crate::attempt::{Failure, Outgoing, Tried};
+use super::Connector;
+use crate::attempt::{AttemptResult, Failure, Outgoing};
 use crate::batch::{Batch, Item};
 use crate::form::{Json as _, or, own, time};
 
 const INTAKE: &str = "https://http-intake.logs.datadoghq.com";
 const REQUEST_BYTES_MAX: usize = 5_000_000;
-/// Datadog drops in silence what is older than 18 hours.
+/// Datadog silently drops logs older than 18 hours.
 const AGE_MS_MAX: u64 = 17 * 3_600_000;
 
-pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
+pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let entry = |item: &Item| {
         let (own, at_ms) = (own::document(link, item), item.event.log_time.0);
         let is_late = at_ms + AGE_MS_MAX < link.now_ms();
@@ -39,7 +39,7 @@ pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
     link.fetch(request.header("dd-api-key", &link.sink.secret)).await.map(drop)
 }
 
-pub(super) async fn hashes(link: &Link, batch: &Batch) -> Tried<BTreeSet<String>> {
+pub(super) async fn hashes(link: &Connector, batch: &Batch) -> AttemptResult<BTreeSet<String>> {
     let sink = &link.sink;
     if sink.query_secret.is_empty() {
         return Err("can be asked only with query_secret, an application key".into());
@@ -50,7 +50,7 @@ pub(super) async fn hashes(link: &Link, batch: &Batch) -> Tried<BTreeSet<String>
     let filter = json!({
         "query": format!("service:only1mcp @audit_index:[{} TO {}]", batch.after + 1, batch.to),
         "from": time(batch.items.first().map_or(0, |item| item.event.log_time.0)),
-        // Late events stand at the time of their sending.
+        // Older events get the send time as their timestamp.
         "to": time(link.now_ms() + 60_000),
     });
     let (mut found, mut cursor) = (BTreeSet::new(), Value::Null);

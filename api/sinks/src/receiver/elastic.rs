@@ -1,13 +1,13 @@
-//! Elasticsearch's bulk interface. A document's id is the event's index and hash, so a repetition is a conflict.
+//! The Elasticsearch bulk API. The document id is the event's index and hash, so a duplicate causes a conflict.
 
 use std::collections::BTreeSet;
 
 use http::Method;
 use serde_json::{Value, json};
 
-use super::Link;
+use super::Connector;
 use super::connect::word;
-use crate::attempt::{Outgoing, Tried};
+use crate::attempt::{AttemptResult, Outgoing};
 use crate::batch::{Batch, Item};
 use crate::form::{Json as _, or, time};
 
@@ -15,7 +15,7 @@ fn id(item: &Item) -> String {
     format!("{}-{}", item.sealed.index, item.sealed.hash)
 }
 
-fn url(link: &Link, path: &str) -> String {
+fn url(link: &Connector, path: &str) -> String {
     link.url("", &format!("/{}/{path}", or(link.sink.index.as_str(), "logs-only1mcp.audit-default")))
 }
 
@@ -23,10 +23,10 @@ pub(super) fn stamped(item: &Item, document: Value) -> Value {
     document.with(json!({"@timestamp": time(item.event.log_time.0)}))
 }
 
-pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
+pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let unfit = create(link, items.iter().collect(), |item| link.document(item)).await?;
     let Some(first) = unfit.first().map(|item| item.sealed.index) else { return Ok(()) };
-    // A field's first value fixes its type there. One event that does not fit must not stop all others.
+    // The first value of a field fixes its mapping. One event with a mapping conflict must not block the others.
     link.remark(format!(
         "event {first} does not fit the index's mapping, and is stored as text in `message`"
     ));
@@ -40,10 +40,10 @@ pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
 
 /// Returns the items that are refused for their content.
 async fn create<'i>(
-    link: &Link,
+    link: &Connector,
     items: Vec<&'i Item>,
     document: impl Fn(&Item) -> Value,
-) -> Tried<Vec<&'i Item>> {
+) -> AttemptResult<Vec<&'i Item>> {
     let body: String = items
         .iter()
         .map(|item| format!("{}\n{}\n", json!({"create": {"_id": id(item)}}), stamped(item, document(item))))
@@ -54,16 +54,16 @@ async fn create<'i>(
         return Err("does not answer for each document: check the address".into());
     }
     let mut unfit = Vec::new();
-    for (item, told) in items.into_iter().zip(answer.list("/items")) {
-        match told.at("/create/status").as_u64().unwrap_or_default() {
+    for (item, reported) in items.into_iter().zip(answer.list("/items")) {
+        match reported.at("/create/status").as_u64().unwrap_or_default() {
             // Since 9.2 a document that does not fit goes to a failure store, which searches skip.
-            200 | 201 if told.text("/create/failure_store") == "used" => unfit.push(item),
+            200 | 201 if reported.text("/create/failure_store") == "used" => unfit.push(item),
             200 | 201 | 409 => {}
             400 => unfit.push(item),
             status => {
                 return Err(format!(
                     "refuses documents with status {status} {}",
-                    word(told.text("/create/error/type"))
+                    word(reported.text("/create/error/type"))
                 )
                 .into());
             }
@@ -72,7 +72,7 @@ async fn create<'i>(
     Ok(unfit)
 }
 
-pub(super) async fn hashes(link: &Link, batch: &Batch) -> Tried<BTreeSet<String>> {
+pub(super) async fn hashes(link: &Connector, batch: &Batch) -> AttemptResult<BTreeSet<String>> {
     let ids: Vec<String> = batch.items.iter().map(id).collect();
     let search = json!({"query": {"ids": {"values": ids}}, "size": 2 * ids.len(), "_source": false});
     let answer =

@@ -1,22 +1,22 @@
-//! Issues in Jira, Cloud or Data Center. The matter's key is a label.
+//! Issues in Jira Cloud or Data Center. The alert instance key is stored as a label.
 
 use http::{HeaderMap, Method};
 use serde_json::{Value, json};
 
-use super::Link;
+use super::Connector;
 use super::connect::word;
-use super::ticket::{Desk, fields, id};
-use crate::attempt::{Failure, Outgoing, Tried};
+use super::ticket::{TicketSystem, fields, id};
+use crate::attempt::{AttemptResult, Failure, Outgoing};
 use crate::form::{Json as _, Notice, cut, parsed};
 
-pub(super) struct Jira<'l>(pub(super) &'l Link);
+pub(super) struct Jira<'l>(pub(super) &'l Connector);
 
-/// Callers choose words in it, which must not become markup.
+/// The text is partly caller-controlled and must not be interpreted as markup.
 fn plain(text: &str) -> String {
     format!("{{noformat}}\n{}\n{{noformat}}", text.replace('{', "{ "))
 }
 
-/// Jira serves a caller with a bad token as an anonymous one, who finds no issue. Only this header shows it.
+/// Jira treats a request with a bad token as anonymous and returns no issues. Only this header reveals it.
 fn is_login_refused(headers: &HeaderMap) -> bool {
     let mut reasons =
         headers.get_all("x-seraph-loginreason").iter().filter_map(|reason| reason.to_str().ok());
@@ -24,7 +24,7 @@ fn is_login_refused(headers: &HeaderMap) -> bool {
 }
 
 impl Jira<'_> {
-    async fn ask(&self, path: &str, body: Option<Value>) -> Tried<Value> {
+    async fn ask(&self, path: &str, body: Option<Value>) -> AttemptResult<Value> {
         let url = self.0.url("", &format!("/rest/api/2/{path}"));
         let request =
             body.map_or_else(|| Outgoing::new(Method::GET, &url), |body| Outgoing::post(&url, &body));
@@ -44,8 +44,8 @@ impl Jira<'_> {
     }
 }
 
-impl Desk for Jira<'_> {
-    async fn find(&self, key: &str) -> Tried<Option<String>> {
+impl TicketSystem for Jira<'_> {
+    async fn find(&self, key: &str) -> AttemptResult<Option<String>> {
         let jql = format!("project = \"{}\" AND labels = \"{key}\"", self.0.sink.project);
         let search = Some(json!({"jql": jql, "fields": ["status"], "maxResults": 1}));
         let answer = match self.ask("search/jql", search.clone()).await {
@@ -61,7 +61,7 @@ impl Desk for Jira<'_> {
             .transpose()
     }
 
-    async fn create(&self, notice: &Notice) -> Tried<String> {
+    async fn create(&self, notice: &Notice) -> AttemptResult<String> {
         let given = fields(&self.0.sink.fields);
         let labels = [given.list("/labels"), &[json!(notice.key)]].concat();
         let own = json!({
@@ -76,11 +76,11 @@ impl Desk for Jira<'_> {
             .text("/id"))
     }
 
-    async fn comment(&self, id: &str, text: &str) -> Tried {
+    async fn comment(&self, id: &str, text: &str) -> AttemptResult {
         self.ask(&format!("issue/{id}/comment"), Some(json!({"body": plain(text)}))).await.map(drop)
     }
 
-    async fn close(&self, id: &str, text: &str) -> Tried {
+    async fn close(&self, id: &str, text: &str) -> AttemptResult {
         if self
             .ask(&format!("issue/{id}?fields=status"), None)
             .await?

@@ -1,14 +1,14 @@
-//! What each kind of receiver guarantees, how it is sent to, and whether it can be asked what it has.
+//! Per receiver type: its guarantee, how to send to it, and whether it can be queried.
 
 use futures_util::FutureExt as _;
 use only1mcp_domain::apply::Sink;
 use only1mcp_domain::apply::SinkType::*;
 
 use super::{
-    Link, beats, chat, datadog, elastic, file, jira, otlp, pagerduty, people, postgres, s3, servicenow,
-    splunk, syslog, ticket, webhook,
+    Connector, beats, chat, datadog, elastic, file, jira, mail_sms, otlp, pagerduty, postgres, s3,
+    servicenow, splunk, syslog, ticket, webhook,
 };
-use crate::attempt::{Tried, in_time};
+use crate::attempt::{AttemptResult, in_time};
 use crate::batch::Batch;
 use crate::form::Notice;
 
@@ -38,8 +38,8 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
     }
 }
 
-impl Link {
-    pub(crate) async fn send(&self, batch: &Batch) -> Tried {
+impl Connector {
+    pub(crate) async fn send(&self, batch: &Batch) -> AttemptResult {
         let items = &batch.items;
         let notice = || {
             let notice = items.first().and_then(|item| Notice::of(&item.event));
@@ -53,22 +53,23 @@ impl Link {
             Beats => beats::send(self, items).boxed(),
             Otlp => otlp::send(self, items).boxed(),
             Postgres => postgres::send(self, batch).boxed(),
-            // Objects are named by their range, so a late one disturbs no order. Each request has its own time.
+            // Objects are named by their range, so a late write cannot break the order. Each request has its own
+            // timeout.
             S3 => return s3::send(self, batch).boxed().await,
             File => file::send(self, items).boxed(),
             Webhook => webhook::send(self, items).boxed(),
-            Mail | Sms => people::tell(self, notice()?).boxed(),
+            Mail | Sms => mail_sms::notify(self, notice()?).boxed(),
             Slack => chat::slack(self, notice()?).boxed(),
             Teams => chat::teams(self, notice()?).boxed(),
-            PagerDuty => pagerduty::tell(self, notice()?).boxed(),
-            Jira => ticket::tell(self, jira::Jira(self), notice()?).boxed(),
-            ServiceNow => ticket::tell(self, servicenow::ServiceNow(self), notice()?).boxed(),
+            PagerDuty => pagerduty::notify(self, notice()?).boxed(),
+            Jira => ticket::notify(self, jira::Jira(self), notice()?).boxed(),
+            ServiceNow => ticket::notify(self, servicenow::ServiceNow(self), notice()?).boxed(),
         })
         .await
     }
 
-    /// Takes out of the batch what the receiver has.
-    pub(crate) async fn keep_missing(&self, batch: &mut Batch) -> Tried {
+    /// Removes the events that the receiver already has from the batch.
+    pub(crate) async fn keep_missing(&self, batch: &mut Batch) -> AttemptResult {
         let asked = match self.kind {
             Splunk => splunk::hashes(self, batch).boxed(),
             Datadog => datadog::hashes(self, batch).boxed(),

@@ -5,7 +5,7 @@ use only1mcp_domain::apply::Sink;
 
 use super::bucket::Bucket;
 use super::xml::{elements, values};
-use crate::attempt::Tried;
+use crate::attempt::AttemptResult;
 
 /// A setting of the whole configuration. A write without it resets it.
 const MINIMUM_SIZE: &str = "x-amz-transition-default-minimum-object-size";
@@ -20,17 +20,17 @@ fn actions(sink: &Sink) -> String {
     }
     if sink.retention_days > 0 {
         actions += &format!("<Expiration><Days>{}</Days></Expiration>", sink.retention_days);
-        // In a bucket with versions, expiry alone deletes nothing.
+        // In a versioned bucket, expiration alone deletes nothing.
         actions +=
             "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>";
     }
     actions
 }
 
-pub(super) async fn apply(sink: &Sink, bucket: &Bucket<'_>) -> Tried {
+pub(super) async fn apply(sink: &Sink, bucket: &Bucket<'_>) -> AttemptResult {
     let (actions, id) = (actions(sink), format!("only1mcp.{}.{}", sink.tenant, sink.id));
     let (headers, present) = match bucket.setting_with_headers("lifecycle").await {
-        // A sink that wants no rule needs no right to read them.
+        // A sink without a rule does not need permission to read the rules.
         Err(_) if actions.is_empty() => return Ok(()),
         present => present?,
     };
@@ -60,7 +60,7 @@ pub(super) async fn apply(sink: &Sink, bucket: &Bucket<'_>) -> Tried {
         request = request.header(MINIMUM_SIZE, size);
     }
     bucket.send(request).await?;
-    // Some stores answer 200 and drop what they do not know.
+    // Some stores respond with 200 and drop unsupported settings.
     let has_transition = |xml: &str| !elements(xml, "Transition").is_empty();
     let is_kept = !has_transition(&actions) || has_transition(&bucket.setting("lifecycle").await?);
     if is_kept { Ok(()) } else { Err("the store does not show its transitions, or not yet".into()) }

@@ -1,29 +1,29 @@
-//! The kinds of receivers, one file each. `kinds.rs` leads to them, and `link.rs` has what they share.
+//! Receiver types, one file each. `kinds.rs` dispatches to them; `connector.rs` has the shared code.
 
 mod aws;
 mod beats;
 mod bucket;
 mod chat;
 mod connect;
+mod connector;
 mod datadog;
 mod elastic;
 mod file;
 mod jira;
 mod kinds;
 mod lifecycle;
-mod link;
+mod mail_sms;
 mod otlp;
 mod pagerduty;
-mod people;
 mod postgres;
 mod s3;
 mod servicenow;
 mod splunk;
 mod syslog;
+mod test_event;
 mod ticket;
-mod trial;
 mod webhook;
 mod xml;
 
+pub(crate) use connector::Connector;
 pub(crate) use kinds::guarantee;
-pub(crate) use link::Link;

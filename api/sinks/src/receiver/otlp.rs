@@ -3,8 +3,8 @@
 use only1mcp_domain::audit::Severity;
 use serde_json::{Value, json};
 
-use super::Link;
-use crate::attempt::{Outgoing, Tried};
+use super::Connector;
+use crate::attempt::{AttemptResult, Outgoing};
 use crate::batch::Item;
 use crate::form::{Json as _, own};
 
@@ -12,7 +12,7 @@ fn attribute(key: &str, text: &str) -> Value {
     json!({"key": key, "value": {"stringValue": text}})
 }
 
-fn record(link: &Link, item: &Item) -> Value {
+fn record(link: &Connector, item: &Item) -> Value {
     let Item { sealed, event } = item;
     let mut attributes = vec![
         json!({"key": "only1mcp.audit_index", "value": {"intValue": sealed.index.to_string()}}),
@@ -43,7 +43,7 @@ fn record(link: &Link, item: &Item) -> Value {
     })
 }
 
-pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
+pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let records: Vec<Value> = items.iter().map(|item| record(link, item)).collect();
     let body = json!({"resourceLogs": [{
         "resource": {"attributes": [attribute("service.name", "only1mcp")]},
@@ -52,7 +52,7 @@ pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
     let answer =
         link.ask(link.authorized(Outgoing::post(&link.url("", "/v1/logs"), &body), "Bearer")).await?;
     let rejected = answer.at("/partialSuccess/rejectedLogRecords");
-    // The protocol forbids sending them again, and does not say which they are.
+    // The protocol forbids retrying rejected records and does not identify them.
     if let (Some(count @ 1..), Some(first), Some(last)) =
         (rejected.as_u64().or_else(|| rejected.text("").parse().ok()), items.first(), items.last())
     {

@@ -1,14 +1,14 @@
-//! PagerDuty's Events API 2. The matter's key joins its notices there.
+//! The PagerDuty Events API v2. The alert instance key is the deduplication key.
 
 use only1mcp_domain::apply::AlertStep;
 use only1mcp_domain::audit::Severity;
 use serde_json::json;
 
-use super::Link;
-use crate::attempt::{Outgoing, Tried};
+use super::Connector;
+use crate::attempt::{AttemptResult, Outgoing};
 use crate::form::{Notice, time};
 
-pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
+pub(super) async fn notify(link: &Connector, notice: Notice) -> AttemptResult {
     let body = json!({
         "routing_key": link.sink.secret,
         "event_action": if notice.step == AlertStep::Resolve { "resolve" } else { "trigger" },

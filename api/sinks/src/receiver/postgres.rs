@@ -1,5 +1,5 @@
-//! The specification's table `audit_log`, in partitions by month. Its key follows from the event alone, so a repetition adds no
-//! row, whichever node sends it and after a restore too.
+//! The specification's `audit_log` table, partitioned by month. The key depends only on the event, so a retry adds no
+//! row, even from another node or after a restore.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -16,9 +16,9 @@ use tokio::time::Duration;
 use tokio_postgres::config::SslMode;
 use tokio_postgres::{Client, Config, NoTls};
 
-use super::Link;
+use super::Connector;
 use super::connect::{Stream, broken};
-use crate::attempt::{Failure, Tried};
+use crate::attempt::{AttemptResult, Failure};
 use crate::batch::{Batch, DAY_MS, Item, page};
 use crate::form::{Json as _, dated, or, own, parsed, uuid};
 
@@ -30,17 +30,17 @@ const COLUMNS: &str = "id uuid NOT NULL, timestamp timestamptz NOT NULL, event_t
 /// Source: PostgreSQL, "Message Formats", SSLRequest.
 const ASK_FOR_TLS: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
-/// A connection ends by its age, long before an honest server has said so much.
+/// Connections are recycled by age, long before a well-behaved server has sent this much.
 const CONNECTION_AGE_MAX: Duration = Duration::from_secs(3_600);
 const ANSWERS_BYTES_MAX: u64 = 32 << 20;
 
-/// A connection, which ends when this is dropped.
+/// A connection, closed on drop.
 pub(super) struct Database {
     client: Client,
     _task: JoinSet<()>,
 }
 
-fn table(link: &Link) -> &str {
+fn table(link: &Connector) -> &str {
     or(&link.sink.table, "audit_log")
 }
 
@@ -57,7 +57,7 @@ fn failed(error: tokio_postgres::Error) -> Failure {
     })
 }
 
-async fn connect(link: &Link) -> Tried<Database> {
+async fn connect(link: &Connector) -> AttemptResult<Database> {
     let mut tcp = link.tcp().await?;
     let stream: Box<dyn Stream> = if link.sink.is_local_database() {
         Box::new(tcp)
@@ -96,7 +96,7 @@ async fn connect(link: &Link) -> Tried<Database> {
     Ok(Database { client, _task: task })
 }
 
-pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
+pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
     // A connection is kept only after a success.
     let kept = link.memory().database.take().filter(|kept| !kept.client.is_closed());
     let mut database = match kept {
@@ -140,8 +140,8 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
         return Ok(());
     }
     transaction.commit().await.map_err(failed)?;
-    if link.sink.retention_days > 0 && link.memory().tended_ms + DAY_MS < link.now_ms() {
-        link.memory().tended_ms = link.now_ms();
+    if link.sink.retention_days > 0 && link.memory().maintained_ms + DAY_MS < link.now_ms() {
+        link.memory().maintained_ms = link.now_ms();
         if let Err(error) = drop_old_months(link, client).await {
             link.remark(format!("old months stay: it {}", failed(error).why));
         }
@@ -150,8 +150,8 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
     Ok(())
 }
 
-async fn drop_old_months(link: &Link, client: &Client) -> Result<(), tokio_postgres::Error> {
-    // By log time, which no single clock can move.
+async fn drop_old_months(link: &Connector, client: &Client) -> Result<(), tokio_postgres::Error> {
+    // Uses log time, which no single clock can move.
     let kept_from_ms =
         link.shared.port.state().log_time.0.saturating_sub(u64::from(link.sink.retention_days) * DAY_MS);
     let (table, month) = (table(link), dated(kept_from_ms, "%Y_%m"));
@@ -175,7 +175,7 @@ async fn drop_old_months(link: &Link, client: &Client) -> Result<(), tokio_postg
     Ok(())
 }
 
-fn row(link: &Link, item: &Item, previous: Digest) -> Value {
+fn row(link: &Connector, item: &Item, previous: Digest) -> Value {
     let own = own::document(link, item);
     let state = |path| {
         let text = own.text(path);
@@ -207,8 +207,8 @@ fn row(link: &Link, item: &Item, previous: Digest) -> Value {
     }))
 }
 
-/// Events do not hold it: it is the person's present address. A tenant does not learn that of an operator.
-fn actor_email(link: &Link, Item { event, .. }: &Item) -> Option<String> {
+/// Events do not contain it: this is the user's current address. An operator's address is not disclosed to tenants.
+fn actor_email(link: &Connector, Item { event, .. }: &Item) -> Option<String> {
     if link.sink.personal != "clear" || !link.selection.has_tenant(&event.actor.tenant) {
         return None;
     }
@@ -228,7 +228,7 @@ fn actor_email(link: &Link, Item { event, .. }: &Item) -> Option<String> {
         .map(|(_, value)| value.replace('\0', ""))
 }
 
-pub(super) async fn hashes(link: &Link, batch: &Batch) -> Tried<BTreeSet<String>> {
+pub(super) async fn hashes(link: &Connector, batch: &Batch) -> AttemptResult<BTreeSet<String>> {
     let asked = format!(
         "SELECT hash FROM \"{}\" WHERE audit_index > {} AND audit_index <= {}",
         table(link),

@@ -1,19 +1,19 @@
-//! Objects in S3. Each is named by what it holds and never replaced, so a repetition changes nothing.
+//! Objects in S3. Each is named after its contents and never overwritten, so retries are idempotent.
 
 use std::collections::BTreeMap;
 
 use http::Method;
 
-use super::Link;
+use super::Connector;
 use super::bucket::Bucket;
 use super::connect::query;
 use super::xml::elements;
-use crate::attempt::{Outgoing, Tried};
+use crate::attempt::{AttemptResult, Outgoing};
 use crate::batch::{Batch, DAY_MS, SPAN_MAX};
 use crate::form::{costs, cut, dated, export, ocsf, or, parquet};
 
-/// After a restore the same indexes are other events.
-fn history(link: &Link) -> String {
+/// After a restore, the same indexes refer to different events.
+fn history(link: &Connector) -> String {
     link.shared
         .port
         .state()
@@ -23,11 +23,11 @@ fn history(link: &Link) -> String {
         .unwrap_or_default()
 }
 
-pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
+pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
     let bucket = Bucket::of(link).await?;
-    if link.memory().tended_ms + DAY_MS < link.now_ms() {
-        bucket.tend().await?;
-        link.memory().tended_ms = link.now_ms();
+    if link.memory().maintained_ms + DAY_MS < link.now_ms() {
+        bucket.maintain().await?;
+        link.memory().maintained_ms = link.now_ms();
     }
     let (history, first_ms) = (history(link), batch.items.first().map(|item| item.event.log_time.0));
     match link.sink.form() {
@@ -38,7 +38,7 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
             put(link, &bucket, &key, export::file(link, &whole).await?.into()).await
         }
         "costs" => {
-            // A day that is not over would take the name of the whole.
+            // An incomplete day would take the object name of the complete one.
             let Some(at_ms) =
                 first_ms.filter(|ms| link.gathered_ms(*ms) <= link.shared.port.state().log_time.0)
             else {
@@ -59,12 +59,12 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
             }
             for ((class, day), (first, rows)) in sources {
                 let (sink, region) = (&link.sink, bucket.region);
-                let folder = format!(
+                let directory = format!(
                     "{class}/region={region}/accountId={}/eventDay={day}",
                     or(sink.account.as_str(), "external")
                 );
                 let key =
-                    format!("{folder}/{}.{}.{history}-{first}-{}.parquet", sink.tenant, sink.id, batch.to);
+                    format!("{directory}/{}.{}.{history}-{first}-{}.parquet", sink.tenant, sink.id, batch.to);
                 let file = tokio::task::spawn_blocking(move || parquet::file(&rows))
                     .await
                     .map_err(|_| "the node is stopping")?;
@@ -81,7 +81,7 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
     }
 }
 
-fn encrypted(link: &Link, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> Outgoing {
+fn encrypted(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> Outgoing {
     const HEADER: &str = "x-amz-server-side-encryption";
     let request = bucket
         .request(Method::PUT, &format!("{}{key}", bucket.prefix))
@@ -94,10 +94,10 @@ fn encrypted(link: &Link, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> Outg
     }
 }
 
-async fn put(link: &Link, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> Tried {
+async fn put(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> AttemptResult {
     let mut request = encrypted(link, bucket, key, body).header("if-none-match", "*");
     if !link.sink.lock.is_empty() {
-        // By log time: a lock that one wrong clock set could never be shortened.
+        // Uses log time: a lock set by one wrong clock could never be shortened.
         let until = dated(
             link.shared.port.state().log_time.0 + u64::from(link.sink.retention_days) * DAY_MS,
             "%FT%TZ",
@@ -112,10 +112,10 @@ async fn put(link: &Link, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> Trie
     }
 }
 
-/// Readers of tables pass over names that begin with `_`.
-pub(super) async fn test(link: &Link) -> Tried {
+/// Table readers skip names that start with `_`.
+pub(super) async fn test(link: &Connector) -> AttemptResult {
     let bucket = Bucket::of(link).await?;
-    bucket.tend().await?;
+    bucket.maintain().await?;
     let mut classes: Vec<&str> = link.sink.roles.keys().map(String::as_str).collect();
     if classes.is_empty() {
         classes.push("6003");
@@ -128,21 +128,21 @@ pub(super) async fn test(link: &Link) -> Tried {
     Ok(())
 }
 
-/// Narrows the batch to the range that objects are missing in.
-pub(super) async fn keep_missing(link: &Link, batch: &mut Batch) -> Tried {
+/// Narrows the batch to the range with missing objects.
+pub(super) async fn keep_missing(link: &Connector, batch: &mut Batch) -> AttemptResult {
     let bucket = Bucket::of(link).await?;
-    let folder = format!("{}{}/", bucket.prefix, history(link));
+    let directory = format!("{}{}/", bucket.prefix, history(link));
     let (mut after, end) = (
-        format!("{folder}{:020}", batch.after.saturating_sub(SPAN_MAX)),
-        format!("{folder}{:020}", batch.to + 1),
+        format!("{directory}{:020}", batch.after.saturating_sub(SPAN_MAX)),
+        format!("{directory}{:020}", batch.to + 1),
     );
     let mut lacking: Vec<u64> = (batch.after + 1..=batch.to).collect();
     while after < end {
-        let asked = query(&[("list-type", "2"), ("prefix", &folder), ("start-after", &after)]);
+        let asked = query(&[("list-type", "2"), ("prefix", &directory), ("start-after", &after)]);
         let listed = bucket.send(bucket.request(Method::GET, &format!("?{asked}"))).await?;
         let keys = elements(&listed, "Key");
         for key in &keys {
-            let mut numbers = key.trim_start_matches(&folder).split('-').map(str::parse);
+            let mut numbers = key.trim_start_matches(&directory).split('-').map(str::parse);
             if let (Some(Ok(first)), Some(Ok(last))) = (numbers.next(), numbers.next()) {
                 lacking.retain(|index: &u64| !(first..=last).contains(index));
             }

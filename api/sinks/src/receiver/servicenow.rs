@@ -1,23 +1,23 @@
-//! Incidents in ServiceNow. The matter's key is their `correlation_id`.
+//! Incidents in ServiceNow. The alert instance key is the `correlation_id`.
 
 use http::Method;
 use only1mcp_domain::audit::Severity;
 use serde_json::{Value, json};
 
-use super::Link;
-use super::ticket::{Desk, fields, id};
-use crate::attempt::{Outgoing, Tried};
+use super::Connector;
+use super::ticket::{TicketSystem, fields, id};
+use crate::attempt::{AttemptResult, Outgoing};
 use crate::form::{Json as _, Notice, cut};
 
-pub(super) struct ServiceNow<'l>(pub(super) &'l Link);
+pub(super) struct ServiceNow<'l>(pub(super) &'l Connector);
 
-/// Notes show what stands after `[code]` as HTML.
+/// Notes render text after `[code]` as HTML.
 fn plain(text: &str) -> String {
     text.replace('[', "[ ")
 }
 
 impl ServiceNow<'_> {
-    async fn ask(&self, method: Method, path: &str, body: Value) -> Tried<Value> {
+    async fn ask(&self, method: Method, path: &str, body: Value) -> AttemptResult<Value> {
         let url = self.0.url("", "/api/now/table/incident") + path;
         let request = if body.is_null() {
             Outgoing::new(method, &url)
@@ -33,12 +33,12 @@ impl ServiceNow<'_> {
     }
 }
 
-impl Desk for ServiceNow<'_> {
-    async fn find(&self, key: &str) -> Tried<Option<String>> {
+impl TicketSystem for ServiceNow<'_> {
+    async fn find(&self, key: &str) -> AttemptResult<Option<String>> {
         let answer = self
             .ask(Method::GET, &format!("?sysparm_query=correlation_id%3D{key}&sysparm_limit=1"), Value::Null)
             .await?;
-        // A condition that the user may not ask is ignored, and any incident comes back.
+        // ServiceNow ignores a condition on a field that the user cannot query, and returns arbitrary incidents.
         let found = answer
             .at("/result")
             .as_array()
@@ -48,7 +48,7 @@ impl Desk for ServiceNow<'_> {
         found.map(|found| id(found.text("/sys_id"))).transpose()
     }
 
-    async fn create(&self, notice: &Notice) -> Tried<String> {
+    async fn create(&self, notice: &Notice) -> AttemptResult<String> {
         let urgency = match notice.severity {
             Severity::Critical => "1",
             Severity::Warning => "2",
@@ -59,11 +59,11 @@ impl Desk for ServiceNow<'_> {
         id(self.ask(Method::POST, "", incident).await?.text("/result/sys_id"))
     }
 
-    async fn comment(&self, id: &str, text: &str) -> Tried {
+    async fn comment(&self, id: &str, text: &str) -> AttemptResult {
         self.ask(Method::PATCH, &format!("/{id}"), json!({"work_notes": plain(text)})).await.map(drop)
     }
 
-    async fn close(&self, id: &str, text: &str) -> Tried {
+    async fn close(&self, id: &str, text: &str) -> AttemptResult {
         let path = format!("/{id}");
         // Resolved, closed, canceled.
         if ["6", "7", "8"].contains(&self.ask(Method::GET, &path, Value::Null).await?.text("/result/state")) {

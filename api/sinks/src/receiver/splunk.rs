@@ -7,9 +7,9 @@ use http::Method;
 use only1mcp_domain::audit::event_digest;
 use serde_json::{Value, json};
 
-use super::Link;
+use super::Connector;
 use super::connect::query;
-use crate::attempt::{Failure, Outgoing, Tried};
+use crate::attempt::{AttemptResult, Failure, Outgoing};
 use crate::batch::{Batch, Item};
 use crate::form::{Json as _, or, parsed, uuid};
 
@@ -25,11 +25,11 @@ pub(super) struct Unacknowledged {
     sent_ms: u64,
 }
 
-fn source(link: &Link) -> String {
+fn source(link: &Connector) -> String {
     format!("only1mcp:{}:{}", link.sink.tenant, link.sink.id)
 }
 
-pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
+pub(super) async fn send(link: &Connector, batch: &Batch) -> AttemptResult {
     let waiting = link
         .memory()
         .unacknowledged
@@ -53,7 +53,7 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
     let answer = post(link, "event", body).await?;
     match answer.at("/code").as_u64() {
         Some(0) => {}
-        // Accepted, but its queue of events (24) or of acknowledgements (25) is nearly full.
+        // Accepted, but its queue of events (24) or of acknowledgments (25) is nearly full.
         Some(24 | 25) => tokio::time::sleep(BUSY_PAUSE).await,
         _ => return Err("does not answer as an HTTP Event Collector: check the address".into()),
     }
@@ -67,7 +67,7 @@ pub(super) async fn send(link: &Link, batch: &Batch) -> Tried {
     acknowledged(link, Unacknowledged { to: batch.to, id, sent_ms: link.now_ms() }).await
 }
 
-async fn acknowledged(link: &Link, sent: Unacknowledged) -> Tried {
+async fn acknowledged(link: &Connector, sent: Unacknowledged) -> AttemptResult {
     for doublings in 0..8 {
         tokio::time::sleep(Duration::from_millis(30 << doublings)).await;
         if post(link, "ack", json!({"acks": [sent.id]}).to_string()).await?.at(&format!("/acks/{}", sent.id))
@@ -80,7 +80,7 @@ async fn acknowledged(link: &Link, sent: Unacknowledged) -> Tried {
     Err("has not acknowledged yet; behind a balancer that needs sticky sessions".into())
 }
 
-async fn post(link: &Link, path: &str, body: String) -> Tried<Value> {
+async fn post(link: &Connector, path: &str, body: String) -> AttemptResult<Value> {
     let base = link.sink.url.split("/services/collector").next().unwrap_or_default().trim_end_matches('/');
     let channel = uuid(&event_digest(format!("{} {}", source(link), link.began_ms).as_bytes()).0);
     let request = Outgoing::new(Method::POST, &format!("{base}/services/collector/{path}"))
@@ -94,7 +94,7 @@ async fn post(link: &Link, path: &str, body: String) -> Tried<Value> {
     )
 }
 
-pub(super) async fn hashes(link: &Link, batch: &Batch) -> Tried<BTreeSet<String>> {
+pub(super) async fn hashes(link: &Connector, batch: &Batch) -> AttemptResult<BTreeSet<String>> {
     let sink = &link.sink;
     if sink.query_url.is_empty() || sink.query_secret.is_empty() {
         return Err(
@@ -139,7 +139,7 @@ pub(super) async fn hashes(link: &Link, batch: &Batch) -> Tried<BTreeSet<String>
         || rows
             .iter()
             .flat_map(|row| row.list("/messages"))
-            .any(|told| ["ERROR", "FATAL"].contains(&told.text("/type")))
+            .any(|reported| ["ERROR", "FATAL"].contains(&reported.text("/type")))
     {
         return Err(
             "does not finish the search: check query_url, and that the token may read the index".into()

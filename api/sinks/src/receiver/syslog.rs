@@ -1,4 +1,5 @@
-//! Syslog acknowledges nothing. So each batch has a connection of its own, and counts once the receiver has closed that too.
+//! Syslog has no acknowledgments. Each batch therefore uses its own connection and counts as delivered once the
+//! receiver closes it.
 //! Source: RFC 5424; RFC 5425 (TLS), RFC 6587 (TCP), RFC 5426 (UDP).
 
 use only1mcp_domain::apply::Sink;
@@ -7,23 +8,23 @@ use tokio::io::AsyncWriteExt as _;
 use tokio::net::{UdpSocket, lookup_host};
 use tokio::time::{Duration, sleep, timeout};
 
-use super::Link;
+use super::Connector;
 use super::connect::broken;
-use crate::attempt::Tried;
+use crate::attempt::AttemptResult;
 use crate::batch::Item;
 use crate::form::{or, own, time};
 
 /// "log audit"
 const FACILITY: u8 = 13;
-/// Below what rsyslog takes as it is installed.
+/// Below rsyslog's default limit.
 const MESSAGE_BYTES_DEFAULT: u64 = 8_000;
 
 pub(super) fn is_confirmed(sink: &Sink) -> bool {
     sink.url.starts_with("tls:") && sink.acknowledge != Some(false)
 }
 
-/// A receiver would cut a longer message, or make two of it.
-fn message(link: &Link, item: &Item) -> String {
+/// A receiver would truncate or split a longer message.
+fn message(link: &Connector, item: &Item) -> String {
     let event = &item.event;
     let severity = match event.severity {
         Severity::Info => 6,
@@ -46,7 +47,7 @@ fn message(link: &Link, item: &Item) -> String {
     head + &line
 }
 
-pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
+pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let messages: Vec<String> = items.iter().map(|item| message(link, item)).collect();
     if link.sink.url.starts_with("udp:") {
         return datagrams(link.host()?, &messages).await.map_err(broken);
@@ -81,7 +82,7 @@ async fn datagrams(host: (String, u16), messages: &[String]) -> std::io::Result<
         for message in burst {
             socket.send(message.as_bytes()).await?;
         }
-        // Nothing else keeps the receiver's buffer from running over.
+        // There is no other flow control to protect the receiver's buffer.
         sleep(Duration::from_millis(2)).await;
     }
     socket.take_error()?.map_or(Ok(()), Err)

@@ -1,16 +1,16 @@
-//! Any event to an address of one's own, signed as the webhooks of budgets are.
+//! Sends events to a custom URL, signed like budget webhooks.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use only1mcp_domain::command::Secret32;
 use serde_json::json;
 
-use super::Link;
-use crate::attempt::Tried;
+use super::Connector;
+use crate::attempt::AttemptResult;
 use crate::batch::Item;
 use crate::form::time;
 use crate::sign::signed;
 
-pub(super) async fn send(link: &Link, items: &[Item]) -> Tried {
+pub(super) async fn send(link: &Connector, items: &[Item]) -> AttemptResult {
     let key = BASE64_STANDARD
         .decode(link.sink.secret.trim_start_matches("whsec_"))
         .ok()

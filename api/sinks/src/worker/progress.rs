@@ -1,4 +1,4 @@
-//! Reports to the log: how far a delivery has come, why it fails, and that its receiver wants no more requests.
+//! Commits delivery progress and failures to the log, and disables webhooks at their receiver's request.
 
 use only1mcp_domain::command::{Command, DutyProgress};
 use only1mcp_domain::ids::AuditIndex;
@@ -7,12 +7,12 @@ use only1mcp_domain::model::DutyId;
 use only1mcp_domain::outcome::Rejection;
 use tokio::time::{Instant, sleep};
 
-use super::{DutyLost, REPORT_INTERVAL, RETRY_PAUSE, SKIP_MIN, Worker};
+use super::{JobLost, REPORT_INTERVAL, RETRY_PAUSE, SKIP_MIN, Worker};
 
 impl Worker {
     /// Advances the cursor over events that needed no delivery. This happens rarely, so that an idle webhook adds few
     /// entries to the log.
-    pub(super) async fn report_skipped(&mut self) -> Result<(), DutyLost> {
+    pub(super) async fn report_skipped(&mut self) -> Result<(), JobLost> {
         let due = self.reported_at.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL);
         if due && self.failures == 0 && self.position.0.saturating_sub(self.cursor.0) >= SKIP_MIN {
             self.advance(self.position).await?;
@@ -21,7 +21,7 @@ impl Worker {
     }
 
     /// Reports a new cursor until the log has accepted it.
-    pub(super) async fn advance(&mut self, cursor: AuditIndex) -> Result<(), DutyLost> {
+    pub(super) async fn advance(&mut self, cursor: AuditIndex) -> Result<(), JobLost> {
         let remark = self.target.link().map(|link| shorten(&link.remarked())).unwrap_or_default();
         while !self.propose(cursor, 0, remark.clone()).await? {
             sleep(RETRY_PAUSE).await;
@@ -32,7 +32,7 @@ impl Worker {
 
     /// Reports a failed delivery, so that every node can show it. The first failure is reported at once, further ones
     /// at intervals. A report that the log does not accept is not repeated.
-    pub(super) async fn report_failure(&mut self, failures: u32, why: &str) -> Result<(), DutyLost> {
+    pub(super) async fn report_failure(&mut self, failures: u32, why: &str) -> Result<(), JobLost> {
         if failures > 1 && self.reported_at.is_some_and(|at| at.elapsed() < REPORT_INTERVAL) {
             return Ok(());
         }
@@ -45,7 +45,7 @@ impl Worker {
 
     /// Disables the webhook, because its receiver wants no more requests. Returns `Ok` if the log did not accept that.
     /// Then the delivery is repeated, as after any failure.
-    pub(super) async fn disable(&self, why: &str) -> Result<(), DutyLost> {
+    pub(super) async fn disable(&self, why: &str) -> Result<(), JobLost> {
         let DutyId::Webhook { tenant, webhook } = self.id.clone() else { return Ok(()) };
         // Older versions do not know the command.
         if self.shared.port.state().feature_level() < limits::FEATURE_LEVEL_STANDARD_WEBHOOKS {
@@ -55,32 +55,32 @@ impl Worker {
         let command = Command::DisableWebhook { tenant, webhook, fence, revision, why: shorten(why) };
         match self.shared.port.propose(command).await {
             Ok(Ok(_)) => {
-                tracing::warn!(duty = %self.id, why, "the webhook is disabled: its receiver wants nothing more");
-                Err(DutyLost)
+                tracing::warn!(duty = %self.id, why, "webhook disabled at the request of its receiver");
+                Err(JobLost)
             }
             // The webhook was changed meanwhile. A new worker delivers to its present receiver.
-            Ok(Err(Rejection::RevisionMismatch { .. })) => Err(DutyLost),
-            Ok(Err(rejection)) if is_duty_lost(&rejection) => Err(DutyLost),
+            Ok(Err(Rejection::RevisionMismatch { .. })) => Err(JobLost),
+            Ok(Err(rejection)) if is_job_lost(&rejection) => Err(JobLost),
             Ok(Err(rejection)) => {
-                tracing::error!(duty = %self.id, %rejection, "the log rejects disabling the webhook");
+                tracing::error!(duty = %self.id, %rejection, "proposal to disable the webhook was rejected");
                 Ok(())
             }
             Err(error) => {
-                tracing::info!(duty = %self.id, error, "the webhook could not be disabled yet");
+                tracing::info!(duty = %self.id, error, "failed to disable the webhook; will retry");
                 Ok(())
             }
         }
     }
 
-    /// Proposes the progress of the duty. Returns whether the log accepted it.
+    /// Proposes the progress of the job. Returns whether the log accepted it.
     async fn propose(
         &mut self,
         cursor: AuditIndex,
         attempts: u32,
         last_error: String,
-    ) -> Result<bool, DutyLost> {
+    ) -> Result<bool, JobLost> {
         let (duty, fence) = (self.id.clone(), self.fence);
-        // A report of the worker before a change of the record may have landed since this one began.
+        // The worker for the previous record revision may have committed a report since this one started.
         let cursor =
             self.shared.port.state().duties.get(&duty).map_or(cursor, |known| known.cursor.max(cursor));
         let progress = DutyProgress { duty, fence, cursor, attempts, last_error };
@@ -89,21 +89,21 @@ impl Worker {
                 self.reported_at = Some(Instant::now());
                 Ok(true)
             }
-            Ok(Err(rejection)) if is_duty_lost(&rejection) => Err(DutyLost),
+            Ok(Err(rejection)) if is_job_lost(&rejection) => Err(JobLost),
             Ok(Err(rejection)) => {
-                tracing::error!(duty = %self.id, %rejection, "the log rejects the progress of this delivery");
+                tracing::error!(duty = %self.id, %rejection, "delivery progress was rejected");
                 Ok(false)
             }
             Err(error) => {
-                tracing::info!(duty = %self.id, error, "the progress of this delivery could not be reported yet");
+                tracing::info!(duty = %self.id, error, "failed to commit delivery progress");
                 Ok(false)
             }
         }
     }
 }
 
-/// Whether a rejection means that this node does not hold the duty any more.
-fn is_duty_lost(rejection: &Rejection) -> bool {
+/// Whether a rejection means that this node does not hold the job anymore.
+fn is_job_lost(rejection: &Rejection) -> bool {
     matches!(
         rejection,
         Rejection::DutyFenced { .. } | Rejection::NotFound { .. } | Rejection::Forbidden { .. }

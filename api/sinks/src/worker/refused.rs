@@ -1,20 +1,20 @@
-//! Keeps one refused notice from blocking later ones.
+//! Keeps one refused notification from blocking later ones.
 //!
-//! A refusal can mean a bad notice or a bad sink, such as a wrong password. So a notice is dropped only if the receiver
-//! refuses it again after it has accepted a later one. While it refuses all, none is lost.
+//! A refusal can mean a bad notification or a bad sink, such as a wrong password. So a notification is dropped only if
+//! the receiver refuses it again after it has accepted a later one. While it refuses all, none is lost.
 
 use only1mcp_domain::ids::AuditIndex;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{DutyLost, POLL_INTERVAL, Worker};
+use super::{JobLost, POLL_INTERVAL, Worker};
 use crate::attempt::Failure;
 use crate::batch::Batch;
 use crate::form::Notice;
 
-/// What is known of the notices after a refused one. Losing it only causes repetitions.
+/// What is known of the notifications after a refused one. Losing it only causes repetitions.
 #[derive(Default)]
 pub(super) struct Lookahead {
-    /// Notices up to this index have been tried.
+    /// Notifications up to this index have been tried.
     tried_to: u64,
     /// Index of the newest one that was refused. It is tried again after each pause.
     refused: Option<u64>,
@@ -41,9 +41,9 @@ fn first_notice(batch: &Batch) -> Option<(u64, String)> {
 }
 
 impl Worker {
-    /// Moves past the notice that was accepted out of order, and past earlier ones of its alert instance: they could
-    /// reopen an incident that it has resolved. Returns whether the batch was one of these.
-    pub(super) async fn skip_overtaken(&mut self, batch: &Batch) -> Result<bool, DutyLost> {
+    /// Moves past the notification that was accepted out of order, and past earlier ones of its alert instance: they
+    /// could reopen an incident that it has resolved. Returns whether the batch was one of these.
+    pub(super) async fn skip_overtaken(&mut self, batch: &Batch) -> Result<bool, JobLost> {
         let Some((accepted, accepted_key)) = &self.lookahead.accepted else { return Ok(false) };
         match first_notice(batch) {
             Some((index, _)) if index == *accepted => self.move_past(batch.to).await?,
@@ -55,8 +55,8 @@ impl Worker {
         Ok(true)
     }
 
-    /// Handles the refusal of the notice that ends at `to`: drops it, or spends the pause on later notices.
-    pub(super) async fn handle_refusal(&mut self, refusal: Failure, to: u64) -> Result<(), DutyLost> {
+    /// Handles the refusal of the notification that ends at `to`: drops it, or spends the pause on later notifications.
+    pub(super) async fn handle_refusal(&mut self, refusal: Failure, to: u64) -> Result<(), JobLost> {
         if self.lookahead.accepted.as_ref().is_some_and(|(accepted, _)| to < *accepted) {
             return self.drop_notice(to, &refusal.why).await;
         }
@@ -80,7 +80,7 @@ impl Worker {
     }
 
     /// Tries the first notice after `after`.
-    async fn probe(&mut self, after: u64, head: u64) -> Result<Probe, DutyLost> {
+    async fn probe(&mut self, after: u64, head: u64) -> Result<Probe, JobLost> {
         let Some(link) = self.target.link() else { return Ok(Probe::Unavailable) };
         let Ok(batch) = link.read((after, head), 1).await else { return Ok(Probe::Unavailable) };
         if let Some((index, key)) = first_notice(&batch) {
@@ -99,7 +99,8 @@ impl Worker {
         Ok(Probe::Inconclusive)
     }
 
-    /// A new notice ends the pause. The refused one is tried before it, so a receiver that has recovered gets all in order.
+    /// A new notification ends the pause. The refused one is tried before it, so a receiver that has recovered gets all
+    /// in order.
     async fn wait_for_notice(&mut self, until: Instant) {
         while let Some(link) = self.target.link().filter(|_| Instant::now() < until) {
             sleep(POLL_INTERVAL.min(until.saturating_duration_since(Instant::now()))).await;
@@ -114,14 +115,14 @@ impl Worker {
         }
     }
 
-    async fn drop_notice(&mut self, to: u64, why: &str) -> Result<(), DutyLost> {
+    async fn drop_notice(&mut self, to: u64, why: &str) -> Result<(), JobLost> {
         if let Some(link) = self.target.link() {
             link.remark(format!("dropped the notice in event {}: {why}", self.position.0 + 1));
         }
         self.move_past(to).await
     }
 
-    async fn move_past(&mut self, to: u64) -> Result<(), DutyLost> {
+    async fn move_past(&mut self, to: u64) -> Result<(), JobLost> {
         (self.position, self.failures) = (AuditIndex(to), 0);
         self.lookahead.restart();
         self.status.busy(false, to);

@@ -1,10 +1,10 @@
-//! Which records form the next batch, when it is made and sent, and how long the journal must keep it.
+//! Decides which records form the next batch, when it is formed and sent, and how long the journal keeps it.
 //!
 //! A batch is gathered, written to the journal, waits until it may be sent, and is in flight until this node's own state
 //! machine has applied it. The batches' only clock is the time they are given.
 //!
-//! A cluster's only member leaves the journal out: its log is as near as that, and the state keeps its open calls. Such a
-//! batch has none before it and none behind it while it is in flight, so a crash never loses one from the middle.
+//! A single-node cluster skips the journal: its log is equally local, and the state tracks its open calls. Such a batch
+//! is the only one in flight, so a crash never leaves a gap in the sequence.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::RangeInclusive;
@@ -23,15 +23,15 @@ use super::intake::{Item, Progress, WakeBy};
 use super::record_size::approximate_bytes;
 use crate::deliver::Delivery;
 use crate::journal_record::NumberedBatch;
-use crate::purse::Posting;
+use crate::local_allowances::Posting;
 use crate::recover::Recovered;
 
-/// The most batches sent and not applied yet. With several, some reach the log too early and are sent again after a
-/// pause, and each is smaller. Measured with four on three nodes: a third to a half of the log's entries were such
-/// repeats.
+/// Maximum number of batches sent and not applied yet. With several, some reach the log too early and are sent again
+/// after a pause, and each is smaller. Measured with four on three nodes: a third to a half of the log's entries were
+/// such repeats.
 const IN_FLIGHT_MAX: usize = 1;
 /// The same while several journaled batches wait. Journaled batches are never merged: if a round takes long and only
-/// one went each round, every answer would wait for all batches before it.
+/// one went each round, every response would wait for all batches before it.
 const IN_FLIGHT_FAR_MAX: usize = 32;
 /// The number of waiting batches from which [`IN_FLIGHT_FAR_MAX`] applies.
 const FAR_FROM: usize = 2;
@@ -50,20 +50,21 @@ const GATHER_TIME: Duration = Duration::from_millis(5);
 /// The next batch gathers this much longer for each waiting one, up to this factor. Otherwise batches would be made
 /// faster than they are taken, and would only be smaller.
 const LARGER_MAX: u32 = 10;
-/// The most journaled batches waiting to be sent. When there are more, records queue up, and then callers are refused.
+/// Maximum number of journaled batches waiting to be sent. When there are more, records queue up, and then callers are
+/// refused.
 const READY_MAX: usize = 256;
-/// The most records waiting to be journaled.
+/// Maximum number of records waiting to be journaled.
 pub(super) const QUEUE_MAX: usize = 16 * 1_024;
 /// How long a record that is not urgent waits for others to join it.
 const LINGER: Duration = Duration::from_millis(10);
-/// A batch costs as much as several calls. If so many urgent records came in the last round, the next batch waits for as
-/// many again, up to the end of this range and for at most [`COMPANY_WAIT`].
-const COMPANY: RangeInclusive<usize> = 4..=16;
-const COMPANY_WAIT: Duration = Duration::from_millis(2);
-/// How often a node that is alone journals a batch all the same. That frees the journal's old files and their data keys.
+/// A batch costs as much as several calls. If the number of urgent records in the last round reached this range, the
+/// next batch waits for as many again, up to the end of the range and for at most [`BATCH_TARGET_WAIT`].
+const BATCH_TARGET: RangeInclusive<usize> = 4..=16;
+const BATCH_TARGET_WAIT: Duration = Duration::from_millis(2);
+/// How often a single node journals a batch anyway, to free old journal files and their data keys.
 const JOURNAL_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Those who follow the records of a batch, in the records' order.
+/// The progress subscribers of a batch's records, in record order.
 #[derive(Clone, Default)]
 pub(super) struct Followers(Arc<[Option<watch::Sender<Progress>>]>);
 
@@ -90,21 +91,21 @@ impl Followers {
     }
 }
 
-/// Records that are to be one batch.
-pub(super) struct Formed {
+/// The records of one batch.
+pub(super) struct FormedBatch {
     pub(super) batch: NumberedBatch,
     pub(super) records: Vec<Record>,
     pub(super) followers: Followers,
 }
 
-impl Formed {
+impl FormedBatch {
     pub(super) fn needs_journal(&self) -> bool {
         !matches!(self.records.first(), Some(Record::Alone { journaled: false }))
     }
 }
 
 /// A batch that is to be sent.
-pub(super) struct Sending {
+pub(super) struct OutgoingBatch {
     pub(super) batch: NumberedBatch,
     pub(super) delivery: watch::Sender<Delivery>,
     /// The delivery of the batch before it, if that one is not applied yet.
@@ -112,7 +113,7 @@ pub(super) struct Sending {
 }
 
 /// A batch that is not sent yet.
-struct Unsent {
+struct UnsentBatch {
     batch: NumberedBatch,
     rest: InFlight,
 }
@@ -121,11 +122,11 @@ struct Unsent {
 struct InFlight {
     /// Its place in the journal, if it has one.
     position: Option<u64>,
-    /// The calls of which only the journal will know.
+    /// The calls that only the journal will record as open.
     calls_opened: Vec<CallId>,
     calls_closed: Vec<CallId>,
     followers: Followers,
-    /// What it changes in the purse once it is applied.
+    /// What it changes in the local allowances once it is applied.
     posting: Posting,
     applied: bool,
     delivery: watch::Sender<Delivery>,
@@ -143,13 +144,13 @@ pub(super) struct Batches {
     urgent_since: Option<Instant>,
     /// Number of urgent records in the latest batch, and of those that the next one waits for.
     last_urgent: usize,
-    company: usize,
+    batch_target: usize,
     /// The place of the latest batch in the journal, and when it was made.
     last_journaled: (u64, Instant),
-    /// A batch on its way to the disk.
-    flushing: Option<Unsent>,
+    /// The batch being flushed to disk.
+    flushing: Option<UnsentBatch>,
     /// Journaled batches waiting to be sent.
-    ready: VecDeque<Unsent>,
+    ready: VecDeque<UnsentBatch>,
     in_flight: BTreeMap<u64, InFlight>,
     /// When the latest batch was sent.
     sent_at: Instant,
@@ -172,7 +173,7 @@ impl Batches {
             pending_since: None,
             urgent_since: None,
             last_urgent: 0,
-            company: 1,
+            batch_target: 1,
             last_journaled: (recovered.position, now),
             flushing: None,
             ready: VecDeque::new(),
@@ -183,10 +184,10 @@ impl Batches {
         };
         for (bytes, records) in recovered.batches {
             let batch = batches.number(bytes);
-            // Holds of earlier incarnations are not in this purse.
+            // Holds of earlier incarnations are not in these local allowances.
             let rest =
                 InFlight::new(&records, Followers::default(), Posting::default(), Some(recovered.position));
-            batches.make_ready(Unsent { batch, rest });
+            batches.make_ready(UnsentBatch { batch, rest });
         }
         batches
     }
@@ -195,8 +196,8 @@ impl Batches {
         self.incarnation
     }
 
-    /// Whether more records may be taken.
-    pub(super) fn has_room(&self) -> bool {
+    /// Whether more records can be accepted.
+    pub(super) fn has_capacity(&self) -> bool {
         self.pending.len() < QUEUE_MAX
     }
 
@@ -220,7 +221,7 @@ impl Batches {
         NumberedBatch { incarnation: self.incarnation, sequence, records }
     }
 
-    fn way_is_free(&self) -> bool {
+    fn is_pipeline_idle(&self) -> bool {
         self.ready.is_empty() && self.in_flight.len() < in_flight_max(0)
     }
 
@@ -230,7 +231,7 @@ impl Batches {
         if is_unjournaled || self.flushing.is_some() || self.ready.len() >= READY_MAX {
             return None;
         }
-        if self.way_is_free() {
+        if self.is_pipeline_idle() {
             return Some(self.formed_at);
         }
         let behind = u32::try_from(self.ready.len()).map_or(LARGER_MAX, |ready| ready.min(LARGER_MAX));
@@ -240,37 +241,37 @@ impl Batches {
     /// Returns when the next batch is to be formed; `None` if that depends on another event.
     fn due_at(&self) -> Option<Instant> {
         let since = self.pending_since?;
-        let is_enough = self.urgent >= self.company || self.pending.len() >= limits::BATCH_RECORDS_MAX;
+        let is_enough = self.urgent >= self.batch_target || self.pending.len() >= limits::BATCH_RECORDS_MAX;
         let wanted = match self.urgent_since {
             _ if is_enough => since,
-            Some(urgent_since) => urgent_since + COMPANY_WAIT,
+            Some(urgent_since) => urgent_since + BATCH_TARGET_WAIT,
             None => since + LINGER,
         };
         Some(wanted.max(self.not_before()?))
     }
 
-    /// Returns which further records would change anything, and when to look again in any case.
+    /// Returns which further records should wake the batcher, and when to wake regardless.
     pub(super) fn rest(&self, now: Instant) -> (WakeBy, Option<Instant>) {
         let not_before = self.not_before();
         if not_before.is_none_or(|at| at > now) {
             return (WakeBy::Nothing, not_before);
         }
-        let lacking = if self.urgent == 0 { 1 } else { self.company.saturating_sub(self.urgent) };
-        // The ends of calls follow soon after their admissions, and are not worth waking for.
+        let lacking = if self.urgent == 0 { 1 } else { self.batch_target.saturating_sub(self.urgent) };
+        // Completions follow their admissions closely and do not justify a wake-up.
         let until = self.due_at().or(Some(self.formed_at + LINGER).filter(|until| *until > now));
         (until.map_or(WakeBy::Any, |_| WakeBy::Urgent(lacking)), until)
     }
 
-    /// Forms the next batch, if one is due and there is room for it. It is to be journaled if it needs that, and then
-    /// passed to [`Batches::keep`].
-    pub(super) fn form(&mut self, now: Instant, is_alone: impl FnOnce() -> bool) -> Option<Formed> {
+    /// Forms the next batch if one is due and there is capacity. The caller journals it if required, then passes it to
+    /// [`Batches::keep`].
+    pub(super) fn form(&mut self, now: Instant, is_alone: impl FnOnce() -> bool) -> Option<FormedBatch> {
         if self.due_at().is_none_or(|due| due > now) {
             return None;
         }
         (self.formed_at, self.last_urgent) = (now, self.urgent);
         let room = self.pending.len().min(limits::BATCH_RECORDS_MAX) + 1;
         let (mut records, mut progress) = (Vec::with_capacity(room), Vec::with_capacity(room));
-        // Room is left for this record.
+        // Space is reserved for this record.
         let mut bytes = approximate_bytes(&Record::Alone { journaled: false });
         while let Some(item) = self.pending.front() {
             bytes += approximate_bytes(&item.record);
@@ -294,11 +295,11 @@ impl Batches {
             progress.insert(0, None);
         }
         let batch = self.number(encode_records(&records).into());
-        Some(Formed { batch, records, followers: Followers(progress.into()) })
+        Some(FormedBatch { batch, records, followers: Followers(progress.into()) })
     }
 
-    /// Whether a node that is alone has to journal these records. A restart would end a call again whose admission it
-    /// finds in the journal without its end. INVARIANT: P1, P3
+    /// Whether a single node must journal these records. Otherwise a restart would find an admission in the journal
+    /// without its completion, and complete the call twice. INVARIANT: P1, P3
     fn must_journal(&self, records: &[Record], now: Instant) -> bool {
         let ends_journaled_call = |record: &Record| matches!(record, Record::Completion(end) if self.open_calls.contains_key(&end.call));
         !(self.ready.is_empty() && self.in_flight.is_empty())
@@ -307,10 +308,10 @@ impl Batches {
     }
 
     /// Remembers a batch that is being written to the journal at `position`. Without one it may be sent at once.
-    pub(super) fn keep(&mut self, formed: Formed, position: Option<u64>) {
-        let Formed { batch, records, followers } = formed;
+    pub(super) fn keep(&mut self, formed: FormedBatch, position: Option<u64>) {
+        let FormedBatch { batch, records, followers } = formed;
         let unsent =
-            Unsent { batch, rest: InFlight::new(&records, followers, Posting::of(&records), position) };
+            UnsentBatch { batch, rest: InFlight::new(&records, followers, Posting::of(&records), position) };
         if position.is_some() { self.flushing = Some(unsent) } else { self.make_ready(unsent) }
     }
 
@@ -321,7 +322,7 @@ impl Batches {
         }
     }
 
-    fn make_ready(&mut self, unsent: Unsent) {
+    fn make_ready(&mut self, unsent: UnsentBatch) {
         if let Some(position) = unsent.rest.position {
             self.last_journaled = (position, self.formed_at);
             self.open_calls.extend(unsent.rest.calls_opened.iter().map(|call| (*call, position)));
@@ -330,28 +331,28 @@ impl Batches {
     }
 
     /// Returns the next batch that may be sent now.
-    pub(super) fn next_to_send(&mut self, now: Instant) -> Option<Sending> {
+    pub(super) fn next_to_send(&mut self, now: Instant) -> Option<OutgoingBatch> {
         if self.in_flight.len() >= in_flight_max(self.ready.len()) {
             return None;
         }
-        let Unsent { batch, rest } = self.ready.pop_front()?;
+        let UnsentBatch { batch, rest } = self.ready.pop_front()?;
         self.sent_at = now;
         let before = self.in_flight.last_key_value().map(|(_, before)| before.delivery.subscribe());
         let delivery = rest.delivery.clone();
         self.in_flight.insert(batch.sequence, rest);
-        Some(Sending { batch, delivery, before })
+        Some(OutgoingBatch { batch, delivery, before })
     }
 
-    /// The batch is applied here, each record with this result. Returns what that changes in the purse.
+    /// The batch is applied here, each record with this result. Returns what that changes in the local allowances.
     pub(super) fn applied(&mut self, sequence: u64, results: &[RecordApplied]) -> Option<Posting> {
         self.in_flight.get(&sequence)?.followers.applied(results);
         let round = self.last_urgent + self.urgent;
-        self.company = if round < *COMPANY.start() { 1 } else { round.min(*COMPANY.end()) };
+        self.batch_target = if round < *BATCH_TARGET.start() { 1 } else { round.min(*BATCH_TARGET.end()) };
         Some(self.end(sequence))
     }
 
     /// All batches up to `last` are applied here, but the results of their records are lost. Returns what each changes
-    /// in the purse.
+    /// in the local allowances.
     pub(super) fn applied_unseen(&mut self, last: u64) -> Vec<(u64, Posting)> {
         let sequences: Vec<u64> = self.in_flight.range(..=last).map(|(sequence, _)| *sequence).collect();
         let mut postings = Vec::with_capacity(sequences.len());

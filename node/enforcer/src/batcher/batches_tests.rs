@@ -39,7 +39,7 @@ fn urgent_records_go_at_once_and_others_linger() {
 
 #[test]
 fn a_batch_waits_for_company_only_after_a_busy_round() {
-    for (round, waits) in [(*COMPANY.start() - 1, false), (*COMPANY.start(), true)] {
+    for (round, waits) in [(*BATCH_TARGET.start() - 1, false), (*BATCH_TARGET.start(), true)] {
         let now = Instant::now();
         let mut batches = begun(now);
         (0..round).for_each(|_| batches.queue(notice(true), now));
@@ -51,7 +51,7 @@ fn a_batch_waits_for_company_only_after_a_busy_round() {
         assert_eq!(batches.rest(now), (WakeBy::Urgent(1), Some(now + LINGER)));
         assert_eq!(batches.rest(now + LINGER), (WakeBy::Any, None));
         batches.queue(notice(true), now);
-        assert_eq!(batches.due_at(), Some(if waits { now + COMPANY_WAIT } else { now }));
+        assert_eq!(batches.due_at(), Some(if waits { now + BATCH_TARGET_WAIT } else { now }));
         (1..round).for_each(|_| batches.queue(notice(true), now));
         assert_eq!(batches.due_at(), Some(now));
     }

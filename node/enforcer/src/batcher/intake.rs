@@ -1,6 +1,6 @@
-//! Takes records from the rest of enforcement, and tells how far each one got.
+//! Accepts records from the rest of the enforcer, and reports the progress of each.
 //!
-//! Calls run on other threads than the batcher. It says what it would act on, and is woken for nothing else.
+//! Calls run on other threads than the batcher. The batcher publishes its wake-up condition to avoid needless wake-ups.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -32,7 +32,7 @@ pub enum ActivityError {
     Stopped,
 }
 
-/// A record on its way into a batch.
+/// A record waiting to be batched.
 pub(super) struct Item {
     pub(super) record: Record,
     /// Whether its batch is made at once.
@@ -41,7 +41,7 @@ pub(super) struct Item {
 }
 
 impl Item {
-    /// A record that may wait for others.
+    /// A record that can be delayed for batching.
     pub(super) fn unhurried(record: Record) -> Self {
         Self { record, urgent: false, progress: None }
     }
@@ -50,10 +50,10 @@ impl Item {
 /// What wakes the batcher.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum WakeBy {
-    /// It looks by itself.
+    /// The batcher wakes on its own timer.
     #[default]
     Nothing,
-    /// So many urgent records.
+    /// This many urgent records.
     Urgent(usize),
     Any,
 }
@@ -97,7 +97,7 @@ pub(crate) struct Intake {
     personal: Arc<dyn PersonalPort>,
 }
 
-/// Where the batcher takes the submitted records from.
+/// The batcher's end of the submission queue.
 pub(crate) struct Submitted(Arc<Shared>);
 
 impl Submitted {
@@ -139,7 +139,7 @@ impl Intake {
     /// Submits a record that must not be lost while the node runs: the end of an admitted call, or what its accounts
     /// need. These have no bound of their own: there are at most a few for each admitted call.
     pub(crate) fn submit_required(&self, record: Record, urgent: bool) {
-        // Closed only when the node ends.
+        // Closed only at shutdown.
         let _ = self.send(Item { record, urgent, progress: None }, usize::MAX);
     }
 

@@ -1,12 +1,13 @@
-//! Brings the node's activity into the chain. Records are gathered into batches. A batch is written to the journal with
-//! one fdatasync, then proposed until it is applied. Its records are encoded once, for journal and log.
+//! Commits the node's activity to the audit chain. Records are collected into batches. A batch is written to the
+//! journal with one fdatasync, then proposed until it is applied. Its records are encoded once, for both journal and
+//! log.
 //!
 //! Urgent records, such as admissions, are sent at once. Others wait a moment so that more can join them. One batch is
 //! sent at a time, more if the cluster is far. The log takes them in order: when one fails, it and all later ones are
 //! sent again (`deliver.rs`).
 //!
-//! `intake.rs` takes the records, `batches.rs` decides what happens to them and when. This file carries that out: it
-//! writes, sends, and hears what is applied.
+//! `intake.rs` accepts the records and `batches.rs` decides what happens to them and when. This file does the I/O: it
+//! writes, proposes and handles applied entries.
 
 mod batches;
 mod intake;
@@ -38,9 +39,9 @@ pub(crate) use self::intake::{Intake, Progress, Submitted};
 pub(crate) use self::record_size::approximate_bytes;
 use crate::deliver::deliver;
 use crate::journal_record::JournalRecord;
+use crate::local_allowances::{LocalAllowances, Posting};
 use crate::metrics::Metrics;
 use crate::ports::Parts;
-use crate::purse::{Posting, Purse};
 use crate::recover::Recovered;
 
 /// How often a node without activity reports its clock to the cluster.
@@ -51,10 +52,10 @@ const SETTLED_INTERVAL: Duration = Duration::from_secs(10);
 pub(crate) struct Batcher {
     parts: Parts,
     metrics: Arc<Metrics>,
-    purse: Arc<Purse>,
+    local_allowances: Arc<LocalAllowances>,
     submitted: Submitted,
     batches: Batches,
-    /// Whether the write to the journal that is under way succeeded.
+    /// Whether the write to the journal that is in progress succeeded.
     flushed: (mpsc::Sender<bool>, mpsc::Receiver<bool>),
     /// Polled here, because a task of its own for each would wake another thread twice for every batch.
     deliveries: FuturesUnordered<BoxFuture<'static, Result<(), String>>>,
@@ -66,11 +67,11 @@ pub(crate) struct Batcher {
 }
 
 /// Brings the submitted records into the chain until `stop` is true and everything is applied.
-/// Errors: a failure that ends the node.
+/// Errors: a failure that stops the node.
 pub(crate) async fn run(
     parts: Parts,
     metrics: Arc<Metrics>,
-    purse: Arc<Purse>,
+    local_allowances: Arc<LocalAllowances>,
     (submitted, recovered): (Submitted, Recovered),
     stop: watch::Receiver<bool>,
 ) -> Result<(), String> {
@@ -78,7 +79,7 @@ pub(crate) async fn run(
     let batcher = Batcher {
         parts,
         metrics,
-        purse,
+        local_allowances,
         submitted,
         batches: Batches::new(recovered, now),
         flushed: mpsc::channel(1),
@@ -106,8 +107,8 @@ impl Batcher {
             }
             let (wake_by, due) = self.batches.rest(Instant::now());
             let until = due.into_iter().fold(self.next_tick(stopping), Instant::min);
-            // Setting a timer earlier may cost a system call, so it is not put off to the next tick: ringing early does
-            // no harm.
+            // Moving a timer earlier can cost a system call, so it is never postponed to the next tick. Firing early is
+            // harmless.
             if due.is_some() || timer.is_elapsed() || until < timer.deadline() {
                 timer.as_mut().reset(until);
             }
@@ -118,7 +119,7 @@ impl Batcher {
                     Ok(note) if note.resync => self.on_lagged(),
                     Ok(note) => self.on_note(&note),
                     Err(broadcast::error::RecvError::Lagged(missed)) => {
-                        warn!(missed, "fell behind the state machine: answers under way are withheld");
+                        warn!(missed, "fell behind the state machine: in-flight responses are withheld");
                         self.on_lagged();
                     }
                     Err(broadcast::error::RecvError::Closed) => return Err("the state machine ended".to_owned()),
@@ -135,7 +136,7 @@ impl Batcher {
     }
 
     fn take_submitted(&mut self) {
-        if self.batches.has_room() {
+        if self.batches.has_capacity() {
             let now = Instant::now();
             self.submitted.take().into_iter().for_each(|item| self.batches.queue(item, now));
         }
@@ -164,11 +165,11 @@ impl Batcher {
         }
         let (done, followers) = (self.flushed.0.clone(), formed.followers.clone());
         let flushed = Box::new(move |ok| {
-            // The calls are told by the journal's thread itself, so that they need not wait for this task too.
+            // The journal thread notifies the calls directly, so that they do not also wait for this task.
             if ok {
                 followers.journaled();
             }
-            // One flush is under way at a time, so the channel of one has room.
+            // Only one flush runs at a time, so the channel has capacity.
             let _ = done.try_send(ok);
         });
         let journaled = JournalRecord::Batch(formed.batch.clone()).encode();
@@ -205,15 +206,15 @@ impl Batcher {
 
     fn on_note(&mut self, note: &AppliedNote) {
         self.on_batch(note);
-        self.update_purse(|purse, state| purse.state_changed(state));
+        self.update_allowances(|local_allowances, state| local_allowances.state_changed(state));
     }
 
-    /// Updates the purse for what is applied here. The records that it returns go into the next batch.
-    fn update_purse(&mut self, act: impl FnOnce(&Purse, &State) -> Vec<Record>) {
+    /// Updates the local allowances for what is applied here. The records that it returns go into the next batch.
+    fn update_allowances(&mut self, act: impl FnOnce(&LocalAllowances, &State) -> Vec<Record>) {
         let state = self.parts.cluster.state();
-        for record in act(&self.purse, &state) {
-            // A call that waited has just been served, and the purse asks for the next slice. The call's admission
-            // follows in a moment. If the request were sent first, the admission would wait a whole round behind it.
+        for record in act(&self.local_allowances, &state) {
+            // A waiting call was just served and the next slice is being requested. The call's admission follows
+            // shortly; if the request were sent first, the admission would wait a full round behind it.
             let urgent = !matches!(&record, Record::Ask(ask) if !ask.direct);
             self.queue(Item { record, urgent, progress: None });
         }
@@ -234,12 +235,13 @@ impl Batcher {
 
     fn posted(&mut self, sequence: u64, posting: &Posting) {
         if self.batches.ends_recovery(sequence) {
-            self.purse.open();
+            self.local_allowances.open();
         }
-        self.update_purse(|purse, state| purse.applied(state, posting));
+        self.update_allowances(|local_allowances, state| local_allowances.applied(state, posting));
     }
 
-    /// Handles missed notes. What the state shows as applied is applied, but the results of its records are lost here.
+    /// Handles missed notifications. The state shows which batches are applied, but the results of their records are
+    /// lost.
     fn on_lagged(&mut self) {
         let state = self.parts.cluster.state();
         let Some(activity) = state.activity.get(&self.parts.cluster.node()) else { return };
@@ -252,7 +254,7 @@ impl Batcher {
         self.forget_applied();
     }
 
-    /// Forgets applied batches, which makes room for the next, and discards the journal records that no restart will
+    /// Forgets applied batches, which lets the next ones proceed, and discards the journal records that no restart will
     /// need.
     fn forget_applied(&mut self) {
         self.batches.forget_applied();
@@ -272,7 +274,9 @@ impl Batcher {
         self.settled_reported_at = Instant::now();
         let state = self.parts.cluster.state();
         if !state.ledger.accounts.is_empty() {
-            self.queue(Item::unhurried(Record::SettledThrough(self.purse.settled_through(state.log_time))));
+            self.queue(Item::unhurried(Record::SettledThrough(
+                self.local_allowances.settled_through(state.log_time),
+            )));
         }
     }
 
@@ -284,7 +288,7 @@ impl Batcher {
         self.looked_ahead_at = Instant::now();
         let state = self.parts.cluster.state();
         let next = |limit: &Limit, at| self.parts.zones.period(&limit.zone, limit.period, at);
-        for record in self.purse.look_ahead(&state, next) {
+        for record in self.local_allowances.look_ahead(&state, next) {
             self.queue(Item::unhurried(record));
         }
     }
@@ -314,7 +318,7 @@ impl Batcher {
     }
 }
 
-/// Whether `node` may do without its journal. That ends when another node is registered, long before it votes.
+/// Whether `node` may skip its journal. This ends when another node is registered, long before that node votes.
 pub(crate) fn is_only_member(state: &State, node: NodeId) -> bool {
     let is_other_member = |other: &NodeId| *other != node && state.is_member(*other);
     state.feature_level() >= limits::FEATURE_LEVEL_ALONE && !state.nodes.keys().any(is_other_member)

@@ -5,7 +5,7 @@ use only1mcp_domain::limits;
 
 use crate::priced::{cost_bytes, quote_bytes, tags_bytes};
 
-/// Size of a sealed slot without its content.
+/// Size of an encrypted slot without its content.
 const SLOT_BYTES: usize = 64;
 
 /// Returns an upper bound of a record's encoded size, from the lengths of its texts.

@@ -193,8 +193,8 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
     let event = match record {
         Record::Admission(admission) => {
             let standing = standing(change, admission);
-            revoked_in_flight = standing == event::Standing::Revoked;
-            if standing == event::Standing::Stands {
+            revoked_in_flight = standing == event::AuthorityStatus::Revoked;
+            if standing == event::AuthorityStatus::Stands {
                 approvals::use_up(change, admission);
             }
             event::admission(change, node, admission, standing)
@@ -243,22 +243,22 @@ fn apply_record(change: &mut Change<'_>, node: NodeId, record: &Record, ordinal:
     RecordApplied { audit: Some((sealed.index, sealed.hash)), revoked_in_flight }
 }
 
-/// Checks whether the authority for an admission still stands. INVARIANT: P4
-fn standing(change: &Change<'_>, admission: &Admission) -> event::Standing {
+/// Checks whether the admission is still authorized. INVARIANT: P4
+fn standing(change: &Change<'_>, admission: &Admission) -> event::AuthorityStatus {
     #[cfg(feature = "mutants")]
     if crate::mutants::is(crate::mutants::Mutant::NoRevokedInFlight) {
-        return event::Standing::Stands;
+        return event::AuthorityStatus::Stands;
     }
     if !approvals::are_open(change.state, admission) {
-        return event::Standing::Revoked;
+        return event::AuthorityStatus::Revoked;
     }
     if recheck::stands(change.state, admission) {
-        return event::Standing::Stands;
+        return event::AuthorityStatus::Stands;
     }
     match admission.mode {
-        // In this mode the answer may have left the node before this entry.
-        SealMode::Journaled => event::Standing::RevokedLate,
-        SealMode::Sealed | SealMode::BeforeDispatch | SealMode::Completion => event::Standing::Revoked,
+        // In this mode the response may have left the node before this entry.
+        SealMode::Journaled => event::AuthorityStatus::RevokedLate,
+        SealMode::Sealed | SealMode::BeforeDispatch | SealMode::Completion => event::AuthorityStatus::Revoked,
     }
 }
 

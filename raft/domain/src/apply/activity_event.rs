@@ -19,12 +19,12 @@ use crate::model::SlotPart;
 use crate::price::Meter;
 use crate::time::TimestampMs;
 
-/// Whether the authority for a call still stands when its admission is applied.
+/// Whether a call is still authorized when its admission is applied.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Standing {
+pub(super) enum AuthorityStatus {
     Stands,
     Revoked,
-    /// It was revoked, but the answer may have left the node already.
+    /// It was revoked, but the response may have left the node already.
     RevokedLate,
 }
 
@@ -32,7 +32,7 @@ pub(super) fn admission(
     change: &Change<'_>,
     node: NodeId,
     admission: &Admission,
-    standing: Standing,
+    standing: AuthorityStatus,
 ) -> AuditEvent {
     let event = event_by_caller(change, node, (&admission.caller, &admission.tenant), admission.observed_at);
     let path: Vec<&str> = admission.role_path.iter().map(|role| role.as_str()).collect();
@@ -47,7 +47,7 @@ pub(super) fn admission(
     details.extend(admission.holds.iter().map(|hold| amount("held", &hold.account, hold.amount)));
     let RulesMet { approvals, observed, .. } = &admission.rules;
     details.extend(joined("approval", approvals).into_iter().chain(joined("would_refuse", observed)));
-    if standing == Standing::RevokedLate {
+    if standing == AuthorityStatus::RevokedLate {
         details.push(detail("revoked_in_flight", "late"));
     }
     let event = AuditEvent {
@@ -60,7 +60,7 @@ pub(super) fn admission(
         details,
         ..event
     };
-    if standing != Standing::Revoked {
+    if standing != AuthorityStatus::Revoked {
         return event;
     }
     AuditEvent {
@@ -114,14 +114,14 @@ pub(super) fn completion(
     }
 }
 
-/// A detail with ids, parted by spaces. `None` if there are none.
+/// A detail with space-separated ids. `None` if there are none.
 fn joined(name: &str, ids: &[impl AsRef<str>]) -> Option<(String, String)> {
     (!ids.is_empty()).then(|| detail(name, ids.iter().map(AsRef::as_ref).collect::<Vec<_>>().join(" ")))
 }
 
 /// A detail with an amount of an account. Units: those of its measure.
 fn amount(what: &str, account: &AccountKey, amount: i128) -> (String, String) {
-    // Several for each call, so the text does not grow step by step.
+    // Called several times per call, so the string is preallocated.
     let mut name = String::with_capacity(128);
     let _ = write!(name, "{what} {account}");
     (if name.len() > limits::EVENT_TEXT_BYTES_MAX { cut(&name) } else { name }, amount.to_string())

@@ -1,8 +1,8 @@
-//! Seals the audit event of an administrative command, whether it was applied or rejected.
+//! Appends the audit event of an administrative command, whether it was applied or rejected.
 
 use crate::apply::change::Change;
 use crate::apply::people::run_as;
-use crate::apply::records::{self, ChangeVisitor, How, Key as _, Kind, Must};
+use crate::apply::records::{self, ChangeVisitor, Key as _, Kind, WriteConditions, WriteMode};
 use crate::apply::{member, retention};
 use crate::audit::{
     AuditEvent, DROP_ACTION, EventActor, EventKind, EventOutcome, EventResource, OriginStatement, Proposed,
@@ -28,7 +28,7 @@ pub(super) struct Report {
     /// Replaces the kind that follows from the command.
     kind: Option<EventKind>,
     silent: bool,
-    /// Why what the command records has failed.
+    /// The reason, if the command records a failure.
     failure: Option<&'static str>,
 }
 
@@ -62,7 +62,7 @@ impl Report {
         self
     }
 
-    /// Adds the sealed part of the changed record.
+    /// Adds the encrypted part of the changed record.
     pub(super) fn personal(mut self, part: SlotPart, of: Option<&Personal>) -> Self {
         self.personal.extend(of.map(|personal| (part, personal.slot.clone())));
         self
@@ -95,10 +95,10 @@ pub(super) fn tenant_of(command: &Command) -> TenantId {
     target_of(command).tenant
 }
 
-/// Seals the command's event, if it leaves one. INVARIANT: P3
+/// Appends the command's event, if it leaves one. INVARIANT: P3
 pub(super) fn record(change: &mut Change<'_>, result: Result<&Report, &Rejection>) {
     let command = &change.entry.command;
-    // A notice that was proposed twice must not look like two.
+    // A notification that was proposed twice must not appear twice.
     let is_repeated = result.is_err() && matches!(command, Command::ReportFindings(_));
     if leaves_no_event(command) || is_repeated || result.is_ok_and(|report| report.silent) {
         return;
@@ -113,7 +113,7 @@ pub(super) fn record(change: &mut Change<'_>, result: Result<&Report, &Rejection
     change.seal(&event);
 }
 
-/// Seals the event of one of several changes. INVARIANT: P3
+/// Appends the event of one of several changes. INVARIANT: P3
 pub(super) fn record_change(
     change: &mut Change<'_>,
     one: &RecordChange,
@@ -296,24 +296,24 @@ pub(super) struct Target {
     resource: EventResource,
 }
 
-/// Names what a change of a record acts on.
-struct Named;
+/// Finds the target of a record change.
+struct TargetVisitor;
 
-impl Named {
+impl TargetVisitor {
     fn target<T: Kind>(kind: EventKind, verb: &str, tenant: &TenantId, key: &T::Key) -> Target {
         let resource = EventResource { kind: T::RESOURCE.to_owned(), id: key.id() };
         Target { kind, action: format!("{}.{verb}", T::NAME), tenant: tenant.clone(), resource }
     }
 }
 
-impl ChangeVisitor for Named {
+impl ChangeVisitor for TargetVisitor {
     type Output = Target;
 
-    fn put<T: Kind>(self, record: &T, how: How, _options: T::Options) -> Target {
+    fn put<T: Kind>(self, record: &T, how: WriteConditions, _options: T::Options) -> Target {
         let verb = match how.must {
-            Must::Create => "create",
-            Must::Change => "update",
-            Must::Either => "put",
+            WriteMode::Create => "create",
+            WriteMode::Change => "update",
+            WriteMode::Either => "put",
         };
         Self::target::<T>(T::PUT_EVENT, verb, record.tenant(), &record.key())
     }
@@ -326,7 +326,7 @@ impl ChangeVisitor for Named {
 
 /// What one of several changes acts on. A change of an unknown kind acts on nothing that exists.
 fn target_of_change(write: &RecordWrite) -> Target {
-    records::visit_write(write, Named).unwrap_or_else(|_| Target {
+    records::visit_write(write, TargetVisitor).unwrap_or_else(|_| Target {
         kind: EventKind::ConfigurationChange,
         action: "record.delete".to_owned(),
         tenant: TenantId::system(),
@@ -350,7 +350,7 @@ fn target_of(command: &Command) -> Target {
         of(ConfigurationChange, action, system, resource, id)
     };
     match command {
-        Command::Record(command) => records::visit_command(command, Named),
+        Command::Record(command) => records::visit_command(command, TargetVisitor),
         // Each change has an event of its own.
         Command::Change(_) => cluster("records.change", "cluster", &"records"),
         Command::FormCluster(form) => cluster("cluster.form", "cluster", &form.cluster_id),
@@ -400,17 +400,17 @@ fn target_of(command: &Command) -> Target {
             let step = found.notice.as_ref().map_or("report", |(step, _)| step.name());
             of(SecurityAlert, &format!("alert.{step}"), &found.tenant, "alert", &found.alert)
         }
-        Command::Approval(told) => {
-            let step = told.step.name();
+        Command::Approval(request) => {
+            let step = request.step.name();
             let kind = if step == "break_glass" { SecurityAlert } else { PermissionChanged };
-            of(kind, &format!("approval.{step}"), &told.tenant, "approval", &told.id)
+            of(kind, &format!("approval.{step}"), &request.tenant, "approval", &request.id)
         }
         Command::SeeTools(seen) => {
             of(ServerModified, "tool_pin.see", &seen.tenant, "upstream", &seen.upstream)
         }
-        Command::KeepTokens(told) => {
-            let action = format!("upstream_login.{}", told.step.name());
-            of(PermissionChanged, &action, &told.tenant, "upstream", &told.upstream)
+        Command::KeepTokens(request) => {
+            let action = format!("upstream_login.{}", request.step.name());
+            of(PermissionChanged, &action, &request.tenant, "upstream", &request.upstream)
         }
         Command::Prove(proof) => {
             let action = format!("credential.{}", proof.step.name());
@@ -419,14 +419,14 @@ fn target_of(command: &Command) -> Target {
         Command::ResetCredential(reset) => {
             of(PermissionChanged, "credential.reset", &reset.tenant, "principal", &reset.principal)
         }
-        Command::Provision(told) => {
-            let (kind, action, resource) = match told.what {
+        Command::Provision(request) => {
+            let (kind, action, resource) = match request.what {
                 Provisioned::User { .. } => (DataModification, "scim_user.put", "principal"),
                 Provisioned::UserGone => (DataDeletion, "scim_user.delete", "principal"),
                 Provisioned::Group { .. } => (PermissionChanged, "scim_group.put", "scim_group"),
                 Provisioned::GroupGone => (PermissionChanged, "scim_group.delete", "scim_group"),
             };
-            of(kind, action, &told.tenant, resource, &told.id)
+            of(kind, action, &request.tenant, resource, &request.id)
         }
         Command::ForceClose { node, account: None } => cluster("budget.force_close", "node", node),
         Command::ForceClose { node, account: Some(key) } => {

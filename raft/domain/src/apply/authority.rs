@@ -4,7 +4,7 @@
 
 use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
-use crate::apply::records::{self, ChangeVisitor, How, Key as _, Kind};
+use crate::apply::records::{self, ChangeVisitor, Key as _, Kind, WriteConditions};
 use crate::command::{Actor, Command, RecordWrite, Via};
 use crate::ids::{ApiKeyId, NodeId, TenantId};
 use crate::model::Permission;
@@ -40,12 +40,12 @@ impl Required {
 }
 
 /// Finds the authority that a change of a record needs.
-struct Needed<'s>(&'s State);
+struct AuthorityVisitor<'s>(&'s State);
 
-impl ChangeVisitor for Needed<'_> {
+impl ChangeVisitor for AuthorityVisitor<'_> {
     type Output = Required;
 
-    fn put<T: Kind>(self, record: &T, how: How, _options: T::Options) -> Required {
+    fn put<T: Kind>(self, record: &T, how: WriteConditions, _options: T::Options) -> Required {
         record.needed_to_put(self.0, how.must)
     }
 
@@ -57,7 +57,7 @@ impl ChangeVisitor for Needed<'_> {
 /// Returns the authority that one of several changes needs.
 /// Errors: there is no such kind of record.
 pub fn required_for_change(state: &State, write: &RecordWrite) -> Result<Required, Rejection> {
-    records::visit_write(write, Needed(state))
+    records::visit_write(write, AuthorityVisitor(state))
 }
 
 /// Returns the authority that `command` needs. This is the only table of it.
@@ -65,11 +65,11 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
     use Permission::{CostBudgetSet, ServerModify, UserDelete};
     let (within, operator) = (Required::within, Required::operator);
     match command {
-        Command::Record(command) => records::visit_command(command, Needed(state)),
-        // Each change is judged by itself, see `required_for_change`. Together they need one principal.
+        Command::Record(command) => records::visit_command(command, AuthorityVisitor(state)),
+        // Each change is checked individually, see `required_for_change`. Together they need one principal.
         Command::Change(_) => Member { tenant: actor.tenant.clone() },
         Command::FormCluster(_) => Host,
-        // No running node offers these. The tools that propose them work on a stopped node's data folder.
+        // No running node offers these. The tools that propose them work on a stopped node's data directory.
         Command::RecoverAdmin { .. } | Command::BeginEpoch(_) | Command::AdoptKeys(_) => LocalSocket,
         Command::Tick { node }
         | Command::OpenIncarnation { node }
@@ -106,13 +106,13 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::BeginGeneration { .. }
         | Command::RewrapSubjects(_) => Node { node: None },
         Command::ResetCredential(reset) => within(&reset.tenant, Permission::UserModify),
-        // The provider's record names who may.
-        Command::Provision(told) => Member { tenant: told.tenant.clone() },
+        // The provider record names the authorized principal.
+        Command::Provision(request) => Member { tenant: request.tenant.clone() },
         Command::DropPayloads { .. } => Node { node: None },
         Command::RunRetention => within(&TenantId::system(), Permission::AuditDelete),
         Command::TellGenerations { node, .. } => Node { node: Some(*node) },
         Command::EraseSubject { tenant, .. } => within(tenant, UserDelete),
-        // The permission to erase a person does not include lifting a legal hold.
+        // The permission to erase a user does not include lifting a legal hold.
         Command::HoldSubject { tenant, .. } => within(tenant, Permission::GlobalAdmin),
         Command::SetSettings { .. }
         | Command::CreateJoinToken(_)
@@ -126,10 +126,10 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::SetUpstreamEnabled { tenant, .. } | Command::SetToolEnabled { tenant, .. } => {
             within(tenant, ServerModify)
         }
-        // The approval's rule names who may.
-        Command::Approval(told) => match actor.via {
+        // The approval's rule names the approvers.
+        Command::Approval(request) => match actor.via {
             Via::Node(_) => Node { node: None },
-            _ => Member { tenant: told.tenant.clone() },
+            _ => Member { tenant: request.tenant.clone() },
         },
         Command::CloseMcpSession { tenant, .. } => match actor.via {
             Via::Node(_) => Node { node: None },

@@ -1,4 +1,4 @@
-//! Checks, measures and describes conditions on calls and lists of approvers, which several kinds of records have.
+//! Validates, sizes and describes call conditions and approver lists, which several record kinds share.
 
 use crate::apply::json::Object;
 use crate::apply::kinds::{principal, role};
@@ -85,7 +85,7 @@ pub(super) fn size_bytes(conditions: Option<&CallConditions>) -> usize {
     sum([texts(&conditions.upstreams), texts(&conditions.servers), arguments])
 }
 
-/// What is set of them.
+/// Describes the conditions that are set.
 pub(super) fn describe(conditions: Option<&CallConditions>) -> Object {
     let Some(conditions) = conditions else { return Object::new() };
     let described = Object::new()

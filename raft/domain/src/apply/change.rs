@@ -6,7 +6,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::apply::records::Kind;
-use crate::apply::{audit, ledger, ledger_fault};
+use crate::apply::{audit, ledger, ledger_defect};
 use crate::audit::{AuditEvent, ChainHead, SealedEvent, encode};
 use crate::command::{Actor, Entry, Via};
 use crate::cost::{CostPlace, CostRecord};
@@ -37,9 +37,9 @@ pub(super) struct Change<'a> {
     accounts: BTreeSet<AccountKey>,
     waiters: BTreeSet<(u64, u32)>,
     months: BTreeSet<(TenantId, TimestampMs)>,
-    /// The state before the command, by which the actor's authority is judged. The copy shares all unchanged parts.
+    /// The state before the command, by which the actor's authority is checked. The copy shares all unchanged parts.
     before: Option<State>,
-    /// False where changes are only rehearsed, for somebody who may look but not change.
+    /// False in a dry run for a caller who may read but not write.
     pub(super) is_judged: bool,
 }
 
@@ -73,8 +73,8 @@ impl<'a> Change<'a> {
         }
     }
 
-    /// The state by which the actor's authority is judged. Older levels judged escalation by what the command itself had
-    /// changed already, so that whoever might assign roles could add any permission to a role of their own.
+    /// The state against which the actor's authority is checked. Older feature levels checked escalation against the
+    /// command's own changes, so anyone who could assign roles could add any permission to their own role.
     pub(super) fn judged_by(&self) -> &State {
         let by_before = self.state.feature_level() >= limits::FEATURE_LEVEL_RECORDS;
         self.before.as_ref().filter(|_| by_before).unwrap_or(self.state)
@@ -84,7 +84,7 @@ impl<'a> Change<'a> {
         &self.entry.actor
     }
 
-    /// The node that proposed the entry on its own behalf, or 0 if a person or service did.
+    /// The node that proposed the entry on its own behalf, or 0 if a user or service did.
     pub(super) fn node(&self) -> NodeId {
         match self.entry.actor.via {
             Via::Node(node) => node,
@@ -109,7 +109,7 @@ impl<'a> Change<'a> {
         }
     }
 
-    /// Undoes everything since `savepoint`. No event may have been sealed in between.
+    /// Undoes everything since `savepoint`. No event may have been appended in between.
     pub(super) fn roll_back(&mut self, savepoint: Savepoint) {
         *self.state = savepoint.state;
         self.rows.truncate(savepoint.rows);
@@ -143,7 +143,7 @@ impl<'a> Change<'a> {
     fn write_ledger(&mut self) {
         // INVARIANT: P1
         for unrecorded in
-            ledger_fault::unrecorded_costs(self.state, &self.accounts_before, &self.accounts, &self.rows)
+            ledger_defect::unrecorded_costs(self.state, &self.accounts_before, &self.accounts, &self.rows)
         {
             unrecorded.report(self);
         }
@@ -153,8 +153,8 @@ impl<'a> Change<'a> {
             match self.state.ledger.accounts.get(&key).cloned() {
                 Some(account) => {
                     // INVARIANT: P1
-                    if ledger_fault::is_newly_broken(self.accounts_before.get(&key), &account) {
-                        ledger_fault::report_account(self, &key, &account);
+                    if ledger_defect::is_newly_broken(self.accounts_before.get(&key), &account) {
+                        ledger_defect::report_account(self, &key, &account);
                     }
                     self.write(RowValue::Account { key, account });
                 }

@@ -142,7 +142,7 @@ fn recorded_charge(state: &State, account: &AccountKey, amount: i128) -> Option<
     recorded.then(|| CostCharge { account: account.clone(), measure, amount })
 }
 
-/// Corrects a cost record: takes charges back from their accounts. The part tells several records of one event apart.
+/// Corrects a cost record: takes charges back from their accounts. The part distinguishes several records of one event.
 /// INVARIANT: P1 (a record is corrected once, and no account goes below zero)
 pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Result<Report, Rejection> {
     let CorrectCost { tenant, record, charges, reason } = correction;

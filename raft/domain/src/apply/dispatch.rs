@@ -5,7 +5,7 @@ use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::{alert_instance, api_key, tenant, tool_pin, upstream, upstream_login, webhook};
-use crate::apply::people::{administrators, ends, login, proof, provision};
+use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
     activity, approvals, authority, cluster, cost, duty, epoch, force_close, ledger, member, memory, past,
     records, retention, session, storage, subject,
@@ -24,8 +24,8 @@ impl State {
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
-        approvals::end_what_is_over(&mut change);
-        ends::end_what_is_over(&mut change);
+        approvals::expire_due(&mut change);
+        expiry::expire_due(&mut change);
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);
@@ -64,7 +64,7 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
     }
     authority::check(change.state, command, change.actor())?;
     if let Command::Activity(batch) = command {
-        // It seals events while it runs, so it cannot be rolled back. It checks the whole batch before it changes
+        // It appends events while it runs, so it cannot be rolled back. It checks the whole batch before it changes
         // anything.
         return activity::apply_batch(change, batch);
     }
@@ -73,10 +73,10 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
     let tenant = audit::tenant_of(command);
     let stored = change.state.storage_bytes(&tenant);
     let result = run(change, command).and_then(|report| {
-        // No quota keeps in whoever has left the company, silences an alert, or keeps an approver from deciding.
-        if !matches!(command, Command::Provision(told) if told.deactivates())
+        // Deprovisioning, alert notifications and approval decisions bypass quotas.
+        if !matches!(command, Command::Provision(request) if request.deactivates())
             && !matches!(command, Command::ReportFindings(_))
-            && !matches!(command, Command::Approval(told) if told.step.name() != "ask")
+            && !matches!(command, Command::Approval(request) if request.step.name() != "ask")
         {
             storage::within_quota(change, &tenant, stored)?;
         }
@@ -86,7 +86,7 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
         }
         administrators::keep_one_key(change)?;
         if guarded {
-            administrators::keep_one_at_work(change, &TenantId::system())?;
+            administrators::check_tenant_lockout(change, &TenantId::system())?;
         }
         Ok(report)
     });
@@ -129,12 +129,12 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::LogIn(login) => login::log_in(change, login),
         Command::RenewLogin(renewal) => login::renew(change, renewal),
         Command::ReportFindings(found) => alert_instance::report(change, found),
-        Command::Approval(told) => approvals::take_step(change, told),
+        Command::Approval(request) => approvals::take_step(change, request),
         Command::SeeTools(sighting) => tool_pin::see(change, sighting),
-        Command::KeepTokens(told) => upstream_login::keep(change, told),
+        Command::KeepTokens(request) => upstream_login::keep(change, request),
         Command::Prove(shown) => proof::prove(change, shown),
         Command::ResetCredential(reset) => proof::reset(change, reset),
-        Command::Provision(told) => provision::provision(change, told),
+        Command::Provision(request) => provision::provision(change, request),
         Command::ForceClose { node, account } => force_close::force_close(change, *node, account.as_ref()),
         Command::CorrectCost(correction) => cost::correct(change, correction),
         Command::SetUpstreamEnabled { tenant, upstream, enabled } => {

@@ -1,4 +1,4 @@
-//! Duties: each is assigned to one node at a time, and only that node can report progress.
+//! Singleton jobs: each is assigned to one node at a time, and only that node can report progress.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -13,7 +13,7 @@ use crate::limits;
 use crate::model::{Duty, DutyId};
 use crate::outcome::Rejection;
 
-/// Creates the duty of a new record. Its work begins after `cursor`.
+/// Creates the job of a new record. Its work begins after `cursor`.
 pub(super) fn create(change: &mut Change<'_>, id: DutyId, cursor: AuditIndex) {
     change.put_duty(
         id,
@@ -21,7 +21,8 @@ pub(super) fn create(change: &mut Change<'_>, id: DutyId, cursor: AuditIndex) {
     );
 }
 
-/// Assigns a duty to a node. `after` is the fence that the proposer saw, so that only one of two leaders can assign it.
+/// Assigns a singleton job to a node. `after` is the fence that the proposer saw, so that only one of two leaders can
+/// assign it.
 pub(super) fn assign(
     change: &mut Change<'_>,
     id: &DutyId,
@@ -44,7 +45,7 @@ pub(super) fn assign(
     Ok(report)
 }
 
-/// Stores the progress of a duty. Only its current holder may report it.
+/// Stores the progress of a singleton job. Only its current holder may report it.
 pub(super) fn advance(change: &mut Change<'_>, progress: &DutyProgress) -> Result<Report, Rejection> {
     let old = find(change, &progress.duty)?;
     check_fence(&old, progress.fence)?;
@@ -66,7 +67,7 @@ pub(super) fn advance(change: &mut Change<'_>, progress: &DutyProgress) -> Resul
     Ok(Report::silent())
 }
 
-/// Checks that the actor holds the duty by the assignment `fence`.
+/// Checks that the actor holds the job by the assignment `fence`.
 pub(super) fn ensure_holder(change: &Change<'_>, id: &DutyId, fence: u64) -> Result<(), Rejection> {
     let duty = find(change, id)?;
     check_fence(&duty, fence)?;
@@ -78,7 +79,7 @@ fn ensure_assigned_to_actor(change: &Change<'_>, duty: &Duty) -> Result<(), Reje
     if holder { Ok(()) } else { Err(Rejection::DutyFenced { assigned_at: duty.assigned_at }) }
 }
 
-/// Releases the duties of a removed node. The new fence refuses whatever the node still sends.
+/// Releases the singleton jobs of a removed node. The new fence refuses whatever the node still sends.
 pub(super) fn release_node(change: &mut Change<'_>, node: NodeId) {
     let held = change.state.duties.iter().filter(|(_, duty)| duty.node == Some(node));
     let held: Vec<(DutyId, Duty)> = held.map(|(id, duty)| (id.clone(), duty.clone())).collect();
@@ -87,7 +88,7 @@ pub(super) fn release_node(change: &mut Change<'_>, node: NodeId) {
     }
 }
 
-/// Returns the duty. Retention is a duty of every cluster whose feature level includes it, even if it was never
+/// Returns the job. Retention is a singleton job of every cluster whose feature level includes it, even if it was never
 /// assigned.
 fn find(change: &Change<'_>, id: &DutyId) -> Result<Duty, Rejection> {
     let known = change.state.duties.get(id).cloned();

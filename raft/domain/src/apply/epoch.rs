@@ -27,7 +27,8 @@ pub fn first_node_of_next_epoch(cluster: &Cluster) -> NodeId {
     NodeId(block.saturating_mul(limits::EPOCH_NODE_IDS).saturating_add(1))
 }
 
-/// Begins the next epoch. Everything is checked before the first event is sealed, because events cannot be rolled back.
+/// Begins the next epoch. Everything is checked before the first event is appended, because events cannot be rolled
+/// back.
 pub(super) fn begin(change: &mut Change<'_>, begin: &BeginEpoch) -> Result<Report, Rejection> {
     let Some(cluster) = change.state.cluster.clone() else { return Err(Rejection::NotFormed {}) };
     ensure(begin.epoch == cluster.epoch.saturating_add(1), "epoch", "does not follow the cluster's")?;

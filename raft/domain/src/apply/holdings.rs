@@ -37,7 +37,7 @@ impl Holdings {
         Self(found.flat_map(|role| role.permissions.iter().cloned()).collect())
     }
 
-    /// Returns the permissions by those grants too that start later: whoever gets a key of the principal gains them.
+    /// Also includes grants that start later, because whoever gets a key of the principal will gain them.
     pub(super) fn in_prospect(
         state: &State,
         tenant: &TenantId,
@@ -140,7 +140,7 @@ pub(super) fn reachable_roles(state: &State, tenant: &TenantId, start: &RoleId) 
     reached
 }
 
-/// Whether the time `end`, if there is one, has come.
+/// Whether the expiry time `end`, if any, has been reached.
 pub(super) fn is_past(end: Option<TimestampMs>, now: TimestampMs) -> bool {
     end.is_some_and(|at| now >= at)
 }

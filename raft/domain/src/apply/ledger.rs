@@ -27,7 +27,7 @@ pub(super) fn charge(change: &mut Change<'_>, node: NodeId, completion: &Complet
     all
 }
 
-/// Seals an event for each overrun and each budget level that the postings caused.
+/// Appends an event for each overrun and each budget level that the postings caused.
 pub(super) fn report_postings(
     change: &mut Change<'_>,
     node: NodeId,
@@ -48,7 +48,7 @@ pub(super) fn report_postings(
     }
 }
 
-/// Seals an event for each level that an account's use has reached. `completion` is the call that caused it, if there
+/// Appends an event for each level that an account's use has reached. `completion` is the call that caused it, if there
 /// was one.
 fn report_levels(
     change: &mut Change<'_>,
@@ -102,7 +102,7 @@ pub(super) fn return_allowances(change: &mut Change<'_>, node: NodeId, returned:
     }
 }
 
-/// Frees the permits of the node's earlier process. That process is fenced, so no answer of a call that it still runs
+/// Frees the permits of the node's earlier process. That process is fenced, so no response of a call that it still runs
 /// can leave.
 pub(super) fn free_permits(change: &mut Change<'_>, node: NodeId) {
     for key in change.state.free_permits(node) {
@@ -143,7 +143,7 @@ pub(super) fn report_forfeits(
     report: Report,
     forfeits: &[Forfeit],
 ) -> Report {
-    // The command's own event is sealed next, with no other event in between.
+    // The command's own event is appended next, with no other event in between.
     cost::record_forfeits(change, node, forfeits, change.next_audit_index());
     let mut sums: BTreeMap<Measure, i128> = BTreeMap::new();
     for forfeit in forfeits {
@@ -166,7 +166,7 @@ pub(super) fn set_settled_through(change: &mut Change<'_>, node: NodeId, at: Tim
     }
 }
 
-/// Serves waiting calls, after any change that may have made room.
+/// Serves waiting calls, after any change that may have freed an amount.
 pub(super) fn serve_waiters(change: &mut Change<'_>) {
     #[cfg(feature = "mutants")]
     reclaim_silent(change);

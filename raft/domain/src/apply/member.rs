@@ -61,7 +61,7 @@ pub(super) fn register(change: &mut Change<'_>, node: &RegisterNode) -> Result<R
     let token = node.token.as_ref().and_then(|id| change.state.join_tokens.get(id)).cloned();
     let token = token.filter(|token| token.expires_at > change.now()).ok_or(Rejection::TokenInvalid {})?;
     ensure_name_is_free(change, &node.name)?;
-    ensure_room(change)?;
+    check_capacity(change)?;
     let (id, after) = add_learner(change, cluster, node);
     change.remove_join_token(&token.id);
     let report = Report::changed(None, Some(after)).detail("join_token", token.id.as_str());
@@ -83,7 +83,7 @@ pub(super) fn admit_listed(
     ensure(member.map(|known| known.id) == replaces, "replaces", "is not the member of that name")?;
     let removed = match replaces {
         Some(lost) => Some(remove(change, lost, true)?),
-        None => ensure_room(change).map(|()| None)?,
+        None => check_capacity(change).map(|()| None)?,
     };
     let (id, after) = add_learner(change, cluster, node);
     let report = match removed {
@@ -93,7 +93,7 @@ pub(super) fn admit_listed(
     Ok(report.detail("admitted_by", "list of peers").answering(Outcome::NodeRegistered { node: id }))
 }
 
-fn ensure_room(change: &Change<'_>) -> Check {
+fn check_capacity(change: &Change<'_>) -> Check {
     let members = change.state.nodes.values().filter(|record| record.value.role != NodeRole::Removed).count();
     at_most(members + 1, limits::NODES_MAX, "nodes")
 }
@@ -109,7 +109,7 @@ fn add_learner(change: &mut Change<'_>, cluster: Cluster, node: &RegisterNode) -
     (id, after)
 }
 
-/// Refuses the name of a member, and that of a removed node: its certificate is barred for ever.
+/// Refuses the name of a member, and that of a removed node: its certificate is barred forever.
 fn ensure_name_is_free(change: &Change<'_>, name: &str) -> Check {
     match change.state.last_node_named(name).map(|known| known.role) {
         None => Ok(()),

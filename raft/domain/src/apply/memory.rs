@@ -7,11 +7,11 @@ use crate::limits;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::CommandSeen;
 
-/// How much longer than its session a tombstone is kept. The end of a session is judged by its node's clock, which may
+/// How much longer than its session a tombstone is kept. The end of a session is determined by its node's clock, which may
 /// be late.
 const TOMBSTONE_MARGIN_MS: u64 = limits::TOMBSTONE_AGE_MS - limits::MCP_SESSION_MS_MAX;
 
-/// Returns the id under which a retry of the command must be recognised. A node's own messages need none: they are safe
+/// Returns the id under which a retry of the command must be recognized. A node's own messages need none: they are safe
 /// to repeat.
 pub(super) fn id_to_remember(entry: &Entry) -> Option<CommandId> {
     match entry.command {
@@ -20,7 +20,7 @@ pub(super) fn id_to_remember(entry: &Entry) -> Option<CommandId> {
     }
 }
 
-/// Returns the answer to a command that was applied before; `None` if it was not. INVARIANT: P8
+/// Returns the response to a command that was applied before; `None` if it was not. INVARIANT: P8
 pub(super) fn recall(change: &Change<'_>, id: CommandId) -> Option<Result<Outcome, Rejection>> {
     let seen = change.state.commands_seen.get(&id)?;
     if seen.request_digest != change.entry.request_digest {
@@ -45,7 +45,7 @@ pub(super) fn remember(change: &mut Change<'_>, id: CommandId, outcome: &Result<
     change.put_command(id, seen);
 }
 
-/// Returns the id of the key or token whose secret the command's first answer shows.
+/// Returns the id of the key or token whose secret the command's first response shows.
 fn secret_of(command: &Command) -> Option<&ApiKeyId> {
     match command {
         Command::FormCluster(form) => Some(&form.administrator_key.id),

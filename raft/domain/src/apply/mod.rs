@@ -20,7 +20,7 @@ mod holdings;
 mod json;
 mod kinds;
 mod ledger;
-mod ledger_fault;
+mod ledger_defect;
 mod member;
 mod memory;
 mod open_calls;

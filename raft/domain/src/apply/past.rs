@@ -1,5 +1,5 @@
-//! The past of the policy: earlier versions of the records that decisions depend on, so that a question can be asked as
-//! of a moment that is over. `keep.rs` notes them, `strip.rs` says what of a record is kept, `rewind.rs` puts them back.
+//! Maintains the policy history, so that decisions can be evaluated as of a past time. `keep.rs` records versions,
+//! `strip.rs` selects the fields to keep, and `rewind.rs` restores them.
 
 mod keep;
 mod rewind;
@@ -9,17 +9,17 @@ pub(super) use self::keep::{Before, keep};
 use crate::apply::records::{Kind, RecordVisitor};
 use crate::ids::TenantId;
 use crate::limits::{PAST_BYTES_PER_TENANT_MAX, PAST_VERSION_BYTES};
-use crate::model::past::Place;
+use crate::model::past::VersionKey;
 use crate::model::{Past, PastRow, Version, Was};
 
 impl Version {
-    fn place(&self) -> Place {
+    fn place(&self) -> VersionKey {
         (self.tenant.clone(), self.log_index, self.ordinal)
     }
 
     fn bytes(&self) -> usize {
-        struct Size;
-        impl RecordVisitor for Size {
+        struct SizeVisitor;
+        impl RecordVisitor for SizeVisitor {
             type Output = usize;
 
             fn visit<T: Kind>(self, record: &T) -> usize {
@@ -28,7 +28,7 @@ impl Version {
         }
         PAST_VERSION_BYTES.saturating_add(match &self.was {
             Was::Absent { .. } => 0,
-            Was::Record(record) => record.visit(Size),
+            Was::Record(record) => record.visit(SizeVisitor),
         })
     }
 }
@@ -63,7 +63,7 @@ impl Past {
         self.versions.remove(&version.place());
     }
 
-    /// A zero has no entry, so that equal rows make an equal past.
+    /// Zero counts have no entry, so that equal rows give an equal history.
     fn count(&mut self, tenant: &TenantId, change: impl FnOnce(usize) -> usize) {
         let bytes = change(self.bytes.remove(tenant).unwrap_or(0));
         if bytes > 0 {

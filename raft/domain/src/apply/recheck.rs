@@ -1,16 +1,16 @@
-//! Checks whether the authority for an admission still stands when it is applied, if the policy has changed since it
-//! was decided (P4). Context was judged once, by the admitting node; here only the state counts. The caller's tenant
+//! Rechecks an admission's authorization when it is applied, if the policy has changed since the decision (P4). The
+//! request context was checked once, by the admitting node; only the state is checked here. The caller's tenant
 //! supplies the principal, its key, grants and roles. The tenant whose item is called supplies its status, upstreams
 //! and rules. `decide::evaluate` does the same for operators.
 //!
-//! Conditions on calls need the arguments, which are not here. One that was changed since the decision counts as failed.
-//! Upstreams and environments are judged anew.
+//! Conditions on calls need the arguments, which are not here. One that was changed since the decision counts as
+//! failed. Upstreams and environments are checked again.
 
 use std::collections::BTreeSet;
 
 use crate::activity::{Admission, Caller};
 use crate::apply::holdings::{grants, is_built_in, is_past, reachable_roles, role};
-use crate::decide::{Place, split_item, upstream_in};
+use crate::decide::{CallDestination, split_item, upstream_in};
 use crate::ids::{GrantId, ProjectId, RoleId, RuleId, TenantId};
 use crate::lookup::records_of_tenant;
 use crate::model::{CallConditions, Constraints, DenySubject, Grant, Permission, Role};
@@ -108,16 +108,16 @@ fn project_allowed(constraints: &Constraints, project: Option<&ProjectId>) -> bo
     constraints.allowed_projects.as_ref().is_none_or(|allowed| project.is_some_and(|p| allowed.contains(p)))
 }
 
-/// Judges the conditions on calls for one admission.
+/// Checks the conditions on calls for one admission.
 struct Conditions<'s> {
     state: &'s State,
     admission: &'s Admission,
-    place: Place<'s>,
+    place: CallDestination<'s>,
 }
 
 impl<'s> Conditions<'s> {
     fn of(state: &'s State, admission: &'s Admission) -> Self {
-        Self { state, admission, place: Place::of(state, admission) }
+        Self { state, admission, place: CallDestination::of(state, admission) }
     }
 
     /// Whether the admitting node has not seen a record with this revision.
@@ -151,7 +151,7 @@ impl<'s> Conditions<'s> {
             && role_path.iter().all(|id| self.hold_of_role(id))
     }
 
-    /// Whether a rule with this revision applies, as far as the admitting node has not judged that.
+    /// Whether a rule with this revision applies, as far as the admitting node has not checked that.
     fn apply(&self, revision: u64, when: Option<&CallConditions>) -> bool {
         when.is_none_or(|when| self.is_new(revision) || self.place.is_enough_for(when))
     }

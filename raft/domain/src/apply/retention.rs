@@ -1,7 +1,7 @@
 //! Applies retention: sets the days for each class, and records drops of payloads that are older.
 //!
-//! A drop names one sealed segment and the addresses of its file before and after, so every node makes the same file,
-//! and a node without it knows what to fetch. `apply` cannot read events: it judges by the log time that the proposer
+//! A drop names one closed segment and the addresses of its file before and after, so every node makes the same file,
+//! and a node without it knows what to fetch. `apply` cannot read events: it relies on the log time that the proposer
 //! states for the segment's newest event. Each node checks that time, the count and the digest against the events
 //! before it drops any.
 
@@ -39,7 +39,7 @@ pub(super) fn set(
     Ok(Report::changed(Some(describe::retention(&old.days)), Some(describe::retention(&days))))
 }
 
-/// Asks the holder of the retention duty for a run at once.
+/// Asks the holder of the retention job for a run at once.
 pub(super) fn request_run(change: &mut Change<'_>) -> Result<Report, Rejection> {
     ensure_supported(change.state)?;
     change.put_retention(Retention { wanted: true, ..change.state.retention });
@@ -172,7 +172,7 @@ fn check_rule(state: &State, drop: &PayloadDrop) -> Check {
 }
 
 impl State {
-    /// Returns the persons under a legal hold, ascending.
+    /// Returns the users under a legal hold, ascending.
     pub fn persons_under_legal_hold(&self) -> Vec<(TenantId, PrincipalId)> {
         let held = self.subjects.iter().filter(|(_, subject)| !subject.hold.is_empty());
         held.map(|(person, _)| person.clone()).collect()

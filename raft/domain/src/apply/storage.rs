@@ -1,8 +1,8 @@
 //! Counts the bytes that each tenant's records take, so that a quota can limit them.
 //!
-//! Counted are the tenant itself and the records that its administrators make: principals, keys, roles, grants, rules,
-//! upstreams, budgets, prices, meterings, discounts and webhooks. Accounts, cost records and the audit trail are not
-//! counted, because nobody could delete them to make room. The size of a record is that of its texts and a fixed
+//! Counted are the tenant itself and the records that its administrators create: principals, keys, roles, grants,
+//! rules, upstreams, budgets, prices, meterings, discounts and webhooks. Accounts, cost records and the audit trail are
+//! not counted, because nobody could delete them to free space. The size of a record is that of its texts and a fixed
 //! overhead.
 
 use crate::apply::change::Change;

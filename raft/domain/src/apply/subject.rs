@@ -1,8 +1,8 @@
-//! Manages the keys of persons and the generations that wrap them: adds keys, wraps them anew, and erases persons.
+//! Manages the keys of users and the generations that wrap them: adds keys, wraps them again, and erases users.
 //!
 //! A generation begins once a majority of voters have reported that they hold its key, so that the loss of one node
 //! cannot make all names unreadable. A member reports when it has destroyed the keys of old generations. Once all
-//! members have, a person erased under such a generation is unrecoverable, even if a copy of the wrapped key still
+//! members have, a user erased under such a generation is unrecoverable, even if a copy of the wrapped key still
 //! exists.
 
 use crate::apply::audit::Report;
@@ -19,17 +19,17 @@ use crate::model::{Erased, Erasure, Held, NodeRole, Offer, Personal, Principal, 
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// The feature level from which personal data is sealed.
-const SEALING_FEATURE_LEVEL: u32 = 3;
-/// The longest ciphertext of bounded texts, with room to spare.
+/// The feature level from which personal data is encrypted.
+const ENCRYPTION_FEATURE_LEVEL: u32 = 3;
+/// The longest ciphertext of bounded texts, with a margin.
 const SLOT_BYTES_MAX: usize = 4 * limits::LABEL_BYTES_MAX + 2 * limits::EVENT_TEXT_BYTES_MAX;
 const WRAPPED_BYTES_MAX: usize = 256;
 
 type PersonId = (TenantId, PrincipalId);
 
-/// Checks that the tenant has room for one more person. Known persons are not checked, so that no event lacks its
-/// address because of a bound.
-pub(super) fn ensure_room(state: &State, record: &Principal) -> Check {
+/// Checks that the tenant is below its limit on users. Known users are not checked, so that no event lacks its address
+/// because of a limit.
+pub(super) fn check_capacity(state: &State, record: &Principal) -> Check {
     let known = state.subjects.contains_key(&(record.tenant.clone(), record.id.clone()));
     if known || state.feature_level() < limits::FEATURE_LEVEL_GENERATION_KEYS {
         return Ok(());
@@ -38,7 +38,7 @@ pub(super) fn ensure_room(state: &State, record: &Principal) -> Check {
     at_most(count + 1, limits::SUBJECTS_PER_TENANT_MAX, "persons in one tenant, those who are gone included,")
 }
 
-/// Returns the principal as it is stored. A key that came with it moves to the person's own row.
+/// Returns the principal as it is stored. A key that came with it moves to the user's own row.
 pub(super) fn accept_record(change: &mut Change<'_>, record: &Principal) -> Result<Principal, Rejection> {
     let person = (record.tenant.clone(), record.id.clone());
     let known = change.state.subjects.get(&person).cloned().unwrap_or_default();
@@ -64,7 +64,7 @@ pub(super) fn accept_record(change: &mut Change<'_>, record: &Principal) -> Resu
     Ok(Principal { personal: Some(Personal { slot: slot.clone(), key: None }), ..record.clone() })
 }
 
-/// Adds keys for persons that have none, or whose key belongs to a destroyed generation. Others keep theirs.
+/// Adds keys for users that have none, or whose key belongs to a destroyed generation. Others keep theirs.
 pub(super) fn add_keys(change: &mut Change<'_>, keys: &[SubjectKey]) -> Result<Report, Rejection> {
     list_of("keys", keys.len(), limits::SUBJECT_KEYS_MAX)?;
     keys.iter().try_for_each(|key| check_key(change.state, key))?;
@@ -81,7 +81,7 @@ pub(super) fn add_keys(change: &mut Change<'_>, keys: &[SubjectKey]) -> Result<R
 }
 
 pub(super) fn offer(change: &mut Change<'_>, offer: Offer) -> Result<Report, Rejection> {
-    ensure_sealing_supported(change.state)?;
+    ensure_encryption_supported(change.state)?;
     let erasure = change.state.erasure.clone();
     ensure(offer.generation == erasure.generation.saturating_add(1), "generation", "is not the next one")?;
     if !change.state.is_member(offer.node) {
@@ -101,7 +101,7 @@ pub(super) fn begin(change: &mut Change<'_>, generation: u32) -> Result<Report, 
         let held = erasure.held.get(*node);
         held.is_some_and(|held| held.newest == generation && held.check == offer.check)
     };
-    // INVARIANT: P6 (no name is sealed under a key that only one node has)
+    // INVARIANT: P6 (no name is encrypted under a key that only one node has)
     let enough = voters.iter().filter(holds).count() > voters.len() / 2;
     ensure(enough, "generation", "is not held by a majority of voters yet")?;
     let before = erasure.generation;
@@ -175,7 +175,7 @@ pub(super) fn erase(
     Ok(mark_erased(change, person, erased).severity(Severity::Warning))
 }
 
-/// Returns the record of a person. A person without a principal, or whose data was never sealed, can be erased too, and
+/// Returns the record of a user. A user without a principal, or whose data was never encrypted, can be erased too, and
 /// then the id is never used again.
 fn find(state: &State, person: &PersonId) -> Result<Subject, Rejection> {
     match state.subjects.get(person) {
@@ -216,7 +216,7 @@ pub(super) fn hold(
 }
 
 pub(super) fn request_generation(change: &mut Change<'_>) -> Result<Report, Rejection> {
-    ensure_sealing_supported(change.state)?;
+    ensure_encryption_supported(change.state)?;
     let erasure = change.state.erasure.clone();
     change.put_erasure(Erasure { wanted: true, ..erasure });
     Ok(Report::changed(None, None).detail("generation", change.state.erasure.generation.to_string()))
@@ -277,7 +277,7 @@ pub(super) fn release_node(change: &mut Change<'_>, node: NodeId) {
     }
 }
 
-/// Marks erased persons as unrecoverable if no member holds their generation any more. Returns how many were marked.
+/// Marks erased users as unrecoverable if no member holds their generation anymore. Returns how many were marked.
 fn mark_unrecoverable(change: &mut Change<'_>) -> usize {
     let (oldest, now) = (change.state.oldest_generation_held(), change.now());
     let reported = change.state.erasure.held.values().map(|held| held.destroyed_at);
@@ -312,9 +312,9 @@ fn check_key(state: &State, key: &SubjectKey) -> Check {
     ensure(free, "key", "is somebody else's")
 }
 
-fn ensure_sealing_supported(state: &State) -> Check {
+fn ensure_encryption_supported(state: &State) -> Check {
     ensure(
-        state.feature_level() >= SEALING_FEATURE_LEVEL,
+        state.feature_level() >= ENCRYPTION_FEATURE_LEVEL,
         "feature_level",
         "is too low for personal data to be sealed",
     )

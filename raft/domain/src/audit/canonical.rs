@@ -1,6 +1,6 @@
 //! The canonical bytes of an audit event. Each event has exactly one encoding, so its digest identifies it.
 //!
-//! Events without sealed parts have format version 1. Events with at least one have version 2, which begins with the
+//! Events without encrypted parts have format version 1. Events with at least one have version 2, which begins with the
 //! byte `02` and ends with one more field, `1a`. So the digest covers the ciphertext of personal data: it can be
 //! checked by a reader who cannot decrypt it, and after the key is destroyed.
 //!
@@ -36,7 +36,7 @@
 //! | 18 | signature, optional | bytes |
 //! | 19 | details | pairs of parts (name, value), strictly ascending |
 //!
-//! | 1a | personal, in version 2 alone | for each sealed part, four parts: number of what it is (1 byte), key (16 bytes), commitment (32 bytes), ciphertext; as the event has them |
+//! | 1a | personal, in version 2 alone | for each encrypted part, four parts: number of what it is (1 byte), key (16 bytes), commitment (32 bytes), ciphertext; as the event has them |
 //!
 //! The last field is always present, so that no event is a prefix of another.
 //!
@@ -50,9 +50,9 @@ use crate::model::{Slot, SlotPart};
 use crate::time::TimestampMs;
 
 const VERSION: u8 = 1;
-/// The version of an event with sealed parts.
+/// The version of an event with encrypted parts.
 const VERSION_SEALED: u8 = 2;
-/// Room for the events of most calls.
+/// Initial capacity, enough for the events of most calls.
 const USUAL_BYTES: usize = 1 << 10;
 
 /// Why bytes are not a canonical event.
@@ -204,7 +204,7 @@ fn personal_parts(personal: &[(SlotPart, Slot)]) -> Vec<u8> {
     out
 }
 
-/// Reads the sealed parts. There must be at least one, because an event without any has version 1.
+/// Reads the encrypted parts. There must be at least one, because an event without any has version 1.
 fn read_personal(value: &[u8]) -> Result<Vec<(SlotPart, Slot)>, CanonicalError> {
     const FIELD: &str = "personal";
     let mut input = Reader(value);

@@ -1,8 +1,5 @@
-//! The hash chain of audit events:
-//! `digest = SHA3-256(canonical bytes)`, `hash = SHA3-256(previous hash || index || digest)`.
-//! The index is 8 bytes, big-endian. The hash before the first event is all zero.
-//! `hash = SHA3-256(previous hash || index || digest)`. The index is 8 bytes, big-endian; the hash before the first
-//! event is all zero.
+//! The hash chain of audit events: `digest = SHA3-256(canonical bytes)`, `hash = SHA3-256(previous hash || index ||
+//! digest)`. The index is 8 bytes, big-endian. The hash before the first event is all zero.
 
 use std::collections::BTreeMap;
 

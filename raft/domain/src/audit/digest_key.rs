@@ -1,7 +1,7 @@
 //! Keys the digests of a call's arguments and result, so that nobody who reads the trail can guess short values.
 //!
-//! Shape: HMAC-SHA-256 of a label and the SHA3-256 of the value. The HMAC key is derived from the caller's personal key,
-//! so the digests become meaningless when that person is erased. `apply` only stores the result.
+//! Shape: HMAC-SHA-256 of a label and the SHA3-256 of the value. The HMAC key is derived from the caller's personal
+//! key, so the digests become meaningless when that user is erased. `apply` only stores the result.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::Sha256;
@@ -20,7 +20,7 @@ pub enum Digested {
 pub struct DigestKey(Hmac<Sha256>);
 
 impl DigestKey {
-    /// Derives it from a person's key.
+    /// Derives it from a user's key.
     pub fn of_person(key: &[u8; 32]) -> Self {
         Self::derive(key, &[])
     }
@@ -36,7 +36,7 @@ impl DigestKey {
         Self(hmac(&derived.finalize().into_bytes()))
     }
 
-    /// `plain` is the SHA3-256 of the value. The digest of zeros, which stands for no value, is returned unchanged.
+    /// `plain` is the SHA3-256 of the value. The digest of zeros, which represents no value, is returned unchanged.
     pub fn keyed(&self, what: Digested, plain: Digest) -> Digest {
         if plain == Digest::default() {
             return plain;

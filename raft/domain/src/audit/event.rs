@@ -181,7 +181,7 @@ pub struct AuditEvent {
     pub call: Option<CallId>,
     pub decision: Option<DecisionId>,
     pub revision: Option<Revision>,
-    /// The node that acted for itself or reported the event; 0 for the command of a person or service.
+    /// The node that acted for itself or reported the event; 0 for the command of a user or service.
     pub node: NodeId,
     pub observed_at: TimestampMs,
     pub log_time: TimestampMs,
@@ -196,7 +196,7 @@ pub struct AuditEvent {
     pub diff: Option<String>,
     /// Further facts (digests, durations, role path), sorted and without duplicates.
     pub details: Vec<(String, String)>,
-    /// Personal data, each part sealed for the person it is about.
+    /// Personal data, each part encrypted for the user it is about.
     pub personal: Vec<(SlotPart, Slot)>,
     /// The signature of the node that proposed the event, over [`crate::audit::Statement`]: the node's number (8 bytes,
     /// big-endian), then 64 bytes. From feature level 3 on every event of an administrative command has one.

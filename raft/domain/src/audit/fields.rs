@@ -1,4 +1,4 @@
-//! The fields of an event by the names that people use, so that queries, sinks, alerts and templates all mean the same.
+//! Event fields by their user-facing names, shared by queries, sinks, alerts and templates.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -30,7 +30,7 @@ pub const FIELDS: [&str; 20] = [
     "before_state",
     "after_state",
 ];
-/// Fields that are sealed for a person.
+/// Fields that are encrypted for a user.
 pub const PERSONAL_FIELDS: [&str; 4] = ["ip_address", "user_agent", "email", "display_name"];
 
 pub fn is_field(name: &str) -> bool {
@@ -45,7 +45,7 @@ impl AuditEvent {
         self.details.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str())
     }
 
-    /// Returns a field as text; empty if it is not set, or sealed.
+    /// Returns a field as text; empty if it is not set, or encrypted.
     pub fn field(&self, name: &str) -> Cow<'_, str> {
         let written = |text: Option<String>| Cow::Owned(text.unwrap_or_default());
         Cow::Borrowed(match name {
@@ -76,8 +76,8 @@ impl AuditEvent {
     }
 }
 
-/// Conditions on fields, all of which must hold. In each, `*` stands for anything, `|` parts alternatives, and a leading `!`
-/// turns the whole around.
+/// Conditions on fields, all of which must hold. In each, `*` matches anything, `|` separates alternatives, and a
+/// leading `!` negates it.
 #[derive(Clone, Debug, Default)]
 pub struct FieldFilter(Vec<Condition>);
 

@@ -1,4 +1,4 @@
-//! The retention class of an event, the events that are kept for ever, and the mark that replaces a dropped payload.
+//! The retention class of an event, the events that are kept forever, and the mark that replaces a dropped payload.
 
 use crate::audit::event::{AuditEvent, EventActor, EventKind};
 use crate::ids::{PrincipalId, TenantId};
@@ -103,7 +103,7 @@ const KEPT: [&str; 10] = [
     "node.set_signing_key",
 ];
 
-/// Whether the event is kept whole for ever. INVARIANT: P6
+/// Whether the event is kept whole forever. INVARIANT: P6
 pub fn stays(event: &AuditEvent) -> bool {
     event.tenant.is_system() && KEPT.contains(&event.action.as_str())
 }
@@ -113,7 +113,7 @@ pub fn stays(event: &AuditEvent) -> bool {
 pub struct DropRule {
     /// Ascending.
     pub classes: Vec<RetentionClass>,
-    /// Persons under a legal hold, ascending. Events that concern them are kept.
+    /// Users under a legal hold, ascending. Events that concern them are kept.
     pub held: Vec<(TenantId, PrincipalId)>,
 }
 
@@ -128,7 +128,7 @@ impl DropRule {
     }
 }
 
-/// Whether the person acted in the event, or is named anywhere in an event of the person's tenant. It errs on the safe
+/// Whether the user acted in the event, or is named anywhere in an event of the user's tenant. It errs on the safe
 /// side: an id that is part of a longer word counts.
 fn concerns(event: &AuditEvent, tenant: &TenantId, id: &PrincipalId) -> bool {
     let acts = |actor: &EventActor| actor.tenant == tenant.as_str() && actor.id == id.as_str();

@@ -78,7 +78,7 @@ impl Proposed {
 }
 
 /// The actions of events that nodes report and no command proposes. Of these only [`FOLLOWING`] are signed. An entry
-/// that ends with a dot stands for all actions that begin with it, except those in [`SIGNED`].
+/// that ends with a dot represents all actions that begin with it, except those in [`SIGNED`].
 const REPORTED: [&str; 21] = [
     "admin.",
     "audit.export",

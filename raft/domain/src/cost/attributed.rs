@@ -36,7 +36,7 @@ pub struct Cost {
     /// Empty without a metering, like `model`.
     pub provider: String,
     pub model: String,
-    /// The model that the answer names; empty if it names none.
+    /// The model that the response names; empty if it names none.
     pub model_answered: String,
     pub metering: Option<MeteringId>,
     /// In the order of the meters, each once.
@@ -157,7 +157,7 @@ impl Cost {
     }
 }
 
-/// Cuts a text from an answer to the length of a name, and removes control characters.
+/// Cuts a text from a response to the length of a name, and removes control characters.
 fn cut(text: &str) -> String {
     let mut end = text.len().min(NAME_BYTES_MAX);
     while !text.is_char_boundary(end) {

@@ -1,24 +1,24 @@
-//! Whether somebody can do something when circumstances are left open. The evaluator decides twice: with all that is
-//! open counted for the caller, and with all of it counted against. Where the two differ, the conditions are named.
+//! Decides whether a principal can do something when parts of the context are unspecified. The evaluator runs twice,
+//! assuming the best and the worst case for the caller. Where the results differ, the conditions are listed.
 
 use std::sync::Arc;
 
 use crate::decide::calls::{Applies, Calls};
 use crate::decide::clauses::{unmet, when_text};
-use crate::decide::evaluate::Caller;
+use crate::decide::evaluate::IdentifiedCaller;
 use crate::decide::guard::Facts;
-use crate::decide::permissions::Wanted;
+use crate::decide::permissions::HashedAction;
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Hints, Reason, Request, RolePath};
 use crate::ids::RuleId;
 use crate::model::ToolRestriction;
 use crate::state::State;
 
-/// How many ways to meet one demand are named.
-const WAYS_MAX: usize = 8;
+/// Maximum number of alternatives listed for one requirement.
+const ALTERNATIVES_MAX: usize = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// Whatever the open circumstances are.
+    /// Regardless of the unspecified context.
     Yes,
     Conditional,
     /// And under the conditions, if there are any.
@@ -30,7 +30,7 @@ pub struct Ability {
     pub answer: Answer,
     /// One path that allows it.
     pub path: Arc<RolePath>,
-    /// In words. All must hold.
+    /// Human-readable conditions, all of which must hold.
     pub conditions: Vec<String>,
     /// The restrictions that ask for an approval in any case, ascending.
     pub approvals: Vec<RuleId>,
@@ -50,7 +50,7 @@ pub(super) fn leaning<'r>(request: &Request<'r>, lenient: bool) -> Request<'r> {
     request
 }
 
-/// Decides with every approval given that is asked for. Returns those too.
+/// Decides as if every required approval were granted. Also returns those approvals.
 pub(super) fn if_approved(policy: &CompiledPolicy, request: &Request<'_>) -> (Decision, Vec<RuleId>) {
     let mut approvals = Vec::new();
     loop {
@@ -67,7 +67,7 @@ pub(super) fn if_approved(policy: &CompiledPolicy, request: &Request<'_>) -> (De
     }
 }
 
-/// Returns how the caller can do it, under any circumstances that the request leaves open; `None` if under none.
+/// Returns how the caller can do it in some context that the request allows; `None` if in none.
 pub fn ability(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Option<Ability> {
     let (Decision::Allow(hoped), approvals) = if_approved(policy, &leaning(request, true)) else {
         return None;
@@ -90,7 +90,7 @@ pub fn ability(policy: &CompiledPolicy, state: &State, request: &Request<'_>) ->
     Some(Ability { answer, path, conditions, approvals })
 }
 
-/// An open project is not any project, but one of the principal's, or none.
+/// An unspecified project means one of the principal's projects, or none.
 fn has_a_project_for_it(policy: &CompiledPolicy, request: &Request<'_>) -> bool {
     let own = policy.named_by(request).principal.into_iter().flat_map(|principal| &principal.projects);
     !request.context.call.unknown.project
@@ -101,11 +101,11 @@ fn has_a_project_for_it(policy: &CompiledPolicy, request: &Request<'_>) -> bool 
         })
 }
 
-/// A request that is allowed only if what is open counts for the caller.
-struct Open<'o> {
+/// A request that is allowed only in the best case for the caller.
+struct ConditionalAllow<'o> {
     state: &'o State,
     request: &'o Request<'o>,
-    caller: Caller<'o>,
+    caller: IdentifiedCaller<'o>,
     hoped: Facts<'o>,
     feared: Facts<'o>,
 }
@@ -113,8 +113,14 @@ struct Open<'o> {
 fn conditions(policy: &CompiledPolicy, state: &State, strict: &Request<'_>) -> Option<Vec<String>> {
     let (named, lenient) = (policy.named_by(strict), leaning(strict, true));
     let (hoped, feared) = (named.facts(&lenient), named.facts(strict));
-    let open = Open { state, request: strict, caller: named.identify(&lenient, &hoped).ok()?, hoped, feared };
-    let wanted = Wanted::new(strict.action);
+    let open = ConditionalAllow {
+        state,
+        request: strict,
+        caller: named.identify(&lenient, &hoped).ok()?,
+        hoped,
+        feared,
+    };
+    let wanted = HashedAction::new(strict.action);
     let paths = open.caller.paths(wanted, &open.hoped);
     let paths = paths.filter(|path| path.permission.is_some() && path.failures.is_empty());
     let mut found = one_of(paths.map(|path| open.unmet(&path.proof())).collect());
@@ -132,7 +138,7 @@ fn conditions(policy: &CompiledPolicy, state: &State, strict: &Request<'_>) -> O
     Some(found)
 }
 
-impl Open<'_> {
+impl ConditionalAllow<'_> {
     fn unmet(&self, path: &Arc<RolePath>) -> Vec<String> {
         unmet(self.state, self.request, &self.feared, Some(path)).into_iter().map(|(_, text)| text).collect()
     }
@@ -145,20 +151,20 @@ impl Open<'_> {
             .as_ref()
             .filter(|when| Calls::new(Arc::clone(when)).applies(&self.hoped) == Applies::No);
         let when = when.map(|when| when_text(when, item));
-        let mut ways: Vec<Vec<String>> = Vec::new();
+        let mut alternatives: Vec<Vec<String>> = Vec::new();
         for grant in self.caller.grants() {
             for path in &grant.reach.paths {
                 let failures = || grant.failures(&self.hoped).with(path.failures(&self.hoped));
                 let is_named = path.reaches().is_some_and(|role| rule.allowed_roles.contains(role));
                 if is_named && grant.waive(failures()).0.is_empty() {
                     let unmet = self.unmet(&grant.proof(path));
-                    ways.push(unmet.into_iter().filter(|text| !named.contains(text)).collect());
+                    alternatives.push(unmet.into_iter().filter(|text| !named.contains(text)).collect());
                 }
             }
         }
-        let can_pass = rule.everyone || !ways.is_empty();
-        ways.extend(when.iter().map(|when| vec![format!("not when {when} (restriction {id})")]));
-        let mut found = if rule.everyone { Vec::new() } else { one_of(ways) };
+        let can_pass = rule.everyone || !alternatives.is_empty();
+        alternatives.extend(when.iter().map(|when| vec![format!("not when {when} (restriction {id})")]));
+        let mut found = if rule.everyone { Vec::new() } else { one_of(alternatives) };
         if can_pass && rule.require_approval && !self.request.context.call.approved.contains(id) {
             found.push(match when {
                 Some(when) => format!("an approval when {when} (restriction {id})"),
@@ -169,23 +175,27 @@ impl Open<'_> {
     }
 }
 
-/// Joins ways of which one is enough to conditions of which all must hold.
-fn one_of(mut ways: Vec<Vec<String>>) -> Vec<String> {
-    let Some(first) = ways.first() else { return Vec::new() };
-    let mut common: Vec<String> =
-        first.iter().filter(|text| ways.iter().all(|way| way.contains(text))).cloned().collect();
-    ways.iter_mut().for_each(|way| way.retain(|text| !common.contains(text)));
-    if ways.iter().all(|way| !way.is_empty()) {
-        ways.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
-        ways.dedup();
-        let more = if ways.len() > WAYS_MAX { ", or in other ways" } else { "" };
-        let texts: Vec<String> = ways.iter().take(WAYS_MAX).map(|way| way.join(" and ")).collect();
+/// Combines alternatives, one of which suffices, into conditions that must all hold.
+fn one_of(mut alternatives: Vec<Vec<String>>) -> Vec<String> {
+    let Some(first) = alternatives.first() else { return Vec::new() };
+    let mut common: Vec<String> = first
+        .iter()
+        .filter(|text| alternatives.iter().all(|alternative| alternative.contains(text)))
+        .cloned()
+        .collect();
+    alternatives.iter_mut().for_each(|alternative| alternative.retain(|text| !common.contains(text)));
+    if alternatives.iter().all(|alternative| !alternative.is_empty()) {
+        alternatives.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
+        alternatives.dedup();
+        let more = if alternatives.len() > ALTERNATIVES_MAX { ", or in other ways" } else { "" };
+        let texts: Vec<String> =
+            alternatives.iter().take(ALTERNATIVES_MAX).map(|alternative| alternative.join(" and ")).collect();
         common.push(format!("either {}{more}", texts.join(", or ")));
     }
     common
 }
 
-/// Names what is not known of a refused call, and could change the answer: `arguments`, `annotations`.
+/// Names what is not known of a refused call, and could change the result: `arguments`, `annotations`.
 pub fn depends_on(policy: &CompiledPolicy, request: &Request<'_>) -> Vec<&'static str> {
     // `None` for a refusal, otherwise whether an approval is needed.
     let outcome = |hints: Option<Hints>, lenient| {

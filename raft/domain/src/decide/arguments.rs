@@ -147,7 +147,7 @@ impl<'a> Arguments<'a> {
         node.inner.get_or_init(|| {
             let mut parser =
                 serde_json::Deserializer::from_str(self.text.get(node.place.clone()).unwrap_or(""));
-            let inner = (&mut parser).deserialize_any(Level { whole: self.text });
+            let inner = (&mut parser).deserialize_any(JsonLevel { whole: self.text });
             inner.ok().filter(|_| parser.end().is_ok()).unwrap_or(Inner::Unreadable)
         })
     }
@@ -207,18 +207,18 @@ impl Members {
 }
 
 /// Parses one level. What lies below stays text.
-struct Level<'a> {
+struct JsonLevel<'a> {
     whole: &'a str,
 }
 
-impl Level<'_> {
+impl JsonLevel<'_> {
     fn node(&self, value: &RawValue) -> Node {
         let start = value.get().as_ptr().addr().saturating_sub(self.whole.as_ptr().addr());
         Node::at(start..start.saturating_add(value.get().len()))
     }
 }
 
-impl<'a> Visitor<'a> for Level<'a> {
+impl<'a> Visitor<'a> for JsonLevel<'a> {
     type Value = Inner;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use crate::activity::Admission;
 use crate::decide::clauses::when_text;
-use crate::decide::field_check::{FieldCheck, Patterns};
-use crate::decide::guard::{Environments, Facts, Failures, Target};
+use crate::decide::field_check::{FieldCheck, RegexCache};
+use crate::decide::guard::{Environments, Facts, Failures, ItemTarget};
 use crate::decide::{Hints, Reason, split_item, upstream_in};
 use crate::ids::{RecordId, UpstreamId};
 use crate::model::{CallConditions, Quantifier};
@@ -17,14 +17,14 @@ use crate::state::State;
 pub(super) enum Applies {
     No,
     Yes,
-    /// That cannot be told, so the rule refuses.
+    /// It cannot be determined, so the rule refuses.
     Unreadable(Reason),
 }
 
 /// Conditions on calls, prepared once.
 #[derive(Clone, Debug)]
 pub(super) struct Calls {
-    /// Read only to put a condition into words.
+    /// Used only to describe a condition.
     written: Arc<CallConditions>,
     upstreams: Box<[UpstreamId]>,
     servers: Box<[RecordId]>,
@@ -47,7 +47,7 @@ impl Calls {
         }
     }
 
-    pub(super) fn share_patterns(&mut self, known: &mut Patterns) {
+    pub(super) fn share_patterns(&mut self, known: &mut RegexCache) {
         self.arguments.iter_mut().for_each(|check| check.share(known));
     }
 
@@ -95,7 +95,7 @@ impl Calls {
         Some(format!("the rule applies when {}", when_text(&self.written, facts.target.as_ref()?.item)))
     }
 
-    /// Names in words a condition that fails for this reason.
+    /// Describes a condition that fails for this reason.
     pub(super) fn clause(&self, reason: Reason, facts: &Facts<'_>) -> Option<String> {
         let target = facts.target.as_ref()?;
         if let Reason::ArgumentNotAllowed | Reason::ArgumentMissing = reason {
@@ -139,7 +139,7 @@ impl Calls {
         Some(format!("needed: the {what} is {}", names.join(" or ")))
     }
 
-    fn concerning<'c>(&'c self, target: &'c Target<'_>) -> impl Iterator<Item = &'c FieldCheck> {
+    fn concerning<'c>(&'c self, target: &'c ItemTarget<'_>) -> impl Iterator<Item = &'c FieldCheck> {
         self.arguments.iter().filter(|one| one.concerns(target))
     }
 
@@ -166,7 +166,7 @@ impl Calls {
     }
 }
 
-impl Target<'_> {
+impl ItemTarget<'_> {
     /// An empty list names all.
     fn is_at(&self, upstreams: &[UpstreamId]) -> bool {
         let is_named = |(id, _): (&str, &str)| upstreams.iter().any(|named| named.as_str() == id);
@@ -174,10 +174,10 @@ impl Target<'_> {
     }
 }
 
-/// Where a call goes, which `apply` can judge by the state alone.
-pub(crate) struct Place<'a>(Target<'a>);
+/// Where a call goes, which `apply` can check by the state alone.
+pub(crate) struct CallDestination<'a>(ItemTarget<'a>);
 
-impl<'a> Place<'a> {
+impl<'a> CallDestination<'a> {
     pub(crate) fn of(state: &State, admission: &'a Admission) -> Self {
         let Admission { tenant, caller, upstream, item, .. } = admission;
         let of_upstream = upstream_in(state, tenant, upstream).map(|found| found.environment);
@@ -187,7 +187,7 @@ impl<'a> Place<'a> {
             record.map(|record| record.value.environment).unwrap_or_default()
         });
         let environments = Environments::of(of_project.into_iter().chain([of_upstream.unwrap_or_default()]));
-        Self(Target { item, is_listed: false, environments })
+        Self(ItemTarget { item, is_listed: false, environments })
     }
 
     /// Whether the conditions of a role path can hold there.

@@ -22,7 +22,7 @@ pub(super) struct CompiledRecords {
 
 /// The tenants and principals whose records differ.
 #[derive(Debug, Default)]
-pub(super) struct Changes {
+pub(super) struct PolicyDiff {
     /// The tenants whose login policy differs, which may concern each of their roles.
     policies: BTreeSet<TenantId>,
     roles: BTreeSet<(TenantId, RoleId)>,
@@ -40,8 +40,8 @@ impl CompiledRecords {
         }
     }
 
-    pub(super) fn changes_to(&self, state: &State) -> Changes {
-        let mut changes = Changes::default();
+    pub(super) fn changes_to(&self, state: &State) -> PolicyDiff {
+        let mut changes = PolicyDiff::default();
         for item in self.roles.diff(&state.roles) {
             changes.roles.insert(sides(item).0.clone());
         }
@@ -73,7 +73,7 @@ pub(super) fn sides<'d, K, V>(item: DiffItem<'d, 'd, K, V>) -> (&'d K, Option<&'
     }
 }
 
-impl Changes {
+impl PolicyDiff {
     pub(super) fn has_policy_of(&self, tenant: &TenantId) -> bool {
         self.policies.contains(tenant)
     }

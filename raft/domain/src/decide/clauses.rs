@@ -1,4 +1,4 @@
-//! Puts conditions into words, each with the record that sets it. Which of them fail, the evaluator's guards say.
+//! Describes conditions in text, each with the record that sets it. The evaluator's guards determine which ones fail.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::state::State;
 /// A condition that does not hold, and the reason that it gives.
 pub(super) type Clause = (Reason, String);
 
-/// Names the condition or the rule behind a denial of `request`; `None` where the reason says all.
+/// Describes the condition or rule behind a denial of `request`; `None` if the reason is self-explanatory.
 pub fn failed_clause(
     policy: &CompiledPolicy,
     state: &State,
@@ -25,7 +25,7 @@ pub fn failed_clause(
             Some(format!("no grant leads to a role with {}", needed_permission(request.action)))
         }
         _ if denial.rule.is_some() => rule_text(state, request, denial),
-        // Nothing is told of a tenant that the caller cannot reach.
+        // Nothing is disclosed about a tenant that the caller cannot reach.
         Reason::CrossTenant | Reason::TenantUnknown | Reason::TenantSuspended => None,
         reason => {
             let facts = policy.named_by(request).facts(request);
@@ -142,7 +142,7 @@ fn of_constraints(constraints: &Constraints, facts: &Facts<'_>) -> Vec<Clause> {
     plain.into_iter().flatten().chain(calls).collect()
 }
 
-/// Takes conditions on calls apart, each with its words.
+/// Splits call conditions into single ones, each with its description.
 fn parts(all: &CallConditions) -> Vec<(CallConditions, String)> {
     let none = CallConditions::default;
     let CallConditions { upstreams, servers, environments, read_only, destructive, open_world, arguments } =

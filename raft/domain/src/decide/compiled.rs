@@ -10,7 +10,7 @@ use crate::decide::keys::Keys;
 use crate::decide::{CompiledTenant, Reason};
 use crate::ids::{ApiKeyId, Revision, RoleId, SYSTEM_TENANT, TenantId};
 use crate::model::{ApiKey, BUILT_IN_ROLES};
-use crate::standing::{self, CallerId, Providers, is_let_in};
+use crate::standing::{self, CallerId, Providers, is_provider_enabled};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -39,7 +39,7 @@ impl CompiledPolicy {
         Self::assemble(state, tenants, &Keys::default())
     }
 
-    /// Returns a policy in which only the named tenants (`None`: all) are compiled anew. `self` was built from an
+    /// Returns a policy in which only the named tenants (`None`: all) are compiled again. `self` was built from an
     /// earlier state, and no other tenant has changed since.
     pub fn rebuild(&self, state: &State, tenants: Option<&[TenantId]>) -> Self {
         let Some(changed) = tenants.filter(|_| self.built_in == built_in_revisions(state)) else {
@@ -97,7 +97,7 @@ impl CompiledPolicy {
         self.tenants.get(id.as_str())
     }
 
-    /// Errors: the first reason why the caller is no longer good at `now`.
+    /// Errors: the first reason why the caller is no longer valid at `now`.
     pub fn check_caller(&self, caller: CallerId<'_>, now: TimestampMs) -> Result<(), Reason> {
         let tenant = self.tenant(caller.tenant);
         standing::check_tenant(tenant.map(|tenant| tenant.active))?;
@@ -121,7 +121,7 @@ impl CompiledPolicy {
     }
 
     pub(super) fn key(&self, id: &ApiKeyId) -> Option<&ApiKey> {
-        self.keys.get(id).filter(|key| is_let_in(&self.providers, key))
+        self.keys.get(id).filter(|key| is_provider_enabled(&self.providers, key))
     }
 }
 

@@ -22,12 +22,12 @@
 
 use std::sync::Arc;
 
-use crate::decide::found::Named;
-use crate::decide::guard::{Environments, Facts, Failures, Target, names_one};
-use crate::decide::permissions::Wanted;
+use crate::decide::covering_paths::CachedPath;
+use crate::decide::found::RequestRecords;
+use crate::decide::guard::{Environments, Facts, Failures, ItemTarget, names_one};
+use crate::decide::permissions::HashedAction;
 use crate::decide::roles::InheritancePath;
 use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
-use crate::decide::ways::KeptWay;
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};
 use crate::ids::{ProjectId, RoleId, RuleId};
 use crate::model::{ApiKey, Permission};
@@ -35,21 +35,21 @@ use crate::standing;
 
 /// A denial without the policy revision.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct DenialDetail {
     pub(super) reason: Reason,
     pub(super) rule: Option<RuleId>,
     pub(super) path: Option<Arc<RolePath>>,
     pub(super) clause: Option<String>,
 }
 
-impl From<Reason> for Refusal {
+impl From<Reason> for DenialDetail {
     fn from(reason: Reason) -> Self {
         Self { reason, rule: None, path: None, clause: None }
     }
 }
 
 /// A caller whose identity is valid, and the tenant in which it acts.
-pub(super) struct Caller<'p> {
+pub(super) struct IdentifiedCaller<'p> {
     pub(super) principal: &'p CompiledPrincipal,
     /// The caller's tenant.
     pub(super) home: &'p CompiledTenant,
@@ -59,11 +59,11 @@ pub(super) struct Caller<'p> {
     pub(super) cross_tenant: bool,
     /// The only granted roles that allow something, by the scopes of a token. Empty: all.
     only_roles: &'p [RoleId],
-    executing: Option<&'p [KeptWay]>,
+    executing: Option<&'p [CachedPath]>,
 }
 
 /// One role path with the permission it gives and the conditions that fail.
-pub(super) struct Considered<'p> {
+pub(super) struct PathOutcome<'p> {
     grant: &'p CompiledGrant,
     path: &'p InheritancePath,
     /// `None` if the path is broken, or if it carries no permission that covers the action.
@@ -72,17 +72,17 @@ pub(super) struct Considered<'p> {
     pub(super) waived: bool,
 }
 
-impl Considered<'_> {
+impl PathOutcome<'_> {
     pub(super) fn proof(&self) -> Arc<RolePath> {
         self.grant.proof(self.path)
     }
 
     /// Refuses for the failure that is hardest to fix, and names a condition on calls that is behind it.
-    fn refusal(&self, facts: &Facts<'_>) -> Refusal {
+    fn refusal(&self, facts: &Facts<'_>) -> DenialDetail {
         let reason = self.failures.hardest().unwrap_or(Reason::BrokenRule);
         let of_grant = self.grant.guard.as_ref().and_then(|guard| guard.clause(reason, facts));
         let clause = of_grant.or_else(|| self.path.clause(reason, facts));
-        Refusal { path: Some(self.proof()), clause, ..reason.into() }
+        DenialDetail { path: Some(self.proof()), clause, ..reason.into() }
     }
 }
 
@@ -92,29 +92,29 @@ impl CompiledPolicy {
         self.decide_on(self.named_by(request), request)
     }
 
-    pub(super) fn decide_on(&self, named: Named<'_>, request: &Request<'_>) -> Decision {
+    pub(super) fn decide_on(&self, named: RequestRecords<'_>, request: &Request<'_>) -> Decision {
         match self.judge(named, request) {
             Ok(evidence) => Decision::Allow(evidence),
-            Err(Refusal { reason, rule, path, clause }) => {
+            Err(DenialDetail { reason, rule, path, clause }) => {
                 Decision::Deny(Denial { reason, revision: self.revision(), rule, path, clause })
             }
         }
     }
 
     // INVARIANT: P5, P7
-    fn judge(&self, named: Named<'_>, request: &Request<'_>) -> Result<Evidence, Refusal> {
+    fn judge(&self, named: RequestRecords<'_>, request: &Request<'_>) -> Result<Evidence, DenialDetail> {
         let facts = named.facts(request);
         let caller = named.identify(request, &facts)?;
-        let wanted = Wanted::new(request.action);
+        let wanted = HashedAction::new(request.action);
         let item = wanted.item();
-        caller.meet_demands(item.is_some(), &facts)?;
+        caller.check_tenant_conditions(item.is_some(), &facts)?;
         if let Some(item) = item {
             caller.pass_denies(request, item, &facts)?;
             named.offered.usable?;
         }
         let chosen = caller.choose_path(wanted, &facts)?;
         let passed = item.map(|item| caller.pass_restrictions(item, &facts)).transpose()?.unwrap_or_default();
-        let called = item.filter(|_| matches!(wanted, Wanted::Execute(_)));
+        let called = item.filter(|_| matches!(wanted, HashedAction::Execute(_)));
         Ok(Evidence {
             path: chosen.proof,
             permission: chosen.permission,
@@ -128,7 +128,7 @@ impl CompiledPolicy {
     }
 }
 
-impl<'p> Named<'p> {
+impl<'p> RequestRecords<'p> {
     /// Gathers what conditions are compared with.
     pub(super) fn facts<'r>(&self, request: &Request<'r>) -> Facts<'r> {
         let mut facts = Facts::new(&request.context);
@@ -137,7 +137,7 @@ impl<'p> Named<'p> {
         // A project that is not known may be any of the principal's.
         let feared = self.principal.filter(|_| facts.call.unknown.project && !facts.call.lenient);
         let projects = feared.into_iter().flat_map(|principal| &principal.projects).chain(facts.project);
-        facts.target = request.action.item().map(|item| Target {
+        facts.target = request.action.item().map(|item| ItemTarget {
             item,
             is_listed: matches!(request.action, Action::View(_)),
             environments: Environments::of(
@@ -148,7 +148,11 @@ impl<'p> Named<'p> {
     }
 
     /// Runs steps 1 to 5.
-    pub(super) fn identify(&self, request: &Request<'_>, facts: &Facts<'_>) -> Result<Caller<'p>, Refusal> {
+    pub(super) fn identify(
+        &self,
+        request: &Request<'_>,
+        facts: &Facts<'_>,
+    ) -> Result<IdentifiedCaller<'p>, DenialDetail> {
         let home = self.home.ok_or(Reason::TenantUnknown)?;
         standing::check_tenant(Some(home.active))?;
         let cross_tenant = request.tenant != request.caller_tenant;
@@ -170,7 +174,7 @@ impl<'p> Named<'p> {
         if facts.project.is_some() && !names_one(&principal.projects, facts.project) {
             return Err(Reason::ProjectNotAllowed.into());
         }
-        Ok(Caller { principal, home, target, cross_tenant, only_roles, executing: self.executing })
+        Ok(IdentifiedCaller { principal, home, target, cross_tenant, only_roles, executing: self.executing })
     }
 }
 
@@ -184,13 +188,13 @@ fn check_scope(key: &ApiKey, request: &Request<'_>, facts: &Facts<'_>) -> Result
 }
 
 /// The path that allows the request.
-struct Chosen {
+struct ChosenPath {
     proof: Arc<RolePath>,
     permission: Permission,
     waived: bool,
 }
 
-impl<'p> Caller<'p> {
+impl<'p> IdentifiedCaller<'p> {
     /// The grants that can allow something.
     pub(super) fn grants(&self) -> impl Iterator<Item = &'p CompiledGrant> {
         self.principal.grants.iter().filter(|grant| self.counts(grant))
@@ -201,10 +205,10 @@ impl<'p> Caller<'p> {
     }
 
     /// Runs step 6.
-    pub(super) fn meet_demands(&self, uses: bool, facts: &Facts<'_>) -> Result<(), Refusal> {
+    pub(super) fn check_tenant_conditions(&self, uses: bool, facts: &Facts<'_>) -> Result<(), DenialDetail> {
         let meet = |tenant: &CompiledTenant| match tenant.demands.failures(facts).hardest() {
             Some(reason) => {
-                Err(Refusal { clause: tenant.demands.guard.clause(reason, facts), ..reason.into() })
+                Err(DenialDetail { clause: tenant.demands.guard.clause(reason, facts), ..reason.into() })
             }
             None => Ok(()),
         };
@@ -218,13 +222,13 @@ impl<'p> Caller<'p> {
     }
 
     /// Runs step 9.
-    fn choose_path(&self, wanted: Wanted<'_>, facts: &Facts<'_>) -> Result<Chosen, Refusal> {
-        let mut waived: Option<Chosen> = None;
-        let mut nearest: Option<Considered<'p>> = None;
+    fn choose_path(&self, wanted: HashedAction<'_>, facts: &Facts<'_>) -> Result<ChosenPath, DenialDetail> {
+        let mut waived: Option<ChosenPath> = None;
+        let mut nearest: Option<PathOutcome<'p>> = None;
         for mut one in self.paths(wanted, facts) {
             match one.permission.take() {
                 Some(permission) if one.failures.is_empty() => {
-                    let chosen = Chosen { proof: one.proof(), permission, waived: one.waived };
+                    let chosen = ChosenPath { proof: one.proof(), permission, waived: one.waived };
                     if !one.waived {
                         return Ok(chosen);
                     }
@@ -243,31 +247,32 @@ impl<'p> Caller<'p> {
     /// Returns every path that covers the action, and every broken one, in the order of grant and role ids.
     pub(super) fn paths(
         &self,
-        wanted: Wanted<'_>,
+        wanted: HashedAction<'_>,
         facts: &Facts<'_>,
-    ) -> impl Iterator<Item = Considered<'p>> {
+    ) -> impl Iterator<Item = PathOutcome<'p>> {
         let demanded = self.demanded_factor(wanted, facts);
         let (principal, known) =
-            (self.principal, self.executing.filter(|_| matches!(wanted, Wanted::Execute(_))));
-        let mut kept = known.unwrap_or_default().iter().filter_map(|way| way.of(principal));
-        let mut searched = known.is_none().then(|| principal.ways(wanted, self.cross_tenant));
-        let ways = std::iter::from_fn(move || match &mut searched {
-            Some(ways) => ways.next().map(|(_, way)| way),
+            (self.principal, self.executing.filter(|_| matches!(wanted, HashedAction::Execute(_))));
+        let mut kept = known.unwrap_or_default().iter().filter_map(|candidate| candidate.of(principal));
+        let mut searched = known.is_none().then(|| principal.covering_paths(wanted, self.cross_tenant));
+        let candidates = std::iter::from_fn(move || match &mut searched {
+            Some(candidates) => candidates.next().map(|(_, candidate)| candidate),
             None => kept.next(),
         });
-        ways.filter(|(grant, ..)| self.counts(grant))
+        candidates
+            .filter(|(grant, ..)| self.counts(grant))
             .map(move |(grant, path, permission)| self.assess(grant, path, permission, facts, demanded))
     }
 
     /// Returns `Failures::MFA` if a tenant requires a second factor for this request and it is missing.
-    pub(super) fn demanded_factor(&self, wanted: Wanted<'_>, facts: &Facts<'_>) -> Failures {
+    pub(super) fn demanded_factor(&self, wanted: HashedAction<'_>, facts: &Facts<'_>) -> Failures {
         let here = self.home.demands.requires_mfa();
         let there = self.is_bound_by_target(wanted.item().is_some()) && self.target.demands.requires_mfa();
         Failures::when((here || there) && !facts.mfa, Failures::MFA)
     }
 
     /// Returns the permission at the end of `path` that covers the action.
-    pub(super) fn covering(&self, path: &InheritancePath, wanted: Wanted<'_>) -> Option<Permission> {
+    pub(super) fn covering(&self, path: &InheritancePath, wanted: HashedAction<'_>) -> Option<Permission> {
         path.end.as_ref()?.permissions.covering(wanted, self.cross_tenant)
     }
 
@@ -279,12 +284,12 @@ impl<'p> Caller<'p> {
         permission: Option<Permission>,
         facts: &Facts<'_>,
         demanded: Failures,
-    ) -> Considered<'p> {
+    ) -> PathOutcome<'p> {
         if path.end.is_none() {
-            return Considered { grant, path, permission: None, failures: Failures::BROKEN, waived: false };
+            return PathOutcome { grant, path, permission: None, failures: Failures::BROKEN, waived: false };
         }
         let failures = grant.failures(facts).with(path.failures(facts)).with(demanded);
         let (failures, waived) = grant.waive(failures);
-        Considered { grant, path, permission, failures, waived }
+        PathOutcome { grant, path, permission, failures, waived }
     }
 }

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use crate::decide::evaluate::{Caller, Considered};
+use crate::decide::evaluate::{IdentifiedCaller, PathOutcome};
 use crate::decide::guard::Facts;
-use crate::decide::permissions::Wanted;
+use crate::decide::permissions::HashedAction;
 use crate::decide::remedy::remedies;
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};
 use crate::ids::RoleId;
@@ -51,10 +51,10 @@ pub fn explain(policy: &CompiledPolicy, state: &State, request: &Request<'_>) ->
     }
 }
 
-fn reports(caller: &Caller<'_>, request: &Request<'_>, facts: &Facts<'_>) -> Vec<PathReport> {
-    let wanted = Wanted::new(request.action);
+fn reports(caller: &IdentifiedCaller<'_>, request: &Request<'_>, facts: &Facts<'_>) -> Vec<PathReport> {
+    let wanted = HashedAction::new(request.action);
     let demanded = caller.demanded_factor(wanted, facts);
-    let mut considered: Vec<Considered<'_>> = Vec::new();
+    let mut considered: Vec<PathOutcome<'_>> = Vec::new();
     for grant in caller.grants() {
         for path in &grant.reach.paths {
             let permission = caller.covering(path, wanted);
@@ -63,7 +63,7 @@ fn reports(caller: &Caller<'_>, request: &Request<'_>, facts: &Facts<'_>) -> Vec
     }
     considered.sort_by_key(|path| (path.permission.is_none(), path.failures.rank()));
     considered.truncate(limits::EXPLAIN_PATHS_MAX);
-    let report = |considered: &Considered<'_>| PathReport {
+    let report = |considered: &PathOutcome<'_>| PathReport {
         path: Arc::unwrap_or_clone(considered.proof()),
         permission: considered.permission.as_ref().map(|permission| permission.text()),
         failed: considered.failures.reasons().collect(),

@@ -1,4 +1,4 @@
-//! Tests of the explanations that people get for a refusal.
+//! Tests of the explanations that users get for a refusal.
 
 use super::*;
 use crate::decide::{Action, Context};

@@ -1,5 +1,5 @@
-//! One condition on an argument, prepared once: its pointer is split, its bounds are parsed, and only the tests that it
-//! has take room. In a large tenant, reading a condition from memory costs more than testing it.
+//! A precompiled condition on an argument: its pointer is split, its bounds are parsed, and only the tests that it has
+//! use memory. In a large tenant, loading a condition costs more than testing it.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +8,12 @@ use smol_str::SmolStr;
 
 use crate::decide::arguments::{Field, NoValue, Pointer, Selected, number};
 use crate::decide::directory::Directory;
-use crate::decide::guard::{Facts, Failures, Target};
+use crate::decide::guard::{Facts, Failures, ItemTarget};
 use crate::decide::url_host::{HostPattern, host_of};
 use crate::model::{ArgumentCondition, Glob, IfAbsent, Pattern, Quantifier};
 
 /// Patterns by their text, so that one which many roles have is compiled and kept once.
-pub(super) type Patterns = BTreeMap<String, Pattern>;
+pub(super) type RegexCache = BTreeMap<String, Pattern>;
 
 #[derive(Clone, Debug)]
 pub(super) struct FieldCheck {
@@ -87,18 +87,23 @@ impl FieldCheck {
     }
 
     /// Takes its pattern from `known`, or adds it there.
-    pub(super) fn share(&mut self, known: &mut Patterns) {
+    pub(super) fn share(&mut self, known: &mut RegexCache) {
         if let Some(Test::Pattern(own)) = self.tests.last_mut() {
             *own = known.entry(own.as_str().to_owned()).or_insert_with(|| own.clone()).clone();
         }
     }
 
-    pub(super) fn concerns(&self, target: &Target<'_>) -> bool {
+    pub(super) fn concerns(&self, target: &ItemTarget<'_>) -> bool {
         self.tools.as_ref().is_none_or(|tools| tools.matches(target.item))
     }
 
     /// `default` applies to a `*` for which the condition does not say how many values must match.
-    pub(super) fn failures(&self, facts: &Facts<'_>, target: &Target<'_>, default: Quantifier) -> Failures {
+    pub(super) fn failures(
+        &self,
+        facts: &Facts<'_>,
+        target: &ItemTarget<'_>,
+        default: Quantifier,
+    ) -> Failures {
         let Some(arguments) = facts.call.arguments else {
             return Failures::when(!facts.call.lenient && !target.is_listed, Failures::ARGUMENT_MISSING);
         };

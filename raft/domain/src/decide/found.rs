@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use crate::decide::items::Offered;
-use crate::decide::permissions::Wanted;
+use crate::decide::covering_paths::CachedPath;
+use crate::decide::items::ItemAvailability;
+use crate::decide::permissions::HashedAction;
 use crate::decide::tenant::{CompiledPrincipal, CompiledTenant};
-use crate::decide::ways::KeptWay;
 use crate::decide::{Action, CompiledPolicy, Decision, Request};
 use crate::ids::{Revision, TenantId};
 use crate::model::ApiKey;
@@ -14,7 +14,7 @@ use crate::standing::CallerId;
 
 /// What a request names, as far as it exists.
 #[derive(Clone, Copy)]
-pub(super) struct Named<'p> {
+pub(super) struct RequestRecords<'p> {
     /// The caller's tenant.
     pub(super) home: Option<&'p Arc<CompiledTenant>>,
     /// The resource's tenant.
@@ -22,9 +22,9 @@ pub(super) struct Named<'p> {
     /// With its grants.
     pub(super) principal: Option<&'p Arc<CompiledPrincipal>>,
     pub(super) key: Option<&'p ApiKey>,
-    pub(super) offered: Offered,
+    pub(super) offered: ItemAvailability,
     /// The paths by which the principal may execute the item, if they were kept.
-    pub(super) executing: Option<&'p [KeptWay]>,
+    pub(super) executing: Option<&'p [CachedPath]>,
 }
 
 /// The records of one caller and one item in one revision of the policy.
@@ -35,34 +35,35 @@ pub struct Found {
     target: Option<Arc<CompiledTenant>>,
     principal: Option<Arc<CompiledPrincipal>>,
     key: Option<ApiKey>,
-    offered: Offered,
-    executing: Option<Box<[KeptWay]>>,
+    offered: ItemAvailability,
+    executing: Option<Box<[CachedPath]>>,
 }
 
 impl CompiledPolicy {
-    pub(super) fn named_by(&self, request: &Request<'_>) -> Named<'_> {
+    pub(super) fn named_by(&self, request: &Request<'_>) -> RequestRecords<'_> {
         self.named(request.caller(), request.tenant, request.action.item())
     }
 
-    fn named(&self, caller: CallerId<'_>, tenant: &TenantId, item: Option<&str>) -> Named<'_> {
+    fn named(&self, caller: CallerId<'_>, tenant: &TenantId, item: Option<&str>) -> RequestRecords<'_> {
         let home = self.tenant(caller.tenant);
         let target = if tenant == caller.tenant { home } else { self.tenant(tenant) };
         let offered =
             target.zip(item).map(|(target, item)| target.upstreams.offer(self.shared_upstreams(), item));
-        Named {
+        RequestRecords {
             home,
             target,
             principal: home.and_then(|home| home.principals.get(caller.principal.as_str())),
             key: caller.key.and_then(|id| self.key(id)),
-            offered: offered.unwrap_or(Offered::without_upstream(Ok(()))),
+            offered: offered.unwrap_or(ItemAvailability::without_upstream(Ok(()))),
             executing: None,
         }
     }
 
     /// Finds what decisions need on `caller` and `item` of `tenant`.
     pub fn find(&self, caller: CallerId<'_>, tenant: &TenantId, item: &str) -> Found {
-        let Named { home, target, principal, key, offered, .. } = self.named(caller, tenant, Some(item));
-        let wanted = Wanted::new(Action::Execute(item));
+        let RequestRecords { home, target, principal, key, offered, .. } =
+            self.named(caller, tenant, Some(item));
+        let wanted = HashedAction::new(Action::Execute(item));
         Found {
             revision: self.revision(),
             home: home.cloned(),
@@ -70,7 +71,8 @@ impl CompiledPolicy {
             principal: principal.cloned(),
             key: key.cloned(),
             offered,
-            executing: principal.and_then(|principal| principal.kept_ways(wanted, tenant != caller.tenant)),
+            executing: principal
+                .and_then(|principal| principal.cached_paths(wanted, tenant != caller.tenant)),
         }
     }
 
@@ -80,7 +82,7 @@ impl CompiledPolicy {
         if found.revision != self.revision() {
             return self.decide(request);
         }
-        let named = Named {
+        let named = RequestRecords {
             home: found.home.as_ref(),
             target: found.target.as_ref(),
             principal: found.principal.as_ref(),

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 use ipnet::{IpNet, Ipv4Net};
 
 use crate::decide::calls::Calls;
-use crate::decide::field_check::Patterns;
-use crate::decide::matched::Matched;
+use crate::decide::field_check::RegexCache;
+use crate::decide::matched::MatchCache;
 use crate::decide::{CallContext, Context, Reason};
 use crate::ids::{ProjectId, RecordId};
 use crate::model::{Constraints, Environment, TimeWindow};
@@ -15,7 +15,7 @@ use crate::time::{TimestampMs, Zones};
 /// The minutes of a day. Local clocks show fewer than this.
 const DAY_MINUTES: u16 = 1_440;
 
-/// The request's context, with its address normalised.
+/// The request's context, with its address normalized.
 pub(super) struct Facts<'a> {
     pub(super) now: TimestampMs,
     pub(super) ip: Option<IpAddr>,
@@ -25,12 +25,12 @@ pub(super) struct Facts<'a> {
     zones: &'a dyn Zones,
     pub(super) call: CallContext<'a>,
     /// `None` for administration.
-    pub(super) target: Option<Target<'a>>,
-    pub(super) matched: Matched,
+    pub(super) target: Option<ItemTarget<'a>>,
+    pub(super) matched: MatchCache,
 }
 
 /// The item that a request concerns.
-pub(super) struct Target<'a> {
+pub(super) struct ItemTarget<'a> {
     pub(super) item: &'a str,
     /// It is only to be seen in a list.
     pub(super) is_listed: bool,
@@ -72,7 +72,7 @@ impl<'a> Facts<'a> {
             zones: context.zones,
             call: context.call,
             target: None,
-            matched: Matched::default(),
+            matched: MatchCache::default(),
         }
     }
 
@@ -80,7 +80,7 @@ impl<'a> Facts<'a> {
         expires_at.is_some_and(|at| self.now >= at)
     }
 
-    /// Whether the address is in one of `networks` (normalised), or could be.
+    /// Whether the address is in one of `networks` (normalized), or could be.
     pub(super) fn is_within(&self, networks: &[IpNet]) -> bool {
         within(networks, self.ip) || (self.call.unknown.ip && self.call.lenient && !networks.is_empty())
     }
@@ -197,7 +197,7 @@ impl Guard {
         }
     }
 
-    pub(super) fn sharing(mut self, known: &mut Patterns) -> Self {
+    pub(super) fn sharing(mut self, known: &mut RegexCache) -> Self {
         if let Some(calls) = &mut self.calls {
             calls.share_patterns(known);
         }
@@ -247,7 +247,7 @@ pub(super) fn names_one<T: Ord>(allowed: &[T], named: Option<&T>) -> bool {
     named.is_some_and(|named| allowed.binary_search(named).is_ok())
 }
 
-/// True when `ip` is known and in one of `networks` (normalised).
+/// True when `ip` is known and in one of `networks` (normalized).
 pub(super) fn within(networks: &[IpNet], ip: Option<IpAddr>) -> bool {
     ip.is_some_and(|ip| networks.iter().any(|network| network.contains(&ip)))
 }

@@ -1,4 +1,5 @@
-//! What a tool says of itself in its annotations. Source: MCP, `ToolAnnotations`.
+//! The hints in a tool's annotations.
+//! Source: MCP, `ToolAnnotations`.
 
 use serde_json::Value;
 
@@ -14,12 +15,12 @@ pub struct Hints {
 }
 
 impl Hints {
-    /// Those of a tool that says nothing.
+    /// The hints of a tool without annotations.
     pub const UNSTATED: Self = Self { read_only: false, destructive: true, open_world: true };
     /// Those of prompts and resources.
     pub const READING: Self = Self { read_only: true, destructive: false, open_world: true };
 
-    /// Reads them from a tool's definition. What only reads is not destructive, unless it says so.
+    /// Reads the hints from a tool's definition. A read-only tool is not destructive unless it declares so.
     pub fn of_definition(json: &str) -> Self {
         let tool: Value = serde_json::from_str(json).unwrap_or_default();
         let hint = |name: &str| tool.get("annotations")?.get(name)?.as_bool();

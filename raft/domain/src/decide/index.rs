@@ -35,7 +35,7 @@ pub(super) fn head(bytes: impl Iterator<Item = u8>) -> u128 {
 #[derive(Clone, Debug)]
 pub(super) struct Index<K, V> {
     /// Sorted by hash, then by key.
-    entries: Box<[Entry<K, V>]>,
+    entries: Box<[IndexEntry<K, V>]>,
     /// For each bucket, the position of its first entry, and the end of the entries. Empty for few entries.
     starts: Box<[u32]>,
     /// How many low bits of a hash do not belong to the bucket's number.
@@ -43,7 +43,7 @@ pub(super) struct Index<K, V> {
 }
 
 #[derive(Clone, Debug)]
-struct Entry<K, V> {
+struct IndexEntry<K, V> {
     hash: u64,
     key: K,
     value: V,
@@ -61,8 +61,8 @@ impl<K, V> Default for Index<K, V> {
 impl<K: AsRef<str>, V> Index<K, V> {
     /// Builds the map. The first of several entries with equal keys counts.
     pub(super) fn new(entries: impl IntoIterator<Item = (K, V)>) -> Self {
-        let make = |(key, value): (K, V)| Entry { hash: hash(key.as_ref()), key, value };
-        let mut entries: Vec<Entry<K, V>> = entries.into_iter().map(make).collect();
+        let make = |(key, value): (K, V)| IndexEntry { hash: hash(key.as_ref()), key, value };
+        let mut entries: Vec<IndexEntry<K, V>> = entries.into_iter().map(make).collect();
         entries.sort_by(|a, b| (a.hash, a.key.as_ref()).cmp(&(b.hash, b.key.as_ref())));
         entries.dedup_by(|later, kept| later.key.as_ref() == kept.key.as_ref());
         let (starts, shift) = table(&entries);
@@ -106,13 +106,13 @@ impl<K: AsRef<str>, V> Index<K, V> {
         if first.key.as_ref() == key.text {
             return Some((&first.key, &first.value));
         }
-        let order = |entry: &Entry<K, V>| (entry.hash, entry.key.as_ref()).cmp(&(key.hash, key.text));
+        let order = |entry: &IndexEntry<K, V>| (entry.hash, entry.key.as_ref()).cmp(&(key.hash, key.text));
         let found = candidates.get(candidates.binary_search_by(order).ok()?)?;
         Some((&found.key, &found.value))
     }
 
     /// Returns the entries among which one with this hash must be.
-    fn candidates(&self, hash: u64) -> Option<&[Entry<K, V>]> {
+    fn candidates(&self, hash: u64) -> Option<&[IndexEntry<K, V>]> {
         if self.starts.is_empty() {
             return Some(&self.entries);
         }
@@ -128,7 +128,7 @@ impl<K: AsRef<str>, V> Index<K, V> {
 }
 
 /// Builds the table of buckets, about one for each entry.
-fn table<K, V>(entries: &[Entry<K, V>]) -> (Box<[u32]>, u32) {
+fn table<K, V>(entries: &[IndexEntry<K, V>]) -> (Box<[u32]>, u32) {
     let Ok(len) = u32::try_from(entries.len()) else { return (Box::default(), 0) };
     if entries.len() <= SMALL {
         return (Box::default(), 0);
@@ -209,7 +209,7 @@ mod tests {
     #[test]
     fn finds_keys_among_equal_hashes() {
         // Runs do not occur by chance: this one is made by hand.
-        let entry = |key, value| Entry { hash: hash("m"), key, value };
+        let entry = |key, value| IndexEntry { hash: hash("m"), key, value };
         let entries = vec![entry("a", 1), entry("m", 2), entry("z", 3)].into();
         let index = Index { entries, ..Index::default() };
         assert_eq!(index.get("m"), Some(&2));

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use crate::decide::index::Index;
 use crate::decide::{CompiledPolicy, Reason};
-use crate::ids::{TenantId, UpstreamId};
-use crate::model::{Environment, Tenant, Upstream};
+use crate::ids::{RecordId, TenantId, UpstreamId};
+use crate::model::{Environment, Tenant, Upstream, VirtualServer};
 use crate::state::State;
 
 /// Separates the upstream's id, which cannot contain it, from the item's own name.
@@ -63,29 +63,29 @@ impl Upstreams {
 
     /// Looks at the item's upstream. `shared` are the upstreams of `system`. The tenant's own upstream wins over a shared one
     /// with the same id.
-    pub(super) fn offer(&self, shared: Option<&Self>, item: &str) -> Offered {
-        let Some((id, name)) = split_item(item) else { return Offered::without_upstream(Ok(())) };
+    pub(super) fn offer(&self, shared: Option<&Self>, item: &str) -> ItemAvailability {
+        let Some((id, name)) = split_item(item) else { return ItemAvailability::without_upstream(Ok(())) };
         let Some(upstream) = self.find(shared, id) else {
-            return Offered::without_upstream(Err(Reason::UpstreamUnknown));
+            return ItemAvailability::without_upstream(Err(Reason::UpstreamUnknown));
         };
         let usable = match upstream.enabled {
             false => Err(Reason::UpstreamDisabled),
             true if upstream.disabled_tools.contains(name) => Err(Reason::ToolDisabled),
             true => Ok(()),
         };
-        Offered { usable, environment: upstream.environment }
+        ItemAvailability { usable, environment: upstream.environment }
     }
 }
 
 /// What an item's upstream means for a decision.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Offered {
+pub(super) struct ItemAvailability {
     /// The upstream exists and is enabled, and the item is not disabled.
     pub(super) usable: Result<(), Reason>,
     pub(super) environment: Environment,
 }
 
-impl Offered {
+impl ItemAvailability {
     pub(super) fn without_upstream(usable: Result<(), Reason>) -> Self {
         Self { usable, environment: Environment::Production }
     }
@@ -127,4 +127,17 @@ pub fn upstream_in<'s>(state: &'s State, tenant: &TenantId, id: &UpstreamId) -> 
     let narrowed = &state.tenants.get(tenant)?.value.shared_upstreams;
     let visible = narrowed.as_ref().is_none_or(|ids| ids.contains(id));
     of(tenant).or_else(|| visible.then(|| of(&TenantId::system())).flatten())
+}
+
+impl State {
+    /// Returns what is served at `/s/{name}/mcp`: a virtual server, or else a published upstream.
+    pub fn virtual_server(&self, tenant: &TenantId, name: &str) -> Option<VirtualServer> {
+        let key = (tenant.clone(), RecordId::new(name).ok()?);
+        if let Some(found) = self.plain.virtual_servers.get(&key) {
+            return Some(found.value.clone());
+        }
+        self.catalogue(tenant)?.published.iter().find(|id| *id == name)?;
+        let description = upstream_in(self, tenant, &UpstreamId::new(name).ok()?)?.description.clone();
+        Some(VirtualServer { description, ..VirtualServer::of_upstream(key.0, key.1) })
+    }
 }

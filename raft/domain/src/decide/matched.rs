@@ -11,13 +11,13 @@ use crate::model::Pattern;
 const KEPT_MAX: usize = 32;
 
 #[derive(Default)]
-pub(super) struct Matched {
+pub(super) struct MatchCache {
     bytes: Cell<usize>,
     /// A field is known by the address of its text, which outlives the decision.
     kept: RefCell<Vec<(usize, Pattern, bool)>>,
 }
 
-impl Matched {
+impl MatchCache {
     /// Errors: patterns may not read so much more, or this one does not compile.
     pub(super) fn test(&self, pattern: &Pattern, text: &str) -> Result<bool, Failures> {
         let (field, mut kept) = (text.as_ptr().addr(), self.kept.borrow_mut());

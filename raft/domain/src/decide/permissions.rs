@@ -9,13 +9,13 @@ const READS: [Permission; 3] = [Permission::ServerView, Permission::AuditView, P
 
 /// An action whose item is hashed.
 #[derive(Clone, Copy)]
-pub(super) enum Wanted<'a> {
+pub(super) enum HashedAction<'a> {
     Execute(Hashed<'a>),
     View(Hashed<'a>),
     Administer(&'a Permission),
 }
 
-impl<'a> Wanted<'a> {
+impl<'a> HashedAction<'a> {
     pub(super) fn new(action: Action<'a>) -> Self {
         match action {
             Action::Execute(item) => Self::Execute(Hashed::new(item)),
@@ -40,16 +40,16 @@ pub(super) struct PermissionSet {
     global_admin: bool,
     global_read: bool,
     tool_all: bool,
-    execute: Patterns,
-    view: Patterns,
+    execute: ToolPatterns,
+    view: ToolPatterns,
 }
 
 /// Tool patterns. Plain names are kept apart, so that a thousand of them cost one lookup.
 #[derive(Clone, Debug, Default)]
-struct Patterns {
+struct ToolPatterns {
     exact: Index<Glob, ()>,
     /// Ascending.
-    globs: Box<[Pattern]>,
+    globs: Box<[ToolPattern]>,
 }
 
 /// The first bytes that a name must have to match a pattern, at most 16: most names fail there.
@@ -73,12 +73,12 @@ impl Prefix {
 }
 
 #[derive(Clone, Debug)]
-struct Pattern {
+struct ToolPattern {
     glob: Glob,
     prefix: Prefix,
 }
 
-impl Pattern {
+impl ToolPattern {
     fn new(glob: Glob) -> Self {
         Self { prefix: Prefix::new(&glob), glob }
     }
@@ -88,13 +88,13 @@ impl Pattern {
     }
 }
 
-impl Patterns {
+impl ToolPatterns {
     /// `sorted` is in ascending order.
     fn new<'a>(sorted: impl Iterator<Item = &'a Glob>) -> Self {
         let (exact, globs): (Vec<Glob>, Vec<Glob>) = sorted.cloned().partition(Glob::is_exact);
         Self {
             exact: Index::new(exact.into_iter().map(|glob| (glob, ()))),
-            globs: globs.into_iter().map(Pattern::new).collect(),
+            globs: globs.into_iter().map(ToolPattern::new).collect(),
         }
     }
 
@@ -117,11 +117,11 @@ impl PermissionSet {
             global_admin: has(&Permission::GlobalAdmin),
             global_read: has(&Permission::GlobalRead),
             tool_all: has(&Permission::ToolAll),
-            execute: Patterns::new(all.iter().filter_map(|permission| match permission {
+            execute: ToolPatterns::new(all.iter().filter_map(|permission| match permission {
                 Permission::ToolExecute(glob) => Some(glob),
                 _ => None,
             })),
-            view: Patterns::new(all.iter().filter_map(|permission| match permission {
+            view: ToolPatterns::new(all.iter().filter_map(|permission| match permission {
                 Permission::ToolView(glob) => Some(glob),
                 _ => None,
             })),
@@ -152,26 +152,26 @@ impl PermissionSet {
 
     /// Returns the least permission of this set that covers `action`. `global_only`: an operator acts in another
     /// tenant, where only `GlobalAdmin` and `GlobalRead` count.
-    pub(super) fn covering(&self, action: Wanted<'_>, global_only: bool) -> Option<Permission> {
+    pub(super) fn covering(&self, action: HashedAction<'_>, global_only: bool) -> Option<Permission> {
         if self.global_admin {
             return Some(Permission::GlobalAdmin);
         }
         let read = match action {
-            Wanted::Execute(_) => false,
-            Wanted::View(_) => true,
-            Wanted::Administer(permission) => READS.contains(permission),
+            HashedAction::Execute(_) => false,
+            HashedAction::View(_) => true,
+            HashedAction::Administer(permission) => READS.contains(permission),
         };
         if read && self.global_read {
             return Some(Permission::GlobalRead);
         }
         match action {
-            Wanted::Administer(permission) => {
+            HashedAction::Administer(permission) => {
                 let reaches = !global_only || matches!(permission, Permission::GlobalRead);
                 (reaches && self.all.binary_search(permission).is_ok()).then(|| permission.clone())
             }
-            Wanted::Execute(_) | Wanted::View(_) if global_only => None,
-            Wanted::Execute(item) => self.execution(item).or_else(|| self.every_tool()),
-            Wanted::View(item) => self
+            HashedAction::Execute(_) | HashedAction::View(_) if global_only => None,
+            HashedAction::Execute(item) => self.execution(item).or_else(|| self.every_tool()),
+            HashedAction::View(item) => self
                 .execution(item)
                 .or_else(|| self.view.first(item).cloned().map(Permission::ToolView))
                 .or_else(|| self.every_tool()),
@@ -192,7 +192,7 @@ mod tests {
     use super::*;
 
     fn may(set: &PermissionSet, action: Action<'_>, global_only: bool) -> Option<Permission> {
-        set.covering(Wanted::new(action), global_only)
+        set.covering(HashedAction::new(action), global_only)
     }
 
     fn glob(text: &str) -> Glob {

@@ -91,7 +91,7 @@ reasons! {
     ServerNotAllowed = 80, "server_not_allowed", "connect to a virtual server that your role is limited to";
     /// The tool is new, or differs from its pin in more than its description.
     ToolChanged = 81, "tool_changed", "ask an administrator to approve the tool: only1mcp ctl upstream tools diff";
-    /// Not a decision: the client cancelled the request, or disconnected, while it waited to be admitted. Nothing was
+    /// Not a decision: the client canceled the request, or disconnected, while it waited to be admitted. Nothing was
     /// sent.
     Withdrawn = 90, "withdrawn", "nothing; the client gave the request up before it was admitted";
     /// The node reserves its remaining disk space for running work.
@@ -103,6 +103,6 @@ reasons! {
     UpstreamNotAllowed = 103, "upstream_not_allowed", "ask for a role that allows this upstream";
     EnvironmentNotAllowed = 104, "environment_not_allowed", "ask for a role that allows the environment of the upstream and of the project";
     GrantNotStarted = 105, "grant_not_started", "try again when the grant has begun";
-    /// The answer would have to be masked, and the software that asks cannot do that.
+    /// The response would have to be masked, and the software that asks cannot do that.
     MaskRequired = 106, "mask_required", "call the tool through the gateway, which masks its answers";
 }

@@ -1,10 +1,10 @@
-//! Describes in words what would have to be granted, changed or sent, for people whose request was refused.
+//! Describes in words what would have to be granted, changed or sent, for users whose request was refused.
 
 use std::sync::Arc;
 
 use crate::decide::explain::chain;
 use crate::decide::guard::{Facts, Failures, Guard, names_one, normalised, within};
-use crate::decide::permissions::{PermissionSet, Wanted};
+use crate::decide::permissions::{HashedAction, PermissionSet};
 use crate::decide::roles::role_in;
 use crate::decide::scan::of_tenant;
 use crate::decide::{Action, Denial, Reason, Request, RolePath, split_item};
@@ -81,7 +81,7 @@ fn covering_roles(state: &State, request: &Request<'_>) -> Vec<String> {
     let own = of_tenant(&state.roles, request.tenant).filter(|(_, role)| !role.tenant.is_system());
     let mut names = Vec::new();
     let mut administrators = Vec::new();
-    let wanted = Wanted::new(request.action);
+    let wanted = HashedAction::new(request.action);
     for (id, role) in of_tenant(&state.roles, &system).chain(own) {
         if role_in(state, request.tenant, id) != Some(role) {
             continue;

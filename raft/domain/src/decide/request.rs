@@ -43,7 +43,7 @@ pub struct Context<'a> {
     pub call: CallContext<'a>,
 }
 
-/// What is known of a call. The default knows nothing, and counts that against the caller.
+/// What is known about a call. By default nothing is known, and unknown facts count against the caller.
 #[derive(Clone, Copy, Default)]
 pub struct CallContext<'a> {
     /// `None` if they are not known. In lists that never counts against the caller.
@@ -52,18 +52,18 @@ pub struct CallContext<'a> {
     /// The restrictions under which this very call is approved.
     pub approved: &'a [RuleId],
     pub unknown: Unknown,
-    /// What is not known counts for the caller. No call is admitted that way: it is for asking what could be allowed.
+    /// Unknown facts are assumed to pass. Used only to query what could be allowed, never to admit a call.
     pub lenient: bool,
 }
 
-/// The circumstances that a question leaves open. What [`Context`] says of them is not read by conditions.
+/// The parts of the context that a query leaves unspecified. Conditions ignore their values in [`Context`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Unknown {
     pub ip: bool,
     pub mfa: bool,
     pub project: bool,
     pub server: bool,
-    /// The time of day and the weekday. Starts and ends go by `now` all the same.
+    /// The time of day and the weekday. Start and expiry times still use `now`.
     pub hour: bool,
 }
 
@@ -97,11 +97,11 @@ pub struct Evidence {
     pub path: Arc<RolePath>,
     pub permission: Permission,
     pub revision: Revision,
-    /// Obligation: when the answer may leave the node.
+    /// Obligation: when the response may leave the node.
     pub seal_mode: SealMode,
     /// The path's `mfa_required` was waived by its grant; named in the audit.
     pub mfa_waived: bool,
-    /// Obligation: what is taken out of the answer. By id.
+    /// Obligation: what is taken out of the response. By id.
     pub masks: Vec<Arc<Mask>>,
     /// The restrictions with a `when` that apply, ascending.
     pub conditional: Vec<RuleId>,

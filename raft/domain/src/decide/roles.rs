@@ -7,11 +7,11 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::decide::Reason;
-use crate::decide::field_check::Patterns;
+use crate::decide::bloom_filter::BloomFilter;
+use crate::decide::field_check::RegexCache;
 use crate::decide::guard::{Facts, Failures, Guard, sorted};
 use crate::decide::path_filter::{PathFilter, PathSet};
-use crate::decide::permissions::{PermissionSet, Wanted};
-use crate::decide::sieve::Sieve;
+use crate::decide::permissions::{HashedAction, PermissionSet};
 use crate::ids::{RoleId, TenantId};
 use crate::limits;
 use crate::model::{BUILT_IN_ROLES, Role};
@@ -66,12 +66,12 @@ impl InheritancePath {
 
 /// All paths that begin at one granted role.
 #[derive(Clone, Debug)]
-pub(super) struct Reach {
+pub(super) struct RoleClosure {
     /// All paths, in the order of their roles' ids.
     pub(super) paths: Box<[InheritancePath]>,
     /// Selects the paths that may cover an item.
     filter: PathFilter,
-    pub(super) sieve: Sieve,
+    pub(super) bloom_filter: BloomFilter,
     /// Every role id that can be reached, missing and cyclic ones included. Sorted.
     members: Box<[RoleId]>,
     /// True if more roles can be reached than the bound allows. For denies the caller then counts as a member of every
@@ -79,9 +79,9 @@ pub(super) struct Reach {
     unbounded: bool,
 }
 
-impl Reach {
+impl RoleClosure {
     /// Returns the positions of the paths that may cover the action, in order, and of broken ones.
-    pub(super) fn candidates(&self, wanted: Wanted<'_>) -> PathSet {
+    pub(super) fn candidates(&self, wanted: HashedAction<'_>) -> PathSet {
         wanted.item().map_or_else(|| PathSet::first(self.paths.len()), |item| self.filter.select(item))
     }
 
@@ -99,24 +99,24 @@ impl Reach {
 /// The compiled roles of one tenant that its grants have reached so far. It is cheap to clone, and valid as long as none
 /// of them and no built-in role changes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct RoleBook {
+pub(super) struct RoleCache {
     /// `None` for a role that does not exist.
     nodes: OrdMap<RoleId, Option<Arc<RoleNode>>>,
-    reaches: OrdMap<RoleId, Arc<Reach>>,
+    reaches: OrdMap<RoleId, Arc<RoleClosure>>,
 }
 
-impl RoleBook {
-    /// Returns the book without all that was compiled from one of the `changed` roles.
+impl RoleCache {
+    /// Returns the cache without anything compiled from one of the `changed` roles.
     pub(super) fn without(&self, changed: &[&RoleId]) -> Self {
-        let mut book = self.clone();
+        let mut role_cache = self.clone();
         for role in changed {
-            book.nodes.remove(*role);
+            role_cache.nodes.remove(*role);
         }
         let concerned = self.reaches.iter().take_while(|_| !changed.is_empty());
         for (id, _) in concerned.filter(|(_, reach)| reach.includes_any(changed)) {
-            book.reaches.remove(id);
+            role_cache.reaches.remove(id);
         }
-        book
+        role_cache
     }
 }
 
@@ -124,30 +124,30 @@ impl RoleBook {
 pub(super) struct RoleCompiler<'s> {
     state: &'s State,
     tenant: &'s TenantId,
-    book: RoleBook,
-    patterns: Patterns,
+    role_cache: RoleCache,
+    patterns: RegexCache,
 }
 
 impl<'s> RoleCompiler<'s> {
-    pub(super) fn new(state: &'s State, tenant: &'s TenantId, book: RoleBook) -> Self {
-        Self { state, tenant, book, patterns: Patterns::new() }
+    pub(super) fn new(state: &'s State, tenant: &'s TenantId, role_cache: RoleCache) -> Self {
+        Self { state, tenant, role_cache, patterns: RegexCache::new() }
     }
 
-    pub(super) fn finish(self) -> RoleBook {
-        self.book
+    pub(super) fn finish(self) -> RoleCache {
+        self.role_cache
     }
 
-    pub(super) fn reach(&mut self, role: &RoleId) -> Arc<Reach> {
-        if let Some(known) = self.book.reaches.get(role) {
+    pub(super) fn reach(&mut self, role: &RoleId) -> Arc<RoleClosure> {
+        if let Some(known) = self.role_cache.reaches.get(role) {
             return known.clone();
         }
         let reach = Arc::new(self.expand(role));
-        self.book.reaches.insert(role.clone(), reach.clone());
+        self.role_cache.reaches.insert(role.clone(), reach.clone());
         reach
     }
 
     fn find(&mut self, id: &RoleId) -> Option<Arc<RoleNode>> {
-        if let Some(known) = self.book.nodes.get(id) {
+        if let Some(known) = self.role_cache.nodes.get(id) {
             return known.clone();
         }
         let node = role_in(self.state, self.tenant, id).map(|role| {
@@ -159,11 +159,11 @@ impl<'s> RoleCompiler<'s> {
                 parents: sorted(&role.inherits_from),
             })
         });
-        self.book.nodes.insert(id.clone(), node.clone());
+        self.role_cache.nodes.insert(id.clone(), node.clone());
         node
     }
 
-    fn expand(&mut self, role: &RoleId) -> Reach {
+    fn expand(&mut self, role: &RoleId) -> RoleClosure {
         let members = self.members(role);
         let unbounded = members.len() > limits::ROLE_CLOSURE_MAX;
         let mut paths = Vec::new();
@@ -172,8 +172,14 @@ impl<'s> RoleCompiler<'s> {
             paths = vec![broken(&[(role.clone(), None)])];
         }
         let ends = || paths.iter().map(|path| path.end.as_ref().map(|node| &node.permissions));
-        let (filter, sieve) = (PathFilter::new(ends()), Sieve::new(ends()));
-        Reach { paths: paths.into(), filter, sieve, members: members.into_iter().collect(), unbounded }
+        let (filter, bloom_filter) = (PathFilter::new(ends()), BloomFilter::new(ends()));
+        RoleClosure {
+            paths: paths.into(),
+            filter,
+            bloom_filter,
+            members: members.into_iter().collect(),
+            unbounded,
+        }
     }
 
     /// Returns every role that can be reached. The set stops growing one past its bound.
@@ -193,7 +199,7 @@ impl<'s> RoleCompiler<'s> {
 
     /// Appends the path `steps`, then all that continue it, depth first. Returns false if there are too many. All
     /// `steps` but the last are distinct, and there is at most one more than the depth bound, so the recursion ends.
-    fn extend(&mut self, steps: &mut Vec<Step>, paths: &mut Vec<InheritancePath>) -> bool {
+    fn extend(&mut self, steps: &mut Vec<PathStep>, paths: &mut Vec<InheritancePath>) -> bool {
         if paths.len() >= limits::ROLE_PATHS_MAX {
             return false;
         }
@@ -223,9 +229,9 @@ impl<'s> RoleCompiler<'s> {
     }
 }
 
-type Step = (RoleId, Option<Arc<RoleNode>>);
+type PathStep = (RoleId, Option<Arc<RoleNode>>);
 
-fn broken(steps: &[Step]) -> InheritancePath {
+fn broken(steps: &[PathStep]) -> InheritancePath {
     InheritancePath {
         roles: steps.iter().map(|(id, _)| id.clone()).collect(),
         end: None,

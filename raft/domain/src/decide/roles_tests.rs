@@ -33,12 +33,12 @@ fn put(state: &mut State, name: &str, inherits_from: Vec<RoleId>) {
     state.roles.insert((tenant, id(name)), Versioned { revision: 1, value: role });
 }
 
-fn reach(state: &State, role: &str) -> Arc<Reach> {
-    RoleCompiler::new(state, &TenantId::new("acme").unwrap(), RoleBook::default()).reach(&id(role))
+fn reach(state: &State, role: &str) -> Arc<RoleClosure> {
+    RoleCompiler::new(state, &TenantId::new("acme").unwrap(), RoleCache::default()).reach(&id(role))
 }
 
 /// Returns each path as text. A broken one ends in `!`.
-fn paths(reach: &Reach) -> Vec<String> {
+fn paths(reach: &RoleClosure) -> Vec<String> {
     let text = |path: &InheritancePath| {
         let roles: Vec<&str> = path.roles.iter().map(RoleId::as_str).collect();
         format!("{}{}", roles.join(">"), if path.end.is_none() { "!" } else { "" })

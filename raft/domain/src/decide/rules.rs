@@ -44,8 +44,8 @@ impl<R> Rules<R> {
         }
     }
 
-    /// Returns the rule with the lowest id that matches `item` and of which `test` says something. If there is none, all
-    /// that match were tested.
+    /// Returns the matching rule with the lowest id for which `test` returns a value. If there is none, all matching
+    /// rules were tested.
     pub(super) fn lowest<T>(
         &self,
         item: Hashed<'_>,

@@ -10,15 +10,15 @@ use crate::ids::TenantId;
 use crate::state::Versioned;
 
 /// A borrowed (tenant, id); an empty id sorts before all.
-struct Key<'a>(&'a str, &'a str);
+struct BorrowedKey<'a>(&'a str, &'a str);
 
-impl<I: AsRef<str>> Equivalent<(TenantId, I)> for Key<'_> {
+impl<I: AsRef<str>> Equivalent<(TenantId, I)> for BorrowedKey<'_> {
     fn equivalent(&self, (tenant, id): &(TenantId, I)) -> bool {
         self.1 == id.as_ref() && self.0 == tenant.as_str()
     }
 }
 
-impl<I: AsRef<str>> Comparable<(TenantId, I)> for Key<'_> {
+impl<I: AsRef<str>> Comparable<(TenantId, I)> for BorrowedKey<'_> {
     fn compare(&self, (tenant, id): &(TenantId, I)) -> Ordering {
         self.0.cmp(tenant.as_str()).then_with(|| self.1.cmp(id.as_ref()))
     }
@@ -33,7 +33,7 @@ where
     I: AsRef<str> + Ord + Clone,
     V: Clone,
 {
-    map.range((Bound::Included(Key(tenant.as_str(), "")), Bound::Unbounded))
+    map.range((Bound::Included(BorrowedKey(tenant.as_str(), "")), Bound::Unbounded))
         .take_while(move |((owner, _), _)| owner == tenant)
         .map(|((_, id), record)| (id, &record.value))
 }

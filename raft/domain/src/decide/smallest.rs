@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::decide::ability::if_approved;
-use crate::decide::permissions::{PermissionSet, Wanted};
+use crate::decide::permissions::{HashedAction, PermissionSet};
 use crate::decide::roles::role_in;
 use crate::decide::scan::of_tenant;
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Reason, Request};
@@ -14,7 +14,7 @@ use crate::model::{BUILT_IN_ROLES, Constraints, Glob, Grant, Permission, Role};
 use crate::state::{State, Versioned};
 use crate::time::TimestampMs;
 
-/// The most grants of one suggestion.
+/// Maximum number of grants of one suggestion.
 const GRANTS_MAX: usize = 4;
 /// How many narrow roles, and how many wide ones, are tried for each of them.
 const TRIED_MAX: usize = 16;
@@ -31,7 +31,7 @@ pub struct SmallestGrant {
     pub needs_approval: bool,
 }
 
-/// What stands in the way of a request.
+/// Why a request is refused.
 #[derive(PartialEq, Eq)]
 enum Obstacle {
     None {
@@ -46,7 +46,7 @@ enum Obstacle {
 /// preferred, the one with the fewest permissions; a new one comes before those that give every tool, or administration
 /// that was not asked for.
 pub fn smallest_grant(state: &State, request: &Request<'_>) -> Option<SmallestGrant> {
-    let trial = Trial::new(state, request);
+    let trial = GrantSimulation::new(state, request);
     let mut roles: Vec<RoleId> = Vec::new();
     let mut obstacle = trial.with(&roles);
     while !matches!(obstacle, Obstacle::None { .. }) {
@@ -74,14 +74,14 @@ pub fn smallest_grant(state: &State, request: &Request<'_>) -> Option<SmallestGr
     })
 }
 
-struct Trial<'t> {
+struct GrantSimulation<'t> {
     /// It has no principal and no key but the caller's, so that it compiles quickly. The new role is in it.
     state: State,
     request: &'t Request<'t>,
     new_role: Option<(RoleId, Permission)>,
 }
 
-impl<'t> Trial<'t> {
+impl<'t> GrantSimulation<'t> {
     fn new(whole: &State, request: &'t Request<'t>) -> Self {
         let (home, caller) = (request.caller_tenant, request.principal);
         let mut state = whole.clone();
@@ -158,7 +158,7 @@ impl<'t> Trial<'t> {
                 (self.covering(own.cloned().chain(built_in).collect()), new.cloned())
             }
         };
-        let mut sized: Vec<(Size, RoleId)> = ids.into_iter().map(|id| (self.size(&id), id)).collect();
+        let mut sized: Vec<(RoleBreadth, RoleId)> = ids.into_iter().map(|id| (self.size(&id), id)).collect();
         sized.sort();
         let some = |is_wide: bool| {
             let alike = sized.iter().filter(move |(size, _)| size.is_wide == is_wide);
@@ -169,7 +169,7 @@ impl<'t> Trial<'t> {
 
     /// Returns those of the roles that have the permission, or inherit it.
     fn covering(&self, mut ids: BTreeSet<RoleId>) -> BTreeSet<RoleId> {
-        let wanted = Wanted::new(self.request.action);
+        let wanted = HashedAction::new(self.request.action);
         let covers = |role: &&Role| PermissionSet::new(&role.permissions).covering(wanted, false).is_some();
         let all = ids.iter().filter_map(|id| role_in(&self.state, self.request.caller_tenant, id));
         let own: BTreeSet<&RoleId> = all.filter(covers).map(|role| &role.id).collect();
@@ -190,7 +190,7 @@ impl<'t> Trial<'t> {
         found
     }
 
-    fn size(&self, id: &RoleId) -> Size {
+    fn size(&self, id: &RoleId) -> RoleBreadth {
         let all: BTreeSet<&Permission> =
             self.reached(id).into_iter().flat_map(|role| &role.permissions).collect();
         let is_wide = |permission: &&Permission| match permission {
@@ -198,7 +198,7 @@ impl<'t> Trial<'t> {
             Permission::ServerView | Permission::CostView => false,
             other => self.request.action != Action::Administer(other),
         };
-        Size {
+        RoleBreadth {
             is_wide: all.iter().any(is_wide),
             has_everything: all.contains(&Permission::GlobalAdmin),
             permissions: all.len(),
@@ -209,7 +209,7 @@ impl<'t> Trial<'t> {
 
 /// How much a role gives. The fields are compared in their order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Size {
+struct RoleBreadth {
     is_wide: bool,
     has_everything: bool,
     permissions: usize,

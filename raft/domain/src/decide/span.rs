@@ -1,5 +1,5 @@
-//! Who could do something during a span of the past, and when. The state is turned back entry by entry; a principal is
-//! decided about again only where an entry concerns it, or a grant or a deny starts or ends.
+//! Finds who could do something during a past time span, and when. The state is rolled back entry by entry; a principal
+//! is re-evaluated only when an entry affects it, or a grant or deny starts or expires.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -11,10 +11,10 @@ use crate::model::{AnyRecord, Rewind, Version, Was};
 use crate::state::State;
 use crate::time::TimestampMs;
 
-/// The most periods of one walk.
+/// Maximum number of periods of one walk.
 const PERIODS_MAX: usize = 100_000;
 
-/// A time in which somebody could. `to` is not part of it, and equals `from` if log time did not move meanwhile.
+/// A period in which a principal had access. `to` is exclusive, and equals `from` if log time did not advance.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Period {
     pub from: TimestampMs,
@@ -22,7 +22,7 @@ pub struct Period {
     pub ability: Ability,
 }
 
-/// Returns the ids after `after` of all principals that the tenant has, or had on the way of `rewind`, ascending.
+/// Returns the ids after `after` of all principals that the tenant has, or had during `rewind`, ascending.
 pub fn principals_during(
     rewind: &Rewind,
     tenant: &TenantId,
@@ -39,9 +39,9 @@ pub fn principals_during(
     all.filter(|id| Some(*id) > after).collect::<BTreeSet<_>>().into_iter().cloned().collect()
 }
 
-/// Returns when each of `principals` could make the request, oldest first; whoever never could is absent. `policy` was
-/// built from the state of `rewind`, whose way ends at the start of `span`. `None` if there are too many periods, or
-/// `is_wanted` says no: never a part of the answer.
+/// Returns when each of `principals` could make the request, oldest first; those who never could are omitted. `policy`
+/// was built from the state of `rewind`, which goes back to the start of `span`. `None`, never a partial result, if
+/// there are too many periods or `is_wanted` returns false.
 pub fn could_during(
     policy: &CompiledPolicy,
     mut rewind: Rewind,
@@ -88,7 +88,7 @@ pub fn could_during(
     Some(could.map(|(id, (_, periods))| (id.clone(), periods.into_iter().rev().collect())).collect())
 }
 
-/// Returns the principals whose answer the versions of one entry can change; `None`: all. `state` is that after it.
+/// Returns the principals whose result the versions of one entry can change; `None`: all. `state` is that after it.
 fn concerned(
     state: &State,
     request: &Request<'_>,

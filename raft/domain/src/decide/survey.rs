@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::decide::ability::leaning;
 use crate::decide::clauses::{on_calls, unmet};
-use crate::decide::permissions::Wanted;
+use crate::decide::permissions::HashedAction;
 use crate::decide::roles::role_in;
 use crate::decide::{Action, CompiledPolicy, Request, RolePath};
 use crate::lookup::under;
@@ -17,7 +17,7 @@ use crate::state::State;
 pub struct Held {
     pub permission: Permission,
     pub path: Arc<RolePath>,
-    /// In words. All must hold.
+    /// Human-readable conditions, all of which must hold.
     pub conditions: Arc<[String]>,
 }
 
@@ -29,7 +29,7 @@ pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Ve
         (policy.named_by(&request), leaning(&request, true), leaning(&request, false));
     let (hoped, feared) = (named.facts(&lenient), named.facts(&strict));
     let caller = named.identify(&lenient, &hoped).ok();
-    let Some(caller) = caller.filter(|caller| caller.meet_demands(false, &hoped).is_ok()) else {
+    let Some(caller) = caller.filter(|caller| caller.check_tenant_conditions(false, &hoped).is_ok()) else {
         return Vec::new();
     };
     let mut found = Vec::new();
@@ -43,8 +43,9 @@ pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Ve
                 unmet(state, &strict, &feared, Some(proof)).into_iter().map(|(_, text)| text).collect();
             let of_calls: Arc<[String]> =
                 plain.iter().cloned().chain(on_calls(state, &strict, proof)).collect();
-            let counts =
-                |permission: &&Permission| caller.covering(path, Wanted::Administer(permission)).is_some();
+            let counts = |permission: &&Permission| {
+                caller.covering(path, HashedAction::Administer(permission)).is_some()
+            };
             found.extend(role.permissions.iter().filter(counts).map(|permission| Held {
                 permission: permission.clone(),
                 path: proof.clone(),
@@ -78,7 +79,7 @@ pub fn known_tools(
         Permission::ToolExecute(glob) if glob.is_exact() => Some(glob.to_string()),
         _ => None,
     });
-    // Whoever holds nothing here, such as a caller of another tenant, learns nothing of its tools from the pages.
+    // A caller without permissions here, such as one from another tenant, must not learn tool names from the pages.
     let upstreams = if held.is_empty() { Vec::new() } else { policy.upstreams(request.tenant) };
     let pins = upstreams
         .into_iter()

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::decide::RolePath;
-use crate::decide::changes::Changes;
+use crate::decide::changes::PolicyDiff;
 use crate::decide::guard::{Facts, Failures, Guard, normalised, sorted};
 use crate::decide::index::{Hashed, Index};
 use crate::decide::items::Upstreams;
-use crate::decide::roles::{InheritancePath, Reach, RoleBook, RoleCompiler};
+use crate::decide::roles::{InheritancePath, RoleCache, RoleClosure, RoleCompiler};
 use crate::decide::scan::of_tenant;
 use crate::decide::tool_rules::ToolRules;
 use crate::ids::{GrantId, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
@@ -23,9 +23,9 @@ pub struct CompiledTenant {
     pub(super) active: bool,
     /// In lower case.
     pub(super) domain: Option<String>,
-    pub(super) demands: Demands,
+    pub(super) demands: TenantConditions,
     pub(super) principals: Arc<Principals>,
-    book: RoleBook,
+    role_cache: RoleCache,
     pub(super) rules: ToolRules,
     /// Those that have a record.
     pub(super) projects: Index<RecordId, Environment>,
@@ -38,13 +38,13 @@ pub struct CompiledTenant {
 
 /// The conditions that a tenant sets for every caller, whatever the role.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Demands {
+pub(super) struct TenantConditions {
     /// Empty: anywhere.
     networks: Box<[ipnet::IpNet]>,
     pub(super) guard: Guard,
 }
 
-impl Demands {
+impl TenantConditions {
     fn new(tenant: &Tenant) -> Self {
         Self {
             networks: normalised(&tenant.network_config.ip_allowlist),
@@ -71,7 +71,7 @@ pub(super) struct CompiledPrincipal {
     /// By grant id.
     pub(super) grants: Box<[CompiledGrant]>,
     /// Those of the grants again, side by side, so that a decision reads only the grants that concern it.
-    pub(super) reaches: Box<[Arc<Reach>]>,
+    pub(super) reaches: Box<[Arc<RoleClosure>]>,
 }
 
 #[derive(Clone, Debug)]
@@ -80,7 +80,7 @@ pub(super) struct CompiledGrant {
     pub(super) role: RoleId,
     /// Only for service accounts, whatever the record says.
     pub(super) waives_mfa: bool,
-    pub(super) reach: Arc<Reach>,
+    pub(super) reach: Arc<RoleClosure>,
     /// `None` for most grants, which keeps them small.
     pub(super) guard: Option<Box<Guard>>,
     /// Sorted; empty: every project.
@@ -91,7 +91,7 @@ pub(super) struct CompiledGrant {
 }
 
 impl CompiledGrant {
-    fn new(id: &GrantId, grant: &Grant, kind: PrincipalKind, reach: Arc<Reach>) -> Self {
+    fn new(id: &GrantId, grant: &Grant, kind: PrincipalKind, reach: Arc<RoleClosure>) -> Self {
         Self {
             id: id.clone(),
             role: grant.role.clone(),
@@ -134,18 +134,18 @@ impl CompiledGrant {
 
 impl CompiledTenant {
     pub(super) fn compile(state: &State, tenant: &Tenant) -> Self {
-        let mut compiler = RoleCompiler::new(state, &tenant.id, RoleBook::default());
+        let mut compiler = RoleCompiler::new(state, &tenant.id, RoleCache::default());
         let principals = compile_principals(state, tenant, &mut compiler);
         Self::assemble(state, tenant, Arc::new(principals), compiler.finish())
     }
 
     /// Like [`CompiledTenant::compile`], but reuses everything that `changes` does not name.
-    pub(super) fn renew(&self, state: &State, tenant: &Tenant, changes: &Changes) -> Self {
+    pub(super) fn renew(&self, state: &State, tenant: &Tenant, changes: &PolicyDiff) -> Self {
         if changes.has_policy_of(&tenant.id) {
             return Self::compile(state, tenant);
         }
         let (roles, no_grants) = (changes.roles_of(&tenant.id), BTreeSet::new());
-        let mut compiler = RoleCompiler::new(state, &tenant.id, self.book.without(&roles));
+        let mut compiler = RoleCompiler::new(state, &tenant.id, self.role_cache.without(&roles));
         let holders = self.principals.iter().take_while(|_| !roles.is_empty());
         let holders =
             holders.filter(|(_, known)| known.reaches.iter().any(|reach| reach.includes_any(&roles)));
@@ -177,16 +177,16 @@ impl CompiledTenant {
         Self::assemble(state, tenant, principals, compiler.finish())
     }
 
-    /// Builds the rest of the tenant around its principals and roles. It is little, so it is compiled anew each time.
-    fn assemble(state: &State, tenant: &Tenant, principals: Arc<Principals>, book: RoleBook) -> Self {
+    /// Builds the rest of the tenant around its principals and roles. It is little, so it is compiled again each time.
+    fn assemble(state: &State, tenant: &Tenant, principals: Arc<Principals>, role_cache: RoleCache) -> Self {
         let projects = of_tenant(&state.plain.projects, &tenant.id);
         Self {
             id: Arc::new(tenant.id.clone()),
             active: tenant.status == TenantStatus::Active,
             domain: tenant.custom_domain.as_ref().map(|domain| domain.to_ascii_lowercase()),
-            demands: Demands::new(tenant),
+            demands: TenantConditions::new(tenant),
             principals,
-            book,
+            role_cache,
             rules: ToolRules::of(state, &tenant.id),
             projects: Index::new(projects.map(|(id, project)| (id.clone(), project.environment))),
             asks_for_hints: state.lookup.hinted_in.contains_key(&tenant.id),

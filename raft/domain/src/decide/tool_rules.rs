@@ -1,9 +1,9 @@
-//! The steps of a decision that rules on tools take: denies, restrictions, approvals, rules that only observe, and masks.
+//! The decision steps for tool rules: denies, restrictions, approvals, observe-only rules and masks.
 
 use std::sync::Arc;
 
 use crate::decide::calls::{Applies, Calls};
-use crate::decide::evaluate::{Caller, Refusal};
+use crate::decide::evaluate::{DenialDetail, IdentifiedCaller};
 use crate::decide::guard::{Facts, Failures, sorted};
 use crate::decide::index::Hashed;
 use crate::decide::roles::is_built_in;
@@ -69,22 +69,22 @@ impl ToolRules {
     }
 }
 
-/// What the restrictions that a caller has passed leave behind.
+/// The results of the restrictions that a caller passed.
 #[derive(Default)]
-pub(super) struct Passed {
+pub(super) struct PassedRestrictions {
     /// A membership that was needed rests on a waiver of the second factor.
     pub(super) by_waiver: bool,
     /// The restrictions with a `when` that apply.
     pub(super) conditional: Vec<RuleId>,
     /// The lowest of those that ask for an approval which the call lacks.
-    unapproved: Option<(RuleId, Why)>,
+    unapproved: Option<(RuleId, DenialCause)>,
 }
 
-/// A reason, and the condition behind it in words.
-type Why = (Reason, Option<String>);
+/// A reason, and a description of the condition behind it.
+type DenialCause = (Reason, Option<String>);
 
-/// Errors: that cannot be told.
-fn applies(when: Option<&Calls>, facts: &Facts<'_>) -> Result<bool, Why> {
+/// Errors: it cannot be determined.
+fn applies(when: Option<&Calls>, facts: &Facts<'_>) -> Result<bool, DenialCause> {
     let Some(when) = when else { return Ok(true) };
     match when.applies(facts) {
         Applies::Yes => Ok(true),
@@ -93,30 +93,30 @@ fn applies(when: Option<&Calls>, facts: &Facts<'_>) -> Result<bool, Why> {
     }
 }
 
-fn because(reason: Reason, when: Option<&Calls>, facts: &Facts<'_>) -> Why {
+fn because(reason: Reason, when: Option<&Calls>, facts: &Facts<'_>) -> DenialCause {
     (reason, when.and_then(|when| when.applying_clause(facts)))
 }
 
-fn refuse_by(found: Option<(&RuleId, Why)>) -> Result<(), Refusal> {
+fn refuse_by(found: Option<(&RuleId, DenialCause)>) -> Result<(), DenialDetail> {
     found.map_or(Ok(()), |(rule, (reason, clause))| {
-        Err(Refusal { rule: Some(rule.clone()), clause, ..reason.into() })
+        Err(DenialDetail { rule: Some(rule.clone()), clause, ..reason.into() })
     })
 }
 
-impl Caller<'_> {
+impl IdentifiedCaller<'_> {
     /// Runs step 7.
     pub(super) fn pass_denies(
         &self,
         request: &Request<'_>,
         item: Hashed<'_>,
         facts: &Facts<'_>,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), DenialDetail> {
         refuse_by(self.target.rules.denies.lowest(item, |_, rule| self.pass_deny(rule, request, facts).err()))
     }
 
     /// For an operator in another tenant only a deny for everyone applies: principals and roles in its rules are that
     /// tenant's own.
-    fn pass_deny(&self, rule: &Deny, request: &Request<'_>, facts: &Facts<'_>) -> Result<(), Why> {
+    fn pass_deny(&self, rule: &Deny, request: &Request<'_>, facts: &Facts<'_>) -> Result<(), DenialCause> {
         let is_meant = rule.record.is_in_force(facts.now)
             && match &rule.record.subject {
                 DenySubject::Everyone => true,
@@ -138,8 +138,12 @@ impl Caller<'_> {
     }
 
     /// Runs steps 10 and 11.
-    pub(super) fn pass_restrictions(&self, item: Hashed<'_>, facts: &Facts<'_>) -> Result<Passed, Refusal> {
-        let mut passed = Passed::default();
+    pub(super) fn pass_restrictions(
+        &self,
+        item: Hashed<'_>,
+        facts: &Facts<'_>,
+    ) -> Result<PassedRestrictions, DenialDetail> {
+        let mut passed = PassedRestrictions::default();
         let rules = &self.target.rules.restrictions;
         refuse_by(
             rules.lowest(item, |id, rule| self.pass_restriction((id, rule), facts, &mut passed).err()),
@@ -157,8 +161,8 @@ impl Caller<'_> {
         &self,
         (id, rule): (&RuleId, &Restriction),
         facts: &Facts<'_>,
-        passed: &mut Passed,
-    ) -> Result<(), Why> {
+        passed: &mut PassedRestrictions,
+    ) -> Result<(), DenialCause> {
         if !applies(rule.when.as_ref(), facts)? {
             return Ok(());
         }
@@ -193,7 +197,7 @@ impl Caller<'_> {
         let denies = rules.observed_denies.matching(item);
         let denies = denies.filter(|(_, rule)| self.pass_deny(rule, request, facts).is_err());
         let restrictions = rules.observed_restrictions.matching(item).filter(|rule| {
-            let mut passed = Passed::default();
+            let mut passed = PassedRestrictions::default();
             self.pass_restriction(*rule, facts, &mut passed).is_err() || passed.unapproved.is_some()
         });
         let mut found: Vec<RuleId> =
@@ -215,7 +219,7 @@ impl Caller<'_> {
         let denies = rules.denies.matching(item);
         let denies = denies.filter(|(_, rule)| self.pass_deny(rule, request, facts).is_err());
         let restrictions = rules.restrictions.matching(item).filter(|rule| {
-            let mut passed = Passed::default();
+            let mut passed = PassedRestrictions::default();
             self.pass_restriction(*rule, facts, &mut passed).is_err() || passed.unapproved.is_some()
         });
         let denies: Vec<RuleId> = denies.map(|(id, _)| id.clone()).collect();
@@ -223,7 +227,7 @@ impl Caller<'_> {
         (sorted(&denies), sorted(&restrictions))
     }
 
-    /// Returns the masks for the caller's answers, by id.
+    /// Returns the masks for the caller's responses, by id.
     pub(super) fn masks(&self, item: Hashed<'_>, facts: &Facts<'_>) -> Vec<Arc<Mask>> {
         let meant = self.target.rules.masks.matching(item).filter(|(_, (mask, except))| {
             (mask.roles.is_empty() || mask.roles.iter().any(|role| self.is_member(role, facts)))
@@ -285,7 +289,7 @@ impl CompiledPolicy {
         if caller.cross_tenant {
             return Err(Reason::CrossTenant);
         }
-        caller.meet_demands(false, &facts).map_err(|refusal| refusal.reason)?;
+        caller.check_tenant_conditions(false, &facts).map_err(|refusal| refusal.reason)?;
         let is_waived = caller.grants().any(|grant| grant.waives_mfa);
         if caller.home.demands.requires_mfa() && !facts.mfa && !is_waived {
             return Err(Reason::MfaRequired);

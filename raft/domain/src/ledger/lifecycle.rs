@@ -46,7 +46,7 @@ impl Ledger {
     }
 
     /// Opens the account if it does not exist. Returns `Some(true)` if it is new, and `Some(false)` if it existed with
-    /// this period. Returns `None` if there is no room, or if the period is impossible: longer than its kind, not
+    /// this period. Returns `None` if there is no capacity, or if the period is impossible: longer than its kind, not
     /// begun, already over, or overlapping another one.
     pub(super) fn open(
         &mut self,
@@ -61,7 +61,7 @@ impl Ledger {
         let length = period.end.0.checked_sub(period.start.0).filter(|ms| *ms > 0)?;
         let begun = period.lending_starts_at() <= log_time;
         let over = period.end <= log_time;
-        if length > kind.ms_max() || !begun || over || !self.has_room(key) {
+        if length > kind.ms_max() || !begun || over || !self.has_capacity(key) {
             return None;
         }
         let before = self.accounts.range(key.first()..key.clone()).next_back();
@@ -98,16 +98,16 @@ impl Ledger {
         }
     }
 
-    /// Whether there is room for one more account with this key. INVARIANT: P7
-    pub fn has_room(&self, key: &AccountKey) -> bool {
+    /// Whether there is capacity for one more account with this key. INVARIANT: P7
+    pub fn has_capacity(&self, key: &AccountKey) -> bool {
         let in_tenant = self.in_tenant.get(&key.tenant).copied().unwrap_or(0);
-        has_room(self.accounts.len(), in_tenant, !key.subject.is_empty())
+        has_capacity(self.accounts.len(), in_tenant, !key.subject.is_empty())
     }
 }
 
 /// `each`: the account counts for a single subject, not for the whole tenant.
-fn has_room(all: usize, in_tenant: usize, each: bool) -> bool {
-    // Names that callers invent (of tools, of resources) must not use up the room for the tenant's own quotas.
+fn has_capacity(all: usize, in_tenant: usize, each: bool) -> bool {
+    // Caller-controlled names (of tools, of resources) must not use up the accounts that the tenant's own quotas need.
     let in_tenant_max =
         if each { limits::ACCOUNTS_OF_EACH_PER_TENANT_MAX } else { limits::ACCOUNTS_PER_TENANT_MAX };
     in_tenant < in_tenant_max && all < limits::ACCOUNTS_MAX
@@ -191,7 +191,12 @@ mod tests {
 
     #[test]
     fn accounts_max() {
-        assert!(has_room(limits::ACCOUNTS_MAX - 1, 0, true) && has_room(limits::ACCOUNTS_MAX - 1, 0, false));
-        assert!(!has_room(limits::ACCOUNTS_MAX, 0, true) && !has_room(limits::ACCOUNTS_MAX, 0, false));
+        assert!(
+            has_capacity(limits::ACCOUNTS_MAX - 1, 0, true)
+                && has_capacity(limits::ACCOUNTS_MAX - 1, 0, false)
+        );
+        assert!(
+            !has_capacity(limits::ACCOUNTS_MAX, 0, true) && !has_capacity(limits::ACCOUNTS_MAX, 0, false)
+        );
     }
 }

@@ -51,7 +51,7 @@ impl Limit {
     }
 }
 
-/// Returns the limit of an account; `None` if its record was deleted or sets no limit any more.
+/// Returns the limit of an account; `None` if its record was deleted or sets no limit anymore.
 pub fn limit_of_account(state: &State, key: &AccountKey) -> Option<Limit> {
     limit_of(state, &key.tenant, &key.limit)
 }

@@ -7,21 +7,21 @@ use crate::model::{Approvers, Glob, Wanted};
 pub struct AccessOffer {
     pub tenant: TenantId,
     pub id: RecordId,
-    /// Members of these roles may ask. Empty: everybody.
+    /// Members of these roles may request access. Empty: everybody.
     pub askers: Vec<RoleId>,
     pub roles: Vec<RoleId>,
     pub tools: Vec<Glob>,
-    /// They also end what was given, before its time.
+    /// They can also revoke the granted access early.
     pub approvers: Approvers,
-    /// The longest that can be asked for. Units: milliseconds.
+    /// The longest duration that can be requested. Units: milliseconds.
     pub for_ms_max: u64,
-    /// Its roles are taken without waiting for anybody.
+    /// Its roles are granted immediately, without approval.
     pub break_glass: bool,
     pub description: String,
 }
 
 impl AccessOffer {
-    /// Whether it offers that, to whomever and for however long.
+    /// Whether the offer covers the request, regardless of requester and duration.
     pub fn offers(&self, wanted: &Wanted) -> bool {
         match wanted {
             Wanted::Role(role) => !self.break_glass && self.roles.contains(role),

@@ -5,7 +5,8 @@ use crate::limits;
 use crate::model::{DutyId, TimeWindow, named};
 use std::collections::BTreeMap;
 
-/// Alerts of one tenant on first uses, and the uses that each remembers. No quota bounds their matters.
+/// Maximum number of first-use alerts per tenant, and of uses that each remembers. Their instances are not subject to a
+/// quota.
 pub(crate) const FIRST_USES_MAX: (usize, usize) = (2, 20_000);
 
 named! {
@@ -22,11 +23,11 @@ named! {
 }
 
 impl Watch {
-    /// What approvals have in place of the fields of events.
+    /// The fields that approvals have instead of event fields.
     pub const APPROVAL_FIELDS: [&str; 10] =
         ["tenant", "approval", "actor", "wanted", "item", "rule", "reason", "terms", "until", "link"];
 
-    /// Whether each of its matters is one approval.
+    /// Whether each of its alert instances is one approval.
     pub fn is_of_approvals(self) -> bool {
         matches!(self, Self::Approval | Self::BreakGlass)
     }
@@ -44,13 +45,13 @@ pub struct Alert {
     /// Empty: `events`.
     pub watch: String,
     pub enabled: bool,
-    /// Who is told.
+    /// The sinks to notify.
     pub sinks: Vec<String>,
     /// As in a sink.
     pub tenants: Vec<String>,
-    /// Patterns for fields of events or figures.
+    /// Patterns for the fields of events or measurements.
     pub filter: BTreeMap<String, String>,
-    /// The fields that tell one matter from another.
+    /// The fields that distinguish alert instances.
     pub group_by: Vec<String>,
     /// A number of events, a budget's percent, or a certificate's days; 0: the default.
     pub threshold: u32,
@@ -60,12 +61,12 @@ pub struct Alert {
     /// Templates, with fields as `{actor}`.
     pub title: String,
     pub text: String,
-    /// How often a matter that grows is told again; 0: hourly.
+    /// How often a notification repeats while the count grows; 0: hourly.
     pub repeat_ms: u64,
-    /// New matters that are told one by one in an hour; 0: ten.
+    /// New instances per hour that are notified individually; 0: ten.
     pub notices_max: u32,
     pub created_at_ms: u64,
-    /// Notices wait until these are over.
+    /// Notifications are deferred during these windows.
     pub quiet_hours: Vec<TimeWindow>,
 }
 
@@ -83,7 +84,7 @@ pub fn fill_template(template: &str, mut value: impl FnMut(&str) -> Option<Strin
 }
 
 impl Alert {
-    /// An enabled alert of which nothing else is said yet.
+    /// An enabled alert with default settings.
     pub fn new(tenant: TenantId, id: RecordId, watch: Watch) -> Self {
         Self {
             tenant,

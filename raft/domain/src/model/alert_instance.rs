@@ -18,23 +18,23 @@ pub struct Matter {
     pub tenant: TenantId,
     pub id: RecordId,
     pub alert: RecordId,
-    /// What tells it from the alert's other matters.
+    /// Distinguishes it from the alert's other instances.
     pub subject: String,
     pub title: String,
     pub text: String,
-    /// How often it happened, or its figure.
+    /// The number of occurrences, or the measured value.
     pub count: u64,
     pub opened_at_ms: u64,
     pub last_at_ms: u64,
-    /// How many were given of it.
+    /// The number of notifications sent.
     pub notices: u32,
     pub told_at_ms: u64,
     pub told_count: u64,
-    /// It gets no notice of its own.
+    /// It gets no individual notification.
     pub is_silent: bool,
 }
 
-/// What the node that watches for an alert has found up to `cursor`.
+/// The results of evaluating an alert up to `cursor`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Findings {
     pub tenant: TenantId,
@@ -42,9 +42,9 @@ pub struct Findings {
     pub fence: u64,
     pub cursor: AuditIndex,
     pub open: Vec<Matter>,
-    /// Matters that end without a notice.
+    /// Instances that resolve without a notification.
     pub forgotten: Vec<RecordId>,
-    /// The matter as it is after the notice.
+    /// The notification step, and the instance after it.
     pub notice: Option<(AlertStep, Matter)>,
 }
 
@@ -67,7 +67,7 @@ impl Matter {
         }
     }
 
-    /// Puts the present count into its title or text.
+    /// Substitutes the current count in a title or text.
     pub fn counted(&self, text: &str) -> String {
         text.replace("{count}", &self.count.to_string())
     }

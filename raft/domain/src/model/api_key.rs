@@ -17,8 +17,7 @@ pub struct ApiKey {
     pub label: String,
     pub created_at: TimestampMs,
     pub expires_at: Option<TimestampMs>,
-    /// The log time from which on the key is refused. Rotation sets it in the future, so that both keys work for a
-    /// while.
+    /// The log time from which the key is refused. Rotation sets it in the future, so that both keys work for a while.
     pub revoked_at: Option<TimestampMs>,
     /// Empty: every project of the principal.
     pub projects: Vec<ProjectId>,
@@ -28,15 +27,15 @@ pub struct ApiKey {
     pub last_used_at: Option<TimestampMs>,
     /// The key this one replaces.
     pub rotated_from: Option<ApiKeyId>,
-    /// Which tokens prove the key. Such a key has no secret.
+    /// The tokens that authenticate as this key. Such a key has no secret.
     pub token: Option<Box<TokenRule>>,
     /// Set if the key is a login. It has no secret either.
     pub login: Option<Box<Login>>,
-    /// Set if somebody else acts by the key, as its owner.
+    /// Set if another user impersonates the owner with this key.
     pub run_as: Option<Box<RunAs>>,
 }
 
-/// Who acts as another person, and why.
+/// Who impersonates the user, and why.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RunAs {
     pub tenant: TenantId,

@@ -1,15 +1,15 @@
-//! What somebody wants and another person decides on: one call, or a role or a tool for a while.
+//! Approval requests: for one call, or for temporary access to a role or a tool.
 
 use crate::ids::{Digest, GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
 use crate::model::{Confidential, Glob};
 use crate::time::TimestampMs;
 
-/// Who may decide. Where no role and no principal is named, whoever has `RoleAssign`.
+/// Who may decide. If no role or principal is named, anyone with `RoleAssign`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Approvers {
     pub roles: Vec<RoleId>,
     pub principals: Vec<PrincipalId>,
-    /// Service accounts that pass on what an approver has decided elsewhere, as in a ticket.
+    /// Service accounts that relay a decision made elsewhere, such as in a ticket.
     pub relays: Vec<PrincipalId>,
 }
 
@@ -19,7 +19,7 @@ impl Approvers {
     }
 }
 
-/// Makes a grant stand for the approvals that one restriction asks for.
+/// Lets a grant satisfy the approvals that one restriction requires.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StandingApproval {
     pub rule: RuleId,
@@ -36,7 +36,7 @@ pub enum Wanted {
     Role(RoleId),
     /// One item by its exposed name.
     Tool(String),
-    /// A role that is taken without waiting for anybody.
+    /// A role that is granted immediately, without approval.
     BreakGlass(RoleId),
 }
 
@@ -65,7 +65,7 @@ pub enum ApprovalStatus {
     /// The call may be made once.
     Approved,
     Refused,
-    /// A grant stands for it until its end.
+    /// A grant represents it until it expires.
     Granted,
 }
 
@@ -82,19 +82,19 @@ impl ApprovalStatus {
     }
 }
 
-/// It is deleted when it is used or over.
+/// An approval request. It is deleted when it is used or expires.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Approval {
     pub tenant: TenantId,
     pub id: RecordId,
-    /// Who asks.
+    /// The requester.
     pub principal: PrincipalId,
     pub wanted: Wanted,
-    /// The restriction that asks for it (calls), or the offer under which it was asked.
+    /// The restriction that requires it (for calls), or the offer under which it was requested.
     pub rule: RuleId,
     pub rule_revision: u64,
     pub status: ApprovalStatus,
-    /// Why it is asked for; empty for calls.
+    /// The requester's justification; empty for calls.
     pub reason: String,
     /// How long the grant is to last; 0 for calls. Units: milliseconds.
     pub for_ms: u64,
@@ -105,12 +105,12 @@ pub struct Approval {
     /// The approver's reason.
     pub answer: String,
     pub grant: Option<GrantId>,
-    /// The call's arguments as they were sent. They go when it is refused, with the record, or with the person.
+    /// The call's arguments as sent. They are deleted on denial, with the record, or when the user is erased.
     pub secrets: Confidential,
 }
 
 impl Approval {
-    /// Begins the ids of the roles and grants that approvals make.
+    /// The id prefix of the roles and grants that approvals create.
     pub const MADE_ID_PREFIX: &str = "approved:";
 }
 
@@ -125,26 +125,26 @@ pub struct ApprovalChange {
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ApprovalStep {
-    /// A node has found that only the approval which `rule` asks for keeps the actor from this call. An equal call that
-    /// has an approval already is `AlreadyExists`, with the id of that.
+    /// A node found that only the approval required by `rule` blocks this call. An identical call that already has an
+    /// approval gives `AlreadyExists`, with that approval's id.
     Park { item: String, digest: Digest, rule: RuleId, secrets: Confidential },
-    /// `wanted` is no call. The offer with the lowest id that fits counts.
+    /// `wanted` is not a call. The matching offer with the lowest id applies.
     Ask { wanted: Wanted, for_ms: u64, reason: String },
     Decide {
         approves: bool,
         reason: String,
-        /// For a call: all the person's calls of the tool are approved for so long. For the others: the grant lasts so
-        /// long, at most as asked. 0: once, or as asked. Units: milliseconds.
+        /// For a call: approves all the user's calls of the tool for this long. Otherwise: the duration of the grant,
+        /// at most as requested. 0: once, or as requested. Units: milliseconds.
         standing_ms: u64,
         /// The approver whose decision the actor, a relay, passes on.
         on_behalf_of: Option<PrincipalId>,
     },
-    /// The asker or an approver ends it before its time, with its grant. Only an approver ends a refusal.
+    /// The requester or an approver withdraws it early, with its grant. Only an approver can withdraw a denial.
     End,
 }
 
 impl ApprovalStep {
-    /// Ends the action of its event.
+    /// The suffix of its event's action.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Ask { wanted: Wanted::BreakGlass(_), .. } => "break_glass",

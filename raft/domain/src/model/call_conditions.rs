@@ -1,4 +1,4 @@
-//! Conditions on what a call is: where it goes, what its tool says of itself, and its arguments.
+//! Conditions on a call: its destination, its tool's annotations and its arguments.
 
 use std::sync::{Arc, OnceLock};
 
@@ -8,7 +8,7 @@ use crate::ids::{RecordId, UpstreamId};
 use crate::limits;
 use crate::model::{Glob, named};
 
-/// What an upstream or a project is for. What says nothing is in production.
+/// The environment of an upstream or a project. The default is production.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Environment {
     Development,
@@ -33,7 +33,7 @@ impl Environment {
     }
 }
 
-/// All that is set must hold. An empty list asks for nothing.
+/// All conditions that are set must hold. An empty list is no condition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct CallConditions {
     pub upstreams: Vec<UpstreamId>,
@@ -48,7 +48,7 @@ pub struct CallConditions {
 }
 
 impl CallConditions {
-    /// `None` if they ask for nothing.
+    /// `None` if no condition is set.
     pub fn shared(self) -> Option<Arc<Self>> {
         (self != Self::default()).then(|| Arc::new(self))
     }
@@ -88,7 +88,7 @@ pub struct ArgumentCondition {
     pub length_max: Option<u64>,
     /// Must match the whole string.
     pub pattern: Option<Pattern>,
-    /// Holds where the tests do not. A field that cannot be read refuses all the same.
+    /// Holds where the tests do not. A field that cannot be read refuses anyway.
     pub not: bool,
     /// A directory that contains the path, once `.` and `..` are resolved. This field and those below need level 18.
     pub within: Option<String>,

@@ -1,10 +1,9 @@
 //! Catalogs: how a tenant's tools are presented to clients, and which of its servers are public.
 
-use crate::decide::upstream_in;
-use crate::ids::{RecordId, TenantId, UpstreamId};
+use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Upstream, VirtualServer};
+use crate::model::Upstream;
 use crate::state::State;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -13,7 +12,7 @@ pub struct Catalogue {
     pub id: RecordId,
     /// Where clients reach the gateway, without a path.
     pub address: String,
-    /// Begins the names of published servers, as `com.example`.
+    /// The name prefix of published servers, such as `com.example`.
     pub namespace: String,
     /// Ids of virtual servers and upstreams.
     pub published: Vec<String>,
@@ -24,12 +23,12 @@ pub struct Catalogue {
     /// Whether the tools of the tenant's own upstreams are pinned. `None`: only those of `system`.
     pub pin_tools: Option<bool>,
     pub unpinned: Vec<String>,
-    /// Clients of 2026-07-28 are told to use an earlier version.
+    /// Clients of 2026-07-28 are directed to an earlier protocol version.
     pub sessions_only: bool,
 }
 
 impl Catalogue {
-    /// A catalogue that changes nothing.
+    /// A catalog with default settings.
     pub fn new(tenant: TenantId, id: RecordId) -> Self {
         let (address, namespace, published, unpinned) = Default::default();
         Self {
@@ -52,18 +51,7 @@ impl State {
         of_tenant(&self.plain.catalogues, tenant).next()
     }
 
-    /// Returns what is served at `/s/{name}/mcp`: a virtual server, or else a published upstream.
-    pub fn virtual_server(&self, tenant: &TenantId, name: &str) -> Option<VirtualServer> {
-        let key = (tenant.clone(), RecordId::new(name).ok()?);
-        if let Some(found) = self.plain.virtual_servers.get(&key) {
-            return Some(found.value.clone());
-        }
-        self.catalogue(tenant)?.published.iter().find(|id| *id == name)?;
-        let description = upstream_in(self, tenant, &UpstreamId::new(name).ok()?)?.description.clone();
-        Some(VirtualServer { description, ..VirtualServer::of_upstream(key.0, key.1) })
-    }
-
-    /// One that knows who asks may show each caller other tools, so it is pinned only on request.
+    /// An upstream that identifies callers may list different tools for each, so it is pinned only on request.
     pub fn is_pinned(&self, upstream: &Upstream) -> bool {
         let catalogue = self.catalogue(&upstream.tenant);
         self.feature_level() >= limits::FEATURE_LEVEL_CATALOGUE

@@ -11,15 +11,15 @@ use std::fmt;
 #[derive(Clone, PartialEq, Eq)]
 pub struct Credential {
     pub tenant: TenantId,
-    /// The person.
+    /// The user.
     pub id: RecordId,
     pub secrets: Confidential,
-    /// The names of the methods that count. Secrets of others are void.
+    /// The enabled methods. Secrets of other methods are ignored.
     pub methods: Vec<String>,
-    /// Keyed hashes of the names under which the person logs in here. None for people of a company's provider, who
-    /// have second factors alone.
+    /// Keyed hashes of the user's local login names. Empty for users of an external provider, who have only second
+    /// factors here.
     pub names: Vec<String>,
-    /// Moves with all of the above, and with the invitation.
+    /// Incremented when any field above or the invitation changes.
     pub version: u64,
     /// The keyed hash of an open invitation; empty if there is none.
     pub invitation: String,
@@ -55,7 +55,7 @@ impl Credential {
 }
 
 impl State {
-    /// Returns a person's credential; an empty one if it has none.
+    /// Returns a user's credential; an empty one if it has none.
     pub fn credential(&self, tenant: &TenantId, person: &PrincipalId) -> Credential {
         let stored = self.plain.credentials.get(&(tenant.clone(), person.into()));
         stored.map(|record| record.value.clone()).unwrap_or_else(|| Credential {

@@ -1,5 +1,4 @@
-//! Duties: work that only one node of the cluster does. Each has its holder, the fence of its assignment and its
-//! progress.
+//! Singleton jobs: work that only one node of the cluster does. Each has a holder, a fence and a cursor.
 
 use crate::ids::{AuditIndex, NodeId, RecordId, TenantId, WebhookId};
 use crate::time::TimestampMs;
@@ -13,7 +12,7 @@ pub enum DutyId {
     Retention,
     /// Delivering events to a sink. Feature level 15.
     Sink { tenant: TenantId, sink: RecordId },
-    /// Watching for what an alert names. Feature level 15.
+    /// Evaluating an alert. Feature level 15.
     Watch { tenant: TenantId, alert: RecordId },
 }
 
@@ -28,12 +27,12 @@ impl std::fmt::Display for DutyId {
     }
 }
 
-/// The state of one duty.
+/// The state of one singleton job.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Duty {
-    /// The holder; `None` until the duty is assigned.
+    /// The holder; `None` until the job is assigned.
     pub node: Option<NodeId>,
-    /// The fence: the log index of the entry that assigned the duty to `node`, or released it.
+    /// The fence: the log index of the entry that assigned the job to `node`, or released it.
     pub assigned_at: u64,
     /// The audit index up to which the work is done.
     pub cursor: AuditIndex,
@@ -46,7 +45,7 @@ pub struct Duty {
 }
 
 impl Duty {
-    /// Returns a duty that was never assigned.
+    /// Returns a singleton job that was never assigned.
     pub fn unassigned() -> Self {
         Self {
             node: None,

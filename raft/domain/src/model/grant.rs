@@ -18,7 +18,7 @@ pub struct Grant {
     pub waive_mfa: bool,
     pub starts_at: Option<TimestampMs>,
     pub expires_at: Option<TimestampMs>,
-    /// It needs an end then.
+    /// Such a grant must have an expiry.
     pub approves: Option<StandingApproval>,
     pub created_at: TimestampMs,
     pub created_by: String,

@@ -5,7 +5,7 @@ use crate::ids::{PrincipalId, RecordId, TenantId};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Link {
     pub tenant: TenantId,
-    /// Names the link at the provider by a keyed hash, from which nobody learns whose it is.
+    /// A keyed hash of the account at the provider, which does not reveal the user.
     pub id: RecordId,
     pub provider: RecordId,
     pub principal: PrincipalId,

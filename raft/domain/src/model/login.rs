@@ -1,4 +1,4 @@
-//! Logins: a person who proved itself at an identity provider acts here for a while, through one client.
+//! Logins: the time-limited session of a user who authenticated at an identity provider, for one client.
 
 use std::fmt;
 
@@ -6,23 +6,23 @@ use crate::ids::{ApiKeyId, RecordId, RoleId, TenantId};
 use crate::model::{ApiKey, Principal};
 use crate::time::TimestampMs;
 
-/// What makes an API key a login. Such a key has no secret: tokens of this cluster prove it, and end early.
+/// The login part of an API key. Such a key has no secret: it is used through short-lived tokens of this cluster.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Login {
     pub provider: RecordId,
-    /// The client, as it calls itself.
+    /// The client's self-reported name.
     pub client: String,
-    /// Whether the person showed a second factor, at the provider or here.
+    /// Whether the user showed a second factor, at the provider or here.
     pub second_factor: bool,
     /// The refresh tokens that were used up.
     pub renewals: u64,
     pub renewed_at: TimestampMs,
-    /// The provider's refresh token, which nodes have sealed; empty if it gave none.
+    /// The provider's refresh token, encrypted by a node; empty if it issued none.
     pub provider_token: Vec<u8>,
-    /// No client gets it before the person has shown a second factor here. The proposer sets it where a browser can be
-    /// asked, and `apply` clears it where none is needed.
+    /// No client gets the login until the user passes MFA here. The proposer sets this if a browser can be prompted,
+    /// and `apply` clears it if MFA is not required.
     pub waits: bool,
-    /// It ends when it has not been used for so long; 0: never. `apply` sets it.
+    /// The idle timeout; 0: none. Set by `apply`.
     pub idle_ms: u64,
     /// The only granted roles that count, because a token's scopes give them. Empty: all.
     pub roles: Vec<RoleId>,
@@ -37,16 +37,16 @@ impl fmt::Debug for Login {
     }
 }
 
-/// A person has proven itself at an identity provider, as a node has verified.
+/// A user's authentication at an identity provider, as verified by a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NewLogin {
-    /// The person's link there: the id of an [`crate::model::Link`].
+    /// The id of the user's [`crate::model::Link`] at that provider.
     pub link: RecordId,
-    /// The person's groups that the provider's record names.
+    /// The user's groups that the provider's record names.
     pub groups: Vec<String>,
-    /// The record of a person who has none yet, or whose name, address or attributes have changed.
+    /// The record of a user who has none yet, or whose name, address or attributes have changed.
     pub person: Option<Principal>,
-    /// The login itself, as a key of the person.
+    /// The login itself, as a key of the user.
     pub key: ApiKey,
 }
 
@@ -57,9 +57,9 @@ pub struct Renewal {
     pub key: ApiKeyId,
     /// The number of tokens that were used up before this one.
     pub renewals: u64,
-    /// The person's groups as the provider tells them now; `None` if it was not asked.
+    /// The user's current groups at the provider; `None` if it was not queried.
     pub groups: Option<Vec<String>>,
-    /// The provider was asked, and lets the person in no more. Feature level 11.
+    /// The provider was queried and no longer accepts the user. Feature level 11.
     pub refused: bool,
     /// Replaces [`Login::provider_token`].
     pub provider_token: Vec<u8>,
@@ -72,12 +72,12 @@ impl fmt::Debug for Renewal {
 }
 
 impl ApiKey {
-    /// Whether a secret proves the key, and no token.
+    /// Whether the key is used with a secret rather than a token.
     pub fn has_secret(&self) -> bool {
         self.token.is_none() && self.login.is_none()
     }
 
-    /// Whether whoever comes by this key has shown a second factor.
+    /// Whether callers with this key have passed MFA.
     pub fn shows_second_factor(&self) -> bool {
         self.login.as_ref().is_some_and(|login| login.second_factor)
     }

@@ -7,26 +7,26 @@ use crate::state::State;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// A number that is 0 has its default.
+/// A numeric field that is 0 takes its default.
 #[derive(Clone, PartialEq, Eq)]
 pub struct LoginPolicy {
     pub tenant: TenantId,
     pub id: RecordId,
-    /// Secret. An RSA key in PEM signs the tenant's tokens; any other text goes into the keys that do.
+    /// Secret. An RSA key in PEM signs the tenant's tokens; any other text is mixed into the derived signing keys.
     pub jwt_secret: String,
     pub access_token_ms: u64,
-    /// How long a refresh token may lie unused.
+    /// The idle timeout of a refresh token.
     pub refresh_token_ms: u64,
-    /// These two hold for providers that say nothing of it.
+    /// This field and the next apply to providers that do not set their own.
     pub session_ms: u64,
     pub idle_ms: u64,
     pub administrator_idle_ms: u64,
     /// Roles that count only with a second factor.
     pub mfa_roles: Vec<String>,
-    /// The second factors that people can set up here.
+    /// The second factors that users can set up here.
     pub mfa_methods: Vec<String>,
     pub backup_codes: u32,
-    /// Of the pages, as `#1f5fbf`.
+    /// The color of the login pages, such as `#1f5fbf`.
     pub colour: String,
     /// Metadata documents of clients by their addresses, for nodes that cannot fetch them.
     pub client_documents: BTreeMap<String, String>,
@@ -39,7 +39,7 @@ impl fmt::Debug for LoginPolicy {
 }
 
 impl LoginPolicy {
-    /// A policy that changes nothing.
+    /// A policy with default settings.
     pub fn new(tenant: TenantId, id: RecordId) -> Self {
         Self {
             tenant,
@@ -64,7 +64,7 @@ impl State {
         of_tenant(&self.plain.login_policies, tenant).next()
     }
 
-    /// Returns a number of the tenant's policy, if it says one.
+    /// Returns a numeric setting of the tenant's policy, if it is set.
     pub fn login_setting(&self, tenant: &TenantId, field: fn(&LoginPolicy) -> u64) -> Option<u64> {
         self.login_policy(tenant).map(field).filter(|value| *value > 0)
     }
@@ -75,13 +75,13 @@ impl State {
         common.filter(|_| provider.session_ms == 0).unwrap_or_else(|| provider.session_ms())
     }
 
-    /// Whether the tenant's policy asks a second factor of the role.
+    /// Whether the tenant's policy requires MFA for the role.
     pub fn policy_asks_second_factor(&self, tenant: &TenantId, role: &RoleId) -> bool {
         self.login_policy(tenant).is_some_and(|policy| policy.mfa_roles.iter().any(|id| id == role.as_str()))
     }
 
-    /// The second factors that the provider's people can have here. Those of a company's provider have none unless
-    /// the tenant says so, because whoever sets up the first one shows no more than the provider asked for.
+    /// The second factors that the provider's users can enroll here. Users of an external provider have none unless the
+    /// tenant enables them, because enrolling the first one needs no more proof than the provider asked for.
     pub fn second_factors(&self, provider: &Provider) -> Vec<Method> {
         let named =
             self.login_policy(&provider.tenant).map(|policy| &*policy.mfa_methods).unwrap_or_default();

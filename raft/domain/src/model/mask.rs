@@ -8,11 +8,11 @@ pub struct Mask {
     pub tenant: TenantId,
     pub id: RecordId,
     pub tools: Glob,
-    /// Whose answers it changes, whatever the conditions of their grants. Empty: everybody's.
+    /// The roles whose results are masked, regardless of grant conditions. Empty: everybody.
     pub roles: Vec<RoleId>,
-    /// Members of these are spared, where their conditions hold.
+    /// Members of these roles are exempt where their conditions hold.
     pub except_roles: Vec<RoleId>,
-    /// JSON pointers, in which `*` stands for each member or element.
+    /// JSON pointers, in which `*` represents each member or element.
     pub remove: Vec<String>,
     pub mask: Vec<String>,
     /// The lists that `rows_max` cuts. Empty: the outermost ones.

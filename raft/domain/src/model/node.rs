@@ -7,7 +7,7 @@ use crate::time::TimestampMs;
 pub enum NodeRole {
     Learner,
     Voter,
-    /// Removed for good. Its id and its certificate's name are barred.
+    /// Removed permanently. Its id and its certificate's name are barred.
     Removed,
 }
 

@@ -1,4 +1,4 @@
-//! How the gateway gets tokens for an upstream, and what nodes say of a person's.
+//! How the gateway obtains OAuth tokens for an upstream, and the updates that nodes propose for a user's tokens.
 
 use super::proof::named;
 use crate::ids::{PrincipalId, TenantId, UpstreamId};
@@ -8,14 +8,15 @@ named! {
     Flow {
         /// One token for the gateway.
         ClientCredentials = "client_credentials",
-        /// One for each caller, for whom the gateway vouches. Source: RFC 8693.
+        /// One token per caller, exchanged for the gateway's identity assertion.
+        /// Source: RFC 8693.
         TokenExchange = "token_exchange",
-        /// Each person logs in at the upstream.
+        /// Each user logs in at the upstream.
         Login = "login",
     }
 }
 
-/// What is empty is found out from the upstream's metadata.
+/// Empty fields are discovered from the upstream's metadata.
 #[derive(Clone, PartialEq, Eq)]
 pub struct OAuth {
     pub flow: Flow,
@@ -49,7 +50,7 @@ named! {
         LoggedIn = "create",
         /// A node is about to refresh them.
         Claimed = "claim",
-        /// It has done so, or could not.
+        /// The refresh has finished or failed.
         Released = "release",
         Ended = "end",
     }
@@ -61,7 +62,7 @@ pub struct TokenChange {
     pub principal: PrincipalId,
     pub upstream: UpstreamId,
     pub step: TokenStep,
-    /// That of the record which the node has read. A new login replaces any.
+    /// The record revision that the node read. A new login replaces any revision.
     pub revision: u64,
     /// `None`: the same as before.
     pub secrets: Option<Confidential>,

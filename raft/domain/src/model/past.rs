@@ -8,7 +8,7 @@ use crate::ids::TenantId;
 use crate::model::AnyRecord;
 use crate::time::TimestampMs;
 
-/// What a record was until an entry changed it.
+/// A record version that an entry replaced.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Version {
     pub tenant: TenantId,
@@ -24,14 +24,14 @@ pub struct Version {
 pub enum Was {
     /// The entry created the record.
     Absent { kind: String, name: String },
-    /// Only what decides, see [`AnyRecord::deciding_part`].
+    /// Only the fields that affect decisions; see [`AnyRecord::deciding_part`].
     Record(Box<AnyRecord>),
 }
 
 /// A row of `Table::Past`.
 #[derive(Clone, PartialEq, Debug)]
 pub enum PastRow {
-    /// Every change from this time on was noted.
+    /// Every change from this time on is recorded.
     Since(TimestampMs),
     /// Changes between these times may have been lost with an earlier epoch.
     Gap {
@@ -47,17 +47,17 @@ pub enum PastRow {
 }
 
 /// Tenant, log index and ordinal of a version.
-pub(crate) type Place = (TenantId, u64, u32);
+pub(crate) type VersionKey = (TenantId, u64, u32);
 
-/// The part of the state that remembers. It is empty below the feature level that brought it.
+/// The policy history. It is empty below the feature level that introduced it.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Past {
     pub(crate) since: Option<TimestampMs>,
     pub(crate) gaps: OrdMap<TimestampMs, TimestampMs>,
     pub(crate) dropped: OrdMap<TenantId, TimestampMs>,
-    pub(crate) versions: OrdMap<Place, Arc<Version>>,
+    pub(crate) versions: OrdMap<VersionKey, Arc<Version>>,
     /// Derived from `versions`, like the next two.
-    pub(crate) by_age: OrdSet<(TimestampMs, Place)>,
+    pub(crate) by_age: OrdSet<(TimestampMs, VersionKey)>,
     pub(crate) bytes: OrdMap<TenantId, usize>,
     /// The tenants that are above their bound.
     pub(crate) overfull: OrdSet<TenantId>,

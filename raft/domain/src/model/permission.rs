@@ -14,7 +14,7 @@ pub enum GlobError {
     Control,
 }
 
-/// A tool name, in which each `*` stands for any run of characters. Matched against exposed names (`upstream__tool`).
+/// A tool name, in which each `*` represents any run of characters. Matched against exposed names (`upstream__tool`).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Glob(smol_str::SmolStr);
 
@@ -102,7 +102,7 @@ pub enum Permission {
     UserDelete,
     UserModify,
     RoleAssign,
-    /// Acts as a person for a while. Feature level 11.
+    /// Acts as a user for a while. Feature level 11.
     UserImpersonate,
 }
 

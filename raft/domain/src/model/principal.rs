@@ -1,4 +1,4 @@
-//! An authenticated caller: a person or a service account.
+//! An authenticated caller: a user or a service account.
 
 use std::collections::BTreeMap;
 
@@ -17,11 +17,11 @@ pub struct Principal {
     pub tenant: TenantId,
     pub id: PrincipalId,
     pub kind: PrincipalKind,
-    /// Empty if it is sealed, like `email`.
+    /// Empty if it is encrypted, like `email`.
     pub display_name: String,
     pub email: String,
-    /// Name and email address, sealed by the proposer. In a tenant whose data stays in a region the attributes are
-    /// sealed too.
+    /// Name and email address, encrypted by the proposer. In a tenant whose data stays in a region the attributes are
+    /// encrypted too.
     pub personal: Option<Personal>,
     /// The projects in which it may act. A request that names another is refused.
     pub projects: Vec<ProjectId>,

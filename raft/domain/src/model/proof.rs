@@ -1,4 +1,4 @@
-//! What a person shows to the gateway itself: passwords and second factors. Nodes check them; `apply` counts and locks.
+//! Local authentication: passwords and second factors. Nodes verify them; `apply` counts failures and locks accounts.
 
 use crate::ids::{ApiKeyId, Digest, PrincipalId, RecordId, TenantId};
 use crate::model::Confidential;
@@ -29,7 +29,7 @@ macro_rules! named {
 pub(crate) use named;
 
 named! {
-    /// How a person proves itself.
+    /// An authentication method.
     Method {
         Password = "password",
         Totp = "totp",
@@ -40,45 +40,45 @@ named! {
 }
 
 impl Method {
-    /// The second factors that a person can set up. Backup codes come with them.
+    /// The second factors that a user can set up. Backup codes come with them.
     pub const FACTORS: [Self; 3] = [Self::WebAuthn, Self::Totp, Self::Sms];
 }
 
 named! {
-    /// What is counted, and locked, by itself.
+    /// A failure counter with its own lockout.
     Counter {
         /// Wrong passwords from anywhere: the only one that a stranger can lock.
         Password = "password",
-        /// Wrong passwords from browsers in which the person has logged in before.
+        /// Wrong passwords from browsers in which the user has logged in before.
         KnownBrowser = "known_browser",
         SecondFactor = "second_factor",
         /// Text messages that were sent and not answered.
         Messages = "messages",
-        /// Text messages to numbers that are not the person's yet. No success clears it.
+        /// Text messages to numbers that are not the user's yet. No success clears it.
         NewNumbers = "new_numbers",
     }
 }
 
 named! {
-    /// What a person did.
+    /// An authentication step.
     Step {
         Failed = "fail",
         Passed = "pass",
         /// Asked for a code by text message.
         AskedForCode = "send_code",
-        /// Followed an invitation, and chose a password or a passkey.
+        /// Accepted an invitation and chose a password or a passkey.
         Accepted = "accept",
-        /// Set up a second factor, and showed that it works.
+        /// Enrolled and verified a second factor.
         Added = "add",
         /// Chose another password, or got new backup codes.
         Changed = "change",
         Removed = "remove",
-        /// Went on with a login that waited for a second factor.
+        /// Continued a login that was waiting for a second factor.
         Finished = "finish",
     }
 }
 
-/// A step of a person, as a node has verified it.
+/// An authentication step, as verified by a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Proof {
     pub tenant: TenantId,
@@ -86,9 +86,9 @@ pub struct Proof {
     pub provider: RecordId,
     pub step: Step,
     pub method: Option<Method>,
-    /// `None` for what cannot be guessed.
+    /// `None` for methods that cannot be guessed.
     pub counter: Option<Counter>,
-    /// The version of the credential that the node judged by. So a code counts once in the whole cluster.
+    /// The credential version that the node verified against. This makes a code single-use across the cluster.
     pub version: u64,
     /// The login within which it happens.
     pub login: Option<ApiKeyId>,
@@ -104,13 +104,13 @@ pub struct Kept {
     pub names: Vec<String>,
 }
 
-/// An administrator helps a person in. It always lifts all locks.
+/// An administrator's reset of a user's credentials. It always clears all lockouts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reset {
     pub tenant: TenantId,
     pub principal: PrincipalId,
-    /// Takes all second factors away, and ends all logins. With an invitation, the password goes too.
+    /// Removes all second factors and ends all logins. With an invitation, the password is removed too.
     pub factors: bool,
-    /// The id and the keyed hash of a secret with which the person chooses a password.
+    /// The id and the keyed hash of a secret with which the user chooses a password.
     pub invitation: Option<(ApiKeyId, Digest)>,
 }

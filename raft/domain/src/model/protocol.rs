@@ -10,13 +10,13 @@ named! {
         Ldap = "ldap",
         /// The gateway's own passwords and passkeys.
         Password = "password",
-        /// Nobody logs in: callers bring the issuer's access tokens.
+        /// No interactive login: callers present the issuer's access tokens.
         Tokens = "tokens",
     }
 }
 
 named! {
-    /// A product whose habits are known.
+    /// A product with known defaults.
     Preset {
         Okta = "okta",
         Entra = "entra",
@@ -30,7 +30,7 @@ named! {
 use Protocol::{Ldap, OAuth, OpenId, Password, Saml, Tokens};
 
 pub(crate) const GITHUB: &str = "https://github.com";
-/// Stands in an issuer for the company's id at the provider, until somebody fills it in.
+/// A placeholder in an issuer URL for the organization's id at the provider.
 pub(crate) const PLACEHOLDER: &str = "{tenant}";
 
 impl Provider {
@@ -46,12 +46,12 @@ impl Provider {
         self.realm() == GITHUB
     }
 
-    /// Whether its issuer still lacks the company's id. Nobody logs in there until then.
+    /// Whether the issuer still has the placeholder. Logins are disabled until it is replaced.
     pub fn is_unfinished(&self) -> bool {
         self.issuer.contains(PLACEHOLDER)
     }
 
-    /// Within what a subject names one person: the issuer, where there is one.
+    /// The namespace in which subjects are unique: the issuer, if there is one.
     pub fn realm(&self) -> String {
         match (self.protocol(), self.preset()) {
             (OpenId, _) if !self.issuer.is_empty() => self.issuer.clone(),

@@ -8,61 +8,61 @@ use crate::state::State;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Where people log in. `apply/kinds/provider/protocol.rs` lists the fields of each type.
+/// An identity provider. `apply/kinds/provider/protocol.rs` lists the fields of each type.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Provider {
     pub tenant: TenantId,
     pub id: RecordId,
-    /// What people read on its button; empty: the id.
+    /// The label of its login button; empty: the id.
     pub title: String,
     pub issuer: String,
     pub client_id: String,
     /// Secret; empty for a client that has none.
     pub client_secret: String,
-    /// What is asked for beside `openid`.
+    /// Scopes requested in addition to `openid`.
     pub scopes: Vec<String>,
     /// The address at which browsers reach the gateway, without a path.
     pub address: String,
-    /// The claim that lists a person's groups; empty: `groups`.
+    /// The claim that lists a user's groups; empty: `groups`.
     pub groups_claim: String,
-    /// The role that each group gives. `*` stands for everybody.
+    /// The role that each group gives. `*` represents everybody.
     pub roles: BTreeMap<String, String>,
-    /// Whoever has a verified address of these domains is the person who was given roles under it.
+    /// A user with a verified email address in these domains claims the principal that was created with that address.
     pub mail_domains: Vec<String>,
-    /// People who have no record yet are refused, not given one.
+    /// Users without a principal are refused instead of being created.
     pub known_people_only: bool,
     pub enabled: bool,
     /// How long a login lasts at most; 0: eight hours.
     pub session_ms: u64,
-    /// A login ends when its client has not been used for so long; 0: only by `session_ms`.
+    /// The idle timeout of a login; 0: only `session_ms` applies.
     pub idle_ms: u64,
     /// The name of a [`Protocol`]; empty: `oidc`. This field and those after it need feature level 11.
     pub r#type: String,
     /// The name of a [`Preset`]; may be empty.
     pub preset: String,
-    /// What the provider calls `subject`, `email`, `name` and `groups`. Other names become attributes of the person.
+    /// What the provider calls `subject`, `email`, `name` and `groups`. Other names become attributes of the user.
     pub attribute_mapping: BTreeMap<String, String>,
     /// The project that each group gives.
     pub projects: BTreeMap<String, String>,
-    /// Its mail addresses count although it does not say that it verified them.
+    /// Trust its email addresses even if it does not mark them as verified.
     pub mail_is_verified: bool,
-    /// Values of `acr`, `amr` or the SAML context that stand for a second factor.
+    /// Values of `acr`, `amr` or the SAML context that represent a second factor.
     pub mfa_contexts: Vec<String>,
-    /// The service account whose keys may provision its people by SCIM.
+    /// The service account whose keys may provision its users by SCIM.
     pub scim_principal: String,
     /// SAML: the address of its metadata.
     pub metadata_url: String,
     /// SAML: the metadata itself.
     pub metadata: String,
-    /// SAML: what it calls the gateway.
+    /// SAML: the gateway's entity id.
     pub entity_id: String,
-    /// OAuth 2: where people are sent.
+    /// OAuth 2: the authorization endpoint.
     pub authorize_url: String,
     pub token_url: String,
     pub userinfo_url: String,
     /// LDAP: `ldaps://HOST`, or `ldap://HOST` for StartTLS.
     pub server: String,
-    /// LDAP: who signed the server's certificate, in PEM, if the system does not know.
+    /// LDAP: the CA certificate in PEM, if it is not in the system trust store.
     pub certificate_authority: String,
     pub bind_dn: String,
     /// Never shown.
@@ -93,7 +93,7 @@ impl fmt::Debug for Provider {
 }
 
 impl Provider {
-    /// An enabled provider of which nothing else is said yet.
+    /// An enabled provider with default settings.
     pub fn new(tenant: TenantId, id: RecordId) -> Self {
         Self {
             tenant,
@@ -142,7 +142,7 @@ impl Provider {
         if self.session_ms == 0 { limits::LOGIN_MS_DEFAULT } else { self.session_ms }
     }
 
-    /// The addresses of the gateway for which its people get tokens here.
+    /// The addresses of the gateway for which its users get tokens here.
     pub fn resources(&self, tenant: &Tenant) -> Vec<String> {
         let host = self.address.split_once("://").map(|(_, host)| host);
         let by_domain = tenant.custom_domain.as_deref().filter(|domain| host == Some(domain));
@@ -150,7 +150,7 @@ impl Provider {
         std::iter::once(format!("{}/mcp", self.own_issuer())).chain(by_domain).collect()
     }
 
-    /// The issuer of the tokens that its people get here.
+    /// The issuer of the tokens that its users get here.
     pub fn own_issuer(&self) -> String {
         format!("{}/t/{}", self.address, self.tenant)
     }
@@ -162,7 +162,7 @@ impl State {
         of_tenant(&self.plain.providers, tenant).filter(|provider| provider.enabled)
     }
 
-    /// Returns those of them at which people log in by a browser.
+    /// Returns the enabled providers that support browser login.
     pub fn browser_providers<'s>(&'s self, tenant: &'s TenantId) -> impl Iterator<Item = &'s Provider> {
         self.login_providers(tenant).filter(|provider| provider.protocol() != Protocol::Tokens)
     }

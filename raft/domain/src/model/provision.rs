@@ -1,4 +1,4 @@
-//! What a company's provider tells of its people and groups by SCIM.
+//! SCIM updates of a provider's users and groups.
 
 use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::model::{Confidential, Principal};
@@ -7,9 +7,9 @@ use crate::model::{Confidential, Principal};
 pub struct Provision {
     pub tenant: TenantId,
     pub provider: RecordId,
-    /// The person or the group.
+    /// The user or the group.
     pub id: RecordId,
-    /// The revision that the change was made of; 0 for a new record. Deletions need none.
+    /// The revision that the change is based on; 0 for a new record. Deletions need none.
     pub revision: u64,
     pub what: Provisioned,
 }

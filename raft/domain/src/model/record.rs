@@ -10,16 +10,16 @@ use crate::model::{
     Mask, Matter, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink, Tenant,
     ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
 };
-use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
+use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
-use crate::time::TimestampMs;
 
 /// Invokes the macro `$generate` with the list of all kinds, so that the types here and the storage code in `apply` come
 /// from one list.
 macro_rules! for_all_kinds {
     ($generate:ident) => {
         $generate! {
-            // Kinds with tables of their own: the type, its key, and its map in the state. No kind is added here any more.
+            // Kinds with tables of their own: the type, its key, and its map in the state. No kind is added here
+            // anymore.
             tables {
                 Tenant(Tenant: TenantId) in tenants = Tenants;
                 Principal(Principal: (TenantId, PrincipalId)) in principals = Principals;
@@ -46,9 +46,9 @@ macro_rules! for_all_kinds {
                 Approval(Approval) in approvals;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
-                /// A person's password and second factors.
+                /// A user's password and second factors.
                 Credential(Credential) in credentials;
-                /// Which person a login at an identity provider belongs to.
+                /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.
                 LoginPolicy(LoginPolicy) in login_policies;
@@ -71,7 +71,7 @@ macro_rules! for_all_kinds {
                 Sink(Sink) in sinks;
                 /// The approved definitions of tools.
                 ToolPin(ToolPin) in tool_pins;
-                /// People's tokens for upstreams.
+                /// Users' tokens for upstreams.
                 UpstreamLogin(UpstreamLogin) in upstream_logins;
                 /// Selections of items, each served at its own URL.
                 VirtualServer(VirtualServer) in virtual_servers;

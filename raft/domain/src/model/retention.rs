@@ -1,5 +1,5 @@
 //! How long payloads of audit events are kept, and which were dropped. The spine (the index and digest of every event)
-//! is kept for ever.
+//! is kept forever.
 
 use crate::audit::{DropRule, RetentionClass};
 use crate::ids::{AuditIndex, Digest};
@@ -71,7 +71,7 @@ pub struct Retention {
     pub wanted: bool,
 }
 
-/// A drop of payloads of some classes from one sealed segment. All nodes make the same new file from it.
+/// A drop of payloads of some classes from one closed segment. All nodes make the same new file from it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PayloadDrop {
     /// The segment's first and last event.

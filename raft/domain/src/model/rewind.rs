@@ -20,20 +20,20 @@ pub enum NotKept {
     Gap { from: TimestampMs, to: TimestampMs },
 }
 
-/// A state on its way back.
+/// A state that is being rolled back.
 pub struct Rewind {
     pub(crate) state: State,
     tenants: Vec<TenantId>,
-    /// What is still to be put back, the newest last.
+    /// The versions still to restore, newest last.
     pub(crate) left: Vec<Arc<Version>>,
-    /// The log index of the last noted change before these, or 0.
+    /// The log index of the last recorded change before these, or 0.
     pub(crate) earlier: u64,
 }
 
 impl State {
-    /// Returns the present, ready to go back as far as `from`. `system` goes back with the named tenants, because they
-    /// share its upstreams and roles.
-    /// Errors: the policy is not known for some time from `from` to `to`.
+    /// Returns the current state, ready to be rolled back as far as `from`. `system` is rolled back with the named
+    /// tenants, because they share its upstreams and roles.
+    /// Errors: the policy is unknown for some time between `from` and `to`.
     pub fn rewind(&self, named: &[&TenantId], from: TimestampMs, to: TimestampMs) -> Result<Rewind, NotKept> {
         let past = &self.past;
         let mut tenants: Vec<TenantId> = named.iter().copied().cloned().chain([TenantId::system()]).collect();
@@ -67,17 +67,17 @@ impl Rewind {
         &self.state
     }
 
-    /// The tenants whose records change on the way.
+    /// The tenants whose records are rolled back.
     pub fn tenants(&self) -> &[TenantId] {
         &self.tenants
     }
 
-    /// All that is still to be put back, the newest last.
+    /// The versions still to restore, newest last.
     pub fn left(&self) -> &[Arc<Version>] {
         &self.left
     }
 
-    /// The versions that the next step puts back: those of one entry. Empty at the end of the way.
+    /// The versions that the next step restores: those of one entry. Empty when the rollback is complete.
     pub fn next_step(&self) -> &[Arc<Version>] {
         let Some(last) = self.left.last() else { return &[] };
         let first = self.left.partition_point(|version| version.log_index < last.log_index);

@@ -32,15 +32,15 @@ pub struct ToolRestriction {
     pub when: Option<Arc<CallConditions>>,
     /// If it is empty, nobody may call the tools, unless `everyone` is set.
     pub allowed_roles: Vec<RoleId>,
-    /// It asks for no role, only for an approval or a rate.
+    /// It requires no role, only an approval or a rate limit.
     pub everyone: bool,
     pub rate_limit: Option<RateLimit>,
-    /// Each call needs somebody's approval.
+    /// Each call needs an approval.
     pub require_approval: bool,
     pub approvers: Approvers,
     /// How long an approval lasts from the first call; 0: `limits::APPROVAL_MS`. Units: milliseconds.
     pub approval_ms: u64,
-    /// It refuses nothing, and what it would refuse is recorded.
+    /// Dry run: it refuses nothing, and records what it would refuse.
     pub observe: bool,
     pub description: String,
 }
@@ -66,7 +66,7 @@ pub struct DenyRule {
     pub when: Option<Arc<CallConditions>>,
     pub starts_at: Option<TimestampMs>,
     pub expires_at: Option<TimestampMs>,
-    /// It refuses nothing, and what it would refuse is recorded.
+    /// Dry run: it refuses nothing, and records what it would refuse.
     pub observe: bool,
     pub description: String,
 }

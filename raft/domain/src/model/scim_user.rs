@@ -8,28 +8,28 @@ use crate::state::{State, Versioned};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ScimUser {
     pub tenant: TenantId,
-    /// The person.
+    /// The user.
     pub id: RecordId,
     pub provider: RecordId,
     /// All attributes, as JSON.
     pub profile: Confidential,
-    /// Keyed hashes of the user name, which nobody else has, and then of external id and mail address.
+    /// Keyed hashes of the user name, which nobody else has, and then of external id and email address.
     pub names: Vec<String>,
     /// Ids of SCIM groups.
     pub groups: Vec<String>,
     pub active: bool,
-    /// The provider has deleted it. The names stay, so that whoever has left is not taken for somebody new.
+    /// Deleted by the provider. The names are kept, so that a departed user is not mistaken for a new one.
     pub deleted: bool,
 }
 
 impl State {
-    /// Deleted ones too.
+    /// Includes deleted users.
     pub fn scim_user(&self, provider: &Provider, person: &PrincipalId) -> Option<&Versioned<ScimUser>> {
         let found = self.plain.scim_users.get(&(provider.tenant.clone(), person.into()));
         found.filter(|user| user.value.provider == provider.id)
     }
 
-    /// Deleted ones too.
+    /// Includes deleted users.
     pub fn scim_users<'s>(&'s self, provider: &'s Provider) -> impl Iterator<Item = &'s ScimUser> {
         of_tenant(&self.plain.scim_users, &provider.tenant).filter(|user| user.provider == provider.id)
     }

@@ -12,7 +12,7 @@ pub struct Sender {
     pub id: RecordId,
     /// The SMTP server, or Twilio's interface; empty: Twilio's own.
     pub url: String,
-    /// Who signed the SMTP server's certificate, in PEM, if the system does not know.
+    /// The SMTP server's CA certificate in PEM, if it is not in the system trust store.
     pub certificate_authority: String,
     pub user: String,
     /// Secret.

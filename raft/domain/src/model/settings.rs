@@ -2,7 +2,7 @@
 
 use crate::limits;
 
-/// When the answer to a call may leave a node (P2).
+/// When the response to a call may leave a node (P2).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SealMode {
     /// The admission is on this node's disk. Its receipt says `pending`.
@@ -24,7 +24,7 @@ pub struct ClusterSettings {
     /// P4: how old the state may be on which a call is admitted.
     pub staleness_ms_max: u64,
     pub stale_wait_ms_max: u64,
-    /// Switches behaviour at one log index on all nodes.
+    /// Switches behavior at one log index on all nodes.
     pub feature_level: u32,
     /// How long a member must have kept up before it is made a voter, or a leader by preference. Feature level 2.
     pub stable_ms: u64,

@@ -1,13 +1,13 @@
-//! What a node has seen of a pinned upstream's tools.
+//! A node's observation of a pinned upstream's tools.
 
 use super::proof::named;
 use crate::ids::{TenantId, UpstreamId};
 
 named! {
     Look {
-        /// A part of the first look, which does not fit into one entry.
+        /// One part of an initial listing that does not fit in one entry.
         Begun = "begun",
-        /// The first look, or its last part.
+        /// The initial listing, or its last part.
         First = "first",
         Later = "later",
     }

@@ -12,13 +12,13 @@ pub struct Sink {
     pub id: RecordId,
     /// The kind of receiver, as `splunk` or `pagerduty`.
     pub r#type: String,
-    /// A disabled sink keeps its place.
+    /// A disabled sink keeps its cursor.
     pub enabled: bool,
     pub url: String,
     pub user: String,
     /// The token, key or password; for Slack and Teams the address. Never shown.
     pub secret: String,
-    /// Who signed the receiver's certificate, in PEM, if the nodes do not know.
+    /// The receiver's CA certificate in PEM, if it is not in the nodes' trust store.
     pub certificate_authority: String,
     /// In `system`: whose events it gets, `*` for all. Empty: those of its own tenant.
     pub tenants: Vec<String>,
@@ -28,7 +28,7 @@ pub struct Sink {
     /// `json`, `ocsf` or `cef`; for S3 `export`, `parquet` or `costs`. Empty: the first.
     pub form: String,
     pub ocsf_version: String,
-    /// What becomes of personal data: `omit`, `pseudonym` or `clear`. Empty: `omit`.
+    /// How personal data is handled: `omit`, `pseudonym` or `clear`. Empty: `omit`.
     pub personal: String,
     /// A new sink also gets the events from before it was made.
     pub from_start: bool,
@@ -54,7 +54,7 @@ pub struct Sink {
     pub region: String,
     /// Sign with the node's own credentials for AWS.
     pub node_identity: bool,
-    /// How long events gather for one object.
+    /// How long events are batched for one object.
     pub gather_ms: u64,
     /// `compliance` or `governance`: objects are locked for `retention_days`.
     pub lock: String,
@@ -67,7 +67,7 @@ pub struct Sink {
     pub replicated: bool,
     /// The account in the paths of Security Lake.
     pub account: String,
-    /// Mail addresses or telephone numbers.
+    /// Email addresses or phone numbers.
     pub to: Vec<String>,
     pub project: String,
     /// Further fields of a new ticket, each text or JSON.
@@ -92,7 +92,7 @@ impl Sink {
     pub const NEWLINE: &'static str = "newline";
     pub const OCTET_COUNTING: &'static str = "octet_counting";
 
-    /// An enabled sink of which nothing else is said yet.
+    /// An enabled sink with default settings.
     pub fn new(tenant: TenantId, id: RecordId, kind: SinkType) -> Self {
         Self {
             tenant,

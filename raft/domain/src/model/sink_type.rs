@@ -30,7 +30,7 @@ pub(crate) const TRAIL: &[SinkType] =
     &[Splunk, Syslog, Datadog, Elastic, Beats, Otlp, Postgres, S3, File, Webhook];
 
 impl SinkType {
-    /// Whether it gets the trail. The others get the notices of alerts alone.
+    /// Whether it receives the audit trail. Other types receive only alert notifications.
     pub fn takes_trail(self) -> bool {
         TRAIL.contains(&self)
     }

@@ -1,9 +1,9 @@
-//! Personal data and its keys. Each person has a key, which is wrapped by the key of a generation. That one is in no
-//! log, row or backup. When a person's key is destroyed, everything sealed under it becomes unreadable, wherever it was
+//! Personal data and its keys. Each user has a key, which is wrapped by the key of a generation. That one is in no log,
+//! row or backup. When a user's key is destroyed, everything encrypted under it becomes unreadable, wherever it was
 //! copied to.
 //!
-//! This package never sees a key in plain form. The proposer makes slots, wrapped keys and checks, and they are passed
-//! as values.
+//! This crate never sees a plaintext key. The proposer creates slots, wrapped keys and checks, and passes them as
+//! values.
 
 use std::fmt;
 
@@ -12,11 +12,11 @@ use imbl::OrdMap;
 use crate::ids::{Digest, NodeId, PrincipalId, SubjectKeyId, TenantId};
 use crate::time::TimestampMs;
 
-/// Sealed personal data. The proposer encrypts it once, and it is never encrypted again.
+/// Encrypted personal data. The proposer encrypts it once, and it is never encrypted again.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Slot {
     pub key: SubjectKeyId,
-    /// The HMAC of the content under the person's key. Without that key it reveals and proves nothing.
+    /// The HMAC of the content under the user's key. Without that key it reveals and proves nothing.
     pub commitment: Digest,
     pub ciphertext: Vec<u8>,
 }
@@ -27,11 +27,11 @@ impl fmt::Debug for Slot {
     }
 }
 
-/// A text about a person that `apply` stores and never reads. The proposer seals it under the person's key, so it is
-/// erased with the person.
+/// A text about a user that `apply` stores and never reads. The proposer encrypts it under the user's key, so it is
+/// erased with the user.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Confidential {
-    /// Empty once it is sealed.
+    /// Empty once it is encrypted.
     pub text: String,
     pub slot: Option<Slot>,
 }
@@ -61,7 +61,7 @@ pub enum SlotPart {
     Before,
     /// The personal data of the changed record after the change.
     After,
-    /// Secrets of an upstream or a person. They are in a record, and in no event.
+    /// Secrets of an upstream or a user. They are in a record, and in no event.
     Secrets,
 }
 
@@ -92,7 +92,7 @@ impl SlotPart {
     }
 }
 
-/// A person's key, wrapped by the key of a generation.
+/// A user's key, wrapped by the key of a generation.
 #[derive(Clone, PartialEq, Eq)]
 pub struct WrappedKey {
     pub id: SubjectKeyId,
@@ -106,8 +106,8 @@ impl fmt::Debug for WrappedKey {
     }
 }
 
-/// The key of a tenant whose data stays in one region. Data that is sealed under it, or under keys that it wraps, can
-/// be opened only by the nodes of that region.
+/// The key of a tenant whose data stays in one region. Data that is encrypted under it, or under keys that it wraps,
+/// can be opened only by the nodes of that region.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TenantKey {
     pub id: SubjectKeyId,
@@ -122,16 +122,15 @@ impl fmt::Debug for TenantKey {
     }
 }
 
-/// The sealed part of a principal's record.
+/// The encrypted part of a principal's record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Personal {
     pub slot: Slot,
-    /// The wrapped key of a new person, in the command that creates the person. It is then stored in the person's own
-    /// row.
+    /// The wrapped key of a new user, in the command that creates the user. It is then stored in the user's own row.
     pub key: Option<WrappedKey>,
 }
 
-/// A wrapped key and the person it belongs to, see [`crate::State::subjects`].
+/// A wrapped key and the user it belongs to, see [`crate::State::subjects`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SubjectKey {
     pub tenant: TenantId,
@@ -139,11 +138,11 @@ pub struct SubjectKey {
     pub key: WrappedKey,
 }
 
-/// The key, hold and erasure of one person. The record outlives the principal.
+/// The key, hold and erasure of one user. The record outlives the principal.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Subject {
     pub key: Option<WrappedKey>,
-    /// The reason of a legal hold, which keeps the person from being erased. Empty if there is none.
+    /// The reason of a legal hold, which keeps the user from being erased. Empty if there is none.
     pub hold: String,
     pub erased: Option<Erased>,
 }
@@ -152,15 +151,15 @@ pub struct Subject {
 pub struct Erased {
     /// Log time.
     pub at: TimestampMs,
-    /// The generation that last wrapped the person's key. Once that generation is destroyed, copies of the wrapped key
+    /// The generation that last wrapped the user's key. Once that generation is destroyed, copies of the wrapped key
     /// are worthless.
     pub generation: u32,
-    /// The log time from which on every member has destroyed that generation. It is in the future if a key-encryption
-    /// key can still be restored at its provider until then.
+    /// The log time from which every member has destroyed that generation. It is in the future if a key-encryption key
+    /// can still be restored at its provider until then.
     pub unrecoverable_since: Option<TimestampMs>,
 }
 
-/// The generations of keys that wrap persons' keys.
+/// The generations of keys that wrap users' keys.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Erasure {
     /// 0 before the first.
@@ -194,6 +193,6 @@ pub struct Held {
     /// Identifies the key of the newest generation.
     pub check: Digest,
     /// The time until which the key-encryption key of the destroyed ones can still be restored at its provider; zero if
-    /// it is destroyed for good.
+    /// it is destroyed permanently.
     pub destroyed_at: TimestampMs,
 }

@@ -132,7 +132,7 @@ pub struct Tenant {
     pub created_at: TimestampMs,
     pub updated_at: TimestampMs,
     pub status: TenantStatus,
-    /// When answers of this tenant's calls may leave a node (P2).
+    /// When responses of this tenant's calls may leave a node (P2).
     pub seal_mode: SealMode,
     /// Tools with another seal mode, by exposed name (`upstream__tool`).
     pub tool_seal_modes: BTreeMap<String, SealMode>,

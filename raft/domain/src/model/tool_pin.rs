@@ -13,9 +13,9 @@ pub struct ToolPin {
     pub tool: String,
     /// Empty for a new tool.
     pub approved: String,
-    /// What waits for approval; may be empty.
+    /// The definition awaiting approval; may be empty.
     pub seen: String,
-    /// What is suspicious in the newer of the two.
+    /// Suspicious traits of the newer of the two definitions.
     pub marks: Vec<String>,
 }
 

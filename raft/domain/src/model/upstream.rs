@@ -37,7 +37,7 @@ impl std::fmt::Debug for HeaderSecret {
     }
 }
 
-/// What the gateway does about a server that is slow, holds state, wants tokens, or does not speak MCP.
+/// Settings for servers that are slow, stateful, need tokens, or do not speak MCP.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Handling {
     /// Its sessions hold state, so a new one never replaces one that was used.
@@ -65,7 +65,7 @@ pub struct Upstream {
     pub transport: Transport,
     pub session_mode: SessionMode,
     pub headers: Vec<HeaderSecret>,
-    /// The sealed values of headers and environment variables, for a tenant whose data stays in a region. The plain
+    /// The encrypted values of headers and environment variables, for a tenant whose data stays in a region. The plain
     /// values are empty then.
     pub secrets: Option<Slot>,
     pub enabled: bool,
@@ -101,12 +101,12 @@ impl Handling {
 }
 
 impl Upstream {
-    /// Whether each caller has a token of its own, so that nothing of one may be shown to another.
+    /// Whether each caller has its own token, so that one caller's data must not be shown to another.
     pub fn is_personal(&self) -> bool {
         self.handling.oauth.as_ref().is_some_and(|oauth| oauth.flow != Flow::ClientCredentials)
     }
 
-    /// The record as those see it who may not change it.
+    /// The record as shown to users who may not change it.
     pub fn with_redacted_addresses(&self) -> Self {
         let handling = Handling { openapi: self.handling.redacted_openapi(), ..self.handling.clone() };
         Self { transport: self.transport.redacted(), handling, ..self.clone() }

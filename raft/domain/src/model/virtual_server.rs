@@ -23,7 +23,7 @@ pub struct VirtualServer {
 }
 
 impl VirtualServer {
-    /// The server that offers one upstream as it is.
+    /// A virtual server that exposes one upstream unchanged.
     pub fn of_upstream(tenant: TenantId, id: RecordId) -> Self {
         let (title, description, items, names, descriptions) = Default::default();
         Self {

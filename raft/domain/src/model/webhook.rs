@@ -37,7 +37,7 @@ pub struct OldKey {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Disabled {
     pub since: TimestampMs,
-    /// The reason, in words for people.
+    /// The reason, in human-readable form.
     pub why: String,
 }
 

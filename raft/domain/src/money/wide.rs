@@ -1,7 +1,7 @@
 //! Unsigned integers wide enough for every product of one cost line, with only the operations that a cost needs.
 //!
 //! 1,024 bits: units and tiers (64 + 4), a price with its scale (200), an exchange rate (100), three discounts (370)
-//! and the step to pico-USD (40) stay below that. Every operation is checked all the same.
+//! and the step to pico-USD (40) stay below that. Every operation is checked anyway.
 
 use std::cmp::Ordering;
 use std::num::{NonZeroU64, NonZeroU128};

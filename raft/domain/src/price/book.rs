@@ -32,7 +32,7 @@ pub struct QuoteRequest<'a> {
 }
 
 /// The price book. Its records are valid. A record does not replace an earlier one with the same id, so a changed book
-/// is built anew.
+/// is built again.
 #[derive(Clone, Default, Debug)]
 pub struct PriceBook {
     tenants: BTreeMap<TenantId, TenantRecords>,

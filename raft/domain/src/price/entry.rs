@@ -64,7 +64,7 @@ impl PriceEntry {
     }
 
     /// Checks the entry. `has_rate` returns whether a currency other than USD has an exchange rate.
-    /// Errors: the first fault, with its field.
+    /// Errors: the first validation error, with its field.
     pub fn validate(&self, has_rate: impl Fn(Currency) -> bool) -> Result<(), Fault> {
         if let PriceSubject::Model { provider, model } = &self.subject {
             check_text("subject.provider", provider, NAME_BYTES_MAX)?;

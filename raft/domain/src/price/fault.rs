@@ -1,4 +1,4 @@
-//! The faults of prices, exchange rates, discounts and meterings: a field and its problem.
+//! Validation errors of prices, exchange rates, discounts and meterings: a field and its problem.
 
 use crate::ids::PriceId;
 use crate::money::ExactError;

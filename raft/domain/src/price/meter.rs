@@ -59,7 +59,7 @@ meters! {
     /// Units: milliseconds; a price for a second is one for 1,000 units.
     Second = 7, "second", Compute;
     Byte = 8, "byte", Network;
-    /// Bytes that a call left stored at its upstream, as the answer reports them.
+    /// Bytes that a call left stored at its upstream, as the response reports them.
     StoredByte = 9, "stored_byte", Storage;
 }
 
@@ -73,7 +73,7 @@ impl Meter {
         matches!(self, Self::UncachedInput | Self::CacheRead | Self::CacheWrite)
     }
 
-    /// Whether the gateway counts the meter itself, without regard to the answer.
+    /// Whether the gateway counts the meter itself, without regard to the response.
     pub fn is_counted(self) -> bool {
         matches!(self, Self::Call | Self::Second | Self::Byte)
     }

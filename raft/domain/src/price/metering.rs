@@ -1,4 +1,4 @@
-//! Meterings: how the usage of a tool's calls is measured. A metering names the model, the numbers in the answer, and
+//! Meterings: how the usage of a tool's calls is measured. A metering names the model, the numbers in the response, and
 //! the most that one call can use.
 
 use crate::ids::{MeteringId, TenantId};
@@ -10,7 +10,7 @@ use crate::model::{Glob, Tags, is_tag_key};
 use crate::price::fault::{check_text, ensure};
 use crate::price::{Amounts, Fault, Meter, Problem};
 
-/// The source of one meter's units. Pointers refer to whole numbers in the `result` of the answer.
+/// The source of one meter's units. Pointers refer to whole numbers in the `result` of the response.
 /// Source: RFC 6901.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum UsageSource {
@@ -49,9 +49,9 @@ pub struct Metering {
     /// The provider and the model whose prices apply.
     pub provider: String,
     pub model: String,
-    /// Where the answer names the model that served it. That name is recorded but does not affect the price.
+    /// Where the response names the model that served it. That name is recorded but does not affect the price.
     pub model_pointer: Option<String>,
-    /// Where the answer has the total of all tokens. If the meters do not add up to it, the usage counts as unknown.
+    /// Where the response has the total of all tokens. If the meters do not add up to it, the usage counts as unknown.
     pub total_pointer: Option<String>,
     /// The source of every meter that a call uses, each once.
     pub usage: Vec<(Meter, UsageSource)>,
@@ -63,7 +63,7 @@ pub struct Metering {
 
 impl Metering {
     /// Checks the metering.
-    /// Errors: the first fault, with its field.
+    /// Errors: the first validation error, with its field.
     pub fn validate(&self) -> Result<(), Fault> {
         check_text("provider", &self.provider, NAME_BYTES_MAX)?;
         check_text("model", &self.model, NAME_BYTES_MAX)?;

@@ -2,16 +2,16 @@
 //!
 //! **Records.** Everything that a call uses is counted on nine disjoint meters (`meter.rs`). A price entry (`entry.rs`)
 //! states what the units of some meters cost, for one model or for the tools of one pattern, from a certain time on. A
-//! metering (`metering.rs`) states, for the tools of one pattern, which model they use, where an answer contains their
+//! metering (`metering.rs`) states, for the tools of one pattern, which model they use, where a response contains their
 //! usage, and the most that one call can use. `names.rs` knows the names of one model. A discount (`discount.rs`)
 //! reduces the cost by a factor. Records are checked once, when they are written; `fault.rs` lists what can be wrong
 //! with them.
 //!
-//! **The way of one call.** The price book (`book.rs`) finds what applies to the call at that moment: the tenant's own
+//! **Pricing one call.** The price book (`book.rs`) finds what applies to the call at that moment: the tenant's own
 //! records before those of `system`, the most exact pattern, the newest valid record. From these it makes a quote
 //! (`quote.rs`): prices with their versions, the exchange rate, the discounts, the month's usage so far, the bounds.
-//! The quote is complete and travels with the hold, so a later change of a price does not affect a call under way.
-//! `Quote::hold` is the cost of the bounds, `usage.rs` reads the usage from the answer, and `Quote::cost` is its cost
+//! The quote is complete and travels with the hold, so a later change of a price does not affect a call in progress.
+//! `Quote::hold` is the cost of the bounds, `usage.rs` reads the usage from the response, and `Quote::cost` is its cost
 //! (`cost.rs`).
 //!
 //! **Tiers are marginal.** A tier counts the units of its own meter that the tenant used this month before the call;

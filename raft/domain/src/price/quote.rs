@@ -132,7 +132,7 @@ impl ApplicableRecords<'_> {
     }
 
     /// Returns the bound of a meter: the declared one, or a higher one that was seen. The number of calls is 1 unless
-    /// the answer states it.
+    /// the response states it.
     fn bound(&self, meter: Meter) -> Option<u64> {
         let declared = self.metering.and_then(|metering| metering.bounds.get(meter));
         let counted = matches!(self.source(meter), None | Some(UsageSource::Counted));

@@ -1,5 +1,5 @@
-//! Reads what a call used from its answer, and adds what the gateway counted. The gateway parses the JSON; only numbers
-//! are passed here.
+//! Reads what a call used from its response, and adds what the gateway counted. The gateway parses the JSON; only
+//! numbers are passed here.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub struct Counted {
 }
 
 impl Counted {
-    /// Returns the meters that need no answer. A millisecond counts once it has begun.
+    /// Returns the meters that need no response. A millisecond counts once it has begun.
     pub fn amounts(self) -> Amounts {
         let ms = u64::try_from(self.duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX);
         let amounts = Amounts::default().with(Meter::Call, 1).with(Meter::Second, ms);
@@ -81,7 +81,7 @@ mod tests {
 
     const COUNTED: Counted = Counted { duration: Duration::from_micros(1_001), result_bytes: 77 };
 
-    /// A metering of an answer with 100 input tokens, 60 of them cached, and 30 output tokens, 10 of them for
+    /// A metering of a response with 100 input tokens, 60 of them cached, and 30 output tokens, 10 of them for
     /// reasoning.
     fn inclusive() -> Metering {
         let less =

@@ -1,4 +1,4 @@
-//! Removes the secrets of an upstream, whole or in parts, from texts that it or its program writes.
+//! Removes the secrets of an upstream, whole or in parts, from its responses and its process's output.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ impl Secrets {
         Self::new(stored_values(upstream), [].into_iter())
     }
 
-    /// The secrets that nobody may see, and those that [`Transport::redacted`] hides from people who may not change the
+    /// The secrets that nobody may see, and those that [`Transport::redacted`] hides from users who may not change the
     /// upstream.
     pub fn all(upstream: &Upstream) -> Self {
         match &upstream.transport {

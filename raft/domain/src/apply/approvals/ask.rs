@@ -1,4 +1,4 @@
-//! Begins an approval: of a call that a node has parked, or of a role or tool that somebody asks for.
+//! Creates an approval request: for a call that a node has parked, or for a role or tool that a user requests.
 
 use crate::apply::activity::check_item;
 use crate::apply::approvals::grants;
@@ -20,7 +20,7 @@ use crate::state::{State, Versioned};
 
 pub(super) fn park(
     change: &mut Change<'_>,
-    told: &ApprovalChange,
+    request: &ApprovalChange,
     (item, digest): (&str, Digest),
     rule: &RuleId,
     secrets: &Confidential,
@@ -29,7 +29,7 @@ pub(super) fn park(
         return Err(forbidden("cluster member".to_owned()));
     }
     check_item(item)?;
-    let found = change.state.restrictions.get(&(told.tenant.clone(), rule.clone()));
+    let found = change.state.restrictions.get(&(request.tenant.clone(), rule.clone()));
     let found = found.filter(|found| found.value.require_approval && found.value.tools.matches(item));
     let found = found.ok_or_else(|| not_found("restriction that asks for an approval", rule.as_str()))?;
     let lasts_ms = Some(found.value.approval_ms).filter(|ms| *ms > 0).unwrap_or(limits::APPROVAL_MS);
@@ -37,7 +37,7 @@ pub(super) fn park(
     let new = Approval {
         ends_at: change.now().plus_ms(lasts_ms),
         secrets: secrets.clone(),
-        ..waiting(change, told, wanted, (rule.clone(), found.revision))
+        ..waiting(change, request, wanted, (rule.clone(), found.revision))
     };
     check_new(change, &new)?;
     store(change, None, new)
@@ -45,12 +45,12 @@ pub(super) fn park(
 
 pub(super) fn ask(
     change: &mut Change<'_>,
-    told: &ApprovalChange,
+    request: &ApprovalChange,
     wanted: &Wanted,
     for_ms: u64,
     reason: &str,
 ) -> Result<Report, Rejection> {
-    let (state, tenant, asker) = (&*change.state, &told.tenant, &change.actor().principal);
+    let (state, tenant, asker) = (&*change.state, &request.tenant, &change.actor().principal);
     filled("reason", reason, limits::APPROVAL_REASON_BYTES_MAX)?;
     match wanted {
         Wanted::Role(id) | Wanted::BreakGlass(id) => role::known(state, tenant, id)?,
@@ -64,7 +64,7 @@ pub(super) fn ask(
     let mut new = Approval {
         reason: reason.to_owned(),
         for_ms,
-        ..waiting(change, told, wanted.clone(), ((&offer.value.id).into(), offer.revision))
+        ..waiting(change, request, wanted.clone(), ((&offer.value.id).into(), offer.revision))
     };
     check_new(change, &new)?;
     let breaks_glass = matches!(wanted, Wanted::BreakGlass(_));
@@ -96,13 +96,13 @@ impl State {
 
 fn waiting(
     change: &Change<'_>,
-    told: &ApprovalChange,
+    request: &ApprovalChange,
     wanted: Wanted,
     (rule, rule_revision): (RuleId, u64),
 ) -> Approval {
     Approval {
-        tenant: told.tenant.clone(),
-        id: told.id.clone(),
+        tenant: request.tenant.clone(),
+        id: request.id.clone(),
         principal: change.actor().principal.clone(),
         wanted,
         rule,
@@ -128,7 +128,7 @@ fn check_new(change: &Change<'_>, new: &Approval) -> Check {
     let is_plain = id.len() <= limits::SLUG_BYTES_MAX && id.bytes().all(|byte| byte.is_ascii_alphanumeric());
     ensure(is_plain, "id", "is part of an address: use letters and digits")?;
     let is_call = matches!(new.wanted, Wanted::Call { .. });
-    // A call that was refused stays so until its approval ends. People may ask again, with a better reason.
+    // A denied call stays denied until its approval expires. Users may repeat an access request with a better reason.
     let is_equal = |old: &&Approval| {
         old.wanted == new.wanted
             && if is_call { old.rule == new.rule } else { old.status == ApprovalStatus::Waiting }
@@ -138,7 +138,7 @@ fn check_new(change: &Change<'_>, new: &Approval) -> Check {
     {
         return Err(already_exists(Approval::NAME, old.id.as_str()));
     }
-    // Agents that fill these bounds must not keep anybody from the glass. The bound on grants holds for that.
+    // Agents that exhaust these limits must not block break-glass access, which the limit on grants bounds instead.
     if matches!(new.wanted, Wanted::BreakGlass(_)) {
         return Ok(());
     }

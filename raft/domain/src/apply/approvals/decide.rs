@@ -1,7 +1,7 @@
-//! Answers an approval, or ends it before its time.
+//! Approves, denies or withdraws an approval request.
 
 use crate::apply::approvals::step::{forbidden, is_asker, is_member, report, store};
-use crate::apply::approvals::{ends, grants};
+use crate::apply::approvals::{expiry, grants};
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
@@ -14,12 +14,13 @@ use crate::outcome::Rejection;
 use crate::standing::CallerId;
 use crate::state::State;
 
-fn find(change: &Change<'_>, told: &ApprovalChange) -> Result<Approval, Rejection> {
-    let found = change.state.approval(&told.tenant, &told.id).filter(|found| found.ends_at > change.now());
-    found.cloned().ok_or_else(|| not_found("approval", told.id.as_str()))
+fn find(change: &Change<'_>, request: &ApprovalChange) -> Result<Approval, Rejection> {
+    let found =
+        change.state.approval(&request.tenant, &request.id).filter(|found| found.ends_at > change.now());
+    found.cloned().ok_or_else(|| not_found("approval", request.id.as_str()))
 }
 
-/// Where its rule is gone, whoever may assign roles counts, so that what it gave can still be ended.
+/// If the rule was deleted, anyone who may assign roles is an approver, so that the grant can still be revoked.
 fn check_approver(state: &State, approval: &Approval, (home, principal): (&TenantId, &PrincipalId)) -> Check {
     let (tenant, unnamed) = (&approval.tenant, Approvers::default());
     let approvers = state.approvers_of(approval).unwrap_or(&unnamed);
@@ -38,12 +39,12 @@ fn check_approver(state: &State, approval: &Approval, (home, principal): (&Tenan
 
 pub(super) fn decide(
     change: &mut Change<'_>,
-    told: &ApprovalChange,
+    request: &ApprovalChange,
     (approves, reason): (bool, &str),
     standing_ms: u64,
     on_behalf_of: Option<&PrincipalId>,
 ) -> Result<Report, Rejection> {
-    let (old, actor) = (find(change, told)?, change.actor());
+    let (old, actor) = (find(change, request)?, change.actor());
     let is_at_home = actor.tenant == old.tenant;
     let is_relay =
         change.state.approvers_of(&old).is_some_and(|named| named.relays.contains(&actor.principal));
@@ -77,10 +78,10 @@ pub(super) fn decide(
 
 pub(super) fn end(
     change: &mut Change<'_>,
-    told: &ApprovalChange,
+    request: &ApprovalChange,
     is_own_key: bool,
 ) -> Result<Report, Rejection> {
-    let (old, actor) = (find(change, told)?, change.actor());
+    let (old, actor) = (find(change, request)?, change.actor());
     if actor.tenant == old.tenant && actor.principal == old.principal {
         ensure(
             old.status != ApprovalStatus::Refused,
@@ -92,6 +93,6 @@ pub(super) fn end(
     } else {
         return Err(forbidden(format!("of an approver of {}", old.rule)));
     }
-    ends::remove(change, &old, true);
+    expiry::remove(change, &old, true);
     Ok(report(change, Some(&old), None))
 }

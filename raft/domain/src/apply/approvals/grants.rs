@@ -1,5 +1,5 @@
-//! Gives what was approved for a while as a grant with an end, and takes it back. A grant needs a role, so a single tool gets
-//! one, and a standing approval has one that allows nothing.
+//! Creates and revokes the expiring grants of approvals. A grant needs a role, so a single tool gets its own role, and
+//! a standing approval gets an empty one.
 
 use crate::apply::change::Change;
 use crate::apply::holdings::role;
@@ -58,7 +58,7 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
     Ok(())
 }
 
-/// Returns the role that has these permissions and no others, which is made if there is none.
+/// Returns the role with exactly these permissions, creating it if needed.
 fn own_role(
     change: &mut Change<'_>,
     approval: &Approval,
@@ -88,7 +88,7 @@ fn own_role(
     Ok(id)
 }
 
-/// Removes the approval's grant. One that an administrator has made longer stays, unless it is taken back `at_once`.
+/// Removes the approval's grant. A grant that an administrator extended is kept, unless `at_once` is set.
 pub(super) fn take_back(change: &mut Change<'_>, approval: &Approval, at_once: bool) {
     let Some(key) = approval.grant.clone().map(|id| (approval.tenant.clone(), id)) else { return };
     let Some(grant) = change.state.grants.get(&key).map(|record| record.value.clone()) else { return };

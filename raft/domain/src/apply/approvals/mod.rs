@@ -1,11 +1,12 @@
-//! The life of an approval: `ask.rs` begins it, `decide.rs` answers it, `grants.rs` gives what was approved for a while, and
-//! `ends.rs` uses it up or ends it. Nodes judge the actor's circumstances; here only the state counts.
+//! The lifecycle of an approval: `ask.rs` creates it, `decide.rs` approves or denies it, `grants.rs` grants temporary
+//! access, and `expiry.rs` consumes or expires it. Nodes check the actor's request context; only the state is checked
+//! here.
 
 mod ask;
 mod decide;
-mod ends;
+mod expiry;
 mod grants;
 mod step;
 
-pub(super) use ends::{are_open, end_what_is_over, use_up};
+pub(super) use expiry::{are_open, expire_due, use_up};
 pub(super) use step::take_step;

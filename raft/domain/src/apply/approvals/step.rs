@@ -1,4 +1,4 @@
-//! What all steps of an approval share: who may take one at all, and what its event says.
+//! What all approval steps share: the check of the actor, and the event details.
 
 use crate::apply::approvals::{ask, decide};
 use crate::apply::audit::Report;
@@ -16,35 +16,35 @@ use crate::state::State;
 
 pub(in crate::apply) fn take_step(
     change: &mut Change<'_>,
-    told: &ApprovalChange,
+    request: &ApprovalChange,
 ) -> Result<Report, Rejection> {
     let (state, actor) = (&*change.state, change.actor());
     ensure(state.feature_level() >= limits::FEATURE_LEVEL_POLICY, "approval", "needs feature level 17")?;
-    ensure_open(state, &told.tenant)?;
+    ensure_open(state, &request.tenant)?;
     // INVARIANT: P4 (a node has verified the actor, perhaps on an older state)
     let caller = CallerId { tenant: &actor.tenant, principal: &actor.principal, key: actor.key.as_ref() };
     state
         .check_caller(caller, state.log_time)
-        .map_err(|_| forbidden(format!("member of {}", told.tenant)))?;
+        .map_err(|_| forbidden(format!("member of {}", request.tenant)))?;
     let key = actor.key.as_ref().and_then(|id| state.api_keys.get(id)).map(|record| &record.value);
     let is_own_key = key.is_none_or(|key| key.run_as.is_none() && key.tools.is_empty());
-    let needs_own_key = matches!(told.step, ApprovalStep::Ask { .. } | ApprovalStep::Decide { .. });
+    let needs_own_key = matches!(request.step, ApprovalStep::Ask { .. } | ApprovalStep::Decide { .. });
     if needs_own_key && !is_own_key {
         return Err(forbidden("of a key that is neither run-as nor limited to tools".to_owned()));
     }
-    // Who acts as the caller could then approve its own call.
-    if matches!(told.step, ApprovalStep::Park { .. }) && key.is_some_and(|key| key.run_as.is_some()) {
+    // An impersonator could otherwise approve its own call.
+    if matches!(request.step, ApprovalStep::Park { .. }) && key.is_some_and(|key| key.run_as.is_some()) {
         return Err(forbidden("of a key that is not run-as".to_owned()));
     }
-    match &told.step {
+    match &request.step {
         ApprovalStep::Park { item, digest, rule, secrets } => {
-            ask::park(change, told, (item, *digest), rule, secrets)
+            ask::park(change, request, (item, *digest), rule, secrets)
         }
-        ApprovalStep::Ask { wanted, for_ms, reason } => ask::ask(change, told, wanted, *for_ms, reason),
+        ApprovalStep::Ask { wanted, for_ms, reason } => ask::ask(change, request, wanted, *for_ms, reason),
         ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of } => {
-            decide::decide(change, told, (*approves, reason), *standing_ms, on_behalf_of.as_ref())
+            decide::decide(change, request, (*approves, reason), *standing_ms, on_behalf_of.as_ref())
         }
-        ApprovalStep::End => decide::end(change, told, is_own_key),
+        ApprovalStep::End => decide::end(change, request, is_own_key),
     }
 }
 
@@ -58,7 +58,7 @@ pub(super) fn is_member(state: &State, tenant: &TenantId, principal: &PrincipalI
         .any(|grant| reachable_roles(state, tenant, &grant.role).iter().any(|role| roles.contains(role)))
 }
 
-/// Whether the offer is made to the principal. A role that was taken by break-glass does not count, or it could renew itself.
+/// Whether the principal may use the offer. A role obtained by break-glass does not count, or it could renew itself.
 pub(super) fn is_asker(state: &State, offer: &AccessOffer, principal: &PrincipalId) -> bool {
     let (tenant, askers) = (&offer.tenant, &offer.askers);
     let taken =
@@ -70,7 +70,7 @@ pub(super) fn is_asker(state: &State, offer: &AccessOffer, principal: &Principal
             .any(|grant| reachable_roles(state, tenant, &grant.role).iter().any(|role| askers.contains(role)))
 }
 
-/// The details by which all events of an approval can be read alone.
+/// The details that make each event of an approval self-contained.
 pub(super) fn details(approval: &Approval) -> [(&'static str, &str); 4] {
     let Approval { principal, wanted, rule, .. } = approval;
     [

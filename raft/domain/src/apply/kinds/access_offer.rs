@@ -1,4 +1,4 @@
-//! Offers: the roles and tools that people may ask for, and who decides. Nothing else can be asked for.
+//! Validation and event descriptions of access offers. Only what is offered can be requested.
 
 use crate::apply::authority::may_give;
 use crate::apply::call_conditions::known_roles;
@@ -79,7 +79,7 @@ impl Kind for AccessOffer {
         description(&self.description)
     }
 
-    /// Who offers something gives it, so approvers need not hold it.
+    /// The creator of an offer counts as the grantor, so approvers need not hold the permissions.
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         let (state, tenant) = (&*change.state, &self.tenant);
         let roles: Vec<RoleId> =

@@ -1,4 +1,4 @@
-//! Alerts: rules on events and figures. One node watches for each, and reports what it finds as matters (`matter.rs`).
+//! Validation and event descriptions of alert rules. Their results are stored by `alert_instance.rs`.
 
 use std::collections::BTreeMap;
 
@@ -21,22 +21,22 @@ use crate::outcome::Rejection;
 use crate::state::State;
 
 const DAY_MS: u64 = 24 * 3_600_000;
-/// The ids of its matters are longer by a digest.
+/// Instance ids append a digest to this id.
 const ID_BYTES_MAX: usize = 60;
-/// Entries of each list.
+/// Maximum number of entries in each list.
 const ENTRIES_MAX: usize = 16;
-/// So many events of each group are remembered.
+/// This many events are kept for each group.
 const THRESHOLD_MAX: u32 = 10_000;
-/// What figures have in place of the fields of events.
-const FIGURE_FIELDS: [&str; 4] = ["tenant", "item", "actor", "reason"];
-/// What templates have beside fields.
+/// The fields that measurements have instead of event fields.
+const MEASUREMENT_FIELDS: [&str; 4] = ["tenant", "item", "actor", "reason"];
+/// Template placeholders that are not fields.
 const PLACEHOLDERS: [&str; 5] = ["alert", "count", "index", "subject", "time"];
 
 impl Alert {
     fn check_fields_named(&self) -> Check {
         let of_events = self.watch().reads_events();
         let own: &[&str] =
-            if self.watch().is_of_approvals() { &Watch::APPROVAL_FIELDS } else { &FIGURE_FIELDS };
+            if self.watch().is_of_approvals() { &Watch::APPROVAL_FIELDS } else { &MEASUREMENT_FIELDS };
         let is_known = |name: &str| if of_events { is_field(name) } else { own.contains(&name) };
         let unknown = format!(
             "names an unknown field; there are {}",
@@ -200,7 +200,7 @@ impl Kind for Alert {
         report: Report,
     ) -> Result<Report, Rejection> {
         if old.is_none() {
-            // Only the past tells which use is a first one.
+            // Detecting a first use requires the full history.
             let cursor =
                 if self.watch() == Watch::FirstUse { AuditIndex(0) } else { change.state.chain.index };
             duty::create(change, self.duty(), cursor);

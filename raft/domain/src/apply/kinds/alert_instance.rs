@@ -1,4 +1,4 @@
-//! Matters: what an alert has found, until it is over. A notice of one is an audit event, so sinks deliver it like any other.
+//! Stores alert instances. Each notification is an audit event, so sinks deliver it like any other.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -41,8 +41,8 @@ pub(in crate::apply) fn report(change: &mut Change<'_>, found: &Findings) -> Res
     if *step == AlertStep::Resolve {
         change.remove::<Matter>(&matter.key());
     }
-    let told = Object::new().text("text", matter.counted(&matter.text)).texts("sinks", &alert.sinks);
-    Ok(Report::changed(None, Some(told.bounded()))
+    let payload = Object::new().text("text", matter.counted(&matter.text)).texts("sinks", &alert.sinks);
+    Ok(Report::changed(None, Some(payload.bounded()))
         .severity(Severity::parse(&alert.severity).unwrap_or(Severity::Warning))
         .detail("count", matter.count.to_string())
         .detail("opened_at_ms", matter.opened_at_ms.to_string())
@@ -50,7 +50,7 @@ pub(in crate::apply) fn report(change: &mut Change<'_>, found: &Findings) -> Res
         .detail("title", matter.counted(&matter.title)))
 }
 
-/// Notices are numbered, so one that is proposed again is given once.
+/// Notifications are numbered, so one that is proposed twice is sent once.
 fn keep(change: &mut Change<'_>, alert: &Alert, matter: &Matter, new_notices: u32) -> Check {
     let is_own = matter.key() == (alert.tenant.clone(), RecordId::under(&alert.id, &matter.subject))
         && matter.alert == alert.id;

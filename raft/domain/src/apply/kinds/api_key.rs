@@ -9,7 +9,7 @@ use crate::apply::json::Object;
 use crate::apply::kinds::principal::find;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::people::run_as;
-use crate::apply::records::{self, Kind, Must, sum, texts};
+use crate::apply::records::{self, Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, text};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
@@ -25,7 +25,7 @@ impl Kind for ApiKey {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::UserModify;
-    /// Each principal may have a few, see [`ensure_room`].
+    /// The limit is per principal; see [`check_capacity`].
     const BOUND: (usize, &'static str) = (usize::MAX, "api keys in one tenant");
     const SIZED_FROM_LEVEL: u32 = 0;
 
@@ -84,7 +84,7 @@ impl Kind for ApiKey {
         if self.run_as.is_some() { limits::FEATURE_LEVEL_PEOPLE } else { 0 }
     }
 
-    fn needed_to_put(&self, _state: &State, _must: Must) -> Required {
+    fn needed_to_put(&self, _state: &State, _must: WriteMode) -> Required {
         let permission = if self.run_as.is_some() { Permission::UserImpersonate } else { Self::PERMISSION };
         Required::within(&self.tenant, permission)
     }
@@ -113,7 +113,7 @@ impl Kind for ApiKey {
         run_as::check(change, self)?;
         // A key's creator can act as its owner.
         may_act_as(change, &self.tenant, &self.principal)?;
-        ensure_room(change, self, None)?;
+        check_capacity(change, self, None)?;
         Ok(self.clone())
     }
 
@@ -188,7 +188,7 @@ pub(in crate::apply) fn rotate(
     let ending = ApiKey { revoked_at: Some(old.revoked_at.map_or(ends, |at| at.min(ends))), ..old.clone() };
     let level = change.state.feature_level();
     let report = Report::changed(Some(ending.describe(level)), Some(new.describe(level)));
-    ensure_room(change, &new, Some(&old.id))?;
+    check_capacity(change, &new, Some(&old.id))?;
     change.put(new);
     change.put(ending);
     change.policy_changed(Some(&old.tenant));
@@ -250,7 +250,7 @@ pub(in crate::apply) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> 
         change.put(grant);
         report = report.detail("grant", id);
     }
-    ensure_room(change, key, None)?;
+    check_capacity(change, key, None)?;
     change.put(key.clone());
     change.policy_changed(Some(&key.tenant));
     Ok(report)
@@ -258,7 +258,7 @@ pub(in crate::apply) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> 
 
 /// Checks the bound on valid keys. `replaced` is about to be revoked and not counted. As many revoked keys
 /// are kept as may be valid, the newest ones.
-pub(in crate::apply) fn ensure_room(
+pub(in crate::apply) fn check_capacity(
     change: &mut Change<'_>,
     key: &ApiKey,
     replaced: Option<&ApiKeyId>,
@@ -280,14 +280,14 @@ pub(in crate::apply) fn ensure_room(
     Ok(())
 }
 
-/// Checks that the actor gains nothing by a secret of the principal.
+/// Checks that a secret of the principal would not escalate the actor's privileges.
 pub(in crate::apply) fn may_act_as(change: &Change<'_>, tenant: &TenantId, principal: &PrincipalId) -> Check {
     run_as::refuse(change)?;
     let actor = change.actor();
     if actor.tenant == *tenant && actor.principal == *principal {
         return Ok(());
     }
-    // Who provisions people decides who has the provider's roles, like an administrator.
+    // A provisioning account controls who has the provider's roles, like an administrator.
     let mut providers = crate::lookup::of_tenant(&change.state.plain.providers, tenant);
     if providers.any(|provider| provider.scim_principal == principal.as_str()) {
         return may_give(change, tenant, &Holdings::everything());

@@ -1,4 +1,4 @@
-//! Catalogues: how a tenant's tools are put before clients, and which of its servers anybody may know of.
+//! Validation and event descriptions of catalogs.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -20,7 +20,7 @@ pub(super) fn check_search(tools_max: u32, most_used: u32) -> Check {
 
 impl Kind for Catalogue {
     const NAME: &'static str = "catalogue";
-    /// It publishes to strangers, and can turn pinning off.
+    /// A catalog publishes to unauthenticated clients, and can turn pinning off.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: (usize, &'static str) = (1, "catalogues in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
@@ -85,7 +85,7 @@ impl Kind for Catalogue {
         Ok(self.after_delete(change, report))
     }
 
-    /// What is pinned again later begins with what is there then.
+    /// If pinning is enabled again, it starts from the tools present at that time.
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         let unpinned =
             of_tenant(&change.state.upstreams, &self.tenant).filter(|one| !change.state.is_pinned(one));

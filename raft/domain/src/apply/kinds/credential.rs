@@ -1,4 +1,4 @@
-//! Credentials: a person's password and second factors, and the failures that lock them. `people/proof.rs` writes them.
+//! The record kind of credentials. `people/proof.rs` writes them.
 
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, sum, texts};
@@ -25,7 +25,7 @@ impl Kind for Credential {
         &self.tenant
     }
 
-    /// Without the counters: a tenant whose storage is full must not get guesses for free.
+    /// Excludes the counters: a tenant at its storage quota must not get uncounted guesses.
     fn size_bytes(&self) -> usize {
         let ids = texts([self.tenant.as_str(), self.id.as_str(), &self.invitation]);
         sum([ids, self.secrets.size_bytes(), texts(self.methods.iter().chain(&self.names))])

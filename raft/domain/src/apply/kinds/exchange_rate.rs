@@ -3,7 +3,7 @@
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Key, Kind, Must, texts};
+use crate::apply::records::{Key, Kind, WriteMode, texts};
 use crate::apply::validate::Check;
 use crate::ids::TenantId;
 use crate::limits;
@@ -72,7 +72,7 @@ impl Kind for ExchangeRate {
             .bounded()
     }
 
-    fn needed_to_put(&self, _state: &State, _must: Must) -> Required {
+    fn needed_to_put(&self, _state: &State, _must: WriteMode) -> Required {
         Required::operator()
     }
 

@@ -24,7 +24,7 @@ impl Kind for Grant {
     const DELETE_EVENT: EventKind = EventKind::RoleRevoked;
     const DELETE_VERB: &'static str = "revoke";
     const PERMISSION: Permission = Permission::RoleAssign;
-    /// Each principal may have a few, see [`Kind::check`].
+    /// The limit is per principal; see [`Kind::check`].
     const BOUND: (usize, &'static str) = (usize::MAX, "grants in one tenant");
     const GIVES_AUTHORITY: bool = true;
 

@@ -1,4 +1,4 @@
-//! Links: which person a login at an identity provider belongs to. The first login makes them.
+//! Validation and event descriptions of links between provider accounts and principals.
 
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
@@ -12,7 +12,7 @@ use crate::state::State;
 
 impl Kind for Link {
     const NAME: &'static str = "link";
-    /// Whoever gives a link to somebody else can act as that person.
+    /// Reassigning a link allows impersonating its user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: (usize, &'static str) = (2 * limits::PRINCIPALS_PER_TENANT_MAX, "links in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TOKENS;

@@ -1,4 +1,4 @@
-//! The login policy of a tenant: how long logins and tokens last, who needs a second factor, and how the pages look.
+//! Validation and event descriptions of login policies.
 
 use crate::apply::json::Object;
 use crate::apply::kinds::role;

@@ -1,4 +1,4 @@
-//! Masks, which say what some callers do not get of a tool's answers. The evaluator finds them, the gateway applies them.
+//! Validation and event descriptions of masks.
 
 use crate::apply::call_conditions::{known_roles, pointer};
 use crate::apply::json::Object;

@@ -75,7 +75,7 @@ impl Kind for Arc<Metering> {
         Ok(self.validate()?)
     }
 
-    /// The raised bounds of a metering are forgotten with each change, because they are declared anew.
+    /// The raised bounds of a metering are forgotten with each change, because they are declared again.
     fn after_put(
         &self,
         change: &mut Change<'_>,

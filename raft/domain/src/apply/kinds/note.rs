@@ -1,4 +1,4 @@
-//! Notes on a tenant: what its administrators should know, such as whom to ask or why a limit is as it is.
+//! Validation and event descriptions of notes.
 
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, texts};

@@ -1,4 +1,4 @@
-//! Prices of calls. A change makes a new version that counts from its entry on. Calls under way keep the version at
+//! Prices of calls. A change makes a new version that counts from its entry on. Calls in progress keep the version at
 //! which they were held.
 
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Principals: persons and service accounts.
+//! Principals: users and service accounts.
 
 use crate::apply::audit::Report;
 use crate::apply::authority::Required;
@@ -7,7 +7,7 @@ use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::api_key;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{Kind, Must, sum, texts};
+use crate::apply::records::{Kind, WriteMode, sum, texts};
 use crate::apply::subject;
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
 use crate::audit::EventKind;
@@ -56,7 +56,7 @@ impl Kind for Principal {
             PrincipalKind::Service => "service",
         };
         let object = Object::new().text("id", &self.id).text("kind", kind);
-        // If they are sealed, both are in the event's sealed parts instead.
+        // If they are encrypted, both are in the event's encrypted parts instead.
         let object = if self.personal.is_some() {
             object
         } else {
@@ -69,11 +69,11 @@ impl Kind for Principal {
             .bounded()
     }
 
-    fn needed_to_put(&self, state: &State, must: Must) -> Required {
+    fn needed_to_put(&self, state: &State, must: WriteMode) -> Required {
         let creates = match must {
-            Must::Create => true,
-            Must::Change => false,
-            Must::Either => !state.principals.contains_key(&self.key()),
+            WriteMode::Create => true,
+            WriteMode::Change => false,
+            WriteMode::Either => !state.principals.contains_key(&self.key()),
         };
         let permission = if creates { Permission::UserCreate } else { Permission::UserModify };
         Required::within(&self.tenant, permission)
@@ -105,9 +105,10 @@ impl Kind for Principal {
     /// The time of creation stays.
     fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         if old.is_none() {
-            subject::ensure_room(change.state, self)?;
+            subject::check_capacity(change.state, self)?;
         }
-        // Who sets the address chooses who gets the record, and `apply` cannot see whether a sealed one changes.
+        // Setting the email address decides who can claim the record, and `apply` cannot see whether an encrypted one
+        // changes.
         let by_hand = matches!(change.entry.command, Command::Record(_) | Command::Change(_));
         if by_hand && old.is_some() && self.enabled && can_be_claimed(change.state, self) {
             api_key::may_act_as(change, &self.tenant, &self.id)?;
@@ -135,7 +136,7 @@ impl Kind for Principal {
     }
 }
 
-/// Whether somebody's first login can take the record over by its mail address.
+/// Whether a first login can claim the record by its email address.
 fn can_be_claimed(state: &State, person: &Principal) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE
         && person.kind == PrincipalKind::Person

@@ -1,4 +1,4 @@
-//! The environment of a project. A project needs no record: without one it is in production.
+//! Validation and event descriptions of projects.
 
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, texts};

@@ -1,4 +1,4 @@
-//! Identity providers: who knows a company's people, and which roles its groups give them here.
+//! Validation and event descriptions of identity providers.
 
 mod protocol;
 
@@ -16,7 +16,7 @@ use crate::outcome::Rejection;
 use crate::state::State;
 
 impl Provider {
-    /// The claim that lists a person's groups.
+    /// The claim that lists a user's groups.
     fn groups_claim(&self) -> &str {
         if self.groups_claim.is_empty() { "groups" } else { &self.groups_claim }
     }
@@ -24,7 +24,7 @@ impl Provider {
 
 impl Kind for Provider {
     const NAME: &'static str = "provider";
-    /// Whoever chooses the provider can be anybody.
+    /// Whoever configures the provider can impersonate any user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: (usize, &'static str) =
         (limits::PROVIDERS_PER_TENANT_MAX, "identity providers in one tenant");
@@ -111,7 +111,7 @@ impl Kind for Provider {
         report: Report,
     ) -> Result<Report, Rejection> {
         if let Some(old) = old.filter(|old| (&old.roles, &old.projects) != (&self.roles, &self.projects)) {
-            provision::map_again(change, old, self)?;
+            provision::remap_groups(change, old, self)?;
         }
         Ok(report)
     }

@@ -8,9 +8,9 @@ use crate::state::State;
 /// The longest tenant key as a key provider wraps it.
 const KEY_BYTES_MAX: usize = 1 << 10;
 
-/// Checks the region and key of a tenant whose data must stay in a region. The region is set before the tenant has any
-/// data, and for good: nodes elsewhere cannot unlearn what they have read, and cannot be given later what was sealed
-/// from them. Only the key that wraps the tenant's key may change.
+/// Checks the region and key of a tenant with data residency. The region is set before the tenant has any data, and is
+/// permanent: nodes elsewhere cannot forget what they have read, nor later be given what was encrypted against them.
+/// Only the key that wraps the tenant's key may change.
 pub(super) fn check(state: &State, old: Option<&Tenant>, new: &Tenant) -> Check {
     let region_fields = [(&new.data_region, "data_region"), (&new.encryption_key_id, "encryption_key_id")];
     let old_key = old.and_then(|old| old.key.as_ref());

@@ -32,14 +32,14 @@ pub(super) fn refuse_cycle(state: &State, new: &Role) -> Check {
 /// Checks the bounds of the role and of all roles that inherit from it.
 /// Errors: `LimitReached`.
 pub(super) fn check_bounds(state: &State, tenant: &TenantId, id: &RoleId) -> Check {
-    let mut measures = Measures { state, tenant, known: BTreeMap::new() };
+    let mut measures = AncestryCache { state, tenant, known: BTreeMap::new() };
     for id in inheriting_roles(state, tenant, id) {
         at_most(
             reachable_roles(state, tenant, &id).len(),
             limits::ROLE_CLOSURE_MAX,
             "roles reachable from one role",
         )?;
-        let Measure { depth, paths } = measures.of(&id, 0);
+        let Ancestry { depth, paths } = measures.of(&id, 0);
         at_most(depth, limits::ROLE_DEPTH_MAX, "levels of inheritance")?;
         at_most(paths, limits::ROLE_PATHS_MAX, "paths of inheritance from one role")?;
     }
@@ -61,34 +61,34 @@ fn inheriting_roles(state: &State, tenant: &TenantId, id: &RoleId) -> BTreeSet<R
 }
 
 #[derive(Clone, Copy)]
-struct Measure {
+struct Ancestry {
     /// The number of roles on the longest path.
     depth: usize,
     /// The number of paths to the role itself and to every ancestor.
     paths: usize,
 }
 
-struct Measures<'s> {
+struct AncestryCache<'s> {
     state: &'s State,
     tenant: &'s TenantId,
-    known: BTreeMap<RoleId, Measure>,
+    known: BTreeMap<RoleId, Ancestry>,
 }
 
-impl Measures<'_> {
+impl AncestryCache<'_> {
     /// Returns the measures of a role. `above` counts the roles already on the path. Past twice the bound the result is
     /// refused anyway, and the recursion ends.
-    fn of(&mut self, id: &RoleId, above: usize) -> Measure {
+    fn of(&mut self, id: &RoleId, above: usize) -> Ancestry {
         if let Some(known) = self.known.get(id) {
             return *known;
         }
         if above > 2 * limits::ROLE_DEPTH_MAX {
-            return Measure { depth: above, paths: usize::MAX };
+            return Ancestry { depth: above, paths: usize::MAX };
         }
         let parents =
             role(self.state, self.tenant, id).map(|role| role.inherits_from.clone()).unwrap_or_default();
-        let mut measure = Measure { depth: 1, paths: 1 };
+        let mut measure = Ancestry { depth: 1, paths: 1 };
         for parent in parents {
-            let Measure { depth, paths } = self.of(&parent, above + 1);
+            let Ancestry { depth, paths } = self.of(&parent, above + 1);
             measure.depth = measure.depth.max(depth.saturating_add(1));
             measure.paths = measure.paths.saturating_add(paths);
         }

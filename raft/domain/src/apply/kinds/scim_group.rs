@@ -1,4 +1,4 @@
-//! SCIM groups, which a provider keeps here. Members name their groups, so that a group of any size fits into a row.
+//! The record kind of SCIM groups. `people/provision.rs` writes them.
 
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, texts};

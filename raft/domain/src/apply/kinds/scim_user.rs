@@ -1,4 +1,4 @@
-//! SCIM users: what a provider keeps of a person here. `people/provision.rs` writes them.
+//! The record kind of SCIM users. `people/provision.rs` writes them.
 
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, sum, texts};

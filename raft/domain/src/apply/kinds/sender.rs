@@ -1,4 +1,4 @@
-//! Senders: how a tenant's mail and text messages reach people.
+//! Validation and event descriptions of senders.
 
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, texts};

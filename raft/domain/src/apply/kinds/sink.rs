@@ -1,4 +1,4 @@
-//! Sinks: where audit events, or the notices of alerts, are sent. Each has a duty, which is created and deleted with it.
+//! Validation and event descriptions of sinks. Each sink has a singleton job, which is created and deleted with it.
 
 mod checks;
 mod types;
@@ -9,7 +9,7 @@ use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::duty;
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, Must, sum, texts};
+use crate::apply::records::{Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::audit::event_digest;
 use crate::ids::{AuditIndex, RecordId, TenantId};
@@ -49,7 +49,7 @@ impl Kind for Sink {
         let object = Object::new().text("id", &self.id).flag("enabled", self.enabled);
         let object = self.fields_set().into_iter().fold(object, |object, (name, _, values)| match name {
             "secret" | "query_secret" => object,
-            // Nothing could erase people's addresses from an event.
+            // Recipient addresses could never be erased from an event.
             "to" => object.text("recipients", values.len().to_string()),
             "certificate_authority" => {
                 object.text(name, event_digest(values.concat().as_bytes()).to_string())
@@ -60,8 +60,9 @@ impl Kind for Sink {
         object.bounded()
     }
 
-    /// A node's disk and identity are not a tenant's, and bytes without TLS could speak to any service beside the node.
-    fn needed_to_put(&self, _state: &State, _must: Must) -> Required {
+    /// A node's disk and identity do not belong to tenants, and a plain-text connection could reach any service near
+    /// the node.
+    fn needed_to_put(&self, _state: &State, _must: WriteMode) -> Required {
         let is_bare =
             |url: &&String| ["tcp://", "udp://", "http://"].iter().any(|start| url.starts_with(start));
         let uses_node = self.node_identity || self.kind() == SinkType::File || self.is_local_database();

@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::describe::{described_constraints, seal_mode, texts_by_name};
 use crate::apply::json::Object;
 use crate::apply::kinds::residency;
-use crate::apply::records::{Kind, Must, constraints_bytes, fits_row, networks_bytes, sum, texts};
+use crate::apply::records::{Kind, WriteMode, constraints_bytes, fits_row, networks_bytes, sum, texts};
 use crate::apply::validate::{
     Check, constraints, distinct, domain, ensure, filled, invalid, list, list_of, revision, text,
 };
@@ -120,7 +120,7 @@ impl Kind for Tenant {
         object.bounded()
     }
 
-    fn needed_to_put(&self, _state: &State, _must: Must) -> Required {
+    fn needed_to_put(&self, _state: &State, _must: WriteMode) -> Required {
         Required::operator()
     }
 

@@ -1,4 +1,4 @@
-//! The part of an API key that says which tokens prove it: its checks, and how events describe it.
+//! Validation and event descriptions of an API key's token rule.
 
 use crate::apply::json::Object;
 use crate::apply::records::{sum, texts};
@@ -27,7 +27,7 @@ impl TokenRule {
         if self.jwks.is_empty() || state.feature_level() < limits::FEATURE_LEVEL_PEOPLE {
             url("token.issuer", &self.issuer)?;
         } else {
-            // Nothing is fetched, so it may be a SPIFFE trust domain, or a program that signs for itself.
+            // Nothing is fetched, so it may be a SPIFFE trust domain or a service that signs its own tokens.
             filled("token.issuer", &self.issuer, limits::URL_BYTES_MAX)?;
         }
         let is_safe =

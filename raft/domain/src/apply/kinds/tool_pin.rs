@@ -1,5 +1,4 @@
-//! Pins: the approved definition of a tool, and another one that a node has seen since. Definitions are JSON that only nodes
-//! read. The pin without a tool's name says that its upstream's first look is over.
+//! Records observed tool definitions as pins, and validates their approval.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -15,7 +14,7 @@ use crate::model::{Look, Permission, SeenTool, Sighting, ToolPin};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Approves what the first look at an upstream finds. What differs later waits.
+/// Approves the tools of an upstream's initial listing. Later differences await approval.
 pub(in crate::apply) fn see(change: &mut Change<'_>, sighting: &Sighting) -> Result<Report, Rejection> {
     let Sighting { tenant, upstream, look, tools } = sighting;
     let record = change.state.upstreams.get(&(tenant.clone(), upstream.clone()));
@@ -115,7 +114,7 @@ impl Kind for ToolPin {
             .bounded()
     }
 
-    /// An administrator can only approve the very definition that waits.
+    /// An administrator can only approve the exact definition that is pending.
     fn check(&self, _state: &State, old: Option<&Self>, (): &()) -> Check {
         let approved = old.filter(|old| !old.seen.is_empty()).map(|old| Self {
             approved: old.seen.clone(),

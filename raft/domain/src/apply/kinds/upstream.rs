@@ -7,7 +7,7 @@ use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
 use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth};
-use crate::apply::records::{Kind, Must, fits_row, sum, texts};
+use crate::apply::records::{Kind, WriteMode, fits_row, sum, texts};
 use crate::apply::validate::{
     Check, description, distinct, document, ensure, filled, invalid, list, list_of, url,
 };
@@ -122,7 +122,7 @@ impl Kind for Upstream {
 
     /// An upstream over stdio starts a process on every node, and one with OpenAPI sends any request into the nodes'
     /// network, so only operators may set them.
-    fn needed_to_put(&self, state: &State, _must: Must) -> Required {
+    fn needed_to_put(&self, state: &State, _must: WriteMode) -> Required {
         if matches!(self.transport, Transport::Stdio { .. }) || !self.handling.openapi.is_empty() {
             return Required::operator();
         }
@@ -302,7 +302,7 @@ fn has_secrets(upstream: &Upstream) -> bool {
     in_environment || of_client || upstream.headers.iter().any(|header| !header.value.is_empty())
 }
 
-/// Checks the values of headers, before they are sealed: `apply` cannot check them afterwards. The messages contain
+/// Checks the values of headers, before they are encrypted: `apply` cannot check them afterwards. The messages contain
 /// nothing of the value, not even its length, because it is a secret.
 /// Errors: `Invalid`.
 pub fn header_values(upstream: &Upstream) -> Result<(), Rejection> {

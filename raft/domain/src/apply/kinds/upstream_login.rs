@@ -1,4 +1,4 @@
-//! A person's tokens for one upstream. A refresh token may count only once, so a node claims the record before it uses that.
+//! Stores, claims and removes a user's tokens for an upstream.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -15,8 +15,8 @@ use crate::model::{Permission, TokenChange, TokenStep, UpstreamLogin};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-pub(in crate::apply) fn keep(change: &mut Change<'_>, told: &TokenChange) -> Result<Report, Rejection> {
-    let TokenChange { tenant, principal, upstream, step, .. } = told;
+pub(in crate::apply) fn keep(change: &mut Change<'_>, request: &TokenChange) -> Result<Report, Rejection> {
+    let TokenChange { tenant, principal, upstream, step, .. } = request;
     principal::find(change.state, tenant, principal)?;
     let with_oauth =
         upstream_in(change.state, tenant, upstream).filter(|found| found.handling.oauth.is_some());
@@ -24,7 +24,7 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, told: &TokenChange) -> Res
     let old = change.state.upstream_login(tenant, principal, upstream);
     if *step != TokenStep::LoggedIn {
         revision(
-            Some(told.revision),
+            Some(request.revision),
             old.ok_or_else(|| not_found(UpstreamLogin::NAME, upstream.as_str()))?.revision,
         )?;
     }
@@ -35,7 +35,7 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, told: &TokenChange) -> Res
         id: RecordId::under(upstream, principal.as_str()),
         principal: principal.clone(),
         upstream: upstream.clone(),
-        secrets: told.secrets.as_ref().or(old.map(|old| &old.secrets)).cloned().unwrap_or_default(),
+        secrets: request.secrets.as_ref().or(old.map(|old| &old.secrets)).cloned().unwrap_or_default(),
         claimed_at_ms: if claims { now_ms } else { 0 },
     };
     fits_row(&new)?;
@@ -47,7 +47,7 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, told: &TokenChange) -> Res
     if matches!(step, TokenStep::Claimed | TokenStep::Released) {
         return Ok(Report::silent());
     }
-    // The person's lists change.
+    // The user's tool lists change.
     change.policy_changed(Some(tenant));
     Ok(Report::changed(None, None))
 }

@@ -63,7 +63,7 @@ pub(super) fn check(upstream: &Upstream, oauth: &OAuth) -> Check {
     let is_login = oauth.flow == Flow::Login;
     let registers = is_login && oauth.token_url.is_empty() && oauth.client_secret.is_empty();
     ensure(registers || !oauth.client_id.is_empty(), "oauth.client_id", "is empty")?;
-    // Otherwise the upstream could say where the client's secret is sent.
+    // Otherwise the upstream could choose where the client secret is sent.
     let names_server = oauth.client_id.is_empty() || !oauth.issuer.is_empty() || !oauth.token_url.is_empty();
     ensure(names_server, "oauth.issuer", "is empty: say where the client is registered, or give token_url")?;
     ensure(

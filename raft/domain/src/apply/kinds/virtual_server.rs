@@ -1,4 +1,4 @@
-//! Virtual servers: a choice of items at an address of its own. Policy knows the items by their real names alone.
+//! Validation and event descriptions of virtual servers.
 
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;

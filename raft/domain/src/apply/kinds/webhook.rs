@@ -1,4 +1,4 @@
-//! Webhooks: addresses that receive events. Each has a duty of its own, which is created and deleted with it.
+//! Webhooks: addresses that receive events. Each has a singleton job of its own, which is created and deleted with it.
 
 use std::net::IpAddr;
 
@@ -21,7 +21,7 @@ use crate::time::TimestampMs;
 
 const BY_HAND: &str = "an administrator disabled it";
 
-/// What a write says of the webhook's signing key.
+/// Write options for the webhook's signing key.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::apply) struct Secret {
     /// Keep the stored key, whatever the record contains, so that two changes at once cannot restore an old key.
@@ -128,7 +128,7 @@ impl Kind for Webhook {
         })
     }
 
-    /// Events that were not delivered yet are not sent any more.
+    /// Events that were not delivered yet are not sent anymore.
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
         change.remove_duty(&self.duty());
         report

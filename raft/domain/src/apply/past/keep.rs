@@ -1,12 +1,12 @@
-//! Notes at the end of each entry what it replaced, and drops what is too old or too much. The maps are compared, so
-//! that no command can forget to tell; those that an entry did not touch cost one comparison of pointers.
+//! Records the versions that each entry replaced, and drops those above the age or size limit. Changes are found by
+//! diffing the maps, so no command can omit one; an untouched map costs one pointer comparison.
 
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
-use super::strip::Decides;
+use super::strip::PolicyRecord;
 use crate::apply::change::Change;
 use crate::apply::records::{Key as _, Stored, fits_row};
 use crate::ids::TenantId;
@@ -23,7 +23,7 @@ type Records<T> = OrdMap<<T as Stored>::Key, Versioned<T>>;
 
 macro_rules! before {
     ($($field:ident: $kind:ty,)*) => {
-        /// The records that decide, as they were before an entry.
+        /// The records that affect decisions, as they were before an entry.
         pub(in crate::apply) struct Before {
             epoch: u64,
             log_time: TimestampMs,
@@ -31,7 +31,7 @@ macro_rules! before {
         }
 
         impl Before {
-            /// `None` until the past has begun.
+            /// `None` until history recording has started.
             pub(in crate::apply) fn of(state: &State) -> Option<Self> {
                 state.past.since.map(|_| Self {
                     epoch: epoch(state),
@@ -66,8 +66,8 @@ fn epoch(state: &State) -> u64 {
     state.cluster.as_ref().map_or(0, |cluster| cluster.epoch)
 }
 
-/// Adds what each record was whose deciding part has changed; `None` if that would not fit into a row.
-fn compare<T: Decides>(before: &Records<T>, state: &State, found: &mut Vec<(TenantId, Option<Was>)>) {
+/// Adds the previous version of each record whose policy fields changed; `None` if it would not fit in a row.
+fn compare<T: PolicyRecord>(before: &Records<T>, state: &State, found: &mut Vec<(TenantId, Option<Was>)>) {
     let after = T::records(state);
     if before.ptr_eq(after) {
         return;
@@ -106,7 +106,7 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, before: Option<Before>, is
         put(change, PastRow::Gap { from: before.log_time, to: begun });
     }
     let replaced = before.replaced(change.state);
-    // At least as many go as have come, so that the bound holds however large entries are.
+    // Drops at least as many as were added, so that the limit holds for entries of any size.
     let most = limits::FORGET_PER_ENTRY_MAX.saturating_add(replaced.len());
     for (ordinal, (tenant, was)) in (0..).zip(replaced) {
         match was {

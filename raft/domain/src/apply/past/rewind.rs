@@ -24,7 +24,7 @@ impl Rewind {
         self.state.policy_revision = Revision(self.left.last().map_or(self.earlier, |last| last.log_index));
     }
 
-    /// Goes all the way.
+    /// Undoes all remaining entries.
     pub fn finish(&mut self) {
         while !self.left.is_empty() {
             self.step();

@@ -1,5 +1,5 @@
-//! What of a record decides, and is therefore kept: no secret, nothing about a person but the id, no text for people.
-//! Records that can hold secrets are written out in full, so that a new field of theirs has to be thought about.
+//! Reduces records to the fields that affect decisions: no secrets, no personal data except ids, no free text. Records
+//! that can hold secrets list every field, so that adding one forces a decision here.
 
 use std::collections::BTreeMap;
 
@@ -14,13 +14,13 @@ use crate::time::TimestampMs;
 
 const NEVER: TimestampMs = TimestampMs(0);
 
-pub(super) trait Decides: Kind {
-    /// Returns a record by which every request is decided as by this one; `None` if it is the same without.
+pub(super) trait PolicyRecord: Kind {
+    /// Returns a record that gives the same decisions as this one; `None` if decisions are the same without it.
     fn deciding_part(&self) -> Option<Self>;
 }
 
 impl AnyRecord {
-    /// Returns what the past keeps of the record, if anything. It is persisted.
+    /// Returns the part of the record that the history keeps, if any. It is persisted.
     pub fn deciding_part(&self) -> Option<Self> {
         match self {
             Self::Tenant(record) => record.deciding_part().map(Into::into),
@@ -38,7 +38,7 @@ impl AnyRecord {
     }
 }
 
-impl Decides for Tenant {
+impl PolicyRecord for Tenant {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self {
             id: self.id.clone(),
@@ -72,7 +72,7 @@ impl Decides for Tenant {
     }
 }
 
-impl Decides for Principal {
+impl PolicyRecord for Principal {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self {
             tenant: self.tenant.clone(),
@@ -90,7 +90,7 @@ impl Decides for Principal {
     }
 }
 
-impl Decides for Upstream {
+impl PolicyRecord for Upstream {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self {
             tenant: self.tenant.clone(),
@@ -112,47 +112,47 @@ impl Decides for Upstream {
     }
 }
 
-impl Decides for Role {
+impl PolicyRecord for Role {
     fn deciding_part(&self) -> Option<Self> {
         let (name, description, created_by) = Default::default();
         Some(Self { name, description, created_by, created_at: NEVER, ..self.clone() })
     }
 }
 
-impl Decides for Grant {
+impl PolicyRecord for Grant {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self { created_by: String::new(), created_at: NEVER, ..self.clone() })
     }
 }
 
-impl Decides for ToolRestriction {
+impl PolicyRecord for ToolRestriction {
     fn deciding_part(&self) -> Option<Self> {
         let (description, approvers) = (String::new(), Approvers::default());
         Some(Self { description, approvers, approval_ms: 0, rate_limit: None, ..self.clone() })
     }
 }
 
-impl Decides for DenyRule {
+impl PolicyRecord for DenyRule {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self { description: String::new(), ..self.clone() })
     }
 }
 
-impl Decides for Project {
+impl PolicyRecord for Project {
     fn deciding_part(&self) -> Option<Self> {
         Some(Self { description: String::new(), ..self.clone() })
     }
 }
 
-impl Decides for LoginPolicy {
+impl PolicyRecord for LoginPolicy {
     fn deciding_part(&self) -> Option<Self> {
         let plain = Self::new(self.tenant.clone(), self.id.clone());
         (!self.mfa_roles.is_empty()).then(|| Self { mfa_roles: self.mfa_roles.clone(), ..plain })
     }
 }
 
-impl Decides for ToolPin {
-    /// That the tool is known, and its annotations.
+impl PolicyRecord for ToolPin {
+    /// Keeps the tool's existence and its annotations.
     fn deciding_part(&self) -> Option<Self> {
         if self.approved.is_empty() {
             return None;

@@ -1,4 +1,4 @@
-//! Refuses a change that locks all administrators out: by a second factor that none can show, or by ending their last key.
+//! Refuses changes that lock out all administrators, by requiring MFA that none can pass or by revoking their last key.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::holdings::{Holdings, grants, reachable_roles, role};
 use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, ensure};
-use crate::command::{Changes, Command, RecordWrite, Via};
+use crate::command::{Command, MembershipChanges, RecordWrite, Via};
 use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
@@ -14,8 +14,8 @@ use crate::model::{ApiKey, Grant, LoginPolicy, Permission, Protocol, Provider};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Checks `system`, and the tenants whose ways of logging in the changes concern.
-pub(in crate::apply) fn keep_at_work(change: &Change<'_>, changes: &Changes) -> Check {
+/// Checks `system`, and the tenants whose login methods the changes affect.
+pub(in crate::apply) fn check_no_lockout(change: &Change<'_>, changes: &MembershipChanges) -> Check {
     let written = changes.list.iter().map(|one| match &one.write {
         RecordWrite::Put { record, .. } => {
             let name = record.name();
@@ -24,18 +24,20 @@ pub(in crate::apply) fn keep_at_work(change: &Change<'_>, changes: &Changes) -> 
         RecordWrite::Delete { kind, tenant, .. } => (kind.clone(), tenant.clone()),
     });
     let concerns = |(kind, tenant): &(String, TenantId)| {
-        // An operator can always shut a tenant's provider, such as one that was broken into.
+        // An operator can always disable a tenant's provider, for example after a compromise.
         let by_itself = change.actor().tenant == *tenant;
         tenant.is_system() || kind == LoginPolicy::NAME || (kind == Provider::NAME && by_itself)
     };
     let tenants: BTreeSet<TenantId> = written.filter(concerns).map(|(_, tenant)| tenant).collect();
-    tenants.iter().try_for_each(|tenant| keep_one_at_work(change, tenant))
+    tenants.iter().try_for_each(|tenant| check_tenant_lockout(change, tenant))
 }
 
-pub(in crate::apply) fn keep_one_at_work(change: &Change<'_>, tenant: &TenantId) -> Check {
+pub(in crate::apply) fn check_tenant_lockout(change: &Change<'_>, tenant: &TenantId) -> Check {
     let asks = change.state.login_policy(tenant).is_some_and(|policy| !policy.mfa_roles.is_empty());
     ensure(
-        !asks || has_one_at_work(change.state, tenant) || !has_one_at_work(change.judged_by(), tenant),
+        !asks
+            || has_usable_administrator(change.state, tenant)
+            || !has_usable_administrator(change.judged_by(), tenant),
         "mfa_roles",
         "would leave no administrator who can work, because an API key shows no second factor. First have an \
          administrator log in with one (apply the providers without `required_for_roles`, then open \
@@ -73,7 +75,7 @@ fn can_one_authenticate(state: &State) -> bool {
     })
 }
 
-fn has_one_at_work(state: &State, tenant: &TenantId) -> bool {
+fn has_usable_administrator(state: &State, tenant: &TenantId) -> bool {
     let now = state.log_time;
     of_tenant(&state.principals, tenant).filter(|one| one.enabled).any(|one| {
         grants(state, tenant, &one.id, now).any(|grant| {
@@ -81,13 +83,13 @@ fn has_one_at_work(state: &State, tenant: &TenantId) -> bool {
             let waived =
                 || grant.waive_mfa && state.keys_of(tenant, &one.id).any(|key| key.check(now).is_ok());
             Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin)
-                && (!asks_second_factor(state, grant) || waived() || can_show_one(state, tenant, &one.id))
+                && (!asks_second_factor(state, grant) || waived() || can_pass_mfa(state, tenant, &one.id))
         })
     })
 }
 
-/// Whether the person has shown a second factor at a provider that still lets it in.
-fn can_show_one(state: &State, tenant: &TenantId, person: &PrincipalId) -> bool {
+/// Whether the user has passed MFA at a provider that is still enabled.
+fn can_pass_mfa(state: &State, tenant: &TenantId, person: &PrincipalId) -> bool {
     let credential = state.credential(tenant, person);
     state.browser_providers(tenant).any(|provider| {
         let mut logins = state.keys_of(tenant, person).filter_map(|key| key.login.as_deref());
@@ -112,7 +114,7 @@ fn asks_second_factor(state: &State, grant: &Grant) -> bool {
 }
 
 impl State {
-    /// Whether some right of the person counts only with a second factor.
+    /// Whether any of the user's permissions requires MFA.
     pub fn is_asked_second_factor(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
         grants(self, tenant, person, self.log_time).any(|grant| asks_second_factor(self, grant))
     }

@@ -1,4 +1,4 @@
-//! Turns a person's groups at a provider into grants and projects.
+//! Turns a user's groups at a provider into grants and projects.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +14,9 @@ use crate::model::{Constraints, Grant, Principal, Protocol, Provider};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// How the groups became known. Each way has grants of its own.
+/// Where group memberships were reported. Each source has its own grants.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Told {
+pub(super) enum GroupSource {
     AtLogin,
     ByScim,
 }
@@ -26,7 +26,7 @@ impl Provider {
     pub fn roles_of(&self, state: &State, groups: &[String]) -> BTreeSet<RoleId> {
         let roles = self.roles.iter().filter(|(group, _)| *group == "*" || groups.contains(group));
         let roles = roles.filter_map(|(_, role)| RoleId::new(role).ok());
-        roles.filter(|role| crate::apply::role_in(state, &self.tenant, role).is_some()).collect()
+        roles.filter(|role| crate::lookup::role(state, &self.tenant, role).is_some()).collect()
     }
 
     pub(super) fn projects_of(&self, groups: &[String]) -> BTreeSet<ProjectId> {
@@ -34,34 +34,35 @@ impl Provider {
         projects.filter_map(|(_, project)| ProjectId::new(project).ok()).collect()
     }
 
-    /// Nobody else's grants are made by such a name: it has a space.
-    fn grantor(&self, told: Told) -> String {
-        match told {
-            Told::AtLogin => format!("provider {}", self.id),
-            Told::ByScim => format!("scim {}", self.id),
+    /// Contains a space, so it cannot collide with any other grant creator.
+    fn grantor(&self, source: GroupSource) -> String {
+        match source {
+            GroupSource::AtLogin => format!("provider {}", self.id),
+            GroupSource::ByScim => format!("scim {}", self.id),
         }
     }
 }
 
-/// What a person's groups gave or took.
+/// The roles and projects that a user's groups added or removed.
 #[derive(Default)]
-pub(super) struct Changes {
+pub(super) struct MembershipChanges {
     given: Vec<String>,
     pub(super) taken: Vec<String>,
-    /// All of the person's, if they changed.
+    /// All of the user's projects, if they changed.
     projects: Option<Vec<String>>,
 }
 
-impl Changes {
+impl MembershipChanges {
     pub(super) fn is_empty(&self) -> bool {
         self.given.is_empty() && self.taken.is_empty() && self.projects.is_none()
     }
 
-    pub(super) fn tell(&self, report: Report) -> Report {
-        let tell = |report: Report, name, roles: &[String]| {
+    pub(super) fn add_to_report(&self, report: Report) -> Report {
+        let add_to_report = |report: Report, name, roles: &[String]| {
             if roles.is_empty() { report } else { report.detail(name, roles.join(" ")) }
         };
-        let report = tell(tell(report, "roles_given", &self.given), "roles_taken", &self.taken);
+        let report =
+            add_to_report(add_to_report(report, "roles_given", &self.given), "roles_taken", &self.taken);
         self.projects.iter().fold(report, |report, projects| report.detail("projects", projects.join(" ")))
     }
 }
@@ -72,23 +73,24 @@ pub(super) fn follow_login(
     provider: &Provider,
     person: &PrincipalId,
     groups: &[String],
-) -> Result<Changes, Rejection> {
+) -> Result<MembershipChanges, Rejection> {
     list("groups", groups.len())?;
     let mut roles = provider.roles_of(change.state, groups);
     if provider.protocol() == Protocol::Tokens {
-        // The caller's other tokens have other scopes. Each login counts the roles of its own alone.
-        let held = granted(change.state, provider, person, Told::AtLogin).into_iter().map(|grant| grant.role);
+        // The caller's other tokens have other scopes. Each login uses only its own roles.
+        let held =
+            granted(change.state, provider, person, GroupSource::AtLogin).into_iter().map(|grant| grant.role);
         roles.extend(held);
     }
-    let changes = give_roles(change, provider, person, &roles, Told::AtLogin)?;
+    let changes = give_roles(change, provider, person, &roles, GroupSource::AtLogin)?;
     let all: Vec<String> = provider.projects.keys().cloned().collect();
     let own = [groups, &scim_groups(change.state, provider, person)].concat();
     let projects =
         move_projects(change, provider, person, (&provider.projects_of(&all), &provider.projects_of(&own)))?;
-    Ok(Changes { projects, ..changes })
+    Ok(MembershipChanges { projects, ..changes })
 }
 
-/// The names and external ids of the groups that SCIM has the person in.
+/// The names and external ids of the groups that SCIM has the user in.
 pub(super) fn scim_groups(state: &State, provider: &Provider, person: &PrincipalId) -> Vec<String> {
     let ids = state.scim_user(provider, person).into_iter().flat_map(|user| &user.value.groups);
     let groups = ids.filter_map(|id| state.scim_group(provider, id)).map(|group| &group.value);
@@ -99,7 +101,7 @@ pub(super) fn scim_groups(state: &State, provider: &Provider, person: &Principal
         .collect()
 }
 
-/// Takes the person out of the projects `from`, and puts it into `to`. Returns all its projects, if they changed.
+/// Removes the user from the projects `from` and adds them to `to`. Returns all their projects, if these changed.
 pub(super) fn move_projects(
     change: &mut Change<'_>,
     provider: &Provider,
@@ -121,8 +123,13 @@ pub(super) fn move_projects(
     Ok(Some(names))
 }
 
-pub(super) fn granted(state: &State, provider: &Provider, person: &PrincipalId, told: Told) -> Vec<Grant> {
-    let (tenant, grantor) = (&provider.tenant, provider.grantor(told));
+pub(super) fn granted(
+    state: &State,
+    provider: &Provider,
+    person: &PrincipalId,
+    source: GroupSource,
+) -> Vec<Grant> {
+    let (tenant, grantor) = (&provider.tenant, provider.grantor(source));
     let held = state
         .lookup
         .grants_of(tenant, person)
@@ -130,17 +137,17 @@ pub(super) fn granted(state: &State, provider: &Provider, person: &PrincipalId, 
     held.map(|grant| &grant.value).filter(|grant| grant.created_by == grantor).cloned().collect()
 }
 
-/// Makes the person's grants of this provider those of `roles`. Other grants stay.
+/// Makes the user's grants of this provider those of `roles`. Other grants stay.
 pub(super) fn give_roles(
     change: &mut Change<'_>,
     provider: &Provider,
     person: &PrincipalId,
     roles: &BTreeSet<RoleId>,
-    told: Told,
-) -> Result<Changes, Rejection> {
+    source: GroupSource,
+) -> Result<MembershipChanges, Rejection> {
     let tenant = &provider.tenant;
-    let held = granted(change.state, provider, person, told);
-    let mut changes = Changes::default();
+    let held = granted(change.state, provider, person, source);
+    let mut changes = MembershipChanges::default();
     for grant in held.iter().filter(|grant| !roles.contains(&grant.role)) {
         change.remove::<Grant>(&(tenant.clone(), grant.id.clone()));
         changes.taken.push(grant.role.to_string());
@@ -148,7 +155,7 @@ pub(super) fn give_roles(
     for role in roles.iter().filter(|role| !held.iter().any(|grant| grant.role == **role)) {
         change.put(Grant {
             tenant: tenant.clone(),
-            id: grant_id(provider, person, role, told)?,
+            id: grant_id(provider, person, role, source)?,
             principal: person.clone(),
             role: role.clone(),
             projects: Vec::new(),
@@ -156,7 +163,7 @@ pub(super) fn give_roles(
             waive_mfa: false,
             expires_at: None,
             created_at: change.entry.observed_at,
-            created_by: provider.grantor(told),
+            created_by: provider.grantor(source),
             starts_at: None,
             approves: None,
         });
@@ -167,16 +174,16 @@ pub(super) fn give_roles(
     Ok(changes)
 }
 
-/// The same for the same provider, person and role.
+/// The same for the same provider, user and role.
 fn grant_id(
     provider: &Provider,
     person: &PrincipalId,
     role: &RoleId,
-    told: Told,
+    source: GroupSource,
 ) -> Result<GrantId, Rejection> {
     let parts = [provider.id.as_str(), person.as_str(), role.as_str()].join(" ");
     let digest = Digest(Sha3_256::digest(parts.as_bytes()).into()).to_string();
-    let way = if told == Told::AtLogin { "login" } else { "scim" };
+    let way = if source == GroupSource::AtLogin { "login" } else { "scim" };
     let id = GrantId::new(format!("{way}-{}", digest.get(..32).unwrap_or_default()));
     id.map_err(|error| invalid("grant", error.to_string()))
 }

@@ -1,11 +1,11 @@
-//! Logins of people through an identity provider, and their renewals.
+//! Logins of users through an identity provider, and their renewals.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::kinds::{api_key, principal};
-use crate::apply::people::{ends, groups, person};
-use crate::apply::records::{self, How, Must};
+use crate::apply::people::{expiry, groups, person};
+use crate::apply::records::{self, WriteConditions, WriteMode};
 use crate::apply::validate::{Check, ensure, invalid};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, RecordId, TenantId};
@@ -14,7 +14,7 @@ use crate::model::{ApiKey, Link, Login, NewLogin, PrincipalKind, Protocol, Provi
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Lets a person in, and gives it the roles of its groups.
+/// Completes a user's login and grants the roles of their groups.
 pub(in crate::apply) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Result<Report, Rejection> {
     let NewLogin { key, groups, .. } = new;
     let (tenant, person) = (&key.tenant, &key.principal);
@@ -28,15 +28,15 @@ pub(in crate::apply) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Resul
     if provider.protocol() == Protocol::Tokens {
         forget_if_expired(change, key);
     }
-    make_room(change, key)?;
+    evict_logins(change, key)?;
     let waits = login.waits && !login.second_factor && needs_second_factor(change.state, &provider, person);
-    let login = Login { waits, idle_ms: ends::idle_ms(change.state, &provider, person), ..login.clone() };
-    let report = roles.tell(tell(report, &key.id, &login));
+    let login = Login { waits, idle_ms: expiry::idle_ms(change.state, &provider, person), ..login.clone() };
+    let report = roles.add_to_report(with_login_details(report, &key.id, &login));
     let key = ApiKey { login: Some(Box::new(login)), ..key.clone() };
     records::check(change.state, &key, None, &())?;
     change.put(key);
     change.policy_changed(Some(tenant));
-    // It is no success yet.
+    // The login is not successful yet.
     Ok(if waits {
         report.kind(EventKind::DataModification).detail("waits_for", "second_factor")
     } else {
@@ -44,21 +44,21 @@ pub(in crate::apply) fn log_in(change: &mut Change<'_>, new: &NewLogin) -> Resul
     })
 }
 
-/// Adds what the event of a login says.
-pub(super) fn tell(report: Report, key: &ApiKeyId, login: &Login) -> Report {
+/// Adds the details of a login event.
+pub(super) fn with_login_details(report: Report, key: &ApiKeyId, login: &Login) -> Report {
     let report = report.detail("provider", login.provider.as_str()).detail("client", &login.client);
     let report = report.detail("second_factor", login.second_factor.to_string());
     report.detail("key", key.as_str()).severity(Severity::Info)
 }
 
-/// Whoever has a second factor shows it, and whoever has a role that asks for one sets it up.
+/// MFA is required of users who have a second factor, and of users with a role that requires one.
 fn needs_second_factor(state: &State, provider: &Provider, person: &PrincipalId) -> bool {
     let has_one = || state.credential(&provider.tenant, person).has_second_factor();
     !state.second_factors(provider).is_empty()
         && (has_one() || state.is_asked_second_factor(&provider.tenant, person))
 }
 
-/// All tokens of one caller with the same scopes name the same login, which begins anew when it has expired.
+/// All tokens of one caller with the same scopes map to the same login, which is recreated after it expires.
 fn forget_if_expired(change: &mut Change<'_>, new: &ApiKey) {
     let old = change.state.api_keys.get(&new.id).map(|record| &record.value);
     let old = old.filter(|old| (&old.tenant, &old.principal) == (&new.tenant, &new.principal));
@@ -67,8 +67,7 @@ fn forget_if_expired(change: &mut Change<'_>, new: &ApiKey) {
     }
 }
 
-/// Continues a login whose client has used up a refresh token. Whoever uses an old one again has stolen it, or was
-/// stolen from, and the login ends.
+/// Renews a login whose client has used a refresh token. Reuse of an old token indicates theft and revokes the login.
 pub(in crate::apply) fn renew(change: &mut Change<'_>, renewal: &Renewal) -> Result<Report, Rejection> {
     let Renewal { tenant, .. } = renewal;
     ensure_open(change.state, tenant)?;
@@ -94,10 +93,10 @@ pub(in crate::apply) fn renew(change: &mut Change<'_>, renewal: &Renewal) -> Res
     }
     let roles = match &renewal.groups {
         Some(groups) => groups::follow_login(change, &provider, &key.principal, groups)?,
-        None => groups::Changes::default(),
+        None => groups::MembershipChanges::default(),
     };
     let provider_token = renewal.provider_token.clone();
-    let idle_ms = ends::idle_ms(change.state, &provider, &key.principal);
+    let idle_ms = expiry::idle_ms(change.state, &provider, &key.principal);
     let login =
         Login { renewals: login.renewals + 1, renewed_at: now, provider_token, idle_ms, ..login.clone() };
     change.put(ApiKey { login: Some(Box::new(login)), ..key.clone() });
@@ -106,16 +105,16 @@ pub(in crate::apply) fn renew(change: &mut Change<'_>, renewal: &Renewal) -> Res
     }
     change.policy_changed(Some(tenant));
     let report = Report::changed(None, None).detail("provider", provider.id.as_str());
-    Ok(roles.tell(report).kind(EventKind::PermissionChanged))
+    Ok(roles.add_to_report(report).kind(EventKind::PermissionChanged))
 }
 
-/// The provider vouches for the person no more: all that it gave ends, until the next login there. INVARIANT: P4
+/// The provider no longer confirms the user: everything it granted is revoked until the next login there. INVARIANT: P4
 fn dismiss(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -> Result<Report, Rejection> {
     person::ensure_supported(change.state, &provider.tenant)?;
-    let roles = groups::give_roles(change, provider, id, &Default::default(), groups::Told::AtLogin)?;
+    let roles = groups::give_roles(change, provider, id, &Default::default(), groups::GroupSource::AtLogin)?;
     let report =
         Report::changed(None, None).kind(EventKind::LogoutUser).detail("provider", provider.id.as_str());
-    let report = roles.tell(report.detail("reason", "the provider does not confirm the login"));
+    let report = roles.add_to_report(report.detail("reason", "the provider does not confirm the login"));
     let is_its = |key: &ApiKey| key.login.as_ref().is_some_and(|login| login.provider == provider.id);
     Ok(person::revoke(change, (&provider.tenant, id), is_its, report))
 }
@@ -129,13 +128,13 @@ fn is_idle(state: &State, provider: &Provider, key: &ApiKey, login: &Login) -> b
     if login.idle_ms > 0 {
         return key.ends_at().is_some_and(|at| at <= now);
     }
-    // Logins of feature level 10 know of no use but their renewals.
+    // Logins of feature level 10 track activity only through renewals.
     let used_until = login.renewed_at.plus_ms(limits::ACCESS_TOKEN_MS);
     provider.idle_ms > 0 && now > used_until.plus_ms(provider.idle_ms)
 }
 
-/// Whether the token was used a moment ago. Some clients renew from two places at once, or did not get the answer. The
-/// first token is a code, which counts once.
+/// Whether the token was used moments ago. Some clients refresh concurrently, or retry after a lost response. The first
+/// token is an authorization code, which is single-use.
 fn is_repeated(login: &Login, renewals: u64, now: crate::time::TimestampMs) -> bool {
     let recent = now <= login.renewed_at.plus_ms(limits::RENEWAL_GRACE_MS);
     renewals > 0 && renewals.checked_add(1) == Some(login.renewals) && recent
@@ -156,8 +155,8 @@ fn is_enabled(state: &State, tenant: &TenantId, person: &PrincipalId) -> Result<
     Ok(principal::find(state, tenant, person)?.value.enabled)
 }
 
-/// Makes sure that the link is the person's. At the first login it becomes that of a new person, or of one who was
-/// expected and never came.
+/// Ensures that the link belongs to the user. At the first login it is bound to a new principal, or to a pre-created
+/// one that has never logged in.
 fn settle_link(
     change: &mut Change<'_>,
     NewLogin { link: id, person, key, .. }: &NewLogin,
@@ -170,24 +169,24 @@ fn settle_link(
     }
     let known = change.state.linked_person(tenant, id).cloned();
     let may_change = change.state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
-    // A record that was made at another time is somebody else's, whose id a new person got by chance.
+    // A record with another creation time belongs to someone else, and the new user's id collided with it.
     let stored = principal::find(change.state, tenant, owner).ok().map(|stored| stored.value.created_at);
     let (report, new) = match person {
-        Some(told) if may_change && told.id == *owner && stored == Some(told.created_at) => {
-            (person::describe_anew(change, tenant, told, None)?, None)
+        Some(reported) if may_change && reported.id == *owner && stored == Some(reported.created_at) => {
+            (person::update_profile(change, tenant, reported, None)?, None)
         }
         new => (Report::changed(None, None), new.as_ref()),
     };
     let report = match (known, new) {
         (Some(known), None) if known == *owner => return Ok(report),
-        // Another login of the same person was faster.
+        // A concurrent login of the same user won.
         (Some(_), _) => return Err(already_exists("link", id.as_str())),
         (None, Some(person)) => {
             ensure(!provider.known_people_only, "provider", "lets in nobody who has no record here")?;
             let fits =
                 person.tenant == *tenant && person.id == *owner && person.kind == PrincipalKind::Person;
             ensure(fits, "person", "is not the owner of the login")?;
-            let create = How { must: Must::Create, if_revision: None };
+            let create = WriteConditions { must: WriteMode::Create, if_revision: None };
             records::put(change, person, create, &())?.detail("first_login", "created")
         }
         (None, None) => {
@@ -204,12 +203,12 @@ fn settle_link(
         provider: provider.id.clone(),
         principal: owner.clone(),
     };
-    records::put(change, &link, How::default(), &())?;
+    records::put(change, &link, WriteConditions::default(), &())?;
     Ok(report)
 }
 
-/// Forgets the person's logins that have ended, and ends the oldest ones if there is no room for one more key.
-fn make_room(change: &mut Change<'_>, key: &ApiKey) -> Check {
+/// Removes the user's expired logins, and revokes the oldest ones if the key limit is reached.
+fn evict_logins(change: &mut Change<'_>, key: &ApiKey) -> Check {
     let now = change.now();
     let own = change.state.lookup.keys_of(&key.tenant, &key.principal);
     let own: Vec<&ApiKey> =
@@ -219,10 +218,10 @@ fn make_room(change: &mut Change<'_>, key: &ApiKey) -> Check {
         .iter()
         .filter_map(|key| Some((key.check(now).is_ok(), key.login.as_ref()?.renewed_at, key)))
         .collect();
-    // Those that have ended go first.
+    // Expired and revoked logins are removed first.
     logins.sort_unstable_by_key(|(is_good, renewed_at, key)| (*is_good, *renewed_at, &key.id));
     let is_over = |key: &ApiKey| {
-        // A caller's tokens would begin a revoked login anew if it were forgotten.
+        // If a revoked login were removed, the caller's tokens would recreate it.
         let by_tokens = key.login.as_ref().is_some_and(|login| !login.roles.is_empty());
         key.expires_at.filter(|_| by_tokens).unwrap_or(key.created_at.plus_ms(limits::ASSERTION_MS_MAX))
             <= now
@@ -231,11 +230,11 @@ fn make_room(change: &mut Change<'_>, key: &ApiKey) -> Check {
     let gone = gone.filter(|(position, (is_good, _, key))| *position < surplus || (!is_good && is_over(key)));
     let gone: Vec<ApiKeyId> = gone.map(|(_, (_, _, key))| key.id.clone()).collect();
     gone.iter().for_each(|id| change.remove::<ApiKey>(id));
-    api_key::ensure_room(change, key, None)
+    api_key::check_capacity(change, key, None)
 }
 
 impl State {
-    /// Whether nobody has logged in as the person, or was invited to. Only such a record is claimed by its mail address.
+    /// Whether the principal has never logged in or been invited. Only such a record can be claimed by email address.
     pub fn never_came(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
         let own = self.credential(tenant, person);
         self.lookup.links_of(tenant, person).next().is_none()
@@ -243,19 +242,19 @@ impl State {
             && !own.is_invited(self.log_time)
     }
 
-    /// Whether the person has logged in at the provider.
+    /// Whether the user has logged in at the provider.
     pub fn came_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
         let links = self.lookup.links_of(&provider.tenant, person);
         let mut links = links.filter_map(|id| self.plain.links.get(&(provider.tenant.clone(), id.clone())));
         links.any(|link| link.value.provider == provider.id)
     }
 
-    /// Whether the provider has told of the person by SCIM, and the person has not logged in there yet.
+    /// Whether the provider has provisioned the user by SCIM and the user has not logged in there yet.
     pub fn is_awaited_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
         self.scim_user(provider, person).is_some() && !self.came_by(provider, person)
     }
 
-    /// Returns the person to whom a link at an identity provider belongs.
+    /// Returns the user to whom a link at an identity provider belongs.
     pub fn linked_person(&self, tenant: &TenantId, link: &RecordId) -> Option<&PrincipalId> {
         let owner = &self.plain.links.get(&(tenant.clone(), link.clone()))?.value.principal;
         self.principals.contains_key(&(tenant.clone(), owner.clone())).then_some(owner)

@@ -1,7 +1,7 @@
-//! How people come and go. Start at `login.rs`.
+//! User lifecycle: logins, credentials, provisioning and impersonation. Start at `login.rs`.
 
 pub(super) mod administrators;
-pub(super) mod ends;
+pub(super) mod expiry;
 mod groups;
 pub(super) mod login;
 mod person;

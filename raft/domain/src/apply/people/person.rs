@@ -1,10 +1,10 @@
-//! What logins, credentials and SCIM all do to a person.
+//! User operations shared by logins, credentials and SCIM.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::principal;
 use crate::apply::kinds::tenant::ensure_open;
-use crate::apply::records::{self, How, Must};
+use crate::apply::records::{self, WriteConditions, WriteMode};
 use crate::apply::validate::{Check, ensure};
 use crate::ids::{PrincipalId, TenantId};
 use crate::limits;
@@ -27,20 +27,20 @@ pub(super) fn find<'s>(
     ensure(found.kind == PrincipalKind::Person, "principal", "is a service account").map(|()| found)
 }
 
-/// Takes name, address and attributes from `told`. What an administrator decided meanwhile stays.
-pub(super) fn describe_anew(
+/// Takes the name, email address and attributes from `reported`. Fields that an administrator set are kept.
+pub(super) fn update_profile(
     change: &mut Change<'_>,
     tenant: &TenantId,
-    told: &Principal,
+    reported: &Principal,
     enabled: Option<bool>,
 ) -> Result<Report, Rejection> {
-    let old = find(change.state, tenant, &told.id)?;
+    let old = find(change.state, tenant, &reported.id)?;
     let (projects, enabled) = (old.projects.clone(), enabled.unwrap_or(old.enabled));
-    let new = Principal { tenant: tenant.clone(), projects, enabled, ..told.clone() };
-    records::put(change, &new, How { must: Must::Change, if_revision: None }, &())
+    let new = Principal { tenant: tenant.clone(), projects, enabled, ..reported.clone() };
+    records::put(change, &new, WriteConditions { must: WriteMode::Change, if_revision: None }, &())
 }
 
-/// Revokes those of a person's keys and logins that `ends` chooses, and lists them in the report. INVARIANT: P4
+/// Revokes those of a user's keys and logins that `ends` chooses, and lists them in the report. INVARIANT: P4
 pub(super) fn revoke(
     change: &mut Change<'_>,
     (tenant, person): (&TenantId, &PrincipalId),
@@ -57,7 +57,7 @@ pub(super) fn revoke(
 }
 
 impl State {
-    /// A principal's keys and logins, also those that have ended.
+    /// A principal's keys and logins, including expired and revoked ones.
     pub fn keys_of<'s>(
         &'s self,
         tenant: &'s TenantId,

@@ -1,5 +1,6 @@
-//! Counts what people show, locks after five failures, and keeps their secrets. A node tells nobody whether a guess
-//! was right before this has let it through, so five are five in the whole cluster, however many are made at once.
+//! Counts authentication attempts, locks after five failures, and stores users' secrets. A node reveals whether a guess
+//! was right only after this has accepted it, so the limit of five holds across the cluster, even for concurrent
+//! attempts.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -50,7 +51,7 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
         Step::Finished => return finish(change, within),
         Step::Failed => report = count(&mut credential, proof.counter, now, report.failure("wrong")),
         Step::AskedForCode => report = count(&mut credential, proof.counter, now, report),
-        // The login has the event.
+        // The login records the event.
         Step::Passed if is_password => report = Report::silent(),
         Step::Passed => report = report.severity(Severity::Info),
         Step::Accepted => {
@@ -87,7 +88,7 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
     Ok(report)
 }
 
-/// The login within which the person acts, if it is the person's and has not ended.
+/// The login within which the user acts, if it is the user's and has not ended.
 fn within(change: &Change<'_>, proof: &Proof) -> Result<Option<(ApiKey, Login)>, Rejection> {
     let Some(id) = &proof.login else { return Ok(None) };
     let key = api_key::owned(change, &proof.tenant, id)?;
@@ -99,7 +100,8 @@ fn within(change: &Change<'_>, proof: &Proof) -> Result<Option<(ApiKey, Login)>,
 fn finish(change: &mut Change<'_>, within: Option<(ApiKey, Login)>) -> Result<Report, Rejection> {
     let shown = within.filter(|(_, login)| login.waits && login.second_factor);
     let (key, login) = shown.ok_or_else(|| invalid("login", "has shown no second factor"))?;
-    let (now, report) = (change.now(), login::tell(Report::changed(None, None), &key.id, &login));
+    let (now, report) =
+        (change.now(), login::with_login_details(Report::changed(None, None), &key.id, &login));
     let login = Some(Box::new(Login { waits: false, renewed_at: now, ..login }));
     change.policy_changed(Some(&key.tenant));
     change.put(ApiKey { login, last_used_at: Some(now), ..key });

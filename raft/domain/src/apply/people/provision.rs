@@ -1,13 +1,13 @@
-//! Follows what a provider tells by SCIM. Whoever leaves the company or a group loses its rights in the same entry.
+//! Applies SCIM updates. A user who leaves the organization or a group loses access in the same entry.
 
 use std::collections::BTreeSet;
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, not_found};
-use crate::apply::people::groups::{self, Told};
+use crate::apply::people::groups::{self, GroupSource};
 use crate::apply::people::{login, person};
-use crate::apply::records::{self, How, Kind as _, Must, fits_row};
+use crate::apply::records::{self, Kind as _, WriteConditions, WriteMode, fits_row};
 use crate::apply::validate::{Check, at_most, ensure, filled, invalid, revision, text};
 use crate::ids::{PrincipalId, ProjectId};
 use crate::limits;
@@ -17,26 +17,26 @@ use crate::model::{
 use crate::outcome::Rejection;
 use crate::state::State;
 
-pub(in crate::apply) fn provision(change: &mut Change<'_>, told: &Provision) -> Result<Report, Rejection> {
-    person::ensure_supported(change.state, &told.tenant)?;
-    let provider = login::find(change.state, &told.tenant, &told.provider)?;
+pub(in crate::apply) fn provision(change: &mut Change<'_>, request: &Provision) -> Result<Report, Rejection> {
+    person::ensure_supported(change.state, &request.tenant)?;
+    let provider = login::find(change.state, &request.tenant, &request.provider)?;
     let actor = change.actor();
-    if actor.tenant != told.tenant || actor.principal.as_str() != provider.scim_principal {
+    if actor.tenant != request.tenant || actor.principal.as_str() != provider.scim_principal {
         return Err(Rejection::Forbidden {
             permission: format!("scim_principal of provider {}", provider.id),
         });
     }
-    let report = match &told.what {
+    let report = match &request.what {
         Provisioned::User { person, profile, names } => {
-            put_user(change, &provider, told, person, (profile, names))
+            put_user(change, &provider, request, person, (profile, names))
         }
-        Provisioned::UserGone => delete_user(change, &provider, &(&told.id).into()),
+        Provisioned::UserGone => delete_user(change, &provider, &(&request.id).into()),
         Provisioned::Group { name, external_id, joined, left } => {
-            put_group(change, &provider, told, (name, external_id), (joined, left))
+            put_group(change, &provider, request, (name, external_id), (joined, left))
         }
-        Provisioned::GroupGone => delete_group(change, &provider, told),
+        Provisioned::GroupGone => delete_group(change, &provider, request),
     };
-    change.policy_changed(Some(&told.tenant));
+    change.policy_changed(Some(&request.tenant));
     Ok(report?.detail("provider", provider.id.as_str()))
 }
 
@@ -47,38 +47,38 @@ fn user(state: &State, provider: &Provider, id: &PrincipalId) -> Option<ScimUser
 fn put_user(
     change: &mut Change<'_>,
     provider: &Provider,
-    told: &Provision,
+    request: &Provision,
     person: &Principal,
     (profile, names): (&Confidential, &[String]),
 ) -> Result<Report, Rejection> {
-    let (tenant, id, active) = (&told.tenant, &person.id, person.enabled);
-    let fits = person.tenant == *tenant && told.id == id.into() && person.kind == PrincipalKind::Person;
+    let (tenant, id, active) = (&request.tenant, &person.id, person.enabled);
+    let fits = person.tenant == *tenant && request.id == id.into() && person.kind == PrincipalKind::Person;
     ensure(fits, "person", "is not the user")?;
     let name = names.first().ok_or_else(|| invalid("userName", "is empty"))?;
-    let stored = change.state.plain.scim_users.get(&(tenant.clone(), told.id.clone())).cloned();
+    let stored = change.state.plain.scim_users.get(&(tenant.clone(), request.id.clone())).cloned();
     let is_other = |other: &PrincipalId| {
-        (other != id || told.revision == 0) && user(change.state, provider, other).is_some()
+        (other != id || request.revision == 0) && user(change.state, provider, other).is_some()
     };
     let is_foreign = stored.as_ref().is_some_and(|stored| stored.value.provider != provider.id);
     if is_foreign || change.state.lookup.named(tenant, name).iter().any(is_other) {
         return Err(already_exists("user", "of that name"));
     }
     revision(
-        Some(told.revision),
+        Some(request.revision),
         stored.as_ref().filter(|stored| !stored.value.deleted).map_or(0, |stored| stored.revision),
     )?;
     let stored = stored.map(|stored| stored.value);
     let created_at = change.state.principals.get(&person.key()).map(|known| known.value.created_at);
     let mut report = if created_at == Some(person.created_at) {
-        // Whom an administrator disabled stays so, unless the provider says that the person is back.
+        // A user whom an administrator disabled stays disabled, unless the provider reactivates them.
         let is_back = stored.as_ref().is_some_and(|stored| !stored.active);
-        person::describe_anew(change, tenant, person, (!active || is_back).then_some(active))?
+        person::update_profile(change, tenant, person, (!active || is_back).then_some(active))?
     } else {
-        records::put(change, person, How { must: Must::Create, if_revision: None }, &())?
+        records::put(change, person, WriteConditions { must: WriteMode::Create, if_revision: None }, &())?
     };
     let new = ScimUser {
         tenant: tenant.clone(),
-        id: told.id.clone(),
+        id: request.id.clone(),
         provider: provider.id.clone(),
         profile: profile.clone(),
         names: names.to_vec(),
@@ -91,10 +91,10 @@ fn put_user(
     if !active {
         report = person::revoke(change, (tenant, id), |_| true, report);
     }
-    Ok(follow(change, provider, id, &BTreeSet::new())?.tell(report))
+    Ok(follow(change, provider, id, &BTreeSet::new())?.add_to_report(report))
 }
 
-/// The person's record stays, disabled: its past is kept until somebody erases it.
+/// The principal is disabled, not deleted: its history is kept until it is erased.
 fn delete_user(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -> Result<Report, Rejection> {
     let old = user(change.state, provider, id).ok_or_else(|| not_found("user", id.as_str()))?;
     let before = projects(change.state, provider, id);
@@ -109,33 +109,33 @@ fn delete_user(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -
         ..old
     });
     let report = person::revoke(change, (&provider.tenant, id), |_| true, report);
-    Ok(follow(change, provider, id, &before)?.tell(report))
+    Ok(follow(change, provider, id, &before)?.add_to_report(report))
 }
 
 fn put_group(
     change: &mut Change<'_>,
     provider: &Provider,
-    told: &Provision,
+    request: &Provision,
     (name, external_id): (&String, &String),
     (joined, left): (&[PrincipalId], &[PrincipalId]),
 ) -> Result<Report, Rejection> {
     filled("displayName", name, limits::LABEL_BYTES_MAX)?;
     text("externalId", external_id, limits::LABEL_BYTES_MAX)?;
     at_most(joined.len() + left.len(), limits::CHANGES_MAX, "members that change at once")?;
-    let stored = change.state.plain.scim_groups.get(&(told.tenant.clone(), told.id.clone())).cloned();
-    revision(Some(told.revision), stored.as_ref().map_or(0, |stored| stored.revision))?;
+    let stored = change.state.plain.scim_groups.get(&(request.tenant.clone(), request.id.clone())).cloned();
+    revision(Some(request.revision), stored.as_ref().map_or(0, |stored| stored.revision))?;
     let old = stored.map(|stored| stored.value);
-    let is_other = |other: &ScimGroup| other.id != told.id && other.name.eq_ignore_ascii_case(name);
+    let is_other = |other: &ScimGroup| other.id != request.id && other.name.eq_ignore_ascii_case(name);
     if old.as_ref().is_some_and(|old| old.provider != provider.id)
         || change.state.scim_groups(provider).any(is_other)
     {
         return Err(already_exists("group", name));
     }
     let (max, what) = ScimGroup::BOUND;
-    at_most(change.state.count_of::<ScimGroup>(&told.tenant) + usize::from(old.is_none()), max, what)?;
+    at_most(change.state.count_of::<ScimGroup>(&request.tenant) + usize::from(old.is_none()), max, what)?;
     let new = ScimGroup {
-        tenant: told.tenant.clone(),
-        id: told.id.clone(),
+        tenant: request.tenant.clone(),
+        id: request.id.clone(),
         provider: provider.id.clone(),
         name: name.clone(),
         external_id: external_id.clone(),
@@ -143,7 +143,8 @@ fn put_group(
         updated_at_ms: change.now().0,
     };
     let is_renamed = old.as_ref().is_some_and(|old| (&old.name, &old.external_id) != (name, external_id));
-    let staying = if is_renamed { change.state.lookup.members(&told.tenant, &told.id) } else { Vec::new() };
+    let staying =
+        if is_renamed { change.state.lookup.members(&request.tenant, &request.id) } else { Vec::new() };
     let moves = staying.iter().chain(joined).map(|id| (id, true)).chain(left.iter().map(|id| (id, false)));
     let moves: Vec<_> = moves.map(|(id, is_in)| (id, is_in, projects(change.state, provider, id))).collect();
     let level = change.state.feature_level();
@@ -151,24 +152,32 @@ fn put_group(
     change.put(new);
     for (id, is_in, mut before) in moves {
         before.extend(projects(change.state, provider, id));
-        set_member(change, provider, told, (id, is_in), &before)?;
+        set_member(change, provider, request, (id, is_in), &before)?;
     }
-    Ok(tell(tell(report, "joined", joined), "left", left))
+    Ok(with_members(with_members(report, "joined", joined), "left", left))
 }
 
-fn delete_group(change: &mut Change<'_>, provider: &Provider, told: &Provision) -> Result<Report, Rejection> {
-    let old = change.state.scim_group(provider, told.id.as_str()).map(|old| old.value.clone());
-    let old = old.ok_or_else(|| not_found("group", told.id.as_str()))?;
-    let members = change.state.lookup.members(&told.tenant, &told.id);
+fn delete_group(
+    change: &mut Change<'_>,
+    provider: &Provider,
+    request: &Provision,
+) -> Result<Report, Rejection> {
+    let old = change.state.scim_group(provider, request.id.as_str()).map(|old| old.value.clone());
+    let old = old.ok_or_else(|| not_found("group", request.id.as_str()))?;
+    let members = change.state.lookup.members(&request.tenant, &request.id);
     for id in &members {
         let before = projects(change.state, provider, id);
-        set_member(change, provider, told, (id, false), &before)?;
+        set_member(change, provider, request, (id, false), &before)?;
     }
     change.remove::<ScimGroup>(&old.key());
-    Ok(tell(Report::changed(Some(old.describe(change.state.feature_level())), None), "left", &members))
+    Ok(with_members(
+        Report::changed(Some(old.describe(change.state.feature_level())), None),
+        "left",
+        &members,
+    ))
 }
 
-fn tell(report: Report, what: &str, people: &[PrincipalId]) -> Report {
+fn with_members(report: Report, what: &str, people: &[PrincipalId]) -> Report {
     let ids: Vec<&str> = people.iter().map(PrincipalId::as_str).collect();
     report.detail(what, ids.join(" ")).detail(&format!("{what}_count"), ids.len().to_string())
 }
@@ -195,19 +204,19 @@ fn projects(state: &State, provider: &Provider, id: &PrincipalId) -> BTreeSet<Pr
     provider.projects_of(&groups::scim_groups(state, provider, id))
 }
 
-/// Gives the person what its groups give now. `before`: the projects that they gave. INVARIANT: P4
+/// Grants the user what their groups currently map to. `before`: the projects that they mapped to. INVARIANT: P4
 fn follow(
     change: &mut Change<'_>,
     provider: &Provider,
     id: &PrincipalId,
     before: &BTreeSet<ProjectId>,
-) -> Result<groups::Changes, Rejection> {
+) -> Result<groups::MembershipChanges, Rejection> {
     let names = user(change.state, provider, id).map(|_| groups::scim_groups(change.state, provider, id));
     let given = names.map(|names| (provider.roles_of(change.state, &names), provider.projects_of(&names)));
     let (roles, projects) = given.unwrap_or_default();
-    let changes = groups::give_roles(change, provider, id, &roles, Told::ByScim)?;
-    // An earlier login may have told of the same group.
-    for grant in groups::granted(change.state, provider, id, Told::AtLogin) {
+    let changes = groups::give_roles(change, provider, id, &roles, GroupSource::ByScim)?;
+    // An earlier login may have reported the same group.
+    for grant in groups::granted(change.state, provider, id, GroupSource::AtLogin) {
         if changes.taken.iter().any(|role| role == grant.role.as_str()) {
             change.remove::<Grant>(&grant.key());
         }
@@ -216,8 +225,8 @@ fn follow(
     Ok(changes)
 }
 
-/// The provider's groups give other roles or projects than they did.
-pub(in crate::apply) fn map_again(change: &mut Change<'_>, old: &Provider, new: &Provider) -> Check {
+/// Reapplies the provider's group mappings after they changed.
+pub(in crate::apply) fn remap_groups(change: &mut Change<'_>, old: &Provider, new: &Provider) -> Check {
     let people: Vec<PrincipalId> = change.state.scim_users(new).map(|user| (&user.id).into()).collect();
     people.iter().try_for_each(|id| {
         let before = projects(change.state, old, id);
@@ -229,7 +238,7 @@ pub(in crate::apply) fn map_again(change: &mut Change<'_>, old: &Provider, new: 
 pub(in crate::apply) fn forget(change: &mut Change<'_>, provider: &Provider) {
     let users: Vec<_> = change.state.scim_users(provider).map(ScimUser::key).collect();
     for key in users {
-        for grant in groups::granted(change.state, provider, &(&key.1).into(), Told::ByScim) {
+        for grant in groups::granted(change.state, provider, &(&key.1).into(), GroupSource::ByScim) {
             change.remove::<Grant>(&grant.key());
         }
         change.remove::<ScimUser>(&key);

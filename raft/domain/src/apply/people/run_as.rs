@@ -1,4 +1,4 @@
-//! Somebody acts as another person for a while, by a key of that person which names them both.
+//! Temporary impersonation, through a key of the impersonated user that names both parties.
 
 use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
@@ -11,7 +11,7 @@ use crate::model::{ApiKey, Permission};
 use crate::standing::CallerId;
 use crate::state::State;
 
-/// Checks a new key, if it is one to run as its owner.
+/// Validates a new key if it is a run-as key.
 pub(in crate::apply) fn check(change: &Change<'_>, key: &ApiKey) -> Check {
     let Some(by) = &key.run_as else { return Ok(()) };
     let (actor, who) = (change.actor(), (&by.tenant, &by.principal));
@@ -24,19 +24,19 @@ pub(in crate::apply) fn check(change: &Change<'_>, key: &ApiKey) -> Check {
     ensure(is_short, "ttl", "is more than four hours")
 }
 
-/// Refuses whoever acts as another person, where a secret would outlast that and name nobody else.
+/// Refuses impersonators where a secret would outlive the impersonation and not name them.
 pub(in crate::apply) fn refuse(change: &Change<'_>) -> Check {
     let is_own = impersonator(change.state, change.actor().key.as_ref()).is_none();
     ensure(is_own, "key", "acts as another person, and makes no keys or invitations")
 }
 
-/// Who really acts by the key, for events.
+/// The actual user behind the key, for events.
 pub(in crate::apply) fn impersonator(state: &State, key: Option<&ApiKeyId>) -> Option<EventActor> {
     let by = state.api_keys.get(key?)?.value.run_as.as_ref()?;
     Some(EventActor { tenant: by.tenant.to_string(), id: by.principal.to_string(), via: "run_as".to_owned() })
 }
 
-/// The keys whose holders could not get them now.
+/// The run-as keys whose holders are no longer authorized to create them.
 pub(super) fn without_authority(state: &State) -> Vec<ApiKeyId> {
     let now = state.log_time;
     let stands = |key: &ApiKey| {
@@ -52,7 +52,7 @@ pub(super) fn without_authority(state: &State) -> Vec<ApiKeyId> {
     keys.filter(|key| !stands(&key.value)).map(|key| key.value.id.clone()).collect()
 }
 
-/// Revokes the keys by which somebody acts as others.
+/// Revokes the keys with which a principal impersonates others.
 pub(super) fn revoke_held_by(change: &mut Change<'_>, tenant: &TenantId, holder: &PrincipalId) {
     let keys = change.state.lookup.run_as.iter().filter_map(|id| change.state.api_keys.get(id));
     let is_held =

@@ -1,4 +1,4 @@
-//! Applies several changes of records as one: all of them, or none. Each is judged by the authority that the actor had
+//! Applies several changes of records as one: all of them, or none. Each is checked against the authority that the actor had
 //! before the entry, and leaves an event of its own.
 
 use crate::apply::audit::{self, Report};
@@ -10,7 +10,8 @@ use crate::apply::kinds::visit_kind;
 use crate::apply::people::administrators;
 use crate::apply::records::source::{self};
 use crate::apply::records::{
-    ChangeVisitor, How, Key as _, Kind, KindVisitor, Must, RecordVisitor, visit_command, write,
+    ChangeVisitor, Key as _, Kind, KindVisitor, RecordVisitor, WriteConditions, WriteMode, visit_command,
+    write,
 };
 use crate::apply::storage;
 use crate::apply::validate::{at_most, ensure};
@@ -59,16 +60,16 @@ fn run_all(change: &mut Change<'_>, changes: &Changes, reports: &mut Vec<Report>
     if had_administrator && !has_administrator(change.state) {
         return Err(Rejection::LastAdministrator {});
     }
-    administrators::keep_at_work(change, changes)
+    administrators::check_no_lockout(change, changes)
 }
 
-/// Returns what `visitor` makes of the write.
-/// Errors: there is no such kind of record, or none can have such a name.
+/// Calls `visitor` with the write.
+/// Errors: the kind is unknown, or the name is invalid for it.
 pub(in crate::apply) fn visit_write<V: ChangeVisitor>(
     write: &RecordWrite,
     visitor: V,
 ) -> Result<V::Output, Rejection> {
-    struct Put<V>(V, How);
+    struct Put<V>(V, WriteConditions);
     impl<V: ChangeVisitor> RecordVisitor for Put<V> {
         type Output = V::Output;
 
@@ -86,9 +87,8 @@ pub(in crate::apply) fn visit_write<V: ChangeVisitor>(
         }
     }
     match write {
-        RecordWrite::Put { record, if_revision } => {
-            Ok(record.visit(Put(visitor, How { must: Must::Either, if_revision: *if_revision })))
-        }
+        RecordWrite::Put { record, if_revision } => Ok(record
+            .visit(Put(visitor, WriteConditions { must: WriteMode::Either, if_revision: *if_revision }))),
         RecordWrite::Delete { kind, tenant, name, if_revision } => {
             let visited = visit_kind(kind, Delete(visitor, tenant, name, *if_revision)).flatten();
             visited.ok_or_else(|| not_found(kind, name))
@@ -105,7 +105,7 @@ struct Run<'r, 'c> {
 impl ChangeVisitor for Run<'_, '_> {
     type Output = Result<Report, Rejection>;
 
-    fn put<T: Kind>(self, record: &T, how: How, options: T::Options) -> Self::Output {
+    fn put<T: Kind>(self, record: &T, how: WriteConditions, options: T::Options) -> Self::Output {
         let name = RecordName::of::<T>(&record.key(), record.tenant());
         let is_new = !T::records(self.change.state).contains_key(&record.key());
         let stored = self.change.state.storage_bytes(record.tenant());
@@ -134,7 +134,7 @@ pub(in crate::apply) fn apply_one(
     impl ChangeVisitor for One<'_, '_> {
         type Output = Result<Report, Rejection>;
 
-        fn put<T: Kind>(self, record: &T, how: How, options: T::Options) -> Self::Output {
+        fn put<T: Kind>(self, record: &T, how: WriteConditions, options: T::Options) -> Self::Output {
             write::put(self.0, record, how, &options)
         }
 
@@ -145,13 +145,13 @@ pub(in crate::apply) fn apply_one(
     visit_command(command, One(change))
 }
 
-/// Whether the command changes records of `system` that can make or unmake an administrator.
+/// Whether the command changes records of `system` that can grant or revoke administrator access.
 pub(in crate::apply) fn concerns_administrators(command: &RecordCommand) -> bool {
     struct Concerns;
     impl ChangeVisitor for Concerns {
         type Output = bool;
 
-        fn put<T: Kind>(self, record: &T, _how: How, _options: T::Options) -> bool {
+        fn put<T: Kind>(self, record: &T, _how: WriteConditions, _options: T::Options) -> bool {
             T::GIVES_AUTHORITY && record.tenant().is_system()
         }
 

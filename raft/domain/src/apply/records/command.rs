@@ -4,27 +4,29 @@
 use std::sync::Arc;
 
 use crate::apply::kinds::webhook::Secret;
-use crate::apply::records::{How, Kind, Must};
+use crate::apply::records::{Kind, WriteConditions, WriteMode};
 use crate::command::RecordCommand;
 use crate::model::{
     ApiKey, Budget, DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Upstream, Webhook,
 };
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 
-/// A function of what a command does with a record.
+/// A visitor over the record change that a command makes.
 pub(in crate::apply) trait ChangeVisitor {
     type Output;
 
-    fn put<T: Kind>(self, record: &T, how: How, options: T::Options) -> Self::Output;
+    fn put<T: Kind>(self, record: &T, how: WriteConditions, options: T::Options) -> Self::Output;
 
     fn delete<T: Kind>(self, key: &T::Key, if_revision: Option<u64>) -> Self::Output;
 }
 
-/// Returns what `visitor` makes of the command.
+/// Calls `visitor` with the command's record change.
 pub(in crate::apply) fn visit_command<V: ChangeVisitor>(command: &RecordCommand, visitor: V) -> V::Output {
-    let either = |if_revision: &Option<u64>| How { must: Must::Either, if_revision: *if_revision };
-    let change = |if_revision: &Option<u64>| How { must: Must::Change, if_revision: *if_revision };
-    const CREATE: How = How { must: Must::Create, if_revision: None };
+    let either =
+        |if_revision: &Option<u64>| WriteConditions { must: WriteMode::Either, if_revision: *if_revision };
+    let change =
+        |if_revision: &Option<u64>| WriteConditions { must: WriteMode::Change, if_revision: *if_revision };
+    const CREATE: WriteConditions = WriteConditions { must: WriteMode::Create, if_revision: None };
     match command {
         RecordCommand::CreateTenant(tenant) => visitor.put::<Tenant>(tenant, CREATE, ()),
         RecordCommand::UpdateTenant { tenant, if_revision } => {
@@ -78,7 +80,7 @@ pub(in crate::apply) fn visit_command<V: ChangeVisitor>(command: &RecordCommand,
         RecordCommand::DeleteDiscount { tenant, discount } => {
             visitor.delete::<Arc<Discount>>(&(tenant.clone(), discount.clone()), None)
         }
-        RecordCommand::PutExchangeRate(rate) => visitor.put(rate, How::default(), ()),
+        RecordCommand::PutExchangeRate(rate) => visitor.put(rate, WriteConditions::default(), ()),
         RecordCommand::DeleteExchangeRate { currency, valid_from } => {
             visitor.delete::<ExchangeRate>(&(*currency, *valid_from), None)
         }

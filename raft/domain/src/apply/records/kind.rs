@@ -1,5 +1,5 @@
-//! What a kind of record says of itself. A new kind implements [`Kind`] in a file of its own in `apply/kinds/`, and has
-//! its type in `model` and one line in `model/record.rs`.
+//! The rules that each record kind defines. A new kind has its type in `model`, one line in `model/record.rs`, and an
+//! implementation of [`Kind`] in its own file in `apply/kinds/`.
 
 use std::fmt::Debug;
 
@@ -43,7 +43,7 @@ pub(in crate::apply) trait Key: Ord + Clone {
     /// Adds the key to that of its table.
     fn row(&self, table: RowKey) -> RowKey;
 
-    /// Returns records among which are all of the tenant.
+    /// Returns a superset of the tenant's records.
     fn of_tenant<'m, V>(
         map: &'m OrdMap<Self, Versioned<V>>,
         _tenant: &'m TenantId,
@@ -61,11 +61,11 @@ pub(in crate::apply) trait Stored: Sized {
     fn records_mut(state: &mut State) -> &mut OrdMap<Self::Key, Versioned<Self>>;
 }
 
-/// The rules of one kind of record. What has a default need not be said.
+/// The rules of one record kind.
 pub(in crate::apply) trait Kind:
     Stored + Into<AnyRecord> + Clone + PartialEq + Debug
 {
-    /// Begins the actions of its events (`role.put`), and names it in requests.
+    /// The prefix of its event actions (`role.put`), and its name in requests.
     const NAME: &'static str;
     /// Names the kind in refusals.
     const TITLE: &'static str = Self::NAME;
@@ -73,20 +73,20 @@ pub(in crate::apply) trait Kind:
     const RESOURCE: &'static str = Self::NAME;
     const PUT_EVENT: EventKind = EventKind::ConfigurationChange;
     const DELETE_EVENT: EventKind = EventKind::ConfigurationChange;
-    /// Ends the action of the event of a deletion.
+    /// The suffix of the action of a deletion event.
     const DELETE_VERB: &'static str = "delete";
     /// The permission to create, change and delete the records of a tenant.
     const PERMISSION: Permission;
-    /// The most records of one tenant, and their name in the refusal of one more.
+    /// The maximum number of records per tenant, and their name in the error for exceeding it.
     const BOUND: (usize, &'static str);
-    /// The feature level from which on a record must fit into a row.
+    /// The feature level from which a record must fit into a row.
     const SIZED_FROM_LEVEL: u32 = limits::FEATURE_LEVEL_RECORDS;
-    /// The feature level from which on there are such records.
+    /// The feature level from which there are such records.
     const SINCE_LEVEL: u32 = 0;
-    /// Whether such records can make or unmake an administrator.
+    /// Whether such records can grant or revoke administrator access.
     const GIVES_AUTHORITY: bool = false;
 
-    /// What a write says beside the record.
+    /// Write options that are not part of the record.
     type Options: Default;
 
     fn key(&self) -> Self::Key;
@@ -96,7 +96,7 @@ pub(in crate::apply) trait Kind:
         Self::SINCE_LEVEL
     }
 
-    /// [`Kind::since_level`], raised by conditions that were added after conditions as such.
+    /// [`Kind::since_level`], raised by call conditions that were introduced at a later level.
     fn required_level(&self) -> u32 {
         let of_conditions = self.call_conditions().map(CallConditions::since_level);
         let of_conditions = of_conditions.filter(|level| *level > crate::limits::FEATURE_LEVEL_POLICY);
@@ -111,7 +111,7 @@ pub(in crate::apply) trait Kind:
     /// The key of the row of the record with that key.
     fn row_key(key: &Self::Key) -> RowKey {
         let table = RowKey::of(Self::TABLE);
-        // Kinds without a table of their own are told apart by their names.
+        // Kinds without a table of their own are distinguished by their names.
         key.row(if Self::TABLE == Table::PlainRecords { table.text(Self::NAME) } else { table })
     }
 
@@ -125,7 +125,7 @@ pub(in crate::apply) trait Kind:
     fn describe(&self, level: u32) -> String;
 
     /// The authority that is needed to create or change the record.
-    fn needed_to_put(&self, _state: &State, _must: super::Must) -> Required {
+    fn needed_to_put(&self, _state: &State, _must: super::WriteMode) -> Required {
         Required::within(self.tenant(), Self::PERMISSION)
     }
 
@@ -166,7 +166,7 @@ pub(in crate::apply) trait Kind:
         Ok(self.clone())
     }
 
-    /// Does what follows from the stored change, and adds to its event.
+    /// Applies the side effects of the stored change, and adds to its event.
     fn after_put(
         &self,
         _change: &mut Change<'_>,

@@ -1,8 +1,8 @@
-//! Administered records: what all kinds share. This mechanism checks authority and bounds, stores, revises, describes and
-//! deletes. What is particular to a kind stands in its file in `apply/kinds/`.
+//! The mechanism shared by all record kinds: it checks authority and limits, and stores, versions, describes and
+//! deletes records. The rules of each kind are in `apply/kinds/`.
 //!
-//! Start at `kind.rs` (what a kind says of itself), then `write.rs` (how a record is created, changed and deleted).
-//! `model/record.rs` lists all kinds.
+//! Start at `kind.rs` (the rules that a kind defines), then `write.rs` (create, update and delete). `model/record.rs`
+//! lists all kinds.
 
 mod changes;
 mod command;
@@ -22,4 +22,4 @@ pub(in crate::apply) use size::{
     LINE_BYTES, TEXT_OVERHEAD_BYTES, constraints_bytes, fits_row, networks_bytes, sum, texts,
 };
 pub(in crate::apply) use table::{EachKind, KindVisitor, RecordVisitor, kinds, rows};
-pub(in crate::apply) use write::{How, Must, check, put};
+pub(in crate::apply) use write::{WriteConditions, WriteMode, check, put};

@@ -1,4 +1,4 @@
-//! Reads records of any kind from the state, and rehearses changes of them.
+//! Reads records of any kind from the state, and runs changes as a dry run.
 
 use std::collections::BTreeMap;
 
@@ -31,15 +31,15 @@ impl AnyRecord {
 
     /// Checks the record's regular expressions, which `apply` leaves to the proposer.
     pub fn check_patterns(&self) -> Result<(), String> {
-        struct Patterns;
-        impl RecordVisitor for Patterns {
+        struct PatternCheck;
+        impl RecordVisitor for PatternCheck {
             type Output = Result<(), String>;
 
             fn visit<T: Kind>(self, record: &T) -> Self::Output {
                 record.call_conditions().map_or(Ok(()), |conditions| conditions.check_patterns())
             }
         }
-        self.visit(Patterns)
+        self.visit(PatternCheck)
     }
 
     /// The names of all kinds.

@@ -1,5 +1,5 @@
-//! Remembers which source, such as a folder of files, made a record, so that it can delete what it no longer names and
-//! nothing else.
+//! Tracks which source, such as a directory of files, created a record, so that the source can prune its own records
+//! and no others.
 
 use crate::apply::change::Change;
 use crate::apply::records::{Key as _, Kind};

@@ -16,7 +16,7 @@ macro_rules! kinds {
         $(kinds!(@kind ($new_kind: (TenantId, RecordId)) in plain.$new_map = PlainRecords);)*
 
         impl AnyRecord {
-            /// Returns what `visitor` makes of the record.
+            /// Calls `visitor` with the record.
             pub(in crate::apply) fn visit<V: RecordVisitor>(&self, visitor: V) -> V::Output {
                 match self {
                     $(Self::$variant(record) => visitor.visit(record),)*
@@ -25,14 +25,14 @@ macro_rules! kinds {
             }
         }
 
-        /// Returns what `visitor` makes of the kind of that name.
+        /// Calls `visitor` with the kind of that name.
         pub(in crate::apply) fn visit_kind<V: KindVisitor>(name: &str, visitor: V) -> Option<V::Output> {
             $(if name == <$kind>::NAME { return Some(visitor.visit::<$kind>()); })*
             $(if name == <$new_kind>::NAME { return Some(visitor.visit::<$new_kind>()); })*
             None
         }
 
-        /// Lets `visitor` look at every kind, in the order of the table.
+        /// Calls `visitor` with every kind, in list order.
         pub(in crate::apply) fn each_kind(visitor: &mut impl EachKind) {
             $(visitor.visit::<$kind>();)*
             $(visitor.visit::<$new_kind>();)*
@@ -78,19 +78,19 @@ macro_rules! kinds {
 
 pub(in crate::apply) use kinds;
 
-/// A function of a record of any kind.
+/// A visitor over a record of any kind.
 pub(in crate::apply) trait RecordVisitor {
     type Output;
 
     fn visit<T: Kind>(self, record: &T) -> Self::Output;
 }
 
-/// What is done for every kind.
+/// A visitor that is called for every kind.
 pub(in crate::apply) trait EachKind {
     fn visit<T: Kind>(&mut self);
 }
 
-/// A function of a kind.
+/// A visitor over one kind.
 pub(in crate::apply) trait KindVisitor {
     type Output;
 
@@ -114,29 +114,29 @@ impl<T: Into<AnyRecord>> From<Versioned<T>> for RowValue {
 }
 
 impl AnyRecord {
-    /// The feature level from which on there are such records.
+    /// The feature level from which there are such records.
     pub fn since_level(&self) -> u32 {
-        struct Since;
-        impl RecordVisitor for Since {
+        struct LevelVisitor;
+        impl RecordVisitor for LevelVisitor {
             type Output = u32;
 
             fn visit<T: Kind>(self, record: &T) -> u32 {
                 record.required_level()
             }
         }
-        self.visit(Since)
+        self.visit(LevelVisitor)
     }
 
     /// The key of the record's row.
     pub fn row_key(&self) -> RowKey {
-        struct Place;
-        impl RecordVisitor for Place {
+        struct RowKeyVisitor;
+        impl RecordVisitor for RowKeyVisitor {
             type Output = RowKey;
 
             fn visit<T: Kind>(self, record: &T) -> RowKey {
                 T::row_key(&record.key())
             }
         }
-        self.visit(Place)
+        self.visit(RowKeyVisitor)
     }
 }

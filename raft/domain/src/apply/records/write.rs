@@ -13,7 +13,7 @@ use crate::state::State;
 
 /// Whether the record must exist for a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(in crate::apply) enum Must {
+pub(in crate::apply) enum WriteMode {
     Create,
     Change,
     #[default]
@@ -22,8 +22,8 @@ pub(in crate::apply) enum Must {
 
 /// The conditions of a write.
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::apply) struct How {
-    pub(in crate::apply) must: Must,
+pub(in crate::apply) struct WriteConditions {
+    pub(in crate::apply) must: WriteMode,
     pub(in crate::apply) if_revision: Option<u64>,
 }
 
@@ -31,7 +31,7 @@ pub(in crate::apply) struct How {
 pub(in crate::apply) fn put<T: Kind>(
     change: &mut Change<'_>,
     record: &T,
-    how: How,
+    how: WriteConditions,
     options: &T::Options,
 ) -> Result<Report, Rejection> {
     let supported = change.state.feature_level() >= record.required_level();
@@ -41,15 +41,15 @@ pub(in crate::apply) fn put<T: Kind>(
     T::check_key(&key)?;
     let old = T::records(change.state).get(&key).cloned();
     match (how.must, &old) {
-        (Must::Create, Some(_)) => return Err(already_exists(T::TITLE, &key.id())),
-        (Must::Change, None) => return Err(not_found(T::TITLE, &key.missing())),
+        (WriteMode::Create, Some(_)) => return Err(already_exists(T::TITLE, &key.id())),
+        (WriteMode::Change, None) => return Err(not_found(T::TITLE, &key.missing())),
         _ => {}
     }
     revision(how.if_revision, old.as_ref().map_or(0, |old| old.revision))?;
     let old = old.map(|old| old.value);
     check(change.state, record, old.as_ref(), options)?;
     if old.is_none() {
-        ensure_room::<T>(change.state, record.tenant())?;
+        check_capacity::<T>(change.state, record.tenant())?;
     }
     let new = record.accept(change, old.as_ref(), options)?;
     let level = change.state.feature_level();
@@ -73,7 +73,7 @@ pub(in crate::apply) fn check<T: Kind>(
 }
 
 /// Checks that the tenant may have one more record of the kind.
-fn ensure_room<T: Kind>(state: &State, tenant: &TenantId) -> Check {
+fn check_capacity<T: Kind>(state: &State, tenant: &TenantId) -> Check {
     let (max, what) = T::BOUND;
     let count = T::count(state, tenant).saturating_add(1);
     at_most(count, max, what)?;

@@ -1,4 +1,4 @@
-//! The types of providers: which fields each has, and what they must hold.
+//! The fields of each provider type, and their validation.
 
 use std::collections::BTreeMap;
 
@@ -14,17 +14,17 @@ use crate::model::{PrincipalKind, Protocol, Provider};
 use crate::state::State;
 
 /// A field that is set: its name, the types that have it, and its texts.
-type Field = (&'static str, &'static [Protocol], Vec<String>);
+type ProviderField = (&'static str, &'static [Protocol], Vec<String>);
 
 impl Provider {
     /// The fields of feature level 11 and later that are set.
-    pub(super) fn newer_fields(&self) -> Vec<Field> {
+    pub(super) fn newer_fields(&self) -> Vec<ProviderField> {
         const ANY: &[Protocol] = Protocol::ALL;
         const COMPANY: &[Protocol] = &[OpenId, OAuth, Saml, Ldap, Tokens];
         let one = |value: &str| Vec::from_iter((!value.is_empty()).then(|| value.to_owned()));
         let pairs =
             |map: &BTreeMap<String, String>| map.iter().map(|(from, to)| format!("{from}={to}")).collect();
-        let mut fields: Vec<Field> = vec![
+        let mut fields: Vec<ProviderField> = vec![
             ("type", ANY, one(&self.r#type)),
             ("preset", COMPANY, one(&self.preset)),
             ("attribute_mapping", COMPANY, pairs(&self.attribute_mapping)),

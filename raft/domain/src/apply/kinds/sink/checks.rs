@@ -1,13 +1,13 @@
-//! What the fields of a sink must hold.
+//! Validates the fields of a sink.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use super::SinkType::*;
 use crate::apply::validate::{Check, document, ensure, filled, invalid, list, list_of, one_of, safe_url};
 use crate::audit::{FieldFilter, Severity};
 use crate::ids::TenantId;
 use crate::limits;
+use crate::model::SinkType::*;
 use crate::model::{Sink, SinkType};
 
 const RECIPIENTS_MAX: usize = 16;
@@ -160,7 +160,7 @@ fn bucket(sink: &Sink) -> Check {
     let ascend = days.iter().filter(|days| **days > 0).is_sorted_by(|one, next| one < next);
     ensure(ascend, "infrequent_after_days", "and glacier_after_days and retention_days do not ascend")?;
     if sink.form() == "parquet" {
-        // Sinks share its folders, so a rule of one would delete the objects of all.
+        // Sinks share its prefixes, so one sink's rule would delete the objects of all.
         return ensure(
             days == [0; 3],
             "retention_days",
@@ -190,7 +190,7 @@ fn socket(url: &str, schemes: &[&str]) -> Check {
     ensure(fits, "url", &format!("is not {}://HOST:PORT", schemes.join(":// or ")))
 }
 
-/// 0 stands for the default.
+/// 0 represents the default.
 fn within(field: &str, value: u64, range: RangeInclusive<u64>) -> Check {
     ensure(
         value == 0 || range.contains(&value),

@@ -1,4 +1,4 @@
-//! The types of sinks, and which fields and forms each has.
+//! The fields that each sink type supports.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ const WITH_TLS: &[SinkType] = &[
 ];
 
 /// A field: its name, the types that have it, and its texts.
-type Field = (&'static str, &'static [SinkType], Vec<String>);
+type SinkField = (&'static str, &'static [SinkType], Vec<String>);
 
 impl Sink {
     /// Whether it is a database that is reached without TLS.
@@ -29,14 +29,14 @@ impl Sink {
             && is_on_loopback(&self.url.replacen("postgres", "http", 1))
     }
 
-    pub(super) fn fields_set(&self) -> Vec<Field> {
+    pub(super) fn fields_set(&self) -> Vec<SinkField> {
         fn one<T: Default + PartialEq + ToString>(value: &T) -> Vec<String> {
             Vec::from_iter((*value != T::default()).then(|| value.to_string()))
         }
         let pairs = |map: &BTreeMap<String, String>| {
             map.iter().map(|(name, value)| format!("{name}={value}")).collect()
         };
-        let mut fields: Vec<Field> = vec![
+        let mut fields: Vec<SinkField> = vec![
             ("type", ANY, one(&self.r#type)),
             ("url", ADDRESSED, one(&self.url)),
             ("user", &[Elastic, Otlp, Postgres, S3, Jira, ServiceNow], one(&self.user)),

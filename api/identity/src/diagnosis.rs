@@ -1,4 +1,4 @@
-//! Finds out whether people could log in at a provider, before one of them has to.
+//! Diagnoses a provider's configuration before a user tries to log in.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub struct Diagnosis {
     pub warnings: Vec<String>,
 }
 
-/// Tries what can be tried without a person.
+/// Runs all checks that need no user interaction.
 pub fn try_provider(
     provider: &Provider,
     fetch: Arc<dyn Fetch>,
@@ -100,7 +100,7 @@ async fn try_client(
     if let Ok(LoginRequest::Redirect(url)) = voucher.login_request(&ties, now) {
         problems.extend(try_authorization(provider, fetch, &url).await);
     }
-    // A provider that knows the client refuses the code, and any other the client.
+    // A provider that knows the client rejects the code; otherwise it rejects the client.
     if let Err(ProviderError::Unusable(why)) = voucher.person("none", &ties, now).await {
         problems.push(format!("it does not take this client_id and client_secret: {why}"));
     }
@@ -124,7 +124,7 @@ async fn try_authorization(provider: &Provider, fetch: &dyn Fetch, url: &str) ->
     Some(format!("it rejects the login request ({cause})"))
 }
 
-/// Returns how far the provider's clock is ahead, if it tells its time.
+/// Returns how far the provider's clock is ahead, if it reports its time.
 async fn clock_difference_s(provider: &Provider, fetch: &dyn Fetch, now: TimestampMs) -> Option<i64> {
     let address =
         [&provider.issuer, &provider.metadata_url].into_iter().find(|address| !address.is_empty())?;

@@ -1,25 +1,26 @@
-//! Manages what this node may still spend, and the calls that wait for it. INVARIANT: P1
+//! Local allowances: what this node may still spend, and the calls waiting for it. INVARIANT: P1
 //!
-//! The state shows what is lent to this node. The purse records how much of that is *committed*: held for open calls,
-//! or charged and not yet posted in the state that this node has applied. The rest may be held for the next call,
-//! without I/O and without a proposal. A commitment ends only after the state that posts it is visible here, so for a
-//! moment too little seems free, never too much. That holds only if the state read is at least as new as the last batch
-//! reported as applied. So callers pass a function that returns the newest state, and it is called under the lock.
+//! The state shows what is lent to this node. This module tracks how much of that is *committed*: held for open calls,
+//! or charged but not yet posted in the locally applied state. The rest can be held for the next call without I/O or a
+//! proposal. A commitment ends only after the state that posts it is visible here, so the free amount may briefly be
+//! underestimated but never overestimated. This requires a state at least as new as the last batch reported as applied,
+//! so callers pass a function that returns the newest state, and it is called under the lock.
 //!
-//! A call that finds too little waits in line. The purse asks for slices first, and for exactly the call's needs if
-//! slices did not suffice (`only1mcp_domain::ledger`, "lend"). It returns what calls on other nodes wait for and no
-//! call here needs.
+//! A call that finds too little is queued. The node requests slices first, then the call's exact needs if slices were
+//! not enough (`only1mcp_domain::ledger`, "lend"). It returns allowances that calls on other nodes wait for and no
+//! local call needs.
 //!
 //! Permits (standing accounts) are free again as soon as their call ends, because nothing is posted for them. If calls
-//! on another node wait for one, it goes back to the cluster and not to the next call here. The cluster's line gives
+//! on another node wait for one, it goes back to the cluster and not to the next call here. The cluster's queue gives
 //! every node its turn.
 //!
-//! `book.rs` decides who holds what, `asking.rs` what to ask the cluster for, `next_period.rs` does so before a period
-//! begins. They are given the state and the time. This file runs them: under one lock, it passes on their answers.
+//! `table.rs` decides who holds what, `asking.rs` what to request from the cluster, and `next_period.rs` does so before
+//! a period starts. They take the state and the time as arguments. This file runs them under one lock and delivers
+//! their results.
 
 mod asking;
-mod book;
 mod next_period;
+mod table;
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -33,40 +34,40 @@ use only1mcp_domain::time::TimestampMs;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use self::book::{Book, Now, Turn, Waiting};
-pub(crate) use self::book::{Need, Posting, Shortage, returns};
+use self::table::{AllowanceTable, Decisions, StateAt, Waiting};
+pub(crate) use self::table::{Need, Posting, Shortage, returns};
 use crate::metrics::Metrics;
 
 /// Resolves once the call holds everything it needs, or never can.
 pub(crate) type Answer = oneshot::Receiver<Result<Vec<Hold>, Shortage>>;
 
-pub(crate) struct Purse {
-    book: Mutex<Book>,
+pub(crate) struct LocalAllowances {
+    table: Mutex<AllowanceTable>,
 }
 
-impl Purse {
+impl LocalAllowances {
     pub(crate) fn new(node: NodeId, metrics: Arc<Metrics>) -> Self {
-        Self { book: Mutex::new(Book::new(node, metrics)) }
+        Self { table: Mutex::new(AllowanceTable::new(node, metrics)) }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Book> {
-        self.book.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, AllowanceTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Lets the book decide on the newest state, and sends its answers. Returns the records to send.
+    /// Runs the table on the newest state and delivers its results. Returns the records to send.
     fn decide<S: Deref<Target = State>>(
         &self,
         newest: impl FnOnce() -> S,
-        decision: impl FnOnce(&mut Book, Now<'_>, &mut Turn),
+        decision: impl FnOnce(&mut AllowanceTable, StateAt<'_>, &mut Decisions),
     ) -> Vec<Record> {
-        let mut book = self.lock();
-        // INVARIANT: P1 (read sooner it could still show as lent what a batch, applied meanwhile, posted)
+        let mut table = self.lock();
+        // INVARIANT: P1 (a state read earlier could still show an amount as lent that a newly applied batch has posted)
         let state = newest();
-        let now = Now { state: &state, at: Instant::now() };
-        let mut turn = Turn::default();
-        decision(&mut book, now, &mut turn);
-        while send_answers(&mut book, &mut turn) {
-            book.serve_line(now, &mut turn);
+        let now = StateAt { state: &state, at: Instant::now() };
+        let mut turn = Decisions::default();
+        decision(&mut table, now, &mut turn);
+        while send_answers(&mut table, &mut turn) {
+            table.serve_queue(now, &mut turn);
         }
         turn.records
     }
@@ -97,7 +98,7 @@ impl Purse {
     ) -> (Answer, Vec<Record>) {
         let (answer, receiver) = oneshot::channel();
         let waiting = Waiting { call, until, until_log, needs, answer, sliced: false, attempts: 0 };
-        let records = self.decide(newest, |book, now, turn| book.hold(now, waiting, turn));
+        let records = self.decide(newest, |table, now, turn| table.hold(now, waiting, turn));
         (receiver, records)
     }
 
@@ -122,34 +123,34 @@ impl Purse {
         newest: impl FnOnce() -> S,
         permits: &[Hold],
     ) -> Vec<Record> {
-        self.decide(newest, |book, now, turn| book.return_permits(now, permits, turn))
+        self.decide(newest, |table, now, turn| table.return_permits(now, permits, turn))
     }
 
-    /// Takes back what is in hand of `accounts` for an operator, even if calls here wait for it. Returns the records to
-    /// send, a bounded number of parts, and whether more is left.
+    /// Takes back the uncommitted allowance of `accounts` for an operator, even if local calls wait for it. Returns the
+    /// records to send (a bounded number of parts), and whether more remain.
     pub(crate) fn recall<S: Deref<Target = State>>(
         &self,
         newest: impl FnOnce() -> S,
         accounts: &[AccountKey],
     ) -> (Vec<Return>, bool) {
         let mut recalled = (Vec::new(), false);
-        self.decide(newest, |book, now, _| recalled = book.recall(now.state, accounts));
+        self.decide(newest, |table, now, _| recalled = table.recall(now.state, accounts));
         recalled
     }
 
-    /// Returns what a waiting call lacks; `None` if it no longer waits because its answer is there.
+    /// Returns what a waiting call lacks; `None` if it no longer waits because it has a result.
     fn shortage_of(&self, state: &State, call: CallId) -> Option<Shortage> {
         self.lock().shortage_of(state, call)
     }
 
-    /// Updates the purse after a batch was applied here, which `state` shows. Returns the records to send.
+    /// Updates the local allowances after a batch was applied here, which `state` shows. Returns the records to send.
     pub(crate) fn applied(&self, state: &State, posting: &Posting) -> Vec<Record> {
-        self.decide(|| state, |book, now, turn| book.applied(now, posting, turn))
+        self.decide(|| state, |table, now, turn| table.applied(now, posting, turn))
     }
 
-    /// Serves the line after the state changed. Returns the records to send.
+    /// Serves the queue after the state changed. Returns the records to send.
     pub(crate) fn state_changed(&self, state: &State) -> Vec<Record> {
-        self.decide(|| state, Book::state_changed)
+        self.decide(|| state, AllowanceTable::state_changed)
     }
 
     /// Asks for the next period's slices of the accounts that calls here use. `calendar` returns the period of a limit
@@ -159,16 +160,16 @@ impl Purse {
         state: &State,
         calendar: impl Fn(&Limit, TimestampMs) -> Option<Period>,
     ) -> Vec<Record> {
-        self.decide(|| state, |book, now, turn| book.look_ahead(now, calendar, turn))
+        self.decide(|| state, |table, now, turn| table.look_ahead(now, calendar, turn))
     }
 }
 
-/// Sends the answers. Returns whether a caller was gone, so that others may have what its call was given.
-fn send_answers(book: &mut Book, turn: &mut Turn) -> bool {
+/// Delivers the results. Returns whether a caller was gone, in which case its holds are available to others.
+fn send_answers(table: &mut AllowanceTable, turn: &mut Decisions) -> bool {
     let mut freed = false;
     for (call, answer, result) in turn.answers.drain(..) {
         if let Err(Ok(holds)) = answer.send(result) {
-            book.release(call, &permits_of(holds));
+            table.release(call, &permits_of(holds));
             freed = true;
         }
     }
@@ -179,19 +180,19 @@ fn permits_of(holds: Vec<Hold>) -> Vec<Hold> {
     holds.into_iter().filter(|hold| hold.account.limit.counts_permits()).collect()
 }
 
-/// A call's place in line while it waits for its answer. When dropped, the call holds nothing.
-pub(crate) struct InLine {
-    purse: Arc<Purse>,
+/// A call's position in the queue. Dropping it releases everything the call holds.
+pub(crate) struct QueueGuard {
+    local_allowances: Arc<LocalAllowances>,
     call: CallId,
     answer: Option<Answer>,
 }
 
-impl InLine {
-    pub(crate) fn new(purse: Arc<Purse>, call: CallId, answer: Answer) -> Self {
-        Self { purse, call, answer: Some(answer) }
+impl QueueGuard {
+    pub(crate) fn new(local_allowances: Arc<LocalAllowances>, call: CallId, answer: Answer) -> Self {
+        Self { local_allowances, call, answer: Some(answer) }
     }
 
-    /// Waits for the answer until `until`. `state` returns the newest state, from which a shortage is determined.
+    /// Waits for the result until `until`. `state` returns the newest state, from which a shortage is determined.
     pub(crate) async fn wait(
         mut self,
         until: Instant,
@@ -204,9 +205,9 @@ impl InLine {
                 answered
             }
             Ok(Err(_)) => Err(Shortage::Overloaded),
-            Err(_) => match self.purse.shortage_of(&state(), self.call) {
+            Err(_) => match self.local_allowances.shortage_of(&state(), self.call) {
                 Some(shortage) => Err(shortage),
-                // The call was served at this very moment, so its answer is there.
+                // The call was served at this very moment, so it has a result.
                 None => match self.answer.take().map(|mut answer| answer.try_recv()) {
                     Some(Ok(answered)) => answered,
                     _ => Err(Shortage::Overloaded),
@@ -216,13 +217,13 @@ impl InLine {
     }
 }
 
-impl Drop for InLine {
+impl Drop for QueueGuard {
     fn drop(&mut self) {
         let Some(mut answer) = self.answer.take() else { return };
         answer.close();
         match answer.try_recv() {
-            Ok(Ok(holds)) => self.purse.release(self.call, &permits_of(holds)),
-            _ => self.purse.withdraw(self.call),
+            Ok(Ok(holds)) => self.local_allowances.release(self.call, &permits_of(holds)),
+            _ => self.local_allowances.withdraw(self.call),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! `ctl sink test`: an event of index 0, or a matter that begins and ends, goes the way of real ones.
+//! `ctl sink test`: sends an event with index 0, or an alert instance that fires and resolves, through the normal
+//! delivery path.
 
 use only1mcp_domain::apply::SinkType;
 use only1mcp_domain::audit::{
@@ -7,12 +8,12 @@ use only1mcp_domain::audit::{
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
 
-use super::{Link, s3};
-use crate::attempt::Tried;
+use super::{Connector, s3};
+use crate::attempt::AttemptResult;
 use crate::batch::{Batch, Item};
 
-impl Link {
-    pub(crate) async fn test(&self) -> Tried {
+impl Connector {
+    pub(crate) async fn test(&self) -> AttemptResult {
         let actions: &[&str] = match self.kind {
             SinkType::S3 => return s3::test(self).await,
             SinkType::PagerDuty | SinkType::Jira | SinkType::ServiceNow => &["alert.raise", "alert.resolve"],

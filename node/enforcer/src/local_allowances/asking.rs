@@ -1,4 +1,4 @@
-//! What a purse asks the cluster for: slices of accounts, and the exact needs of a call that slices did not serve.
+//! Requests allowances from the cluster: slices of accounts, and the exact needs of a call that slices could not cover.
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Record;
@@ -8,9 +8,9 @@ use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant};
 
-use super::book::{Book, Need, Now, Waiting, tenant_of};
+use super::table::{AllowanceTable, Need, StateAt, Waiting, tenant_of};
 
-/// How often the purse asks for one call again after what was lent for it went to another.
+/// How often the request for one call is repeated after another call took what was lent for it.
 pub(super) const ATTEMPTS_MAX: u32 = 16;
 /// A slice that lasted less than this doubles the size of the next. One that lasted more than ten times this halves it.
 const HORIZON: Duration = Duration::from_secs(1);
@@ -32,9 +32,9 @@ pub(super) struct Slice {
     pub(super) used: bool,
 }
 
-impl Book {
+impl AllowanceTable {
     /// Asks for the next slices before the current ones are used up.
-    pub(super) fn refill(&mut self, now: Now<'_>, call: CallId, needs: &[Need]) -> Option<Record> {
+    pub(super) fn refill(&mut self, now: StateAt<'_>, call: CallId, needs: &[Need]) -> Option<Record> {
         let state = now.state;
         let mut parts = Vec::new();
         for need in needs {
@@ -54,7 +54,7 @@ impl Book {
             else {
                 continue;
             };
-            // When little is left, a slice could lie unused on one node. Calls then ask for themselves.
+            // When little is left, a slice could sit unused on one node, so each call makes its own request.
             if account.available(limit.amount) >= slice.want.max(need.amount) {
                 parts.push(self.ask_part(now.at, need));
             }
@@ -80,8 +80,8 @@ impl Book {
         AskPart { account: need.account.clone(), end: need.end, need: need.amount, want: slice.want }
     }
 
-    /// Asks for what a waiting call lacks: first for slices, and then for the whole call in the cluster's line.
-    pub(super) fn ask_for(&mut self, now: Now<'_>, waiting: &mut Waiting) -> Option<Record> {
+    /// Asks for what a waiting call lacks: first for slices, and then for the whole call in the cluster's queue.
+    pub(super) fn ask_for(&mut self, now: StateAt<'_>, waiting: &mut Waiting) -> Option<Record> {
         let state = now.state;
         let waits = |waiter: &Waiter| waiter.call == waiting.call;
         if self.direct.contains_key(&waiting.call) || state.ledger.waiters.values().any(waits) {
@@ -117,7 +117,7 @@ impl Book {
         ask(waiting.call, true, waiting.until_log, asked.iter().map(part).collect())
     }
 
-    /// Whether one more call may enter the cluster's line, given the calls of this node and of the tenant there.
+    /// Whether one more call may enter the cluster's queue, given the calls of this node and of the tenant there.
     /// INVARIANT: P7
     fn may_ask_directly(&self, state: &State, tenant: &TenantId) -> bool {
         let is_of_tenant =

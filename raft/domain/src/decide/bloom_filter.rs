@@ -1,5 +1,5 @@
-//! Rules out most granted roles for an item by a few bits, so that a decision reads one or two of a person's grants and
-//! not all. It may let too many through, but never too few.
+//! A Bloom filter that rules out most granted roles for an item, so that a decision reads one or two of a user's
+//! grants. It has false positives but no false negatives.
 
 use crate::decide::index::Hashed;
 use crate::decide::permissions::PermissionSet;
@@ -9,13 +9,13 @@ const WORDS: usize = 16;
 
 /// Three bits for each plain name that a role may cover, and for each upstream that it has a pattern for.
 #[derive(Clone, Debug)]
-pub(super) struct Sieve([u64; WORDS]);
+pub(super) struct BloomFilter([u64; WORDS]);
 
-/// The places of an item's name and of its upstream's.
+/// The filter bits for an item's name and for its upstream.
 #[derive(Clone, Copy)]
-pub(super) struct Grain([(usize, u64); 2]);
+pub(super) struct Probe([(usize, u64); 2]);
 
-impl Grain {
+impl Probe {
     pub(super) fn of(item: Hashed<'_>) -> Self {
         Self([item.tag(), upstream_tag(item.text).unwrap_or(0)].map(place))
     }
@@ -31,10 +31,10 @@ fn place(tag: u32) -> (usize, u64) {
     ((tag >> 18) as usize % WORDS, bit(0) | bit(6) | bit(12))
 }
 
-impl Sieve {
+impl BloomFilter {
     /// `ends`: the permissions of the last role of each path; `None` for a broken path, which concerns every item.
     pub(super) fn new<'a>(ends: impl Iterator<Item = Option<&'a PermissionSet>>) -> Self {
-        const OPEN: Sieve = Sieve([u64::MAX; WORDS]);
+        const OPEN: BloomFilter = BloomFilter([u64::MAX; WORDS]);
         let mut words = [0; WORDS];
         for end in ends {
             let Some(set) = end.filter(|set| !set.is_wide()) else { return OPEN };
@@ -47,7 +47,7 @@ impl Sieve {
         Self(words)
     }
 
-    pub(super) fn passes(&self, grain: Grain) -> bool {
-        grain.0.iter().any(|&(at, bits)| self.0.get(at).is_none_or(|word| word & bits == bits))
+    pub(super) fn may_contain(&self, probe: Probe) -> bool {
+        probe.0.iter().any(|&(at, bits)| self.0.get(at).is_none_or(|word| word & bits == bits))
     }
 }

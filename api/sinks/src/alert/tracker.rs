@@ -1,4 +1,5 @@
-//! The matters of one alert: when one begins, when it is over, and which notice is due. All times are log time.
+//! Tracks the instances of one alert: when each fires and resolves, and which notification is due. All times are log
+//! time.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -9,27 +10,27 @@ use only1mcp_domain::limits;
 use super::rule::{self, HOUR_MS};
 use crate::form::cut;
 
-/// The subject of the one matter that stands for all beyond a bound. No tenant has such an id.
+/// The subject of the overflow instance, which represents all instances above the limit. It is not a valid tenant id.
 const OTHERS: &str = "(others)";
-/// Events that are remembered while their groups are below the threshold.
+/// Maximum number of events kept for groups that are below the threshold.
 const RECENT_MAX: usize = 100_000;
 
-/// Matters are kept by their subjects.
-pub(super) struct Book {
+/// Alert instances, keyed by subject.
+pub(super) struct InstanceTracker {
     pub(super) alert: Alert,
     pub(super) open: BTreeMap<String, Matter>,
-    /// Those that the log has otherwise.
+    /// Instances that differ from their replicated copy.
     pub(super) changed: BTreeSet<String>,
-    /// Time, subject and count of the events within the window, the oldest first, and their sums.
+    /// Time, subject and count of the events in the window, oldest first, and the total per subject.
     recent: VecDeque<(u64, String, u64)>,
     sums: BTreeMap<String, u64>,
-    /// Figures that are beyond their threshold, or not known, and since when.
+    /// Measurements that exceed their threshold or are unknown, and since when.
     beyond: BTreeMap<String, u64>,
-    /// When the matters of the last hour were raised.
+    /// Firing times of the instances of the last hour.
     raised_ms: Vec<u64>,
 }
 
-impl Book {
+impl InstanceTracker {
     pub(super) fn new(alert: Alert, stored: Vec<&Matter>) -> Self {
         let raised_ms =
             stored.iter().filter(|matter| matter.notices > 0).map(|matter| matter.opened_at_ms).collect();
@@ -45,7 +46,7 @@ impl Book {
     /// Adds an event to its group's window. Returns the group, the event's count, and the sum.
     pub(super) fn count(&mut self, event: &AuditEvent) -> (String, u64, u64) {
         let (subject, at_ms) = (rule::subject(&self.alert, &|name| event.field(name)), event.log_time.0);
-        // One event may stand for many refusals.
+        // One event can aggregate many refusals.
         let count =
             event.detail("count").and_then(|count| count.parse::<u32>().ok()).unwrap_or(1).max(1).into();
         if self.alert.threshold == 1 || self.open.contains_key(&subject) {
@@ -65,7 +66,7 @@ impl Book {
 
     pub(super) fn observe(&mut self, event: &AuditEvent, index: u64) {
         let ((subject, count, sum), at_ms) = (self.count(event), event.log_time.0);
-        // Or every call would change a record.
+        // Otherwise every call would update a record.
         let rest_ms = if self.is_once() { self.alert.window_ms / 16 } else { 0 };
         match self.open.get_mut(&subject) {
             Some(matter) if at_ms >= matter.last_at_ms + rest_ms => {
@@ -84,11 +85,11 @@ impl Book {
         }
     }
 
-    /// Takes all figures that are beyond their threshold now, with their values. One without a value stays as it was.
-    pub(super) fn measure(&mut self, figures: Vec<(Matter, Option<u64>)>, now_ms: u64) {
-        let patience_ms = if self.alert.watch() == Watch::NodeLost { self.alert.window_ms } else { 0 };
+    /// Records the measurements that currently exceed their threshold. One without a value keeps its previous state.
+    pub(super) fn measure(&mut self, measurements: Vec<(Matter, Option<u64>)>, now_ms: u64) {
+        let grace_ms = if self.alert.watch() == Watch::NodeLost { self.alert.window_ms } else { 0 };
         let before = std::mem::take(&mut self.beyond);
-        for (found, value) in figures {
+        for (found, value) in measurements {
             let since_ms = before.get(&found.subject).copied().unwrap_or(now_ms);
             self.beyond.insert(found.subject.clone(), since_ms);
             match (self.open.get_mut(&found.subject), value) {
@@ -96,20 +97,18 @@ impl Book {
                     (matter.count, matter.last_at_ms) = (count, now_ms);
                     self.changed.insert(found.subject);
                 }
-                (None, Some(count)) if since_ms + patience_ms <= now_ms => {
-                    self.begin(Matter { count, ..found })
-                }
+                (None, Some(count)) if since_ms + grace_ms <= now_ms => self.begin(Matter { count, ..found }),
                 _ => {}
             }
         }
     }
 
-    /// Takes the subjects of all approvals that are not over.
+    /// Records the subjects of all unresolved approvals.
     pub(super) fn keep_open(&mut self, subjects: Vec<String>) {
         self.beyond = subjects.into_iter().map(|subject| (subject, 0)).collect();
     }
 
-    /// Has the last notice of a matter say first how it ended.
+    /// Puts the outcome at the start of an instance's final notification.
     pub(super) fn conclude(&mut self, subject: &str, outcome: &str) {
         let Some(matter) = self.open.get_mut(subject) else { return };
         let text = format!("{}\n{}", rule::plain(outcome).trim_end(), matter.text);
@@ -153,12 +152,12 @@ impl Book {
         }
     }
 
-    /// Forgets what ends without a notice, and silences matters for as long as the hour has no room for them.
+    /// Drops instances that resolve silently, and suppresses instances while the hourly notification limit is reached.
     pub(super) fn tidy(&mut self, now_ms: u64) {
         self.raised_ms.retain(|at_ms| at_ms + HOUR_MS > now_ms);
         let gone = self.open.values().filter(|matter| {
             let is_done = self.is_once() && matter.notices > 0 && matter.subject != OTHERS;
-            // Nobody is asked for what is decided already.
+            // Do not request a decision that was already made.
             let is_late = self.alert.watch() == Watch::Approval && matter.notices == 0;
             (matter.is_silent || is_done || is_late) && self.is_over(matter, now_ms)
         });
@@ -166,14 +165,17 @@ impl Book {
             self.open.remove(&subject);
             self.changed.insert(subject);
         }
-        let (room, is_once) =
+        let (capacity, is_once) =
             ((self.alert.notices_max as usize).saturating_sub(self.raised_ms.len()), self.is_once());
-        let untold = self.open.values_mut().filter(|matter| matter.notices == 0 && matter.subject != OTHERS);
-        let mut untold: Vec<_> = untold.filter(|matter| !(is_once && matter.is_silent)).collect();
-        untold.sort_by_key(|matter| (matter.is_silent, matter.opened_at_ms));
+        let unnotified =
+            self.open.values_mut().filter(|matter| matter.notices == 0 && matter.subject != OTHERS);
+        let mut unnotified: Vec<_> = unnotified.filter(|matter| !(is_once && matter.is_silent)).collect();
+        unnotified.sort_by_key(|matter| (matter.is_silent, matter.opened_at_ms));
         let mut silenced = 0;
-        for (_, matter) in
-            untold.into_iter().enumerate().filter(|(place, matter)| matter.is_silent != (*place >= room))
+        for (_, matter) in unnotified
+            .into_iter()
+            .enumerate()
+            .filter(|(place, matter)| matter.is_silent != (*place >= capacity))
         {
             matter.is_silent = !matter.is_silent;
             silenced += usize::from(matter.is_silent);
@@ -185,7 +187,7 @@ impl Book {
         (0..silenced).for_each(|_| self.add_to_others(now_ms));
     }
 
-    /// Gives the next notice that is due.
+    /// Returns the next notification that is due.
     pub(super) fn notice(&mut self, now_ms: u64) -> Option<(AlertStep, Matter)> {
         let step_of = |matter: &Matter| match matter.notices {
             _ if matter.is_silent => None,
@@ -198,19 +200,19 @@ impl Book {
         };
         let due = self.open.values().filter_map(|matter| Some((step_of(matter)?, matter)));
         let (step, matter) = due.min_by_key(|(_, matter)| (matter.subject == OTHERS, matter.opened_at_ms))?;
-        let told = Matter {
+        let notified = Matter {
             notices: matter.notices.saturating_add(1),
             told_at_ms: now_ms,
             told_count: matter.count,
             ..matter.clone()
         };
-        self.raised_ms.extend((step == AlertStep::Raise && told.subject != OTHERS).then_some(now_ms));
+        self.raised_ms.extend((step == AlertStep::Raise && notified.subject != OTHERS).then_some(now_ms));
         if step == AlertStep::Resolve {
-            self.open.remove(&told.subject)
+            self.open.remove(&notified.subject)
         } else {
-            self.open.insert(told.subject.clone(), told.clone())
+            self.open.insert(notified.subject.clone(), notified.clone())
         };
-        self.changed.remove(&told.subject);
-        Some((step, told))
+        self.changed.remove(&notified.subject);
+        Some((step, notified))
     }
 }

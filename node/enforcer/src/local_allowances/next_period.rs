@@ -1,5 +1,5 @@
-//! Asks for the next period's slices before that period begins. So a node that is cut off by then still has something
-//! in hand, and the first calls of a period need not wait for the log.
+//! Requests the next period's slices in advance, so that a node partitioned by then still has an allowance and the
+//! first calls of a period do not wait for the log.
 
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::ledger::{AccountKey, Limit, Period, limit_of_account};
@@ -7,15 +7,15 @@ use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 
 use super::asking::{Slice, ask};
-use super::book::{Book, Need, Now, Turn};
+use super::table::{AllowanceTable, Decisions, Need, StateAt};
 
-impl Book {
+impl AllowanceTable {
     /// Asks once for each account that calls here used in its current period.
     pub(super) fn look_ahead(
         &mut self,
-        now: Now<'_>,
+        now: StateAt<'_>,
         calendar: impl Fn(&Limit, TimestampMs) -> Option<Period>,
-        turn: &mut Turn,
+        turn: &mut Decisions,
     ) {
         // Periods that are over need no slices.
         self.slices.retain(|_, slice| slice.end > now.state.log_time);
@@ -38,7 +38,7 @@ impl Book {
     /// Returns what to request of the period after that of `slice`, if it is time and not done yet.
     fn next_need(
         &self,
-        now: Now<'_>,
+        now: StateAt<'_>,
         account: &AccountKey,
         slice: &Slice,
         calendar: impl Fn(&Limit, TimestampMs) -> Option<Period>,
@@ -46,7 +46,7 @@ impl Book {
         let state = now.state;
         let soon = slice.end.since_ms(state.log_time) <= limits::PERIOD_AHEAD_MS_MAX;
         let next = AccountKey { start: slice.end, ..account.clone() };
-        if !slice.used || !soon || self.slices.contains_key(&next) || !state.ledger.has_room(&next) {
+        if !slice.used || !soon || self.slices.contains_key(&next) || !state.ledger.has_capacity(&next) {
             return None;
         }
         let limit = limit_of_account(state, account).filter(|limit| limit.hard)?;

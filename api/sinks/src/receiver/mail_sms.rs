@@ -1,4 +1,4 @@
-//! Notices by mail and SMS, through the tenant's senders. A recipient who cannot be reached does not hold up the others.
+//! Notifications by email and SMS, through the tenant's senders. An unreachable recipient does not delay the others.
 
 use futures_util::future::join_all;
 use http::{Request, Response, StatusCode};
@@ -6,22 +6,22 @@ use only1mcp_domain::apply::Sender;
 use only1mcp_senders::{Mail, MailClient, SendError, Sms};
 use tokio::time::{Duration, timeout};
 
-use super::Link;
-use crate::attempt::{Failure, Outgoing, Tried};
+use super::Connector;
+use crate::attempt::{AttemptResult, Failure, Outgoing};
 use crate::form::{Notice, cut};
 
 const RECIPIENT_TIMEOUT: Duration = Duration::from_secs(12);
-/// How long a notice that some have is tried for the others.
-const PATIENCE_MS: u64 = 2 * 60_000;
+/// How long a partly delivered notification is retried for the remaining recipients.
+const PARTIAL_RETRY_MS: u64 = 2 * 60_000;
 
-pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
+pub(super) async fn notify(link: &Connector, notice: Notice) -> AttemptResult {
     let kind = &link.sink.r#type;
     let sender = link.shared.port.state().sender(&link.sink.tenant, kind).cloned();
     let (sender, notice) =
         (&sender.ok_or_else(|| format!("needs a sender `{kind}` in its tenant"))?, &notice);
     let token = access_token(link, sender).await.map_err(|error| error.to_string())?;
     let token = token.as_deref();
-    // After a refusal, several notices can be unfinished at once.
+    // After a refusal, several notifications can be unfinished at once.
     let prefix = &format!("{} {} {} ", notice.key, notice.step.name(), notice.at_ms);
     let tries = link.sink.to.iter().map(|to| async move {
         let entry = format!("{prefix}{to}");
@@ -32,7 +32,7 @@ pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
         }
         Ok(())
     });
-    let is_old = notice.at_ms + PATIENCE_MS < link.now_ms();
+    let is_old = notice.at_ms + PARTIAL_RETRY_MS < link.now_ms();
     for (at, tried) in join_all(tries).await.into_iter().enumerate() {
         let has_somebody = link.memory().done.iter().any(|entry| entry.starts_with(prefix));
         match tried {
@@ -51,7 +51,7 @@ pub(super) async fn tell(link: &Link, notice: Notice) -> Tried {
     Ok(())
 }
 
-async fn access_token(link: &Link, sender: &Sender) -> Result<Option<String>, SendError> {
+async fn access_token(link: &Connector, sender: &Sender) -> Result<Option<String>, SendError> {
     let Sender { token_url, client_id, password: client_secret, scope, .. } = sender;
     if token_url.is_empty() {
         return Ok(None);
@@ -61,7 +61,7 @@ async fn access_token(link: &Link, sender: &Sender) -> Result<Option<String>, Se
 }
 
 async fn one(
-    link: &Link,
+    link: &Connector,
     (sender, access_token): (&Sender, Option<&str>),
     to: &str,
     notice: &Notice,
@@ -76,7 +76,7 @@ async fn one(
     Sms::outcome(&exchange(link, request).await?)
 }
 
-async fn exchange(link: &Link, request: Request<Vec<u8>>) -> Result<Response<Vec<u8>>, SendError> {
+async fn exchange(link: &Connector, request: Request<Vec<u8>>) -> Result<Response<Vec<u8>>, SendError> {
     let (head, body) = request.into_parts();
     let request = Outgoing { body: body.into(), ..Outgoing::new(head.method, &head.uri.to_string()) };
     let request = head.headers.iter().fold(request, |request, (name, value)| {

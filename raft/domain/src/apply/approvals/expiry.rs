@@ -1,4 +1,4 @@
-//! Uses approvals up, and ends those that are over, at one log index on every node.
+//! Consumes and expires approvals, at the same log index on every node.
 
 use crate::activity::Admission;
 use crate::apply::activity_event::{detail, event_by_node};
@@ -12,7 +12,7 @@ use crate::limits;
 use crate::model::{Approval, ApprovalStatus};
 use crate::state::State;
 
-/// Whether all approvals that the admission names are given for this very call, and not used yet.
+/// Whether all approvals that the admission names are for this exact call and still unused.
 pub(in crate::apply) fn are_open(state: &State, admission: &Admission) -> bool {
     let Admission { tenant, caller, item, argument_digest, rules, .. } = admission;
     rules.approvals.iter().all(|id| {
@@ -25,8 +25,8 @@ pub(in crate::apply) fn are_open(state: &State, admission: &Admission) -> bool {
     })
 }
 
-/// Deletes the admission's approvals, and with them the arguments. Its event names them. Where a standing approval was given
-/// for this call, that stays, and only the arguments go.
+/// Deletes the admission's approvals, including the arguments; its event names them. A standing approval is kept, and
+/// only its arguments are deleted.
 pub(in crate::apply) fn use_up(change: &mut Change<'_>, admission: &Admission) {
     let Admission { tenant, caller, item, argument_digest, rules, .. } = admission;
     for id in &rules.approvals {
@@ -48,8 +48,8 @@ pub(super) fn remove(change: &mut Change<'_>, approval: &Approval, at_once: bool
     grants::take_back(change, approval, at_once);
 }
 
-/// Runs after every entry, and there is one each second. INVARIANT: P4
-pub(in crate::apply) fn end_what_is_over(change: &mut Change<'_>) {
+/// Runs after every entry; there is at least one per second. INVARIANT: P4
+pub(in crate::apply) fn expire_due(change: &mut Change<'_>) {
     if change.state.plain.approvals.is_empty() {
         return;
     }

@@ -1,4 +1,5 @@
-//! What this node holds of what it is lent, and who waits for it: decides whose turn it is.
+//! Tracks how much of its allowances this node has committed and which calls are waiting, and decides which call is
+//! served next.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -33,12 +34,12 @@ pub(crate) enum Shortage {
     /// As many calls run as are allowed, and none ended in time.
     Concurrency { account: AccountKey, end: TimestampMs },
     /// The tenant already has as many accounts as it may have.
-    NoRoom { account: AccountKey, end: TimestampMs },
+    TooManyAccounts { account: AccountKey, end: TimestampMs },
     /// Too many calls wait.
     Overloaded,
 }
 
-/// What an applied batch changes in the purse.
+/// What an applied batch changes in the local allowances.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Posting {
     /// Returned amounts.
@@ -73,20 +74,20 @@ impl Posting {
 
 /// The state that a decision is made on, and its time.
 #[derive(Clone, Copy)]
-pub(super) struct Now<'s> {
+pub(super) struct StateAt<'s> {
     pub(super) state: &'s State,
     pub(super) at: Instant,
 }
 
-/// Where a call waits for its answer.
-type AnswerTo = oneshot::Sender<Result<Vec<Hold>, Shortage>>;
+/// The channel on which a call waits for its result.
+type ReplySender = oneshot::Sender<Result<Vec<Hold>, Shortage>>;
 
-/// What decisions lead to.
+/// The output of a decision step.
 #[derive(Default)]
-pub(super) struct Turn {
+pub(super) struct Decisions {
     /// Records to send.
     pub(super) records: Vec<Record>,
-    pub(super) answers: Vec<(CallId, AnswerTo, Result<Vec<Hold>, Shortage>)>,
+    pub(super) answers: Vec<(CallId, ReplySender, Result<Vec<Hold>, Shortage>)>,
 }
 
 pub(super) struct Waiting {
@@ -95,13 +96,13 @@ pub(super) struct Waiting {
     /// The same deadline. Units: log time.
     pub(super) until_log: TimestampMs,
     pub(super) needs: Vec<Need>,
-    pub(super) answer: AnswerTo,
+    pub(super) answer: ReplySender,
     /// Whether a slice was requested for this call.
     pub(super) sliced: bool,
     pub(super) attempts: u32,
 }
 
-pub(super) struct Book {
+pub(super) struct AllowanceTable {
     pub(super) node: NodeId,
     pub(super) metrics: Arc<Metrics>,
     /// Set once the first batches of this incarnation are applied, which report everything about earlier ones. Before
@@ -122,7 +123,7 @@ pub(super) struct Book {
     pub(super) slices: BTreeMap<AccountKey, Slice>,
 }
 
-impl Book {
+impl AllowanceTable {
     pub(super) fn new(node: NodeId, metrics: Arc<Metrics>) -> Self {
         Self {
             node,
@@ -155,11 +156,11 @@ impl Book {
         self.settled
     }
 
-    /// Puts the call in line, and serves the line.
-    pub(super) fn hold(&mut self, now: Now<'_>, waiting: Waiting, turn: &mut Turn) {
+    /// Queues the call and serves the queue.
+    pub(super) fn hold(&mut self, now: StateAt<'_>, waiting: Waiting, turn: &mut Decisions) {
         if self.has_place(tenant_of(&waiting.needs)) {
             self.line.push_back(waiting);
-            self.serve_line(now, turn);
+            self.serve_queue(now, turn);
         } else {
             self.refuse(waiting, Shortage::Overloaded, turn);
         }
@@ -175,7 +176,7 @@ impl Book {
         self.end(call);
     }
 
-    pub(super) fn return_permits(&mut self, now: Now<'_>, permits: &[Hold], turn: &mut Turn) {
+    pub(super) fn return_permits(&mut self, now: StateAt<'_>, permits: &[Hold], turn: &mut Decisions) {
         let mut back = Vec::new();
         for Hold { account, amount, .. } in permits {
             if is_wanted_elsewhere(now.state, self.node, account) {
@@ -187,16 +188,16 @@ impl Book {
         }
         turn.records.extend(returns(&back));
         if !self.line.is_empty() {
-            self.serve_line(now, turn);
+            self.serve_queue(now, turn);
         }
     }
 
-    /// Takes back what is in hand of `accounts`. Their slices start small again. Returns a bounded number of parts, and
-    /// whether more is left.
+    /// Takes back the uncommitted allowance of `accounts` and resets their slice size. Returns a bounded number of
+    /// parts, and whether more remain.
     pub(super) fn recall(&mut self, state: &State, accounts: &[AccountKey]) -> (Vec<Return>, bool) {
         let mut parts = Vec::new();
         for account in accounts {
-            let amount = self.in_hand(state, account);
+            let amount = self.uncommitted(state, account);
             if amount <= 0 {
                 continue;
             }
@@ -211,13 +212,13 @@ impl Book {
         (parts, false)
     }
 
-    /// Returns what a waiting call lacks; `None` if it no longer waits because its answer is there.
+    /// Returns what a waiting call lacks; `None` if it no longer waits because it has a result.
     pub(super) fn shortage_of(&self, state: &State, call: CallId) -> Option<Shortage> {
         let waiting = self.line.iter().find(|waiting| waiting.call == call)?;
         Some(self.shortage(state, &waiting.needs))
     }
 
-    pub(super) fn applied(&mut self, now: Now<'_>, posting: &Posting, turn: &mut Turn) {
+    pub(super) fn applied(&mut self, now: StateAt<'_>, posting: &Posting, turn: &mut Decisions) {
         for (account, amount) in &posting.returned {
             self.commit(account, amount.saturating_neg());
         }
@@ -230,16 +231,16 @@ impl Book {
         for call in &posting.over {
             self.end(*call);
         }
-        self.serve_line(now, turn);
+        self.serve_queue(now, turn);
     }
 
-    pub(super) fn state_changed(&mut self, now: Now<'_>, turn: &mut Turn) {
+    pub(super) fn state_changed(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
         if !self.line.is_empty() || !now.state.ledger.waiters.is_empty() {
-            self.serve_line(now, turn);
+            self.serve_queue(now, turn);
         }
     }
 
-    /// Whether one more call of the tenant may wait in line. INVARIANT: P7
+    /// Whether one more call of the tenant may wait in the queue. INVARIANT: P7
     pub(super) fn has_place(&self, tenant: Option<&TenantId>) -> bool {
         let of_tenant = || self.line.iter().filter(|waiting| tenant_of(&waiting.needs) == tenant).count();
         self.line.is_empty()
@@ -253,7 +254,7 @@ impl Book {
         if now < 0 {
             now = 0;
             self.metrics.ledger_broken();
-            tracing::error!(%account, "more was released than was held: nothing is freed by it");
+            tracing::error!(%account, "released amount exceeds the held amount; nothing is freed");
         }
         match before {
             Some(entry) if now > 0 => *entry = now,
@@ -271,13 +272,13 @@ impl Book {
         self.calls.remove(&call);
     }
 
-    fn refuse(&mut self, waiting: Waiting, shortage: Shortage, turn: &mut Turn) {
+    fn refuse(&mut self, waiting: Waiting, shortage: Shortage, turn: &mut Decisions) {
         self.calls.remove(&waiting.call);
         turn.answers.push((waiting.call, waiting.answer, Err(shortage)));
     }
 
     /// Returns what is lent to this node and not committed.
-    fn in_hand(&self, state: &State, account: &AccountKey) -> i128 {
+    fn uncommitted(&self, state: &State, account: &AccountKey) -> i128 {
         if !self.opened {
             return 0;
         }
@@ -287,11 +288,11 @@ impl Book {
 
     /// Returns what may be held on `account` now.
     pub(super) fn free(&self, state: &State, account: &AccountKey) -> i128 {
-        self.in_hand(state, account).saturating_sub(excess(state, account)).max(0)
+        self.uncommitted(state, account).saturating_sub(excess(state, account)).max(0)
     }
 
     /// Serves the waiting calls in their order. A call that has to wait blocks its accounts for later ones.
-    pub(super) fn serve_line(&mut self, now: Now<'_>, turn: &mut Turn) {
+    pub(super) fn serve_queue(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
         let state = now.state;
         let mut blocked: BTreeSet<AccountKey> = BTreeSet::new();
         let mut kept = VecDeque::with_capacity(self.line.len());
@@ -323,14 +324,14 @@ impl Book {
         self.return_wanted(state, turn);
     }
 
-    fn serve(&mut self, now: Now<'_>, waiting: Waiting, turn: &mut Turn) {
+    fn serve(&mut self, now: StateAt<'_>, waiting: Waiting, turn: &mut Decisions) {
         let hold = |need: &Need| Hold { account: need.account.clone(), end: need.end, amount: need.amount };
         let holds: Vec<Hold> = waiting.needs.iter().map(hold).collect();
         for (at, hold) in holds.iter().enumerate() {
-            // INVARIANT: P1 (what is committed was lent: looked at once more as it is spent)
+            // INVARIANT: P1 (committed amounts were lent; checked again at the moment of spending)
             if self.free(now.state, &hold.account) < hold.amount {
                 self.metrics.ledger_broken();
-                tracing::error!(account = %hold.account, "more would be held than is in hand: the call is refused");
+                tracing::error!(account = %hold.account, "hold exceeds the local allowance; refusing the call");
                 let taken = holds.iter().take(at);
                 taken.for_each(|held| self.commit(&held.account, held.amount.saturating_neg()));
                 return self.refuse(waiting, Shortage::Overloaded, turn);
@@ -345,7 +346,7 @@ impl Book {
     }
 
     /// Returns why a call need not wait any longer, if so.
-    fn final_shortage(&self, now: Now<'_>, waiting: &Waiting) -> Option<Shortage> {
+    fn final_shortage(&self, now: StateAt<'_>, waiting: &Waiting) -> Option<Shortage> {
         let ledger = &now.state.ledger;
         for need in &waiting.needs {
             let limit = limit_of_account(now.state, &need.account).map_or(0, |limit: Limit| limit.amount);
@@ -362,8 +363,8 @@ impl Book {
                     Shortage::Exceeded { account, end }
                 });
             }
-            if found.is_none() && !ledger.has_room(&account) {
-                return Some(Shortage::NoRoom { account, end });
+            if found.is_none() && !ledger.has_capacity(&account) {
+                return Some(Shortage::TooManyAccounts { account, end });
             }
         }
         let late = now.at >= waiting.until || waiting.attempts >= ATTEMPTS_MAX;
@@ -389,9 +390,9 @@ impl Book {
         }
     }
 
-    /// Returns to the cluster what calls in its line wait for and no call here holds. Calls that wait here have no
+    /// Returns to the cluster what calls in its queue wait for and no call here holds. Calls that wait here have no
     /// claim to it: if they were served first, two nodes could each keep what the other's calls wait for.
-    fn return_wanted(&mut self, state: &State, turn: &mut Turn) {
+    fn return_wanted(&mut self, state: &State, turn: &mut Decisions) {
         #[cfg(feature = "mutants")]
         if crate::mutants::keeps_all() {
             return;
@@ -403,7 +404,7 @@ impl Book {
         // An account with a requested slice is checked once the slice has arrived.
         for account in wanted.into_iter().filter(|account| !self.asked.contains(*account)).collect::<Vec<_>>()
         {
-            let amount = self.in_hand(state, account);
+            let amount = self.uncommitted(state, account);
             if amount > 0 {
                 self.commit(account, amount);
                 parts.push(Return { account: account.clone(), amount });
@@ -415,7 +416,7 @@ impl Book {
         let standing: BTreeSet<AccountKey> =
             needed.filter(|account| account.limit.counts_permits()).cloned().collect();
         for account in standing {
-            let amount = self.in_hand(state, &account).min(excess(state, &account));
+            let amount = self.uncommitted(state, &account).min(excess(state, &account));
             if amount > 0 {
                 self.commit(&account, amount);
                 parts.push(Return { account, amount });

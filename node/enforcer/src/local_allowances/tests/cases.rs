@@ -1,11 +1,11 @@
-//! Single cases of the purse, in the simulated cluster of `mod.rs`: permits, the reasons of a shortage, the
-//! next period's slices, and the bounds of the line.
+//! Scenario tests on the simulated cluster of `mod.rs`: permits, shortage reasons, the next period's slices, and queue
+//! limits.
 
 use only1mcp_domain::ledger::Account;
 use only1mcp_domain::row::RowValue;
 
 use super::*;
-use crate::purse::asking::may_ask;
+use crate::local_allowances::asking::may_ask;
 
 /// A simulated cluster at its start, with no records to send.
 async fn quiet() -> World {
@@ -81,7 +81,7 @@ async fn cut_off_node_has_slices_of_the_next_minute() {
         assert_eq!((0..NODES).map(|node| world.look_ahead(node)).sum::<usize>(), 0);
     }
     assert!(
-        world.nodes[0].purse.lock().slices.keys().all(|key| key.limit != next.limit),
+        world.nodes[0].local_allowances.lock().slices.keys().all(|key| key.limit != next.limit),
         "slices of past periods are removed"
     );
 }
@@ -131,7 +131,7 @@ async fn next_slice_is_requested_before_the_current_is_empty() {
     (0..5).for_each(|_| world.pass());
     let first = posted(&world);
     assert!(first >= 16, "{first}");
-    // No call of this node waits any more, though many slices are used up.
+    // No call of this node waits anymore, though many slices are used up.
     for calls in 0..200 {
         world.call(0, &[0], 1);
         assert!(world.nodes[0].waiting.is_empty(), "call {calls} waits: {} were lent", posted(&world));
@@ -168,11 +168,12 @@ async fn waiting_call_learns_that_it_lacked_a_permit() {
     }
     (0..20).for_each(|_| world.pass());
     assert_eq!((world.nodes[0].open.len(), world.nodes[0].waiting.len()), (6, 1));
-    let purse = world.nodes[0].purse.clone();
-    let InLineCall { call, line, .. } = world.nodes[0].waiting.remove(0);
+    let local_allowances = world.nodes[0].local_allowances.clone();
+    let QueuedCall { call, line, .. } = world.nodes[0].waiting.remove(0);
     let state = Arc::new(world.state().clone());
-    let shortage =
-        InLine::new(purse, call, line.unwrap()).wait(Instant::now() + Duration::from_secs(5), || state).await;
+    let shortage = QueueGuard::new(local_allowances, call, line.unwrap())
+        .wait(Instant::now() + Duration::from_secs(5), || state)
+        .await;
     assert!(matches!(shortage, Err(Shortage::Concurrency { .. })), "{shortage:?}");
     world.heal();
 }
@@ -187,8 +188,8 @@ async fn permit_in_the_pool_is_not_the_shortage() {
     assert_eq!(world.nodes[2].open.len(), 1, "it holds the whole budget");
     let state = world.state().clone();
     let of = |account: AccountKey| Need { account, end: TimestampMs(u64::MAX), amount: 1 };
-    let book = world.nodes[0].purse.lock();
-    let shortage = book.shortage(&state, &[of(permits()), of(key(0))]);
+    let table = world.nodes[0].local_allowances.lock();
+    let shortage = table.shortage(&state, &[of(permits()), of(key(0))]);
     assert!(matches!(shortage, Shortage::Unavailable { .. }), "{shortage:?}");
 }
 
@@ -203,28 +204,28 @@ async fn full_tenant_gets_no_further_account() {
     });
     let state = State::from_rows(rows.chain(many)).unwrap();
     let need = Need { account: key(1), end: TimestampMs(u64::MAX), amount: 1 };
-    let purse = &world.nodes[0].purse;
+    let local_allowances = &world.nodes[0].local_allowances;
     let far = (Instant::now() + Duration::from_secs(9), TimestampMs(u64::MAX));
-    let (mut answer, records) = purse.hold(|| &state, CallId([9; 16]), vec![need], far);
-    assert!(matches!(answer.try_recv(), Ok(Err(Shortage::NoRoom { .. }))));
+    let (mut answer, records) = local_allowances.hold(|| &state, CallId([9; 16]), vec![need], far);
+    assert!(matches!(answer.try_recv(), Ok(Err(Shortage::TooManyAccounts { .. }))));
     assert!(records.is_empty(), "nothing is requested in vain");
 }
 
-/// INVARIANT: P1 (a batch that is applied between the reading and the lock posts what the reading shows as lent, and
-/// ends what was committed for it: both would be free)
+/// INVARIANT: P1 (a batch applied between the read and the lock posts what the read shows as lent and ends its
+/// commitment, so both would appear free)
 #[tokio::test(start_paused = true)]
 async fn state_is_read_while_the_purse_is_locked() {
     let world = quiet().await;
-    let purse = &world.nodes[0].purse;
+    let local_allowances = &world.nodes[0].local_allowances;
     let state = || {
-        assert!(purse.book.try_lock().is_err(), "the purse is locked while the state is read");
+        assert!(local_allowances.table.try_lock().is_err(), "the purse is locked while the state is read");
         world.state()
     };
     let far = (Instant::now() + Duration::from_secs(9), TimestampMs(u64::MAX));
     let need = Need { account: key(0), end: TimestampMs(u64::MAX), amount: 1 };
-    purse.hold(state, CallId([9; 16]), vec![need], far);
-    purse.return_permits(state, &[]);
-    purse.recall(state, &[key(0)]);
+    local_allowances.hold(state, CallId([9; 16]), vec![need], far);
+    local_allowances.return_permits(state, &[]);
+    local_allowances.recall(state, &[key(0)]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -236,9 +237,9 @@ async fn recall_returns_what_no_call_holds_once() {
     let node = &world.nodes[0];
     let lent = world.state().ledger.accounts[&key(0)].lent_to(node.id).outstanding;
     assert!(lent > 1, "a slice: {lent}");
-    let (parts, more) = node.purse.recall(|| world.state(), &[key(0), key(1)]);
+    let (parts, more) = node.local_allowances.recall(|| world.state(), &[key(0), key(1)]);
     assert_eq!((parts.as_slice(), more), (&[Return { account: key(0), amount: lent - 1 }][..], false));
-    let again = node.purse.recall(|| world.state(), &[key(0), key(1)]);
+    let again = node.local_allowances.recall(|| world.state(), &[key(0), key(1)]);
     assert_eq!(again, (Vec::new(), false), "it is being returned, and the call keeps its own");
 }
 
@@ -258,27 +259,31 @@ async fn recall_parts_max() {
         account.lent.push((NodeId(1), one));
         let lent = keys.iter().map(|key| RowValue::Account { key: key.clone(), account: account.clone() });
         let state = State::from_rows(rows.iter().cloned().chain(lent)).unwrap();
-        let purse = Purse::new(NodeId(1), Arc::default());
-        purse.open();
-        let (parts, left) = purse.recall(|| &state, &keys);
+        let local_allowances = LocalAllowances::new(NodeId(1), Arc::default());
+        local_allowances.open();
+        let (parts, left) = local_allowances.recall(|| &state, &keys);
         assert_eq!((parts.len(), left), (limits::RECALL_PARTS_MAX, more));
-        assert_eq!(purse.recall(|| &state, &keys).0.len(), count - limits::RECALL_PARTS_MAX, "the rest");
+        assert_eq!(
+            local_allowances.recall(|| &state, &keys).0.len(),
+            count - limits::RECALL_PARTS_MAX,
+            "the rest"
+        );
     }
 }
 
 /// INVARIANT: P7
 #[test]
 fn line_max_and_line_per_tenant_max() {
-    let mut book = Book::new(NodeId(1), Arc::default());
+    let mut table = AllowanceTable::new(NodeId(1), Arc::default());
     let of = |name: &str| TenantId::new(name).unwrap();
-    let wait = |book: &mut Book, name: &str, count: usize| {
+    let wait = |table: &mut AllowanceTable, name: &str, count: usize| {
         for _ in 0..count {
             let account = AccountKey { tenant: of(name), ..key(0) };
             let needs = vec![Need { account, end: TimestampMs(u64::MAX), amount: 1 }];
             let (until, until_log) = (Instant::now(), TimestampMs(0));
             let (answer, _) = oneshot::channel();
             let call = CallId([0; 16]);
-            book.line.push_back(Waiting {
+            table.line.push_back(Waiting {
                 call,
                 until,
                 until_log,
@@ -289,18 +294,18 @@ fn line_max_and_line_per_tenant_max() {
             });
         }
     };
-    wait(&mut book, "a", limits::LINE_PER_TENANT_MAX - 1);
-    assert!(book.has_place(Some(&of("a"))));
-    wait(&mut book, "a", 1);
-    assert!(!book.has_place(Some(&of("a"))) && book.has_place(Some(&of("b"))));
+    wait(&mut table, "a", limits::LINE_PER_TENANT_MAX - 1);
+    assert!(table.has_place(Some(&of("a"))));
+    wait(&mut table, "a", 1);
+    assert!(!table.has_place(Some(&of("a"))) && table.has_place(Some(&of("b"))));
     for other in ["b", "c", "d"] {
-        wait(&mut book, other, limits::LINE_PER_TENANT_MAX - 1);
+        wait(&mut table, other, limits::LINE_PER_TENANT_MAX - 1);
     }
-    let rest = limits::LINE_MAX - book.line.len();
-    wait(&mut book, "e", rest - 1);
-    assert!(book.has_place(Some(&of("b"))));
-    wait(&mut book, "e", 1);
-    assert!(!book.has_place(Some(&of("b"))));
+    let rest = limits::LINE_MAX - table.line.len();
+    wait(&mut table, "e", rest - 1);
+    assert!(table.has_place(Some(&of("b"))));
+    wait(&mut table, "e", 1);
+    assert!(!table.has_place(Some(&of("b"))));
 }
 
 /// INVARIANT: P7
@@ -316,31 +321,33 @@ async fn commitment_released_twice_frees_nothing_more() {
     let mut world = quiet().await;
     world.call(0, &[0], 2);
     (0..20).for_each(|_| world.pass());
-    let purse = world.nodes[0].purse.clone();
-    let free = |purse: &Purse| purse.lock().free(world.state(), &key(0));
-    let before = free(&purse);
+    let local_allowances = world.nodes[0].local_allowances.clone();
+    let free = |local_allowances: &LocalAllowances| local_allowances.lock().free(world.state(), &key(0));
+    let before = free(&local_allowances);
     let hold = world.nodes[0].open[0].holds.clone();
-    purse.release(CallId([1; 16]), &hold);
-    purse.release(CallId([1; 16]), &hold);
-    assert_eq!(free(&purse), before + 2, "no more than was held");
-    assert_eq!(purse.lock().metrics.snapshot().ledger_broken, 1);
+    local_allowances.release(CallId([1; 16]), &hold);
+    local_allowances.release(CallId([1; 16]), &hold);
+    assert_eq!(free(&local_allowances), before + 2, "no more than was held");
+    assert_eq!(local_allowances.lock().metrics.snapshot().ledger_broken, 1);
 }
 
 /// The call is served between its deadline and the check of what it lacked.
 #[tokio::test(start_paused = true)]
 async fn answer_at_the_deadline_is_kept() {
     let world = quiet().await;
-    let (purse, state) = (world.nodes[0].purse.clone(), world.history[world.nodes[0].seen].state.clone());
+    let (local_allowances, state) =
+        (world.nodes[0].local_allowances.clone(), world.history[world.nodes[0].seen].state.clone());
     let call = CallId([7; 16]);
     let needs = vec![Need { account: key(0), end: TimestampMs(u64::MAX), amount: 5 }];
     let until = Instant::now() + Duration::from_millis(1);
-    purse.enter(call, START);
-    let (answer, _) = purse.hold(|| &state, call, needs, (until, TimestampMs(u64::MAX)));
+    local_allowances.enter(call, START);
+    let (answer, _) = local_allowances.hold(|| &state, call, needs, (until, TimestampMs(u64::MAX)));
     tokio::time::advance(Duration::from_millis(2)).await;
     let newest = || {
-        purse.state_changed(&state);
+        local_allowances.state_changed(&state);
         std::sync::Arc::new(state.clone())
     };
-    let shortage = InLine::new(purse.clone(), call, answer).wait(until, newest).await.unwrap_err();
+    let shortage =
+        QueueGuard::new(local_allowances.clone(), call, answer).wait(until, newest).await.unwrap_err();
     assert!(matches!(shortage, Shortage::Unavailable { .. }), "{shortage:?}");
 }

@@ -1,4 +1,4 @@
-//! A sink at work: what it wants and when, and what is remembered of its receiver from one attempt to the next.
+//! A running sink: which events it selects, when they are due, and receiver state cached between attempts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,36 +14,36 @@ use crate::form::{Notice, cef, ocsf, or, own};
 use crate::runner::Shared;
 use crate::selection::Selection;
 
-pub(crate) struct Link {
+pub(crate) struct Connector {
     pub(crate) shared: Arc<Shared>,
     pub(crate) sink: Sink,
     pub(crate) selection: Selection,
     pub(super) kind: SinkType,
     pub(super) clients: OnceCell<Clients>,
-    /// What happened before this log time may have been sent by another node.
+    /// Events before this log time may have been sent by another node.
     pub(super) began_ms: u64,
-    memory: Mutex<Memory>,
+    memory: Mutex<ReceiverCache>,
 }
 
-/// Losing it costs repetitions alone.
+/// Losing this cache only causes duplicates.
 #[derive(Default)]
-pub(super) struct Memory {
+pub(super) struct ReceiverCache {
     remark: (u64, String),
-    /// When bucket or table were last looked after.
-    pub(super) tended_ms: u64,
-    /// The partitions that exist, or which recipients have which unfinished notice.
+    /// When the bucket or table was last maintained.
+    pub(super) maintained_ms: u64,
+    /// The existing partitions, or the recipients that already got a partly delivered notification.
     pub(super) done: BTreeSet<String>,
     pub(super) unacknowledged: Option<super::splunk::Unacknowledged>,
-    /// By the key of their matter.
+    /// Keyed by alert instance key.
     pub(super) tickets: BTreeMap<String, String>,
-    /// When a ticket may have been made without an answer.
-    pub(super) doubted_ms: u64,
+    /// When a ticket may have been created although no response arrived.
+    pub(super) unconfirmed_ms: u64,
     /// The credentials of assumed IAM roles, and until when they are used.
     pub(super) roles: BTreeMap<String, (u64, crate::ports::Credentials)>,
     pub(super) database: Option<super::postgres::Database>,
 }
 
-impl Link {
+impl Connector {
     pub(crate) fn new(shared: &Arc<Shared>, sink: &Sink) -> Self {
         Self {
             shared: shared.clone(),
@@ -56,7 +56,7 @@ impl Link {
         }
     }
 
-    pub(super) fn memory(&self) -> MutexGuard<'_, Memory> {
+    pub(super) fn memory(&self) -> MutexGuard<'_, ReceiverCache> {
         self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -64,9 +64,9 @@ impl Link {
         self.shared.port.now_ms()
     }
 
-    /// Notes what went wrong although the delivery goes on. Administrators see it for a day.
+    /// Records a non-fatal delivery problem. Administrators see it for a day.
     pub(crate) fn remark(&self, what: String) {
-        tracing::warn!(duty = %self.sink.duty(), what, "delivered with a flaw");
+        tracing::warn!(duty = %self.sink.duty(), what, "delivered with a warning");
         self.memory().remark = (self.now_ms() + DAY_MS, what);
     }
 
@@ -86,7 +86,7 @@ impl Link {
                 && self.selection.holds(|name| event.field(name))
         };
         match self.sink.form() {
-            // Events only tell that a day has begun.
+            // Here events only signal that a new day has started.
             "costs" => true,
             "export" => is_selected(),
             "text" => is_named(),
@@ -102,17 +102,18 @@ impl Link {
         }
     }
 
-    /// Whether a second's worth of repetitions does no harm.
+    /// Whether up to a second of duplicates is harmless.
     pub(crate) fn is_stream(&self) -> bool {
         self.kind.takes_trail() && self.kind != SinkType::S3
     }
 
-    /// Whether later notices may be sent before one that the receiver refuses. The audit trail is never reordered.
+    /// Whether later notifications may be sent before one that the receiver refuses. The audit trail is never
+    /// reordered.
     pub(crate) fn may_skip_refused(&self) -> bool {
         self.sink.form() == "text"
     }
 
-    /// Whether the delivery of this batch shows that the receiver accepts new notices. Comments and closings can
+    /// Whether the delivery of this batch shows that the receiver accepts new notifications. Comments and closings can
     /// succeed while no ticket can be created.
     pub(crate) fn is_proof_of_health(&self, batch: &Batch) -> bool {
         let opens =
@@ -138,7 +139,7 @@ impl Link {
         Ok(batch)
     }
 
-    /// The log time at which an event has waited long enough for others.
+    /// The log time at which an event has waited long enough for batching.
     pub(crate) fn gathered_ms(&self, at_ms: u64) -> u64 {
         match self.sink.form() {
             "costs" => (at_ms / DAY_MS + 1) * DAY_MS,
@@ -166,7 +167,7 @@ impl Link {
     pub(super) fn formed(&self, item: &Item, own: Value) -> Value {
         match self.sink.form() {
             "ocsf" => ocsf::document(&item.event, &own, or(&self.sink.ocsf_version, "1.8.0")),
-            // Security Lake takes no newer one.
+            // Security Lake accepts no newer version.
             "parquet" => ocsf::document(&item.event, &own, or(&self.sink.ocsf_version, "1.3.0")),
             _ => own,
         }

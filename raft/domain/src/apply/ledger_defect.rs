@@ -1,6 +1,6 @@
-//! Reports defects of the ledger in audit events: accounts whose numbers contradict each other, and amounts of money or
-//! tokens that were posted without a matching cost record. No input leads to either, so the program has a defect. A
-//! contradictory account lends nothing more ([`crate::ledger::Account::available`]). INVARIANT: P1, P5
+//! Reports ledger bugs in audit events: accounts with inconsistent numbers, and amounts of money or tokens posted
+//! without a matching cost record. No input should cause either. An inconsistent account lends nothing more
+//! ([`crate::ledger::Account::available`]). INVARIANT: P1, P5
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -194,7 +194,7 @@ mod tests {
     }
 
     /// Posts 5 on the budget and writes cost records with the amounts `recorded`. Returns whether that is reported as a
-    /// defect.
+    /// bug.
     fn posts(measure: Measure, feature_level: u32, recorded: &[i128]) -> bool {
         let key = key(LimitId::Budget(BudgetId::new("b").unwrap()));
         let mut state = state_with_a_budget(measure, feature_level);

@@ -1,4 +1,4 @@
-//! Finds the budgets, sinks and nodes that are beyond an alert's threshold.
+//! Finds the budgets, sinks and nodes that exceed an alert's threshold.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -8,11 +8,11 @@ use only1mcp_domain::ledger::{LimitId, limit_of_account};
 
 use super::rule;
 use crate::inspect::lag;
-use crate::receiver::Link;
+use crate::receiver::Connector;
 use crate::runner::Shared;
 use crate::selection::{Selection, is_closed};
 
-/// Returns each as the matter that it would be, with its value; `None` where that is not known now.
+/// Returns a candidate alert instance for each, with its value; `None` if the value is currently unknown.
 pub(super) async fn beyond(
     shared: &Arc<Shared>,
     alert: &Alert,
@@ -62,7 +62,7 @@ pub(super) async fn beyond(
                 })
                 .collect();
             for sink in sinks {
-                let lag = lag(&Link::new(shared, sink)).await.ok();
+                let lag = lag(&Connector::new(shared, sink)).await.ok();
                 if lag.is_none_or(|lag| lag.ms >= alert.window_ms) {
                     let reason = state.duties.get(&sink.duty()).map_or("", |duty| &duty.last_error);
                     add([sink.tenant.as_str(), sink.id.as_str(), "", reason], lag.map(|lag| lag.events));

@@ -1,4 +1,4 @@
-//! Ends logins and run-as keys when their time is over, at one log index on every node, each with an event.
+//! Expires logins and run-as keys at the same log index on every node, each with an event.
 
 use crate::apply::activity::KEY_USE_PRECISION_MS;
 use crate::apply::activity_event::{detail, event_by_node};
@@ -13,7 +13,7 @@ use crate::state::State;
 use crate::time::TimestampMs;
 
 impl ApiKey {
-    /// When a login or run-as key is over unless it is used again; `None` for other keys, and once it is ended.
+    /// When a login or run-as key expires unless it is used again; `None` for other keys and revoked ones.
     pub(in crate::apply) fn ends_at(&self) -> Option<TimestampMs> {
         if self.revoked_at.is_some() {
             return None;
@@ -25,7 +25,7 @@ impl ApiKey {
     }
 }
 
-/// How long the person's login may go unused; 0: until it expires.
+/// How long the user's login may go unused; 0: until it expires.
 pub(super) fn idle_ms(state: &State, provider: &Provider, person: &PrincipalId) -> u64 {
     if state.feature_level() < limits::FEATURE_LEVEL_PEOPLE || provider.protocol() == Protocol::Tokens {
         return 0;
@@ -39,8 +39,8 @@ pub(super) fn idle_ms(state: &State, provider: &Provider, person: &PrincipalId) 
     common.into_iter().chain(stricter).min().unwrap_or(0)
 }
 
-/// Runs after every entry, and there is one each second. INVARIANT: P4
-pub(in crate::apply) fn end_what_is_over(change: &mut Change<'_>) {
+/// Runs after every entry; there is at least one per second. INVARIANT: P4
+pub(in crate::apply) fn expire_due(change: &mut Change<'_>) {
     if change.state.lookup.keys_by_end.is_empty()
         || change.state.feature_level() < limits::FEATURE_LEVEL_PEOPLE
     {

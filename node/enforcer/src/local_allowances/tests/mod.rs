@@ -1,7 +1,7 @@
-//! Random tests of the purses of several nodes over one real ledger. Calls start, end, wait and are abandoned. Nodes
-//! lag, crash with or without their journal, and are removed. Limits change, and minutes end while the next one's
-//! slices are requested. In every case no account is overspent, and no more permits are in use than exist. Afterwards
-//! everything that is left can be spent, and every permit used, from any node.
+//! Randomized tests of several nodes' local allowances over one real ledger. Calls start, end, wait and are abandoned.
+//! Nodes lag, crash with or without their journal, and are removed. Limits change, and minutes end while the next one's
+//! slices are requested. No account may be overspent, and no more permits may be in use than exist. Afterwards every
+//! remaining amount and permit must be usable from any node.
 
 mod cases;
 
@@ -104,13 +104,13 @@ struct Node {
     id: NodeId,
     incarnation: Incarnation,
     sequence: u64,
-    purse: Arc<Purse>,
+    local_allowances: Arc<LocalAllowances>,
     /// The last step of the history that the node has applied.
     seen: usize,
     /// Records that are journaled and not sent.
     journal: Vec<Record>,
     open: Vec<Open>,
-    waiting: Vec<InLineCall>,
+    waiting: Vec<QueuedCall>,
     /// The step of the history that reports everything about earlier incarnations.
     opened_by: Option<usize>,
     /// The latest step at which the node was closed by force.
@@ -126,7 +126,7 @@ struct Open {
     beyond: bool,
 }
 
-struct InLineCall {
+struct QueuedCall {
     call: CallId,
     /// When the first of the call's periods ends.
     end: TimestampMs,
@@ -249,7 +249,7 @@ impl World {
                 id: NodeId(id),
                 incarnation: Incarnation(0),
                 sequence: 0,
-                purse: Arc::new(Purse::new(NodeId(id), Arc::default())),
+                local_allowances: Arc::new(LocalAllowances::new(NodeId(id), Arc::default())),
                 seen: 0,
                 journal: Vec::new(),
                 open: Vec::new(),
@@ -309,7 +309,7 @@ impl World {
         let old = &mut self.nodes[node];
         old.incarnation = incarnation;
         old.sequence = 0;
-        old.purse = Arc::new(Purse::new(id, Arc::default()));
+        old.local_allowances = Arc::new(LocalAllowances::new(id, Arc::default()));
         old.waiting.clear();
         old.seen = self.history.len() - 1;
         let mut records = std::mem::take(&mut old.journal);
@@ -332,7 +332,7 @@ impl World {
         }
         let records = std::mem::take(&mut from.journal);
         from.sequence += 1;
-        // The first batch reports calls of earlier incarnations, which this purse does not hold.
+        // The first batch reports calls of earlier incarnations, which these local allowances do not hold.
         let posting = if from.sequence == 1 { Posting::default() } else { Posting::of(&records) };
         let (id, incarnation, sequence) = (from.id, from.incarnation, from.sequence);
         let mut digest = Digest([0; 32]);
@@ -348,14 +348,14 @@ impl World {
         while node.seen + 1 < history.len() {
             node.seen += 1;
             if node.opened_by == Some(node.seen) {
-                node.purse.open();
+                node.local_allowances.open();
             }
             let Step { state, posting } = &history[node.seen];
             let records = match posting {
                 Some((id, incarnation, posting)) if (*id, *incarnation) == (node.id, node.incarnation) => {
-                    node.purse.applied(state, posting)
+                    node.local_allowances.applied(state, posting)
                 }
-                _ => node.purse.state_changed(state),
+                _ => node.local_allowances.state_changed(state),
             };
             node.journal.extend(records);
             node.answers(spent, state.log_time);
@@ -375,10 +375,10 @@ impl World {
         let needs: Vec<Need> = needs.collect();
         let end = needs.iter().map(|need| need.end).min().unwrap();
         let far = (Instant::now() + Duration::from_secs(1 << 30), TimestampMs(u64::MAX));
-        node.purse.enter(call, *now);
-        let (answer, records) = node.purse.hold(|| state, call, needs, far);
+        node.local_allowances.enter(call, *now);
+        let (answer, records) = node.local_allowances.hold(|| state, call, needs, far);
         node.journal.extend(records);
-        node.waiting.push(InLineCall { call, end, line: Some(answer) });
+        node.waiting.push(QueuedCall { call, end, line: Some(answer) });
         node.answers(spent, state.log_time);
         call
     }
@@ -388,7 +388,7 @@ impl World {
         let node = &mut nodes[node];
         if !node.open.is_empty() {
             let Open { call, holds, permits, .. } = node.open.remove(which % node.open.len());
-            let records = node.purse.return_permits(|| &history[node.seen].state, &permits);
+            let records = node.local_allowances.return_permits(|| &history[node.seen].state, &permits);
             node.journal.extend(records);
             let mut charges = charges_of(&holds, &[]);
             for charge in &mut charges {
@@ -413,8 +413,8 @@ impl World {
                 let node = &mut self.nodes[node];
                 if !node.waiting.is_empty() {
                     let at = which % node.waiting.len();
-                    let InLineCall { call, line, .. } = node.waiting.remove(at);
-                    drop(InLine::new(node.purse.clone(), call, line.unwrap()));
+                    let QueuedCall { call, line, .. } = node.waiting.remove(at);
+                    drop(QueueGuard::new(node.local_allowances.clone(), call, line.unwrap()));
                 }
             }
             Op::Post { node } => self.post(node),
@@ -470,7 +470,7 @@ impl World {
     fn look_ahead(&mut self, node: usize) -> usize {
         let node = &mut self.nodes[node];
         let calendar = |limit: &Limit, at| Period::without_calendar(limit.period, at);
-        let records = node.purse.look_ahead(&self.history[node.seen].state, calendar);
+        let records = node.local_allowances.look_ahead(&self.history[node.seen].state, calendar);
         let count = records.len();
         node.journal.extend(records);
         count
@@ -494,7 +494,7 @@ impl World {
             let used = node.open.iter().filter(|open| !open.beyond && !open.permits.is_empty()).count();
             let of_node = lent.as_ref().map_or(0, |account| account.lent_to(node.id).outstanding);
             assert!(used as i128 <= of_node, "node {}: {used} calls run on {of_node} permits", node.id);
-            let metrics = node.purse.lock().metrics.snapshot();
+            let metrics = node.local_allowances.lock().metrics.snapshot();
             assert_eq!(metrics.ledger_broken, 0, "node {}", node.id);
         }
         let state = &self.history.last().unwrap().state;
@@ -664,8 +664,8 @@ fn ended_call_holds_nothing_whatever_its_cost() {
             let Open { call: open, holds, .. } = world.nodes[node].open.pop().unwrap();
             assert_eq!(open, call);
             let held = |world: &World| {
-                let book = world.nodes[node].purse.lock();
-                (book.committed.clone(), book.held.len(), book.calls.len())
+                let table = world.nodes[node].local_allowances.lock();
+                (table.committed.clone(), table.held.len(), table.calls.len())
             };
             assert_eq!(held(&world), ([(key(0), 10)].into(), 1, 1));
             let mut charges = charges_of(&holds, &[]);
