@@ -13,7 +13,7 @@ use crate::ids::{
 use crate::ledger::{Account, AccountKey, Waiter};
 use crate::model::{
     AnyRecord, ClusterSettings, Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, PastRow, RecordName,
-    Retention, Subject,
+    Retention, Subject, Version,
 };
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};

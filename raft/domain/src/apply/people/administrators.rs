@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::holdings::{Holdings, grants, reachable_roles, role};
 use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, ensure};
-use crate::command::{Command, MembershipChanges, RecordWrite, Via};
+use crate::command::{Changes, Command, RecordWrite, Via};
 use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
@@ -15,7 +15,7 @@ use crate::outcome::Rejection;
 use crate::state::State;
 
 /// Checks `system`, and the tenants whose login methods the changes affect.
-pub(in crate::apply) fn check_no_lockout(change: &Change<'_>, changes: &MembershipChanges) -> Check {
+pub(in crate::apply) fn check_no_lockout(change: &Change<'_>, changes: &Changes) -> Check {
     let written = changes.list.iter().map(|one| match &one.write {
         RecordWrite::Put { record, .. } => {
             let name = record.name();
