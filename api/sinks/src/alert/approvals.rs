@@ -98,8 +98,8 @@ impl<'a> ApprovalFields<'a> {
         rule::subject(alert, &|name| self.field(name))
     }
 
-    fn matter(&self, alert: &Alert, index: u64) -> Matter {
-        Matter { count: 1, ..rule::matter(alert, &|name| self.field(name), index, self.at_ms) }
+    fn instance(&self, alert: &Alert, index: u64) -> Matter {
+        Matter { count: 1, ..rule::instance(alert, &|name| self.field(name), index, self.at_ms) }
     }
 }
 
@@ -122,7 +122,7 @@ pub(super) fn follow(tracker: &mut InstanceTracker, state: &State, selection: &S
     for asked in lasting.filter(|asked| asked.is_among(selection)) {
         let subject = asked.subject(&alert);
         if !is_of_glass && !tracker.open.contains_key(&subject) && tracker.open.len() < alert.matters_max() {
-            tracker.begin(asked.matter(&alert, state.chain.index.0));
+            tracker.begin(asked.instance(&alert, state.chain.index.0));
         }
         subjects.push(subject);
     }
@@ -147,7 +147,7 @@ pub(super) fn observe(
         "approval.break_glass" => {
             let is_new = tracker.alert.watch() == Watch::BreakGlass && !tracker.open.contains_key(&subject);
             if is_new && asked.is_among(selection) {
-                tracker.begin(asked.matter(&tracker.alert, index));
+                tracker.begin(asked.instance(&tracker.alert, index));
             }
             return;
         }

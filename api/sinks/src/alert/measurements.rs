@@ -29,7 +29,7 @@ pub(super) async fn beyond(
             })
         };
         if selection.holds(fields) {
-            found.push((rule::matter(alert, &fields, state.chain.index.0, state.log_time.0), value));
+            found.push((rule::instance(alert, &fields, state.chain.index.0, state.log_time.0), value));
         }
     };
     match alert.watch() {

@@ -88,7 +88,7 @@ pub(super) fn subject(alert: &Alert, fields: Fields<'_>) -> String {
 }
 
 /// `{count}` is substituted when a notification is sent.
-pub(super) fn matter(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64) -> Matter {
+pub(super) fn instance(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64) -> Matter {
     let subject = subject(alert, fields);
     let value = |name: &str| match name {
         "count" => None,

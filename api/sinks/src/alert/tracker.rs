@@ -32,9 +32,12 @@ pub(super) struct InstanceTracker {
 
 impl InstanceTracker {
     pub(super) fn new(alert: Alert, stored: Vec<&Matter>) -> Self {
-        let raised_ms =
-            stored.iter().filter(|matter| matter.notices > 0).map(|matter| matter.opened_at_ms).collect();
-        let open = stored.into_iter().map(|matter| (matter.subject.clone(), matter.clone())).collect();
+        let raised_ms = stored
+            .iter()
+            .filter(|instance| instance.notices > 0)
+            .map(|instance| instance.opened_at_ms)
+            .collect();
+        let open = stored.into_iter().map(|instance| (instance.subject.clone(), instance.clone())).collect();
         let (changed, recent, sums, beyond) = Default::default();
         Self { alert: rule::with_defaults(alert), open, changed, recent, sums, beyond, raised_ms }
     }
@@ -69,8 +72,8 @@ impl InstanceTracker {
         // Otherwise every call would update a record.
         let rest_ms = if self.is_once() { self.alert.window_ms / 16 } else { 0 };
         match self.open.get_mut(&subject) {
-            Some(matter) if at_ms >= matter.last_at_ms + rest_ms => {
-                (matter.count, matter.last_at_ms) = (matter.count.saturating_add(count), at_ms);
+            Some(instance) if at_ms >= instance.last_at_ms + rest_ms => {
+                (instance.count, instance.last_at_ms) = (instance.count.saturating_add(count), at_ms);
                 self.changed.insert(subject);
             }
             Some(_) => {}
@@ -79,7 +82,7 @@ impl InstanceTracker {
             }
             None if sum >= self.alert.threshold.into() => self.begin(Matter {
                 count: sum,
-                ..rule::matter(&self.alert, &|name| event.field(name), index, at_ms)
+                ..rule::instance(&self.alert, &|name| event.field(name), index, at_ms)
             }),
             None => {}
         }
@@ -93,8 +96,8 @@ impl InstanceTracker {
             let since_ms = before.get(&found.subject).copied().unwrap_or(now_ms);
             self.beyond.insert(found.subject.clone(), since_ms);
             match (self.open.get_mut(&found.subject), value) {
-                (Some(matter), Some(count)) if matter.count != count => {
-                    (matter.count, matter.last_at_ms) = (count, now_ms);
+                (Some(instance), Some(count)) if instance.count != count => {
+                    (instance.count, instance.last_at_ms) = (count, now_ms);
                     self.changed.insert(found.subject);
                 }
                 (None, Some(count)) if since_ms + grace_ms <= now_ms => self.begin(Matter { count, ..found }),
@@ -110,18 +113,18 @@ impl InstanceTracker {
 
     /// Puts the outcome at the start of an instance's final notification.
     pub(super) fn conclude(&mut self, subject: &str, outcome: &str) {
-        let Some(matter) = self.open.get_mut(subject) else { return };
-        let text = format!("{}\n{}", rule::plain(outcome).trim_end(), matter.text);
-        cut(&text, limits::ALERT_TEXT_BYTES_MAX).clone_into(&mut matter.text);
+        let Some(instance) = self.open.get_mut(subject) else { return };
+        let text = format!("{}\n{}", rule::plain(outcome).trim_end(), instance.text);
+        cut(&text, limits::ALERT_TEXT_BYTES_MAX).clone_into(&mut instance.text);
         self.changed.insert(subject.to_owned());
     }
 
-    pub(super) fn begin(&mut self, matter: Matter) {
+    pub(super) fn begin(&mut self, instance: Matter) {
         if self.open.len() < self.alert.matters_max() {
-            self.changed.insert(matter.subject.clone());
-            self.open.insert(matter.subject.clone(), matter);
-        } else if !matter.is_silent {
-            self.add_to_others(matter.opened_at_ms);
+            self.changed.insert(instance.subject.clone());
+            self.open.insert(instance.subject.clone(), instance);
+        } else if !instance.is_silent {
+            self.add_to_others(instance.opened_at_ms);
         }
     }
 
@@ -136,15 +139,15 @@ impl InstanceTracker {
         self.changed.insert(OTHERS.to_owned());
     }
 
-    fn is_over(&self, matter: &Matter, now_ms: u64) -> bool {
-        let has_rested = matter.last_at_ms + self.alert.window_ms <= now_ms;
-        match matter.subject.as_str() {
+    fn is_over(&self, instance: &Matter, now_ms: u64) -> bool {
+        let has_rested = instance.last_at_ms + self.alert.window_ms <= now_ms;
+        match instance.subject.as_str() {
             OTHERS if self.is_once() => {
-                matter.last_at_ms + HOUR_MS <= now_ms && matter.count == matter.told_count
+                instance.last_at_ms + HOUR_MS <= now_ms && instance.count == instance.told_count
             }
             OTHERS => {
                 has_rested
-                    && !self.open.values().any(|matter| matter.is_silent)
+                    && !self.open.values().any(|instance| instance.is_silent)
                     && self.open.len() < self.alert.matters_max()
             }
             _ if self.alert.watch().reads_events() => has_rested,
@@ -155,56 +158,57 @@ impl InstanceTracker {
     /// Drops instances that resolve silently, and suppresses instances while the hourly notification limit is reached.
     pub(super) fn tidy(&mut self, now_ms: u64) {
         self.raised_ms.retain(|at_ms| at_ms + HOUR_MS > now_ms);
-        let gone = self.open.values().filter(|matter| {
-            let is_done = self.is_once() && matter.notices > 0 && matter.subject != OTHERS;
+        let gone = self.open.values().filter(|instance| {
+            let is_done = self.is_once() && instance.notices > 0 && instance.subject != OTHERS;
             // Do not request a decision that was already made.
-            let is_late = self.alert.watch() == Watch::Approval && matter.notices == 0;
-            (matter.is_silent || is_done || is_late) && self.is_over(matter, now_ms)
+            let is_late = self.alert.watch() == Watch::Approval && instance.notices == 0;
+            (instance.is_silent || is_done || is_late) && self.is_over(instance, now_ms)
         });
-        for subject in gone.map(|matter| matter.subject.clone()).collect::<Vec<_>>() {
+        for subject in gone.map(|instance| instance.subject.clone()).collect::<Vec<_>>() {
             self.open.remove(&subject);
             self.changed.insert(subject);
         }
         let (capacity, is_once) =
             ((self.alert.notices_max as usize).saturating_sub(self.raised_ms.len()), self.is_once());
         let unnotified =
-            self.open.values_mut().filter(|matter| matter.notices == 0 && matter.subject != OTHERS);
-        let mut unnotified: Vec<_> = unnotified.filter(|matter| !(is_once && matter.is_silent)).collect();
-        unnotified.sort_by_key(|matter| (matter.is_silent, matter.opened_at_ms));
+            self.open.values_mut().filter(|instance| instance.notices == 0 && instance.subject != OTHERS);
+        let mut unnotified: Vec<_> = unnotified.filter(|instance| !(is_once && instance.is_silent)).collect();
+        unnotified.sort_by_key(|instance| (instance.is_silent, instance.opened_at_ms));
         let mut silenced = 0;
-        for (_, matter) in unnotified
+        for (_, instance) in unnotified
             .into_iter()
             .enumerate()
-            .filter(|(place, matter)| matter.is_silent != (*place >= capacity))
+            .filter(|(place, instance)| instance.is_silent != (*place >= capacity))
         {
-            matter.is_silent = !matter.is_silent;
-            silenced += usize::from(matter.is_silent);
+            instance.is_silent = !instance.is_silent;
+            silenced += usize::from(instance.is_silent);
             if is_once {
-                matter.text.clear();
+                instance.text.clear();
             }
-            self.changed.insert(matter.subject.clone());
+            self.changed.insert(instance.subject.clone());
         }
         (0..silenced).for_each(|_| self.add_to_others(now_ms));
     }
 
     /// Returns the next notification that is due.
     pub(super) fn notice(&mut self, now_ms: u64) -> Option<(AlertStep, Matter)> {
-        let step_of = |matter: &Matter| match matter.notices {
-            _ if matter.is_silent => None,
+        let step_of = |instance: &Matter| match instance.notices {
+            _ if instance.is_silent => None,
             0 => Some(AlertStep::Raise),
-            _ if self.is_once() && matter.subject != OTHERS => None,
-            _ if self.is_over(matter, now_ms) => Some(AlertStep::Resolve),
-            _ => (matter.count != matter.told_count
-                && matter.told_at_ms.saturating_add(self.alert.repeat_ms) <= now_ms)
+            _ if self.is_once() && instance.subject != OTHERS => None,
+            _ if self.is_over(instance, now_ms) => Some(AlertStep::Resolve),
+            _ => (instance.count != instance.told_count
+                && instance.told_at_ms.saturating_add(self.alert.repeat_ms) <= now_ms)
                 .then_some(AlertStep::Repeat),
         };
-        let due = self.open.values().filter_map(|matter| Some((step_of(matter)?, matter)));
-        let (step, matter) = due.min_by_key(|(_, matter)| (matter.subject == OTHERS, matter.opened_at_ms))?;
+        let due = self.open.values().filter_map(|instance| Some((step_of(instance)?, instance)));
+        let (step, instance) =
+            due.min_by_key(|(_, instance)| (instance.subject == OTHERS, instance.opened_at_ms))?;
         let notified = Matter {
-            notices: matter.notices.saturating_add(1),
+            notices: instance.notices.saturating_add(1),
             told_at_ms: now_ms,
-            told_count: matter.count,
-            ..matter.clone()
+            told_count: instance.count,
+            ..instance.clone()
         };
         self.raised_ms.extend((step == AlertStep::Raise && notified.subject != OTHERS).then_some(now_ms));
         if step == AlertStep::Resolve {

@@ -196,7 +196,7 @@ impl Watcher<'_> {
             let (mut open, mut forgotten) = (Vec::new(), Vec::new());
             for subject in std::iter::from_fn(|| changed.pop_first()).take(limits::LIST_MAX) {
                 match all.get(&subject) {
-                    Some(matter) => open.push(matter.clone()),
+                    Some(instance) => open.push(instance.clone()),
                     None => forgotten.push(RecordId::under(&alert.id, &subject)),
                 }
             }

@@ -21,7 +21,7 @@ impl Notice {
         let step = AlertStep::parse(event.action.strip_prefix("alert.")?)
             .filter(|_| event.outcome == EventOutcome::Success)?;
         let payload = parsed(event.after_state.as_ref()?);
-        let matter = ["tenant", "item", "details.opened_at_ms", "details.subject"]
+        let instance = ["tenant", "item", "details.opened_at_ms", "details.subject"]
             .map(|name| event.field(name))
             .join(" ");
         let lead = match step {
@@ -32,7 +32,7 @@ impl Notice {
         Some(Self {
             step,
             severity: event.severity,
-            key: format!("only1mcp-{}", cut(&event_digest(matter.as_bytes()).to_string(), 32)),
+            key: format!("only1mcp-{}", cut(&event_digest(instance.as_bytes()).to_string(), 32)),
             title: format!("{lead}{}", event.field("details.title")),
             text: payload.text("/text").to_owned(),
             sinks: payload.list("/sinks").iter().map(|id| id.text("").to_owned()).collect(),

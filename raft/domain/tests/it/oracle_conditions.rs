@@ -68,7 +68,7 @@ impl Case<'_> {
         failed
     }
 
-    /// Whether a rule with this `when` applies. Errors: that cannot be told, so the rule refuses.
+    /// Whether a rule with this `when` applies. Errors: it cannot be determined, so the rule refuses.
     pub fn applies(&self, when: Option<&CallConditions>, item: &str) -> Result<bool, Reason> {
         let Some(when) = when else { return Ok(true) };
         let strict = !self.request.context.call.lenient;

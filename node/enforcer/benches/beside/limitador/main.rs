@@ -1,4 +1,4 @@
-//! Benchmark of Limitador for comparison with the purse: reserving and settling one call under some limits in memory,
+//! Benchmark of Limitador for comparison with local allowances: reserving and settling one call under some limits in memory,
 //! and how many calls replicas admit together that cannot reach each other.
 
 use std::collections::HashMap;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use limitador::RateLimiter;
 use limitador::limit::{Context, Limit, Namespace};
 
-/// The same numbers of limits as in the purse's own benchmark.
+/// The same numbers of limits as in `benches/purse.rs`.
 const LIMITS: [usize; 4] = [1, 2, 4, 8];
 const CALLS: u32 = 64 * 1_024;
 const ROUNDS: usize = 9;

@@ -214,7 +214,7 @@ async fn full_tenant_gets_no_further_account() {
 /// INVARIANT: P1 (a batch applied between the read and the lock posts what the read shows as lent and ends its
 /// commitment, so both would appear free)
 #[tokio::test(start_paused = true)]
-async fn state_is_read_while_the_purse_is_locked() {
+async fn state_is_read_under_the_lock() {
     let world = quiet().await;
     let local_allowances = &world.nodes[0].local_allowances;
     let state = || {
