@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use crate::activity::Admission;
-use crate::apply::{AnyRecord, PastRow, RecordName};
 use crate::audit::SealedEvent;
 use crate::command::Secret32;
 use crate::cost::CostRecord;
@@ -13,7 +12,8 @@ use crate::ids::{
 };
 use crate::ledger::{Account, AccountKey, Waiter};
 use crate::model::{
-    ClusterSettings, Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, Retention, Subject,
+    AnyRecord, ClusterSettings, Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, PastRow, RecordName,
+    Retention, Subject, Version,
 };
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};
@@ -241,13 +241,13 @@ impl RowKey {
         Self::of(Table::Raised).text(tenant).text(metering)
     }
 
-    /// Returns the key of a duty: the kind of work, then the record it is done for.
+    /// Returns the key of a singleton job: the kind of work, then the record it is done for.
     pub fn duty(id: &DutyId) -> Self {
         match id {
             DutyId::Webhook { tenant, webhook } => {
                 Self::of(Table::Duties).text("webhook").text(tenant).text(webhook)
             }
-            // Sorts after the duties of webhooks, in the order of the kinds.
+            // Sorts after the singleton jobs of webhooks, in the order of the kinds.
             DutyId::Retention => Self::of(Table::Duties).text("work").text("retention"),
             DutyId::Sink { tenant, sink } => {
                 Self::of(Table::Duties).text("work").text("sink").text(tenant).text(sink)
@@ -281,7 +281,7 @@ impl RowKey {
     }
 
     pub(crate) fn of(table: Table) -> Self {
-        // Room for most keys.
+        // Enough for most keys.
         Self(Vec::with_capacity(32)).bytes(&[table.number()])
     }
 
@@ -444,6 +444,22 @@ impl RowValue {
             Self::Retention(_) => RowKey::retention(),
             Self::Dropped(dropped) => RowKey::dropped(dropped.drop.first, dropped.drop.number),
             Self::Past(row) => row.key(),
+        }
+    }
+}
+
+impl PastRow {
+    /// No key names a principal, so the table need not hide its keys.
+    pub fn key(&self) -> RowKey {
+        let table = RowKey::of(Table::Past);
+        match self {
+            Self::Since(_) => table.number(1),
+            Self::Gap { from, .. } => table.number(2).number(from.0),
+            Self::Dropped { tenant, .. } => table.number(3).text(tenant),
+            Self::Version(version) => {
+                let Version { tenant, log_index, ordinal, .. } = &**version;
+                table.number(4).text(tenant).number(*log_index).number((*ordinal).into())
+            }
         }
     }
 }

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use crate::ids::{PrincipalId, RoleId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{BUILT_IN_ROLES, Glob, Grant, Permission, Role};
+pub(super) use crate::lookup::{is_built_in, role};
+use crate::model::{Glob, Grant, Permission};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -36,7 +37,7 @@ impl Holdings {
         Self(found.flat_map(|role| role.permissions.iter().cloned()).collect())
     }
 
-    /// Returns the permissions by those grants too that start later: whoever gets a key of the principal gains them.
+    /// Also includes grants that start later, because whoever gets a key of the principal will gain them.
     pub(super) fn in_prospect(
         state: &State,
         tenant: &TenantId,
@@ -110,16 +111,6 @@ fn for_every_tool(kind: impl Fn(Glob) -> Permission) -> Option<Permission> {
     Glob::new("*").ok().map(kind)
 }
 
-pub(super) fn is_built_in(role: &RoleId) -> bool {
-    BUILT_IN_ROLES.contains(&role.as_str())
-}
-
-/// Returns the role that `id` means in `tenant`. A built-in id means the built-in role in every tenant.
-pub(crate) fn role<'s>(state: &'s State, tenant: &TenantId, id: &RoleId) -> Option<&'s Role> {
-    let home = if is_built_in(id) { TenantId::system() } else { tenant.clone() };
-    state.roles.get(&(home, id.clone())).map(|record| &record.value)
-}
-
 /// The grants of a principal that are in force.
 pub(super) fn grants<'s>(
     state: &'s State,
@@ -149,7 +140,7 @@ pub(super) fn reachable_roles(state: &State, tenant: &TenantId, start: &RoleId) 
     reached
 }
 
-/// Whether the time `end`, if there is one, has come.
+/// Whether the expiry time `end`, if any, has been reached.
 pub(super) fn is_past(end: Option<TimestampMs>, now: TimestampMs) -> bool {
     end.is_some_and(|at| now >= at)
 }

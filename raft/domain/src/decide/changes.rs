@@ -6,9 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
-use crate::apply::LoginPolicy;
 use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, TenantId};
-use crate::model::{Grant, Principal, Role};
+use crate::model::{Grant, LoginPolicy, Principal, Role};
 use crate::state::{State, Versioned};
 
 /// The records that compiled principals depend on, as they were when they were compiled.
@@ -23,7 +22,7 @@ pub(super) struct CompiledRecords {
 
 /// The tenants and principals whose records differ.
 #[derive(Debug, Default)]
-pub(super) struct Changes {
+pub(super) struct PolicyDiff {
     /// The tenants whose login policy differs, which may concern each of their roles.
     policies: BTreeSet<TenantId>,
     roles: BTreeSet<(TenantId, RoleId)>,
@@ -41,8 +40,8 @@ impl CompiledRecords {
         }
     }
 
-    pub(super) fn changes_to(&self, state: &State) -> Changes {
-        let mut changes = Changes::default();
+    pub(super) fn changes_to(&self, state: &State) -> PolicyDiff {
+        let mut changes = PolicyDiff::default();
         for item in self.roles.diff(&state.roles) {
             changes.roles.insert(sides(item).0.clone());
         }
@@ -74,7 +73,7 @@ pub(super) fn sides<'d, K, V>(item: DiffItem<'d, 'd, K, V>) -> (&'d K, Option<&'
     }
 }
 
-impl Changes {
+impl PolicyDiff {
     pub(super) fn has_policy_of(&self, tenant: &TenantId) -> bool {
         self.policies.contains(tenant)
     }

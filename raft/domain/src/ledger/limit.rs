@@ -51,14 +51,14 @@ impl Limit {
     }
 }
 
-/// Returns the limit of an account; `None` if its record was deleted or sets no limit any more.
+/// Returns the limit of an account; `None` if its record was deleted or sets no limit anymore.
 pub fn limit_of_account(state: &State, key: &AccountKey) -> Option<Limit> {
     limit_of(state, &key.tenant, &key.limit)
 }
 
 pub(super) fn limit_of(state: &State, tenant: &TenantId, limit: &LimitId) -> Option<Limit> {
     let record = || state.tenants.get(tenant).map(|record| &record.value);
-    let role = |id| crate::apply::role_in(state, tenant, id).map(|role| &role.constraints);
+    let role = |id| crate::lookup::role(state, tenant, id).map(|role| &role.constraints);
     let grant = |id: &crate::ids::GrantId| {
         state.grants.get(&(tenant.clone(), id.clone())).map(|record| &record.value.conditions)
     };

@@ -1,4 +1,4 @@
-//! Offers: the roles and tools that people may ask for, and who decides. Nothing else can be asked for.
+//! Validation and event descriptions of access offers. Only what is offered can be requested.
 
 use crate::apply::authority::may_give;
 use crate::apply::call_conditions::known_roles;
@@ -10,38 +10,9 @@ use crate::apply::validate::{Check, description, ensure, list};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{Approvers, Glob, Permission, Wanted};
+use crate::model::{AccessOffer, Permission};
 use crate::outcome::Rejection;
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct AccessOffer {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    /// Members of these roles may ask. Empty: everybody.
-    pub askers: Vec<RoleId>,
-    pub roles: Vec<RoleId>,
-    pub tools: Vec<Glob>,
-    /// They also end what was given, before its time.
-    pub approvers: Approvers,
-    /// The longest that can be asked for. Units: milliseconds.
-    pub for_ms_max: u64,
-    /// Its roles are taken without waiting for anybody.
-    pub break_glass: bool,
-    pub description: String,
-}
-
-impl AccessOffer {
-    /// Whether it offers that, to whomever and for however long.
-    pub fn offers(&self, wanted: &Wanted) -> bool {
-        match wanted {
-            Wanted::Role(role) => !self.break_glass && self.roles.contains(role),
-            Wanted::BreakGlass(role) => self.break_glass && self.roles.contains(role),
-            Wanted::Tool(item) => self.tools.iter().any(|tools| tools.matches(item)),
-            Wanted::Call { .. } => false,
-        }
-    }
-}
 
 impl Kind for AccessOffer {
     const NAME: &'static str = "access_offer";
@@ -108,7 +79,7 @@ impl Kind for AccessOffer {
         description(&self.description)
     }
 
-    /// Who offers something gives it, so approvers need not hold it.
+    /// The creator of an offer counts as the grantor, so approvers need not hold the permissions.
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         let (state, tenant) = (&*change.state, &self.tenant);
         let roles: Vec<RoleId> =

@@ -1,27 +1,18 @@
-//! Links: which person a login at an identity provider belongs to. The first login makes them.
+//! Validation and event descriptions of links between provider accounts and principals.
 
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
 use crate::apply::records::{Kind, texts};
 use crate::apply::validate::Check;
-use crate::ids::{PrincipalId, RecordId, TenantId};
+use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
-use crate::model::Permission;
+use crate::model::{Link, Permission};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Link {
-    pub tenant: TenantId,
-    /// Names the link at the provider by a keyed hash, from which nobody learns whose it is.
-    pub id: RecordId,
-    pub provider: RecordId,
-    pub principal: PrincipalId,
-}
 
 impl Kind for Link {
     const NAME: &'static str = "link";
-    /// Whoever gives a link to somebody else can act as that person.
+    /// Reassigning a link allows impersonating its user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: (usize, &'static str) = (2 * limits::PRINCIPALS_PER_TENANT_MAX, "links in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TOKENS;

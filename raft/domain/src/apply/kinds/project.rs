@@ -1,4 +1,4 @@
-//! The environment of a project. A project needs no record: without one it is in production.
+//! Validation and event descriptions of projects.
 
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, texts};
@@ -6,16 +6,8 @@ use crate::apply::validate::{Check, description};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{Environment, Permission};
+use crate::model::{Permission, Project};
 use crate::state::State;
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Project {
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub environment: Environment,
-    pub description: String,
-}
 
 impl Kind for Project {
     const NAME: &'static str = "project";

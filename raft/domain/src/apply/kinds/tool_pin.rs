@@ -1,5 +1,4 @@
-//! Pins: the approved definition of a tool, and another one that a node has seen since. Definitions are JSON that only nodes
-//! read. The pin without a tool's name says that its upstream's first look is over.
+//! Records observed tool definitions as pins, and validates their approval.
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
@@ -11,32 +10,11 @@ use crate::audit::{EventKind, Severity};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::under;
-use crate::model::{Look, Permission, SeenTool, Sighting};
+use crate::model::{Look, Permission, SeenTool, Sighting, ToolPin};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ToolPin {
-    /// The upstream's owner.
-    pub tenant: TenantId,
-    pub id: RecordId,
-    pub upstream: UpstreamId,
-    pub tool: String,
-    /// Empty for a new tool.
-    pub approved: String,
-    /// What waits for approval; may be empty.
-    pub seen: String,
-    /// What is suspicious in the newer of the two.
-    pub marks: Vec<String>,
-}
-
-impl State {
-    pub fn tool_pin(&self, tenant: &TenantId, upstream: &UpstreamId, tool: &str) -> Option<&ToolPin> {
-        self.plain.tool_pins.get(&(tenant.clone(), RecordId::under(upstream, tool))).map(|pin| &pin.value)
-    }
-}
-
-/// Approves what the first look at an upstream finds. What differs later waits.
+/// Approves the tools of an upstream's initial listing. Later differences await approval.
 pub(in crate::apply) fn see(change: &mut Change<'_>, sighting: &Sighting) -> Result<Report, Rejection> {
     let Sighting { tenant, upstream, look, tools } = sighting;
     let record = change.state.upstreams.get(&(tenant.clone(), upstream.clone()));
@@ -136,7 +114,7 @@ impl Kind for ToolPin {
             .bounded()
     }
 
-    /// An administrator can only approve the very definition that waits.
+    /// An administrator can only approve the exact definition that is pending.
     fn check(&self, _state: &State, old: Option<&Self>, (): &()) -> Check {
         let approved = old.filter(|old| !old.seen.is_empty()).map(|old| Self {
             approved: old.seen.clone(),

@@ -1,20 +1,13 @@
-//! Remembers which source, such as a folder of files, made a record, so that it can delete what it no longer names and
-//! nothing else.
+//! Tracks which source, such as a directory of files, created a record, so that the source can prune its own records
+//! and no others.
 
 use crate::apply::change::Change;
 use crate::apply::records::{Key as _, Kind};
 use crate::apply::validate::Check;
 use crate::command::Changes;
 use crate::ids::TenantId;
+use crate::model::RecordName;
 use crate::outcome::Rejection;
-
-/// The place of one record among all.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct RecordName {
-    pub kind: String,
-    pub tenant: TenantId,
-    pub name: String,
-}
 
 impl RecordName {
     pub(in crate::apply) fn of<T: Kind>(key: &T::Key, tenant: &TenantId) -> Self {

@@ -1,10 +1,9 @@
-//! What follows from the list of all kinds in `apply/kinds/mod.rs`: a type for a record of any kind, where each kind is
-//! stored, and how to treat all alike.
+//! Code generated from the list of kinds in `model/record.rs`: where each kind is stored, and visitors over all kinds.
 
 use imbl::OrdMap;
 
-use crate::apply::kinds::AnyRecord;
 use crate::apply::records::Kind;
+use crate::model::AnyRecord;
 use crate::row::{RowKey, RowValue};
 use crate::state::Versioned;
 
@@ -13,24 +12,11 @@ macro_rules! kinds {
         tables { $($variant:ident($kind:ty: $key:ty) in $map:ident = $table:ident;)* }
         plain { $($(#[$doc:meta])* $new:ident($new_kind:ty) in $new_map:ident;)* }
     ) => {
-        /// A record of any kind.
-        #[derive(Clone, PartialEq, Debug)]
-        pub enum AnyRecord {
-            $($variant($kind),)*
-            $($new($new_kind),)*
-        }
-
-        /// The records of the kinds without a table of their own.
-        #[derive(Clone, PartialEq, Debug, Default)]
-        pub struct PlainRecords {
-            $($(#[$doc])* pub $new_map: OrdMap<(TenantId, RecordId), Versioned<$new_kind>>,)*
-        }
-
-        $(kinds!(@kind $variant($kind: $key) in $map = $table);)*
-        $(kinds!(@kind $new($new_kind: (TenantId, RecordId)) in plain.$new_map = PlainRecords);)*
+        $(kinds!(@kind ($kind: $key) in $map = $table);)*
+        $(kinds!(@kind ($new_kind: (TenantId, RecordId)) in plain.$new_map = PlainRecords);)*
 
         impl AnyRecord {
-            /// Returns what `visitor` makes of the record.
+            /// Calls `visitor` with the record.
             pub(in crate::apply) fn visit<V: RecordVisitor>(&self, visitor: V) -> V::Output {
                 match self {
                     $(Self::$variant(record) => visitor.visit(record),)*
@@ -39,14 +25,14 @@ macro_rules! kinds {
             }
         }
 
-        /// Returns what `visitor` makes of the kind of that name.
+        /// Calls `visitor` with the kind of that name.
         pub(in crate::apply) fn visit_kind<V: KindVisitor>(name: &str, visitor: V) -> Option<V::Output> {
             $(if name == <$kind>::NAME { return Some(visitor.visit::<$kind>()); })*
             $(if name == <$new_kind>::NAME { return Some(visitor.visit::<$new_kind>()); })*
             None
         }
 
-        /// Lets `visitor` look at every kind, in the order of the table.
+        /// Calls `visitor` with every kind, in list order.
         pub(in crate::apply) fn each_kind(visitor: &mut impl EachKind) {
             $(visitor.visit::<$kind>();)*
             $(visitor.visit::<$new_kind>();)*
@@ -74,7 +60,7 @@ macro_rules! kinds {
             }
         }
     };
-    (@kind $variant:ident($kind:ty: $key:ty) in $($map:ident).+ = $table:ident) => {
+    (@kind ($kind:ty: $key:ty) in $($map:ident).+ = $table:ident) => {
         impl Stored for $kind {
             type Key = $key;
             const TABLE: Table = Table::$table;
@@ -87,30 +73,24 @@ macro_rules! kinds {
                 &mut state.$($map).+
             }
         }
-
-        impl From<$kind> for AnyRecord {
-            fn from(record: $kind) -> Self {
-                Self::$variant(record)
-            }
-        }
     };
 }
 
 pub(in crate::apply) use kinds;
 
-/// A function of a record of any kind.
+/// A visitor over a record of any kind.
 pub(in crate::apply) trait RecordVisitor {
     type Output;
 
     fn visit<T: Kind>(self, record: &T) -> Self::Output;
 }
 
-/// What is done for every kind.
+/// A visitor that is called for every kind.
 pub(in crate::apply) trait EachKind {
     fn visit<T: Kind>(&mut self);
 }
 
-/// A function of a kind.
+/// A visitor over one kind.
 pub(in crate::apply) trait KindVisitor {
     type Output;
 
@@ -134,29 +114,29 @@ impl<T: Into<AnyRecord>> From<Versioned<T>> for RowValue {
 }
 
 impl AnyRecord {
-    /// The feature level from which on there are such records.
+    /// The feature level from which there are such records.
     pub fn since_level(&self) -> u32 {
-        struct Since;
-        impl RecordVisitor for Since {
+        struct LevelVisitor;
+        impl RecordVisitor for LevelVisitor {
             type Output = u32;
 
             fn visit<T: Kind>(self, record: &T) -> u32 {
                 record.required_level()
             }
         }
-        self.visit(Since)
+        self.visit(LevelVisitor)
     }
 
     /// The key of the record's row.
     pub fn row_key(&self) -> RowKey {
-        struct Place;
-        impl RecordVisitor for Place {
+        struct RowKeyVisitor;
+        impl RecordVisitor for RowKeyVisitor {
             type Output = RowKey;
 
             fn visit<T: Kind>(self, record: &T) -> RowKey {
                 T::row_key(&record.key())
             }
         }
-        self.visit(Place)
+        self.visit(RowKeyVisitor)
     }
 }

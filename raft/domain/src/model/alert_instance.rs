@@ -1,0 +1,80 @@
+//! Alert instances: one per group of matching events, kept until it resolves.
+
+use crate::ids::{AuditIndex, RecordId, TenantId};
+use crate::lookup::under;
+use crate::model::{Alert, named};
+use crate::state::State;
+
+named! {
+    AlertStep {
+        Raise = "raise",
+        Repeat = "repeat",
+        Resolve = "resolve",
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Matter {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    pub alert: RecordId,
+    /// Distinguishes it from the alert's other instances.
+    pub subject: String,
+    pub title: String,
+    pub text: String,
+    /// The number of occurrences, or the measured value.
+    pub count: u64,
+    pub opened_at_ms: u64,
+    pub last_at_ms: u64,
+    /// The number of notifications sent.
+    pub notices: u32,
+    pub told_at_ms: u64,
+    pub told_count: u64,
+    /// It gets no individual notification.
+    pub is_silent: bool,
+}
+
+/// The results of evaluating an alert up to `cursor`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Findings {
+    pub tenant: TenantId,
+    pub alert: RecordId,
+    pub fence: u64,
+    pub cursor: AuditIndex,
+    pub open: Vec<Matter>,
+    /// Instances that resolve without a notification.
+    pub forgotten: Vec<RecordId>,
+    /// The notification step, and the instance after it.
+    pub notice: Option<(AlertStep, Matter)>,
+}
+
+impl Matter {
+    pub fn new(alert: &Alert, subject: &str, at_ms: u64) -> Self {
+        Self {
+            tenant: alert.tenant.clone(),
+            id: RecordId::under(&alert.id, subject),
+            alert: alert.id.clone(),
+            subject: subject.to_owned(),
+            opened_at_ms: at_ms,
+            last_at_ms: at_ms,
+            title: String::new(),
+            text: String::new(),
+            count: 0,
+            notices: 0,
+            told_at_ms: 0,
+            told_count: 0,
+            is_silent: false,
+        }
+    }
+
+    /// Substitutes the current count in a title or text.
+    pub fn counted(&self, text: &str) -> String {
+        text.replace("{count}", &self.count.to_string())
+    }
+}
+
+impl State {
+    pub fn matters_of(&self, alert: &Alert) -> Vec<&Matter> {
+        under(&self.plain.matters, &alert.tenant, &alert.id)
+    }
+}

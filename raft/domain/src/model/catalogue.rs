@@ -1,0 +1,63 @@
+//! Catalogs: how a tenant's tools are presented to clients, and which of its servers are public.
+
+use crate::ids::{RecordId, TenantId};
+use crate::limits;
+use crate::lookup::of_tenant;
+use crate::model::Upstream;
+use crate::state::State;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Catalogue {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    /// Where clients reach the gateway, without a path.
+    pub address: String,
+    /// The name prefix of published servers, such as `com.example`.
+    pub namespace: String,
+    /// Ids of virtual servers and upstreams.
+    pub published: Vec<String>,
+    /// A client that would see more tools gets a search instead; 0 for no limit.
+    pub tools_max: u32,
+    /// The tools that are listed beside the search.
+    pub most_used: u32,
+    /// Whether the tools of the tenant's own upstreams are pinned. `None`: only those of `system`.
+    pub pin_tools: Option<bool>,
+    pub unpinned: Vec<String>,
+    /// Clients of 2026-07-28 are directed to an earlier protocol version.
+    pub sessions_only: bool,
+}
+
+impl Catalogue {
+    /// A catalog with default settings.
+    pub fn new(tenant: TenantId, id: RecordId) -> Self {
+        let (address, namespace, published, unpinned) = Default::default();
+        Self {
+            tenant,
+            id,
+            address,
+            namespace,
+            published,
+            tools_max: 0,
+            most_used: 0,
+            pin_tools: None,
+            unpinned,
+            sessions_only: false,
+        }
+    }
+}
+
+impl State {
+    pub fn catalogue<'s>(&'s self, tenant: &'s TenantId) -> Option<&'s Catalogue> {
+        of_tenant(&self.plain.catalogues, tenant).next()
+    }
+
+    /// An upstream that identifies callers may list different tools for each, so it is pinned only on request.
+    pub fn is_pinned(&self, upstream: &Upstream) -> bool {
+        let catalogue = self.catalogue(&upstream.tenant);
+        self.feature_level() >= limits::FEATURE_LEVEL_CATALOGUE
+            && catalogue
+                .and_then(|one| one.pin_tools)
+                .unwrap_or(upstream.tenant.is_system() && !upstream.is_personal())
+            && !catalogue.is_some_and(|one| one.unpinned.iter().any(|id| id == upstream.id.as_str()))
+    }
+}
