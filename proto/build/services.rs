@@ -1,12 +1,10 @@
-//! Generates clients and servers for the admin services on top of `src/grpc`, and leaves all other services to tonic.
-//!
-//! The traits are implemented with plain `async fn`. The lifetime bounds that `async_trait` adds would keep the compiler
-//! from caching its proof that the replicated state is `Send`, which it would then repeat for every method.
+//! Generates method descriptors and clients for the admin services on top of `src/grpc`, and leaves all other services
+//! to tonic. The server side needs no generated code: `only1mcp-admin` registers a handler for each descriptor.
 
 use prost_build::{Comments, Method, Service, ServiceGenerator};
 
 const ADMIN_PACKAGE: &str = "only1mcp.admin.v1";
-const IMPORTS: &str = "use tonic::{IntoRequest, Request, Response, Status, Streaming};\nuse crate::grpc;";
+const IMPORTS: &str = "use tonic::{IntoRequest, Streaming};\nuse crate::grpc;";
 
 pub struct Services {
     pub tonic: Box<dyn ServiceGenerator>,
@@ -22,11 +20,9 @@ impl ServiceGenerator for Services {
         }
         let prefix = snake_case(&service.name);
         let methods = format!("use super::{prefix}_methods as methods;");
-        for (suffix, imports, items) in [
-            ("methods", "", descriptors(&service)),
-            ("client", &methods, client(&service)),
-            ("server", &methods, server(&service)),
-        ] {
+        for (suffix, imports, items) in
+            [("methods", "", descriptors(&service)), ("client", &methods, client(&service))]
+        {
             *out += &format!(
                 "#[allow(unused_imports)]\npub mod {prefix}_{suffix} {{\n{IMPORTS}\n{imports}\n{items}}}\n"
             );
@@ -40,9 +36,10 @@ fn descriptors(service: &Service) -> String {
         let Method { proto_name, input_type, output_type, .. } = method;
         format!(
             "pub static {}: grpc::Method<super::{input_type}, super::{output_type}> = \
-             grpc::Method::new(\"/{}.{}/{proto_name}\");\n",
+             grpc::Method::new(\"/{}.{}/{proto_name}\", \"{}/{proto_name}\");\n",
             static_name(method),
             service.package,
+            service.proto_name,
             service.proto_name,
         )
     };
@@ -74,41 +71,6 @@ fn client(service: &Service) -> String {
          pub fn max_decoding_message_size(self, limit: usize) -> Self {{\n\
          Self(self.0.max_decoding_message_size(limit))\n}}\n\
          {functions}}}\n",
-        docs(&service.comments),
-    )
-}
-
-fn server(service: &Service) -> String {
-    let (mut declarations, mut registrations) = (String::new(), String::new());
-    for method in &service.methods {
-        let Method { name, proto_name, input_type, output_type, .. } = method;
-        let (kind, response) = if method.server_streaming {
-            declarations += &format!(
-                "type {proto_name}Stream: futures_util::Stream<Item = Result<super::{output_type}, Status>> \
-                 + Send + 'static;\n"
-            );
-            ("streaming", format!("Self::{proto_name}Stream"))
-        } else {
-            ("unary", format!("super::{output_type}"))
-        };
-        declarations += &format!(
-            "{}fn {name}(&self, request: Request<super::{input_type}>) \
-             -> impl Future<Output = Result<Response<{response}>, Status>> + Send;\n",
-            docs(&method.comments),
-        );
-        registrations += &format!(
-            "server.add_{kind}(&methods::{}, &service, |service, request| Box::pin(service.{name}(request)));\n",
-            static_name(method),
-        );
-    }
-    let Service { name, package, proto_name, .. } = service;
-    format!(
-        "{}pub trait {name}: Send + Sync + 'static {{\n{declarations}}}\n\
-         /// Returns the gRPC server that dispatches requests to `service`.\n\
-         pub fn server(service: impl {name}) -> grpc::Server {{\n\
-         let service = std::sync::Arc::new(service);\n\
-         let mut server = grpc::Server::new(\"{package}.{proto_name}\");\n\
-         {registrations}server\n}}\n",
         docs(&service.comments),
     )
 }

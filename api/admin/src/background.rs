@@ -1,4 +1,4 @@
-//! Runs the questions that take long on threads of their own, a few at a time, and tells them when nobody waits any more.
+//! Runs slow queries on blocking threads with bounded concurrency, and signals cancellation when the caller is gone.
 
 use std::sync::Arc;
 

@@ -26,6 +26,8 @@ use crate::ports::{AdminRefusal, Consistency, Ports, SourceAddress, View};
 const LOCAL_STALENESS_MS_MAX: u64 = 600_000;
 /// Concurrent watch streams.
 const WATCHES_MAX: usize = 256;
+/// Concurrent tests and reconciliations of sinks. They wait for external systems, so they have a limit of their own.
+const SINK_CHECKS_MAX: usize = 16;
 
 /// Shared by all services of a node.
 pub struct Core {
@@ -33,6 +35,7 @@ pub struct Core {
     pub(crate) pins: Pins,
     pub(crate) long_reads: LongReads,
     pub(crate) watches: std::sync::Arc<Semaphore>,
+    pub(crate) sink_checks: Semaphore,
     pub(crate) mail_index: MailIndex,
     credentials: Credentials,
 }
@@ -47,6 +50,7 @@ impl Core {
             pins: Pins::new(),
             long_reads: LongReads::new(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
+            sink_checks: Semaphore::new(SINK_CHECKS_MAX),
             credentials: Credentials::new(),
         }
     }
@@ -122,7 +126,7 @@ impl Core {
     fn consistency(&self, requested: pb::Consistency) -> Result<Consistency, AdminError> {
         use pb::consistency::Level;
         let level = Level::try_from(requested.level)
-            .map_err(|_| AdminError::invalid("consistency.level", "is none of the levels"))?;
+            .map_err(|_| AdminError::invalid("consistency.level", "is not one of the levels"))?;
         if level != Level::Local && (requested.staleness_ms_max, requested.revision_min) != (0, 0) {
             return Err(AdminError::invalid(
                 "consistency",

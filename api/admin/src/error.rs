@@ -61,13 +61,13 @@ pub enum AdminError {
     MembershipRefused { detail: String },
     #[error("the leader did not change in time")]
     TransferUnknown,
-    #[error("the page token is none of this list's: start the list again")]
+    #[error("the page token does not belong to this list: start the list again")]
     PageTokenInvalid,
     #[error("the state this page token stands for is no longer kept on this node: start the list again")]
     PageTokenStale,
     #[error("too many requests of this kind at once")]
     Overloaded,
-    #[error("nothing more of this answer was read for {minutes} minutes, so it ends here and is not whole")]
+    #[error("nothing more of this answer was read for {minutes} minutes, so the response is truncated")]
     NotRead { minutes: u64 },
     #[error("the audit trail could not be read on this node")]
     AuditUnreadable,
@@ -200,7 +200,7 @@ impl AdminError {
             }
             Self::AuditFetching { .. } => Some(Duration::from_secs(1)),
             Self::OutcomeUnknown { .. } | Self::TransferUnknown => Some(Duration::from_millis(250)),
-            // Somebody has to free disk space first.
+            // An operator has to free disk space first.
             Self::InRecord { error, .. } => error.retry_after(),
             Self::DiskLow
             | Self::ChangesTooLarge { .. }
@@ -228,7 +228,7 @@ impl AdminError {
         }
     }
 
-    /// Returns the fields of the error as names and values for a program to read.
+    /// Returns the fields of the error as machine-readable names and values.
     fn metadata(&self) -> Vec<(&'static str, String)> {
         match self {
             Self::Denied { decision, revision, method, permission, tenant, .. } => vec![

@@ -3,7 +3,7 @@
 //! This crate handles administrative requests (credentials, authority, consistency, command ids, pages, errors) and
 //! builds the services' messages. It decides nothing itself: the evaluator of `only1mcp-domain` authorizes requests,
 //! and every change is a command that the domain applies. It never sees consensus or storage. Start at `core.rs` (the
-//! steps that all RPCs share), `authority.rs` (the permission that each needs) and `write.rs` (how a change is made
+//! steps that all RPCs share), `rpc/table.rs` (the permission and handler of each) and `write.rs` (how a change is made
 //! exactly once).
 
 mod approvals;
@@ -22,12 +22,12 @@ mod credential;
 mod decisions;
 mod envoy;
 pub mod error;
+mod external;
 mod guard;
 mod health;
 mod hex;
 mod long_read;
 mod not_enforced;
-mod outside;
 mod page;
 mod people;
 mod permission_names;
@@ -38,6 +38,7 @@ mod principals;
 mod records;
 mod roles;
 mod routes;
+mod rpc;
 mod sinks;
 mod subjects;
 mod tenants;
@@ -48,4 +49,5 @@ mod wire;
 mod write;
 
 pub use backup::{BackupImage, BackupPort};
-pub use routes::{SERVICES, routes};
+pub use routes::routes;
+pub use rpc::SERVICES;

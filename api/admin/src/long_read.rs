@@ -1,5 +1,5 @@
-//! Requests that read long ranges: exports, backups, reports, rehearsals. A node runs a few at once, so one whose caller
-//! takes nothing is ended: it would keep its place, and the state that it reads, for good.
+//! Requests that read long ranges: exports, backups, reports and policy replays. A node runs only a few concurrently,
+//! so one whose caller stops reading is aborted; otherwise it would hold its permit and its state snapshot forever.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,11 +11,11 @@ use tonic::Status;
 use crate::error::AdminError;
 
 const PLACES: usize = 4;
-/// How long a message waits for room.
+/// How long a message waits for buffer space.
 const UNREAD_MAX: Duration = Duration::from_mins(10);
 
 /// The messages of an answer. It is whole unless the last is an error.
-pub(crate) type Parts<M> = mpsc::Receiver<Result<M, Status>>;
+pub(crate) type ResponseStream<M> = mpsc::Receiver<Result<M, Status>>;
 
 pub(crate) struct LongReads(Arc<Semaphore>);
 
@@ -37,19 +37,19 @@ pub(crate) struct LongRead {
 }
 
 impl LongRead {
-    /// Runs `work` until it ends or the caller goes away. So many messages are `buffered` until the caller takes them.
+    /// Runs `work` until it completes or the caller disconnects. Up to `buffered` messages wait for the caller.
     pub(crate) fn stream<M: Send + 'static, F>(
         self,
         buffered: usize,
-        work: impl FnOnce(Outlet<M>) -> F,
-    ) -> Parts<M>
+        work: impl FnOnce(ResponseSender<M>) -> F,
+    ) -> ResponseStream<M>
     where
         F: Future<Output = Result<(), AdminError>> + Send + 'static,
     {
         let (sender, parts) = mpsc::channel(buffered + 1);
-        // An error must find room however full the buffer is, or a part of the answer would pass for all of it.
+        // A slot is reserved for the error. Otherwise a truncated response would look complete when the buffer is full.
         let last = sender.clone().try_reserve_owned();
-        let work = Box::pin(work(Outlet(sender.clone())));
+        let work = Box::pin(work(ResponseSender(sender.clone())));
         tokio::spawn(async move {
             let ended = tokio::select! {
                 ended = work => ended,
@@ -64,9 +64,9 @@ impl LongRead {
     }
 }
 
-pub(crate) struct Outlet<M>(mpsc::Sender<Result<M, Status>>);
+pub(crate) struct ResponseSender<M>(mpsc::Sender<Result<M, Status>>);
 
-impl<M> Outlet<M> {
+impl<M> ResponseSender<M> {
     /// Errors: `NotRead`.
     pub(crate) async fn send(&self, message: M) -> Result<(), AdminError> {
         let sent = timeout(UNREAD_MAX, self.0.send(Ok(message))).await;
@@ -80,7 +80,7 @@ mod tests {
 
     use super::*;
 
-    fn count_to_nine(reads: &LongReads) -> Parts<u8> {
+    fn count_to_nine(reads: &LongReads) -> ResponseStream<u8> {
         reads.begin().unwrap().stream(2, |outlet| async move {
             for number in 1..=9 {
                 outlet.send(number).await?;
@@ -89,7 +89,7 @@ mod tests {
         })
     }
 
-    async fn rest(mut parts: Parts<u8>) -> Vec<Result<u8, tonic::Code>> {
+    async fn rest(mut parts: ResponseStream<u8>) -> Vec<Result<u8, tonic::Code>> {
         let mut all = Vec::new();
         while let Some(part) = parts.recv().await {
             all.push(part.map_err(|status| status.code()));

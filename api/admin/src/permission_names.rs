@@ -25,7 +25,8 @@ pub(crate) fn check(permissions: &[String]) -> Result<(), AdminError> {
         return Err(AdminError::invalid("role", format!("Role.permissions: {fault}")));
     }
     let quoted: String = wrong.chars().take(CHARS_MAX).collect();
-    let problem = format!("Role.permissions: {quoted:?} is none of {}{}", names().join(", "), nearest(wrong));
+    let problem =
+        format!("Role.permissions: {quoted:?} is not one of {}{}", names().join(", "), nearest(wrong));
     Err(AdminError::invalid("role", problem))
 }
 

@@ -104,7 +104,7 @@ impl From<MembershipError> for WriteFailure {
     }
 }
 
-/// What changes of records would do.
+/// The result of a dry run of record changes.
 #[derive(Clone, Debug)]
 pub struct Rehearsal {
     /// The state after the changes.
@@ -125,12 +125,12 @@ pub struct ClusterStatus {
     pub scrub: Scrub,
     /// Last log index at which a majority of the voters had the same state as this node.
     pub agreed_index: u64,
-    /// What this node observes of the members, in addition to their replicated records. Nothing is known of a member
-    /// that is missing here.
+    /// This node's observations of the members, in addition to their replicated records. The status of a member that is
+    /// missing here is unknown.
     pub members: Vec<MemberObservation>,
 }
 
-/// What this node knows of one member; a field it does not know is `None`.
+/// This node's observation of one member; unknown fields are `None`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct MemberObservation {
     pub node: NodeId,
@@ -174,8 +174,8 @@ pub trait ClusterPort: Send + Sync + 'static {
 
     fn propose(&self, entry: Entry, deadline: Instant) -> BoxFuture<'_, Result<Committed, WriteFailure>>;
 
-    /// Applies an entry with changes of records to a copy of the state. Unless it is `judged`, the actor's authority does
-    /// not matter. Nothing is proposed.
+    /// Applies an entry with record changes to a copy of the state. The actor's authority is checked only if `judged`
+    /// is set. Nothing is proposed.
     fn rehearse(
         &self,
         entry: Entry,
@@ -277,7 +277,7 @@ pub struct Trial {
 pub struct TrialFailure {
     /// Continues a sentence that begins with the upstream's name: `cannot be reached (…)`.
     pub error: String,
-    /// What to do about it.
+    /// The suggested fix.
     pub advice: String,
 }
 

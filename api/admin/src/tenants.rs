@@ -1,7 +1,6 @@
 //! The Tenants service: tenants, their status, and the templates for their quotas.
 
 use std::ops::Bound;
-use std::sync::Arc;
 
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, RecordCommand};
@@ -9,17 +8,15 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{ResourceQuotas, Tenant, TenantStatus, TenantTier};
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
-use only1mcp_proto::admin::tenants_server::Tenants;
 use only1mcp_proto::model as m;
-use tonic::{Request, Response, Status};
 
+use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::not_enforced;
 use crate::page::Listing;
+use crate::records::RecordContext;
 use crate::wire;
-
-pub(crate) struct TenantsService(pub(crate) Arc<Core>);
 
 fn to_wire(state: &State, record: &Versioned<Tenant>) -> pb::TenantRecord {
     pb::TenantRecord {
@@ -57,100 +54,91 @@ pub(crate) fn with_defaults(mut tenant: m::Tenant) -> m::Tenant {
     tenant
 }
 
-impl Tenants for TenantsService {
-    async fn create_tenant(
-        &self,
-        request: Request<pb::CreateTenantRequest>,
-    ) -> Result<Response<pb::CreateTenantResponse>, Status> {
-        let (call, message) = self.0.open("Tenants/CreateTenant", request).await?;
-        let mut tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
-        let write = self.0.write(&call, &message, TenantId::system(), |draft, view| {
-            wire::check_constraints("tenant.constraints", &tenant.constraints, view, &*self.0.ports.zones)?;
-            (tenant.created_at, tenant.updated_at) = (draft.now, draft.now);
-            Ok(Command::Record(RecordCommand::CreateTenant(Box::new(tenant))))
-        });
-        Ok(Response::new(pb::CreateTenantResponse { result: write.await? }))
-    }
+pub(crate) async fn create_tenant(
+    core: &Core,
+    call: &Call,
+    message: pb::CreateTenantRequest,
+) -> Result<pb::CreateTenantResponse, AdminError> {
+    let tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
+    let write = core.write(call, &message, TenantId::system(), |_, view| {
+        let tenant = RecordContext { core, call, view }.complete_new(tenant)?;
+        Ok(Command::Record(RecordCommand::CreateTenant(Box::new(tenant))))
+    });
+    Ok(pb::CreateTenantResponse { result: write.await? })
+}
 
-    async fn get_tenant(
-        &self,
-        request: Request<pb::GetTenantRequest>,
-    ) -> Result<Response<pb::GetTenantResponse>, Status> {
-        let (call, message) = self.0.open("Tenants/GetTenant", request).await?;
-        let tenant = call.tenant(&message.tenant)?;
-        let view = self.0.read(&call, message.consistency, &tenant).await?;
-        let record =
-            view.state.tenants.get(&tenant).ok_or_else(|| AdminError::not_found("tenant", &tenant))?;
-        let read = self.0.read_info(&view);
-        Ok(Response::new(pb::GetTenantResponse { read, record: Some(to_wire(&view.state, record)) }))
-    }
+pub(crate) async fn get_tenant(
+    core: &Core,
+    call: &Call,
+    message: pb::GetTenantRequest,
+) -> Result<pb::GetTenantResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let view = core.read(call, message.consistency, &tenant).await?;
+    let record = view.state.tenants.get(&tenant).ok_or_else(|| AdminError::not_found("tenant", &tenant))?;
+    let read = core.read_info(&view);
+    Ok(pb::GetTenantResponse { read, record: Some(to_wire(&view.state, record)) })
+}
 
-    async fn list_tenants(
-        &self,
-        request: Request<pb::ListTenantsRequest>,
-    ) -> Result<Response<pb::ListTenantsResponse>, Status> {
-        let core = &self.0;
-        let (call, message) = core.open("Tenants/ListTenants", request).await?;
-        let view = core.read(&call, message.consistency, &TenantId::system()).await?;
-        let list = Listing::start(&core.pins, &call, view, message.page_size, &message.page_token, &[])?;
-        let start = match &list.after {
-            None => Bound::Included(wire::id("page_token", "0")?),
-            Some(after) => Bound::Excluded(wire::id("page_token", after)?),
-        };
-        let tenants = &list.view.state.tenants;
-        let (rows, next_page_token) =
-            list.take(&core.pins, tenants, start, |_| true, |_| true, ToString::to_string);
-        let records = rows.into_iter().map(|record| to_wire(&list.view.state, record)).collect();
-        let read = core.read_info(&list.view);
-        Ok(Response::new(pb::ListTenantsResponse { read, records, next_page_token }))
-    }
+pub(crate) async fn list_tenants(
+    core: &Core,
+    call: &Call,
+    message: pb::ListTenantsRequest,
+) -> Result<pb::ListTenantsResponse, AdminError> {
+    let view = core.read(call, message.consistency, &TenantId::system()).await?;
+    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &[])?;
+    let start = match &list.after {
+        None => Bound::Included(wire::id("page_token", "0")?),
+        Some(after) => Bound::Excluded(wire::id("page_token", after)?),
+    };
+    let tenants = &list.view.state.tenants;
+    let (rows, next_page_token) =
+        list.take(&core.pins, tenants, start, |_| true, |_| true, ToString::to_string);
+    let records = rows.into_iter().map(|record| to_wire(&list.view.state, record)).collect();
+    let read = core.read_info(&list.view);
+    Ok(pb::ListTenantsResponse { read, records, next_page_token })
+}
 
-    async fn update_tenant(
-        &self,
-        request: Request<pb::UpdateTenantRequest>,
-    ) -> Result<Response<pb::UpdateTenantResponse>, Status> {
-        let (call, message) = self.0.open("Tenants/UpdateTenant", request).await?;
-        let mut tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
-        let write = self.0.write(&call, &message, TenantId::system(), |draft, view| {
-            let stored = view.state.tenants.get(&tenant.id);
-            let stored = stored.ok_or_else(|| AdminError::not_found("tenant", &tenant.id))?;
-            wire::check_constraints("tenant.constraints", &tenant.constraints, view, &*self.0.ports.zones)?;
-            (tenant.created_at, tenant.updated_at) = (stored.value.created_at, draft.now);
-            tenant.status = stored.value.status;
-            Ok(Command::Record(RecordCommand::UpdateTenant {
-                tenant: Box::new(tenant),
-                if_revision: draft.if_revision,
-            }))
-        });
-        Ok(Response::new(pb::UpdateTenantResponse { result: write.await? }))
-    }
+pub(crate) async fn update_tenant(
+    core: &Core,
+    call: &Call,
+    message: pb::UpdateTenantRequest,
+) -> Result<pb::UpdateTenantResponse, AdminError> {
+    let tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
+    let write = core.write(call, &message, TenantId::system(), |draft, view| {
+        if !view.state.tenants.contains_key(&tenant.id) {
+            return Err(AdminError::not_found("tenant", &tenant.id));
+        }
+        let tenant = Box::new(RecordContext { core, call, view }.complete(tenant)?);
+        Ok(Command::Record(RecordCommand::UpdateTenant { tenant, if_revision: draft.if_revision }))
+    });
+    Ok(pb::UpdateTenantResponse { result: write.await? })
+}
 
-    async fn set_tenant_status(
-        &self,
-        request: Request<pb::SetTenantStatusRequest>,
-    ) -> Result<Response<pb::SetTenantStatusResponse>, Status> {
-        let (call, message) = self.0.open("Tenants/SetTenantStatus", request).await?;
-        let tenant = wire::id("tenant", &message.tenant)?;
-        let status = TenantStatus::try_from(message.status());
-        let status = status.map_err(|error| AdminError::invalid("status", error))?;
-        let write = self.0.write(&call, &message, TenantId::system(), |draft, _| {
-            Ok(Command::SetTenantStatus { tenant, status, if_revision: draft.if_revision })
-        });
-        Ok(Response::new(pb::SetTenantStatusResponse { result: write.await? }))
-    }
+pub(crate) async fn set_tenant_status(
+    core: &Core,
+    call: &Call,
+    message: pb::SetTenantStatusRequest,
+) -> Result<pb::SetTenantStatusResponse, AdminError> {
+    let tenant = wire::id("tenant", &message.tenant)?;
+    let status = TenantStatus::try_from(message.status());
+    let status = status.map_err(|error| AdminError::invalid("status", error))?;
+    let write = core.write(call, &message, TenantId::system(), |draft, _| {
+        Ok(Command::SetTenantStatus { tenant, status, if_revision: draft.if_revision })
+    });
+    Ok(pb::SetTenantStatusResponse { result: write.await? })
+}
 
-    async fn list_templates(
-        &self,
-        request: Request<pb::ListTemplatesRequest>,
-    ) -> Result<Response<pb::ListTemplatesResponse>, Status> {
-        use pb::list_templates_response::Template;
-        let (call, pb::ListTemplatesRequest {}) = self.0.open("Tenants/ListTemplates", request).await?;
-        self.0.authorize(&call, &self.0.ports.cluster.view(), &call.identity.tenant)?;
-        let tiers = [TenantTier::Starter, TenantTier::Professional, TenantTier::Enterprise];
-        let templates = tiers.into_iter().map(|tier| Template {
-            tier: m::TenantTier::from(tier).into(),
-            quotas: Some((&ResourceQuotas::template(tier)).into()),
-        });
-        Ok(Response::new(pb::ListTemplatesResponse { templates: templates.collect() }))
-    }
+pub(crate) async fn list_templates(
+    core: &Core,
+    call: &Call,
+    _: pb::ListTemplatesRequest,
+) -> Result<pb::ListTemplatesResponse, AdminError> {
+    use pb::list_templates_response::Template;
+    core.authorize(call, &core.ports.cluster.view(), &call.identity.tenant)?;
+    let tiers = [TenantTier::Starter, TenantTier::Professional, TenantTier::Enterprise];
+    let templates = tiers.into_iter().map(|tier| Template {
+        tier: m::TenantTier::from(tier).into(),
+        quotas: Some((&ResourceQuotas::template(tier)).into()),
+    });
+    Ok(pb::ListTemplatesResponse { templates: templates.collect() })
 }

@@ -115,6 +115,6 @@ pub(crate) fn check_constraints(
     }
     Err(AdminError::invalid(
         format!("{field}.time_window.zone"),
-        format!("{:?} is no known time zone", window.zone),
+        format!("{:?} is not a known time zone", window.zone),
     ))
 }

@@ -5,10 +5,8 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, TenantId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
-use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use prost::Message as _;
 use sha3::{Digest as _, Sha3_256};
 
 use crate::authority::Need;
@@ -33,9 +31,13 @@ pub(crate) trait Write: Sync {
     }
 }
 
-macro_rules! writes {
-    ($($message:ident $conditional:literal $($secret:ident)?;)*) => {$(
-        impl Write for pb::$message {
+/// Implements [`Write`] for a request. The table in `rpc/table.rs` invokes it.
+macro_rules! impl_write {
+    (write $message:ident) => { impl_write!(@impl $message false); };
+    (conditional $message:ident) => { impl_write!(@impl $message true); };
+    (secret $message:ident $id:ident) => { impl_write!(@impl $message false $id); };
+    (@impl $message:ident $conditional:literal $($id:ident)?) => {
+        impl $crate::write::Write for pb::$message {
             fn is_conditional(&self) -> bool {
                 $conditional
             }
@@ -47,73 +49,17 @@ macro_rules! writes {
             fn encode_with(&self, options: Option<pb::WriteOptions>) -> Vec<u8> {
                 let mut request = self.clone();
                 request.options = options;
-                request.encode_to_vec()
+                prost::Message::encode_to_vec(&request)
             }
 
             $(fn secret_id(&self, command: CommandId) -> Option<ApiKeyId> {
-                Some(secret::$secret(derive_secret_id(command)))
+                Some(only1mcp_domain::secret::$id($crate::write::derive_secret_id(command)))
             })?
         }
-    )*};
+    };
 }
 
-writes! {
-    CreateJoinTokenRequest false token_id;
-    CreateBackupRequest false;
-    RemoveNodeRequest false;
-    SetSettingsRequest true;
-    PromoteNodeRequest false;
-    FinishUpgradeRequest false;
-    CreateTenantRequest false;
-    UpdateTenantRequest true;
-    SetTenantStatusRequest true;
-    CreatePrincipalRequest false;
-    UpdatePrincipalRequest true;
-    DeletePrincipalRequest true;
-    CreateKeyRequest false key_id;
-    RotateKeyRequest false key_id;
-    RevokeKeyRequest false;
-    ResetCredentialRequest false;
-    RunAsRequest false key_id;
-    PutRoleRequest true;
-    DeleteRoleRequest true;
-    CreateGrantRequest false;
-    RevokeGrantRequest false;
-    PutRestrictionRequest true;
-    DeleteRestrictionRequest false;
-    PutDenyRequest true;
-    DeleteDenyRequest false;
-    DecideApprovalRequest false;
-    EndApprovalRequest false;
-    AskForAccessRequest false;
-    BreakGlassRequest false;
-    PutBudgetRequest true;
-    DeleteBudgetRequest false;
-    ForceCloseRequest false;
-    PutWebhookRequest true;
-    DeleteWebhookRequest false;
-    PutPriceRequest true;
-    DeletePriceRequest false;
-    PutMeteringRequest true;
-    DeleteMeteringRequest false;
-    PutDiscountRequest true;
-    DeleteDiscountRequest false;
-    PutExchangeRateRequest false;
-    DeleteExchangeRateRequest false;
-    CorrectCostRequest false;
-    PutUpstreamRequest true;
-    DeleteUpstreamRequest false;
-    SetUpstreamEnabledRequest false;
-    SetToolEnabledRequest false;
-    EraseSubjectRequest false;
-    HoldSubjectRequest false;
-    RenewErasureRequest false;
-    SetRetentionRequest true;
-    RunRetentionRequest false;
-    ReadKeyTableRequest false;
-    ApplyRequest false;
-    DeleteRecordRequest true;
-}
+pub(crate) use impl_write;
 
 /// The values from which a write's command is built.
 #[derive(Clone, Debug)]
@@ -145,7 +91,7 @@ pub(crate) fn derive_secret_id(command: CommandId) -> [u8; 8] {
 
 /// How a write's entry reaches the log.
 #[derive(Clone, Copy)]
-pub(crate) enum Route {
+pub(crate) enum WriteRoute {
     Propose,
     RemoveNode,
     PromoteNode,
@@ -166,12 +112,12 @@ impl Core {
         tenant: TenantId,
         build: impl FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send + 'a,
     ) -> BoxFuture<'a, WriteResult> {
-        self.write_by(Route::Propose, call, message, tenant, build)
+        self.write_by(WriteRoute::Propose, call, message, tenant, build)
     }
 
     pub(crate) fn write_by<'a>(
         &'a self,
-        route: Route,
+        route: WriteRoute,
         call: &'a Call,
         message: &'a dyn Write,
         tenant: TenantId,
@@ -183,7 +129,7 @@ impl Core {
     /// Takes trait objects, so that it is compiled once and not per method.
     async fn run_write(
         &self,
-        route: Route,
+        route: WriteRoute,
         call: &Call,
         message: &dyn Write,
         tenant: TenantId,
@@ -225,12 +171,12 @@ impl Core {
         self.finish(call, &draft, log_index).await
     }
 
-    async fn submit(&self, route: Route, call: &Call, entry: Entry) -> Result<Committed, WriteFailure> {
+    async fn submit(&self, route: WriteRoute, call: &Call, entry: Entry) -> Result<Committed, WriteFailure> {
         let cluster = &self.ports.cluster;
         match route {
-            Route::Propose => cluster.propose(entry, call.deadline).await,
-            Route::RemoveNode => cluster.remove(entry, call.deadline).await,
-            Route::PromoteNode => cluster.promote(entry, call.deadline).await,
+            WriteRoute::Propose => cluster.propose(entry, call.deadline).await,
+            WriteRoute::RemoveNode => cluster.remove(entry, call.deadline).await,
+            WriteRoute::PromoteNode => cluster.promote(entry, call.deadline).await,
         }
     }
 

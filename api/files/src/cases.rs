@@ -43,7 +43,7 @@ const OUTCOMES: [(&str, pb::PolicyOutcome); 3] = [
 #[derive(Clone, PartialEq, Debug)]
 pub struct Case {
     pub case: pb::PolicyCase,
-    /// What the file calls it, or else who asks for what.
+    /// The name from the file, or else a description of the principal and the action.
     pub name: String,
     pub file: Arc<str>,
     /// Where it begins.
@@ -131,7 +131,7 @@ fn outcome(text: &str) -> Result<pb::PolicyOutcome, String> {
     let found = OUTCOMES.into_iter().find(|(name, _)| *name == text).map(|(_, outcome)| outcome);
     found.ok_or_else(|| {
         let near = did_you_mean(text, OUTCOMES.map(|(name, _)| name));
-        format!("{text:?} is none of allow, deny, approval{near}")
+        format!("{text:?} is not one of allow, deny, approval{near}")
     })
 }
 

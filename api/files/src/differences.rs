@@ -14,7 +14,7 @@ pub fn describe(before: Option<&Value>, after: Option<&Value>) -> Differences {
     match (before, after) {
         (Some(before), Some(after)) => compare("", before, after, &mut out),
         (None, Some(after)) => list("", after, &mut out),
-        // What is deleted need not be described.
+        // Deleted records need no description.
         (_, None) => {}
     }
     out

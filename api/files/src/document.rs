@@ -9,11 +9,11 @@ use crate::cases::Case;
 use crate::fault::{Fault, Position};
 use crate::read::{Sources, read, read_cases};
 
-/// Endings of the files that are read from a folder.
+/// Extensions of the files that are read from a directory.
 const ENDINGS: [&str; 3] = ["yaml", "yml", "json"];
-/// The deepest folder within a folder. Links can lead in circles.
+/// The maximum directory depth. Symbolic links can form cycles.
 const DEPTH_MAX: usize = 16;
-/// The most files of a folder.
+/// The maximum number of files in a directory.
 const FILES_MAX: usize = 10_000;
 
 /// A record of a file.
@@ -27,23 +27,23 @@ pub struct Wanted {
     pub only_if_missing: bool,
 }
 
-/// What files hold.
+/// The content of one or more files.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Document {
-    /// Who applies the records, if a file says so.
+    /// The source that applies the records, if a file names one.
     pub source: Option<String>,
     pub records: Vec<Wanted>,
     /// The cases under `tests:`. They are never applied.
     pub cases: Vec<Case>,
-    /// What the files say that is taken otherwise, or not at all, each with its place.
+    /// Warnings about content that is reinterpreted or ignored, each with its position.
     pub remarks: Vec<String>,
     /// The files that hold no document at all.
     pub empty_files: Vec<String>,
 }
 
 impl Document {
-    /// Reads a file, or every `.yaml`, `.yml` and `.json` file of a folder and the folders in it. Hidden ones are left out.
-    /// Errors: up to twenty faults for each file.
+    /// Reads a file, or recursively every `.yaml`, `.yml` and `.json` file of a directory. Hidden files are skipped.
+    /// Errors: up to twenty for each file.
     pub fn load(path: &Path, tenant: &str, sources: &dyn Sources) -> Result<Self, Vec<Fault>> {
         Self::load_by(path, |name, text| read(name, text, tenant, sources))
     }
@@ -111,7 +111,7 @@ impl Document {
     }
 }
 
-/// Returns the file itself, or those of a folder in the order of their names.
+/// Returns the file itself, or those of a directory in the order of their names.
 fn files_of(path: &Path) -> Result<Vec<PathBuf>, Fault> {
     let mut files = Vec::new();
     if !path.is_dir() {

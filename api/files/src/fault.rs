@@ -1,4 +1,4 @@
-//! What is wrong with a file, and where.
+//! An error in a file, with its position.
 
 use std::fmt;
 
@@ -18,7 +18,7 @@ impl fmt::Display for Position {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub struct Fault {
     pub file: String,
-    /// Zero if the file as a whole is at fault.
+    /// Zero if the error concerns the whole file.
     pub at: Position,
     pub problem: String,
 }

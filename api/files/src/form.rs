@@ -3,11 +3,11 @@
 
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescriptor};
 
-/// What the service sets itself, and files do not hold.
+/// Fields that the server sets and that files omit.
 const SET_BY_SERVICE: [&str; 8] =
     ["created_at_ms", "created_by", "updated_at_ms", "version", "personal", "key", "secrets", "status"];
 
-/// What a record has if the file does not say: the message, the field, and the value. `id` stands for the record's id.
+/// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
 pub(crate) const DEFAULTS: [(&str, &str, &str); 12] = [
     ("Tenant", "name", "id"),
     ("Principal", "kind", "person"),

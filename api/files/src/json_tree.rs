@@ -9,7 +9,8 @@ use serde_json::value::RawValue;
 use crate::fault::{Fault, Position};
 use crate::tree::{DEPTH_MAX, Key, Node, VALUES_MAX, Value};
 
-/// Checks that the text is one or more JSON documents. Errors: the fault, in JSON's terms.
+/// Checks that the text is one or more JSON documents.
+/// Errors: the syntax error, in JSON's terms.
 pub(crate) fn check(file: &str, text: &str) -> Result<(), Fault> {
     let mut documents = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
     documents.try_for_each(|document| document.map(drop)).map_err(|error| {

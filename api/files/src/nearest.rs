@@ -1,4 +1,4 @@
-//! Finds the known word that somebody may have meant.
+//! Suggests the closest known word for a misspelled one.
 
 /// Returns ` (did you mean …?)`, or nothing if no word is near.
 pub(crate) fn did_you_mean<'w>(typed: &str, known: impl IntoIterator<Item = &'w str>) -> String {

@@ -1,4 +1,5 @@
-//! Reads the section `rbac` of a file: roles, assignments of roles to persons by mail address, and permissions for single
+//! Reads the section `rbac` of a file: roles, assignments of roles to persons by email address, and permissions for
+//! single
 //! tools. Source: specification, `rbac-config.yaml`.
 
 use std::collections::BTreeMap;
@@ -44,7 +45,7 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
     }
 }
 
-/// Creates each person once, with all projects that the file gives them, if there is nobody with that mail address.
+/// Creates each person once, with all projects that the file gives them, if there is nobody with that email address.
 fn persons(reader: &mut Reader<'_>, items: &[Node], tenant: &str) {
     let Some(person) = kind("principal") else { return };
     let mut projects: BTreeMap<String, (Node, Vec<Node>)> = BTreeMap::new();

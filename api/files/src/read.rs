@@ -21,7 +21,7 @@ use crate::nearest::did_you_mean;
 use crate::tree::{Key, Node, Value, parse};
 use crate::{audit_storage, authentication, cases, integrations, rbac, values};
 
-/// Faults of one file that are reported at once.
+/// The maximum number of errors reported for one file.
 const FAULTS_MAX: usize = 20;
 
 /// Where values come from that a file only names.
@@ -29,13 +29,14 @@ pub trait Sources {
     /// The value of `${NAME}`. Errors: why there is none.
     fn variable(&self, name: &str) -> Result<String, String>;
 
-    /// The content of `file:PATH`, which a secret can be. A relative path begins at the folder of the file that names it.
+    /// The content of `file:PATH`, which a secret can be. A relative path begins at the directory of the file that
+    /// names it.
     /// Errors: why it cannot be read.
     fn file(&self, path: &Path) -> Result<String, String>;
 }
 
-/// Reads the records of a file. Those that name no tenant belong to that of the file, or else to `tenant`.
-/// Errors: up to twenty faults, each with its place.
+/// Reads the records of a file. Those that name no tenant belong to the file's tenant, or else to `tenant`.
+/// Errors: up to twenty, each with its position.
 pub fn read(file: &str, text: &str, tenant: &str, sources: &dyn Sources) -> Result<Document, Vec<Fault>> {
     read_by(file, text, sources, |reader, document| reader.document(document, tenant))
 }
@@ -64,7 +65,7 @@ fn read_by(
     if reader.faults.is_empty() { Ok(reader.out) } else { Err(reader.faults) }
 }
 
-/// What may stand at the top of a file.
+/// The allowed top-level keys of a file.
 fn known_groups() -> Vec<&'static str> {
     let others = ["tenant", "source", "rbac", "authentication", "integrations", "audit_storage", "tests"];
     groups().into_iter().chain(others).collect()
@@ -349,7 +350,7 @@ impl Reader<'_> {
                 let number = choice_number(&values, &text).ok_or_else(|| {
                     let names: Vec<String> = choices(&values).map(|(name, _)| name).collect();
                     let near = did_you_mean(&text, names.iter().map(String::as_str));
-                    invalid(format!("{text:?} is none of {}{near}", names.join(", ")))
+                    invalid(format!("{text:?} is not one of {}{near}", names.join(", ")))
                 });
                 Wire::EnumNumber(number?)
             }

@@ -1,4 +1,4 @@
-//! What the readers of the specification's sections share: they rewrite them as records.
+//! Helpers for the readers that rewrite the specification's sections as records.
 
 use crate::fault::Position;
 use crate::kind::{Kind, kinds};

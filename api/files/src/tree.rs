@@ -113,7 +113,7 @@ struct Builder<'t> {
     values: usize,
     /// The size of the tree so far.
     bytes: usize,
-    /// What was copied for anchors and aliases.
+    /// The amount copied for anchors and aliases.
     copied_bytes: usize,
     /// Each with its number of values and its size.
     anchors: BTreeMap<usize, (Node, usize, usize)>,

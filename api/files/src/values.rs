@@ -78,7 +78,7 @@ pub fn time_text(ms: u64) -> String {
     at.map_or_else(|| ms.to_string(), |at| format!("{at:.3}"))
 }
 
-/// Programs that write JSON spell small amounts as 3e-06.
+/// JSON serializers write small amounts as 3e-06.
 fn decimal(text: &str) -> Result<Decimal, rust_decimal::Error> {
     match text.split_once(['e', 'E']) {
         Some((mantissa, _)) => Decimal::from_str_exact(mantissa).and_then(|_| Decimal::from_scientific(text)),
@@ -157,7 +157,7 @@ fn weekdays(text: &str) -> Result<u32, String> {
     }
     let day = |name: &str| {
         let found = DAYS.iter().position(|day| day.eq_ignore_ascii_case(name));
-        found.ok_or_else(|| format!("{name:?} is none of {}", DAYS.join(", ")))
+        found.ok_or_else(|| format!("{name:?} is not one of {}", DAYS.join(", ")))
     };
     let mut bits = 0;
     for part in text.split(',') {

@@ -12,10 +12,10 @@ use crate::form::{DEFAULTS, Form, Shape, choices, fields, is_named_value};
 use crate::kind::{Kind, record_message};
 use crate::values;
 
-/// What stands for secrets, which the service never shows.
+/// The placeholder for secrets, which the server never returns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SecretsAs {
-    /// `${UPSTREAM_HEADER}`: whoever applies the file needs such a variable.
+    /// `${UPSTREAM_HEADER}`: the variable must be set when the file is applied.
     Variables,
     /// Nothing: the stored secret stays.
     Nothing,
@@ -95,7 +95,7 @@ struct Writer<'w> {
 }
 
 impl Writer<'_> {
-    /// A stored text must not name a variable of whoever applies the file.
+    /// Stored text must not expand an environment variable when the file is applied.
     fn text(&self, text: &str) -> Value {
         if self.is_read_again { json!(text.replace("${", "$${")) } else { json!(text) }
     }

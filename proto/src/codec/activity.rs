@@ -15,9 +15,10 @@ use prost::Message as _;
 use prost::encoding::{DecodeContext, WireType, decode_key, skip_field};
 
 use super::error::{DecodeError, Problem};
+use super::messages::messages;
 use super::parts::{
-    Decoded, Raw as _, Text as _, enumeration, optional_raw, optional_text, parsed, raw, record, required,
-    text, text_list, wire_enum, write_list, write_text,
+    Decoded, Raw as _, Text as _, enumeration, optional_text, parsed, raw, record, required, text, text_list,
+    wire_enum, write_list,
 };
 use crate::log::record::Kind;
 use crate::{log, model};
@@ -160,37 +161,14 @@ impl TryFrom<log::Record> for Record {
     }
 }
 
-impl From<&Caller> for log::Caller {
-    fn from(caller: &Caller) -> Self {
-        Self {
-            tenant: caller.tenant.to_wire(),
-            principal: caller.principal.to_wire(),
-            key: write_text(caller.key.as_ref()),
-            session: caller.session.map(|id| id.to_wire()),
-            project: write_text(caller.project.as_ref()),
-            ip: caller.ip.map(|ip| ip.to_string()),
-            user_agent: caller.user_agent.clone(),
-            personal: caller.personal.as_ref().map(Into::into),
-            request_id: caller.request_id.clone(),
-        }
+messages! {
+    Caller <=> log::Caller {
+        tenant: text, principal: text, key: optional_text, session: optional_raw, project: optional_text,
+        ip: optional_parsed, user_agent, personal: optional_message, request_id,
     }
-}
-
-impl TryFrom<log::Caller> for Caller {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::Caller) -> Result<Self, DecodeError> {
-        Ok(Self {
-            tenant: text("Caller.tenant", &wire.tenant)?,
-            principal: text("Caller.principal", &wire.principal)?,
-            key: optional_text("Caller.key", wire.key.as_deref())?,
-            session: optional_raw("Caller.session", wire.session.as_deref())?,
-            project: optional_text("Caller.project", wire.project.as_deref())?,
-            ip: wire.ip.as_deref().map(|ip| parsed("Caller.ip", ip)).transpose()?,
-            user_agent: wire.user_agent,
-            personal: wire.personal.map(TryInto::try_into).transpose()?,
-            request_id: wire.request_id,
-        })
+    SessionEvent <=> log::SessionEvent {
+        caller: message, tenant: text, client_name, client_version, protocol_version,
+        observed_at as observed_at_ms: number,
     }
 }
 
@@ -329,34 +307,6 @@ impl TryFrom<log::Refusal> for Refusal {
             count: wire.count,
             first_at: TimestampMs(wire.first_at_ms),
             last_at: TimestampMs(wire.last_at_ms),
-        })
-    }
-}
-
-impl From<&SessionEvent> for log::SessionEvent {
-    fn from(event: &SessionEvent) -> Self {
-        Self {
-            caller: Some((&event.caller).into()),
-            client_name: event.client_name.clone(),
-            client_version: event.client_version.clone(),
-            protocol_version: event.protocol_version.clone(),
-            observed_at_ms: event.observed_at.0,
-            tenant: event.tenant.to_wire(),
-        }
-    }
-}
-
-impl TryFrom<log::SessionEvent> for SessionEvent {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::SessionEvent) -> Result<Self, DecodeError> {
-        Ok(Self {
-            caller: record("SessionEvent.caller", wire.caller)?,
-            tenant: text("SessionEvent.tenant", &wire.tenant)?,
-            client_name: wire.client_name,
-            client_version: wire.client_version,
-            protocol_version: wire.protocol_version,
-            observed_at: TimestampMs(wire.observed_at_ms),
         })
     }
 }

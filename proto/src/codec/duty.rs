@@ -1,4 +1,4 @@
-//! Duties, and the progress that their nodes report.
+//! Singleton jobs, and the progress that their nodes report.
 
 use only1mcp_domain::command::DutyProgress;
 use only1mcp_domain::ids::{AuditIndex, NodeId};
@@ -7,6 +7,7 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
+use super::messages::messages;
 use super::parts::{Decoded, Text as _, record, required, text};
 use crate::log;
 use crate::log::duty_id::Kind;
@@ -51,30 +52,8 @@ impl TryFrom<log::DutyId> for DutyId {
     }
 }
 
-impl From<&DutyProgress> for log::AdvanceDuty {
-    fn from(progress: &DutyProgress) -> Self {
-        Self {
-            duty: Some((&progress.duty).into()),
-            fence: progress.fence,
-            cursor: progress.cursor.0,
-            attempts: progress.attempts,
-            last_error: progress.last_error.clone(),
-        }
-    }
-}
-
-impl TryFrom<log::AdvanceDuty> for DutyProgress {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::AdvanceDuty) -> Result<Self, DecodeError> {
-        Ok(Self {
-            duty: record("AdvanceDuty.duty", wire.duty)?,
-            fence: wire.fence,
-            cursor: AuditIndex(wire.cursor),
-            attempts: wire.attempts,
-            last_error: wire.last_error,
-        })
-    }
+messages! {
+    DutyProgress <=> log::AdvanceDuty { duty: message, fence, cursor: number, attempts, last_error }
 }
 
 pub(super) fn write_duty(id: &DutyId, duty: &Duty) -> log::DutyRow {

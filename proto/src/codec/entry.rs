@@ -25,7 +25,7 @@ pub fn encode_batch_entry(entry: &Entry, records: Bytes) -> Vec<u8> {
     if let Some(log::Command { kind: Some(log::command::Kind::Activity(batch)) }) = &mut wire.command {
         batch.records = records;
     }
-    // With room for the origin.
+    // With spare capacity for the origin.
     let mut bytes = Vec::with_capacity(wire.encoded_len() + 128);
     wire.encode_raw(&mut bytes);
     bytes

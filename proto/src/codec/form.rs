@@ -3,42 +3,17 @@
 use only1mcp_domain::command::{FormCluster, RegisterNode, Secret32};
 
 use super::error::DecodeError;
-use super::parts::{Raw as _, fixed, optional_text, raw, record, required, write_text};
+use super::messages::messages;
+use super::parts::{Raw as _, fixed, raw, record, required};
 use crate::log;
 
 pub(crate) fn write_secret(secret: &Secret32) -> bytes::Bytes {
     bytes::Bytes::copy_from_slice(&secret.0)
 }
 
-impl From<&RegisterNode> for log::RegisterNode {
-    fn from(node: &RegisterNode) -> Self {
-        Self {
-            token: write_text(node.token.as_ref()),
-            name: node.name.clone(),
-            peer_address: node.peer_address.clone(),
-            admin_address: node.admin_address.clone(),
-            http_address: node.http_address.clone(),
-            region: node.region.clone(),
-            zone: node.zone.clone(),
-            version: node.version.clone(),
-        }
-    }
-}
-
-impl TryFrom<log::RegisterNode> for RegisterNode {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::RegisterNode) -> Result<Self, DecodeError> {
-        Ok(Self {
-            token: optional_text("RegisterNode.token", wire.token.as_deref())?,
-            name: wire.name,
-            peer_address: wire.peer_address,
-            admin_address: wire.admin_address,
-            http_address: wire.http_address,
-            region: wire.region,
-            zone: wire.zone,
-            version: wire.version,
-        })
+messages! {
+    RegisterNode <=> log::RegisterNode {
+        token: optional_text, name, peer_address, admin_address, http_address, region, zone, version,
     }
 }
 

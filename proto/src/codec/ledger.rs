@@ -8,6 +8,7 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
+use super::messages::messages;
 use super::parts::{Decoded, Raw as _, Text as _, money, parsed, raw, record, text, write_money};
 use crate::log;
 
@@ -42,104 +43,22 @@ impl TryFrom<log::AccountKey> for AccountKey {
     }
 }
 
-impl From<&Hold> for log::Hold {
-    fn from(hold: &Hold) -> Self {
-        Self { account: Some((&hold.account).into()), end_ms: hold.end.0, amount: write_money(hold.amount) }
+messages! {
+    Hold <=> log::Hold { account: message, end as end_ms: number, amount: money }
+    Charge <=> log::Charge {
+        account: message, end as end_ms: number, amount: money, held, beyond: money_or_zero,
     }
-}
-
-impl TryFrom<log::Hold> for Hold {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::Hold) -> Result<Self, DecodeError> {
-        Ok(Self {
-            account: record("Hold.account", wire.account)?,
-            end: TimestampMs(wire.end_ms),
-            amount: money("Hold.amount", &wire.amount)?,
-        })
-    }
-}
-
-impl From<&Charge> for log::Charge {
-    fn from(charge: &Charge) -> Self {
-        Self {
-            account: Some((&charge.account).into()),
-            end_ms: charge.end.0,
-            amount: write_money(charge.amount),
-            held: charge.held,
-            beyond: if charge.beyond == 0 { Default::default() } else { write_money(charge.beyond) },
-        }
-    }
-}
-
-impl TryFrom<log::Charge> for Charge {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::Charge) -> Result<Self, DecodeError> {
-        Ok(Self {
-            account: record("Charge.account", wire.account)?,
-            end: TimestampMs(wire.end_ms),
-            amount: money("Charge.amount", &wire.amount)?,
-            held: wire.held,
-            beyond: if wire.beyond.is_empty() { 0 } else { money("Charge.beyond", &wire.beyond)? },
-        })
-    }
-}
-
-impl From<&Ask> for log::Ask {
-    fn from(ask: &Ask) -> Self {
-        let part = |part: &AskPart| log::AskPart {
-            account: Some((&part.account).into()),
-            end_ms: part.end.0,
-            need: write_money(part.need),
-            want: write_money(part.want),
-        };
-        Self {
-            call: ask.call.to_wire(),
-            direct: ask.direct,
-            until_ms: ask.until.0,
-            parts: ask.parts.iter().map(part).collect(),
-        }
-    }
-}
-
-impl TryFrom<log::Ask> for Ask {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::Ask) -> Result<Self, DecodeError> {
-        let part = |part: log::AskPart| {
-            Ok(AskPart {
-                account: record("AskPart.account", part.account)?,
-                end: TimestampMs(part.end_ms),
-                need: money("AskPart.need", &part.need)?,
-                want: money("AskPart.want", &part.want)?,
-            })
-        };
-        Ok(Self {
-            call: raw("Ask.call", &wire.call)?,
-            direct: wire.direct,
-            until: TimestampMs(wire.until_ms),
-            parts: wire.parts.into_iter().map(part).collect::<Decoded<_>>()?,
-        })
-    }
+    AskPart <=> log::AskPart { account: message, end as end_ms: number, need: money, want: money }
+    Ask <=> log::Ask { call: raw, direct, until as until_ms: number, parts: message_list }
+    Return <=> log::ReturnedPart { account: message, amount: money }
 }
 
 pub(super) fn write_returned(parts: &[Return]) -> log::Returned {
-    let part = |part: &Return| log::ReturnedPart {
-        account: Some((&part.account).into()),
-        amount: write_money(part.amount),
-    };
-    log::Returned { parts: parts.iter().map(part).collect() }
+    log::Returned { parts: parts.iter().map(Into::into).collect() }
 }
 
 pub(super) fn read_returned(wire: log::Returned) -> Decoded<Vec<Return>> {
-    let part = |part: log::ReturnedPart| {
-        Ok(Return {
-            account: record("ReturnedPart.account", part.account)?,
-            amount: money("ReturnedPart.amount", &part.amount)?,
-        })
-    };
-    wire.parts.into_iter().map(part).collect()
+    wire.parts.into_iter().map(Return::try_from).collect()
 }
 
 pub(super) fn write_account(key: &AccountKey, account: &Account) -> log::AccountRow {

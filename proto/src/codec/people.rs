@@ -6,8 +6,9 @@ use only1mcp_domain::model::{
 };
 
 use super::error::DecodeError;
+use super::messages::messages;
 use super::parts::{
-    Decoded, Raw as _, Text, optional_text, raw, record, required, text, text_list, write_list, write_text,
+    Decoded, Raw as _, Text, optional_text, raw, record, required, text, text_list, write_list,
 };
 use crate::log::provision::{Gone, Group, User, What};
 use crate::{log, model};
@@ -28,58 +29,12 @@ macro_rules! by_name {
 
 by_name!(AlertStep, Counter, Flow, Look, Method, Step, TokenStep);
 
-impl From<&Confidential> for model::Confidential {
-    fn from(value: &Confidential) -> Self {
-        Self { text: value.text.clone(), slot: value.slot.as_ref().map(Into::into) }
-    }
-}
-
-impl TryFrom<model::Confidential> for Confidential {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::Confidential) -> Decoded<Self> {
-        Ok(Self { text: wire.text, slot: wire.slot.map(TryInto::try_into).transpose()? })
-    }
-}
-
-impl From<&Proof> for log::Proof {
-    fn from(proof: &Proof) -> Self {
-        Self {
-            tenant: proof.tenant.to_wire(),
-            principal: proof.principal.to_wire(),
-            provider: proof.provider.to_wire(),
-            step: proof.step.to_wire(),
-            method: write_text(proof.method.as_ref()),
-            counter: write_text(proof.counter.as_ref()),
-            version: proof.version,
-            login: write_text(proof.login.as_ref()),
-            kept: proof.kept.as_ref().map(|kept| log::KeptSecrets {
-                secrets: Some((&kept.secrets).into()),
-                methods: kept.methods.clone(),
-                names: kept.names.clone(),
-            }),
-        }
-    }
-}
-
-impl TryFrom<log::Proof> for Proof {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::Proof) -> Decoded<Self> {
-        let kept = |log::KeptSecrets { secrets, methods, names }| {
-            record("KeptSecrets.secrets", secrets).map(|secrets| Kept { secrets, methods, names })
-        };
-        Ok(Self {
-            tenant: text("Proof.tenant", &wire.tenant)?,
-            principal: text("Proof.principal", &wire.principal)?,
-            provider: text("Proof.provider", &wire.provider)?,
-            step: text("Proof.step", &wire.step)?,
-            method: optional_text("Proof.method", wire.method.as_deref())?,
-            counter: optional_text("Proof.counter", wire.counter.as_deref())?,
-            version: wire.version,
-            login: optional_text("Proof.login", wire.login.as_deref())?,
-            kept: wire.kept.map(kept).transpose()?,
-        })
+messages! {
+    Confidential <=> model::Confidential { text, slot: optional_message }
+    Kept <=> log::KeptSecrets { secrets: message, methods, names }
+    Proof <=> log::Proof {
+        tenant: text, principal: text, provider: text, step: text, method: optional_text,
+        counter: optional_text, version, login: optional_text, kept: optional_message,
     }
 }
 

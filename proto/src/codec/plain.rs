@@ -105,7 +105,7 @@ plain_records! {
     }
 }
 
-/// Stands for a secret that is not shown. Whoever sends it back keeps the secret.
+/// The placeholder for a hidden secret. Sending it back keeps the stored secret.
 pub const HIDDEN_SECRET: &str = "[hidden]";
 
 impl model::PlainRecord {
@@ -170,7 +170,7 @@ impl model::PlainRecord {
         }
     }
 
-    /// Fills in absent secrets from the stored record. Whoever changes where a secret is sent must know it.
+    /// Fills in absent secrets from the stored record. A caller who changes where a secret is sent must supply it.
     pub fn fill_secrets_from(&mut self, stored: Option<&AnyRecord>) {
         let mut stored = stored.and_then(write_plain).unwrap_or_default();
         let mut stored = stored.secrets().into_iter();

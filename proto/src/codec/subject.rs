@@ -9,29 +9,16 @@ use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
+use super::messages::messages;
 use super::parts::{Decoded, Raw as _, Text as _, optional_raw, raw, record, required, text};
 use crate::{log, model};
 
-impl From<&Slot> for model::Slot {
-    fn from(slot: &Slot) -> Self {
-        Self {
-            key: slot.key.to_wire(),
-            commitment: slot.commitment.to_wire(),
-            ciphertext: slot.ciphertext.clone().into(),
-        }
-    }
-}
-
-impl TryFrom<model::Slot> for Slot {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::Slot) -> Result<Self, DecodeError> {
-        Ok(Self {
-            key: raw("Slot.key", &wire.key)?,
-            commitment: raw("Slot.commitment", &wire.commitment)?,
-            ciphertext: wire.ciphertext.to_vec(),
-        })
-    }
+messages! {
+    Slot <=> model::Slot { key: raw, commitment: raw, ciphertext: byte_vec }
+    TenantKey <=> model::TenantKey { id: raw, by as wrapped_by, bytes as wrapped_key: byte_vec }
+    WrappedKey <=> log::WrappedKey { id: raw, generation, bytes as wrapped: byte_vec }
+    SubjectKey <=> log::SubjectKey { tenant: text, principal: text, key: message }
+    Offer <=> log::GenerationOffer { generation, check: raw, node: number }
 }
 
 /// The id of the key is in the slot and not repeated. Generation 0 stands for no key, because generations begin at 1.
@@ -60,84 +47,12 @@ impl TryFrom<model::SealedPersonal> for Personal {
     }
 }
 
-impl From<&TenantKey> for model::TenantKey {
-    fn from(key: &TenantKey) -> Self {
-        Self { id: key.id.to_wire(), wrapped_by: key.by.clone(), wrapped_key: key.bytes.clone().into() }
-    }
-}
-
-impl TryFrom<model::TenantKey> for TenantKey {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::TenantKey) -> Result<Self, DecodeError> {
-        Ok(Self { id: raw("TenantKey.id", &wire.id)?, by: wire.wrapped_by, bytes: wire.wrapped_key.to_vec() })
-    }
-}
-
-impl From<&WrappedKey> for log::WrappedKey {
-    fn from(key: &WrappedKey) -> Self {
-        Self { id: key.id.to_wire(), generation: key.generation, wrapped: key.bytes.clone().into() }
-    }
-}
-
-impl TryFrom<log::WrappedKey> for WrappedKey {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::WrappedKey) -> Result<Self, DecodeError> {
-        Ok(Self {
-            id: raw("WrappedKey.id", &wire.id)?,
-            generation: wire.generation,
-            bytes: wire.wrapped.to_vec(),
-        })
-    }
-}
-
-impl From<&SubjectKey> for log::SubjectKey {
-    fn from(key: &SubjectKey) -> Self {
-        Self {
-            tenant: key.tenant.to_wire(),
-            principal: key.principal.to_wire(),
-            key: Some((&key.key).into()),
-        }
-    }
-}
-
-impl TryFrom<log::SubjectKey> for SubjectKey {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::SubjectKey) -> Result<Self, DecodeError> {
-        Ok(Self {
-            tenant: text("SubjectKey.tenant", &wire.tenant)?,
-            principal: text("SubjectKey.principal", &wire.principal)?,
-            key: record("SubjectKey.key", wire.key)?,
-        })
-    }
-}
-
 pub(super) fn write_keys(keys: &[SubjectKey]) -> log::SubjectKeys {
     log::SubjectKeys { keys: keys.iter().map(Into::into).collect() }
 }
 
 pub(super) fn read_keys(wire: log::SubjectKeys) -> Decoded<Vec<SubjectKey>> {
     wire.keys.into_iter().map(TryInto::try_into).collect()
-}
-
-impl From<&Offer> for log::GenerationOffer {
-    fn from(offer: &Offer) -> Self {
-        Self { generation: offer.generation, check: offer.check.to_wire(), node: offer.node.0 }
-    }
-}
-
-impl TryFrom<log::GenerationOffer> for Offer {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::GenerationOffer) -> Result<Self, DecodeError> {
-        Ok(Self {
-            generation: wire.generation,
-            check: raw("GenerationOffer.check", &wire.check)?,
-            node: NodeId(wire.node),
-        })
-    }
 }
 
 pub(super) fn write_held(node: NodeId, held: &Held) -> log::GenerationsHeld {

@@ -3,6 +3,7 @@
 use only1mcp_domain::model::{SeenTool, Sighting, TokenChange};
 
 use super::error::DecodeError;
+use super::messages::messages;
 use super::parts::{Decoded, Text as _, text};
 use crate::log;
 use crate::log::sighting::Tool;
@@ -33,30 +34,8 @@ impl TryFrom<log::Sighting> for Sighting {
     }
 }
 
-impl From<&TokenChange> for log::TokenChange {
-    fn from(told: &TokenChange) -> Self {
-        Self {
-            tenant: told.tenant.to_wire(),
-            principal: told.principal.to_wire(),
-            upstream: told.upstream.to_wire(),
-            step: told.step.to_wire(),
-            revision: told.revision,
-            secrets: told.secrets.as_ref().map(Into::into),
-        }
-    }
-}
-
-impl TryFrom<log::TokenChange> for TokenChange {
-    type Error = DecodeError;
-
-    fn try_from(wire: log::TokenChange) -> Decoded<Self> {
-        Ok(Self {
-            tenant: text("TokenChange.tenant", &wire.tenant)?,
-            principal: text("TokenChange.principal", &wire.principal)?,
-            upstream: text("TokenChange.upstream", &wire.upstream)?,
-            step: text("TokenChange.step", &wire.step)?,
-            revision: wire.revision,
-            secrets: wire.secrets.map(TryInto::try_into).transpose()?,
-        })
+messages! {
+    TokenChange <=> log::TokenChange {
+        tenant: text, principal: text, upstream: text, step: text, revision, secrets: optional_message,
     }
 }

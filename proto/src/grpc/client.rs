@@ -13,7 +13,7 @@ use tonic::{Request, Response, Status, Streaming};
 use super::codec::BytesCodec;
 use super::method::{Decode, Method, Pending};
 
-/// What carries a client's requests: a channel, or a router in the same process.
+/// The transport of a client's requests: a channel, or a router in the same process.
 pub trait Transport:
     GrpcService<Body, Future: Send, ResponseBody: http_body::Body<Error: Into<StdError>> + Send + 'static> + Send
 {

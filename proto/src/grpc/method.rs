@@ -14,6 +14,8 @@ pub(super) type Decode<M> = fn(Bytes) -> Result<M, Status>;
 pub struct Method<Q, R> {
     /// `/package.Service/Method`.
     pub(super) path: &'static str,
+    /// `Service/Method`.
+    pub name: &'static str,
     pub(super) encode_request: fn(&Q) -> Vec<u8>,
     pub(super) decode_request: Decode<Q>,
     pub(super) encode_response: fn(&R) -> Vec<u8>,
@@ -21,9 +23,10 @@ pub struct Method<Q, R> {
 }
 
 impl<Q: Message + Default, R: Message + Default> Method<Q, R> {
-    pub(crate) const fn new(path: &'static str) -> Self {
+    pub(crate) const fn new(path: &'static str, name: &'static str) -> Self {
         Self {
             path,
+            name,
             encode_request: Q::encode_to_vec,
             decode_request: decode,
             encode_response: R::encode_to_vec,

@@ -46,7 +46,8 @@ pub struct Server {
 }
 
 impl Server {
-    pub(crate) fn new(name: &'static str) -> Self {
+    /// Creates a server without methods. `name` is the service's full name.
+    pub fn new(name: &'static str) -> Self {
         Self { name, handlers: Arc::default(), request_bytes_max: None }
     }
 
@@ -60,7 +61,8 @@ impl Server {
         Self { request_bytes_max: Some(limit), ..self }
     }
 
-    pub(crate) fn add_unary<S: Send + Sync + 'static, Q: Send, R>(
+    /// Registers the handler of a method with one response.
+    pub fn add_unary<S: Send + Sync + 'static, Q: Send, R>(
         &mut self,
         method: &'static Method<Q, R>,
         service: &Arc<S>,
@@ -69,7 +71,8 @@ impl Server {
         self.add(method, service, call, |method, message| single((method.encode_response)(&message)));
     }
 
-    pub(crate) fn add_streaming<S: Send + Sync + 'static, Q: Send, R, M>(
+    /// Registers the handler of a method with a stream of responses.
+    pub fn add_streaming<S: Send + Sync + 'static, Q: Send, R, M>(
         &mut self,
         method: &'static Method<Q, R>,
         service: &Arc<S>,

@@ -1,4 +1,4 @@
-//! What people get for themselves under an offer: a role or a tool once it is approved, or a role at once by break-glass.
+//! Self-service access under an offer: a role or a tool after approval, or a role immediately by break-glass.
 
 use only1mcp_domain::apply::AccessOffer;
 use only1mcp_domain::command::Command;
@@ -10,7 +10,7 @@ use only1mcp_proto::admin as pb;
 use sha3::{Digest as _, Sha3_256};
 
 use super::read::{after_write, command_id, texts};
-use super::sight::Sight;
+use super::visibility::Visibility;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -22,26 +22,29 @@ const FOR_MS_DEFAULT: u64 = 3_600_000;
 const ID_BYTES: usize = 12;
 
 /// The offers whose askers the caller is among, by id.
-fn open_offers<'s>(sight: &Sight<'s>, tenant: &TenantId) -> Result<Vec<&'s AccessOffer>, AdminError> {
-    let from = sight
+fn open_offers<'s>(
+    visibility: &Visibility<'s>,
+    tenant: &TenantId,
+) -> Result<Vec<&'s AccessOffer>, AdminError> {
+    let from = visibility
         .view
         .state
         .plain
         .access_offers
         .range((wire::start::<RecordId>(tenant, None)?, std::ops::Bound::Unbounded));
     let own = from.take_while(|((of, _), _)| of == tenant).map(|(_, record)| &record.value);
-    Ok(own.filter(|offer| sight.may_ask(offer)).collect())
+    Ok(own.filter(|offer| visibility.may_ask(offer)).collect())
 }
 
-pub(super) async fn offers(
+pub(crate) async fn offers(
     core: &Core,
     call: &Call,
     message: pb::ListOffersRequest,
 ) -> Result<pb::ListOffersResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(call, message.consistency).await?;
-    let sight = Sight::of(core, call, &view, &tenant)?;
-    let offers = open_offers(&sight, &tenant)?.into_iter().map(|offer| pb::OfferInfo {
+    let visibility = Visibility::of(core, call, &view, &tenant)?;
+    let offers = open_offers(&visibility, &tenant)?.into_iter().map(|offer| pb::OfferInfo {
         id: offer.id.to_string(),
         roles: texts(&offer.roles),
         tools: offer.tools.iter().map(|tools| tools.as_str().to_owned()).collect(),
@@ -54,7 +57,7 @@ pub(super) async fn offers(
     Ok(pb::ListOffersResponse { read: core.read_info(&view), offers: offers.collect() })
 }
 
-pub(super) async fn ask(
+pub(crate) async fn ask(
     core: &Core,
     call: &Call,
     message: pb::AskForAccessRequest,
@@ -68,7 +71,7 @@ pub(super) async fn ask(
         }
         None => return Err(AdminError::invalid("wanted", "names neither a role nor a tool")),
     };
-    let asked = Asked {
+    let asked = AccessRequest {
         tenant: call.tenant(&message.tenant)?,
         wanted,
         for_ms: message.for_ms,
@@ -77,13 +80,13 @@ pub(super) async fn ask(
     asked.propose(core, call, &message).await
 }
 
-pub(super) async fn break_glass(
+pub(crate) async fn break_glass(
     core: &Core,
     call: &Call,
     message: pb::BreakGlassRequest,
 ) -> Result<pb::BreakGlassResponse, AdminError> {
     let wanted = Wanted::BreakGlass(wire::id("role", &message.role)?);
-    let asked = Asked {
+    let asked = AccessRequest {
         tenant: call.tenant(&message.tenant)?,
         wanted,
         for_ms: message.for_ms,
@@ -93,14 +96,14 @@ pub(super) async fn break_glass(
     Ok(pb::BreakGlassResponse { result, id, approval })
 }
 
-struct Asked<'a> {
+struct AccessRequest<'a> {
     tenant: TenantId,
     wanted: Wanted,
     for_ms: u64,
     reason: &'a str,
 }
 
-impl Asked<'_> {
+impl AccessRequest<'_> {
     async fn propose(
         &self,
         core: &Core,
@@ -109,8 +112,8 @@ impl Asked<'_> {
     ) -> Result<pb::AskForAccessResponse, AdminError> {
         let tenant = &self.tenant;
         let write = core.write(call, message, tenant.clone(), |draft, view| {
-            let sight = Sight::of(core, call, view, tenant)?;
-            if !sight.is_member {
+            let visibility = Visibility::of(core, call, view, tenant)?;
+            if !visibility.is_member {
                 return Err(AdminError::invalid(
                     "tenant",
                     "is not yours: people ask in their own tenant, for themselves",
@@ -118,12 +121,13 @@ impl Asked<'_> {
             }
             wire::check_level("approval", limits::FEATURE_LEVEL_POLICY, view)?;
             let (wanted, reason) = (self.wanted.clone(), self.reason.trim().to_owned());
-            let for_ms = self.offered_ms(&sight)?;
+            let for_ms = self.offered_ms(&visibility)?;
             // Of offers that overlap, `apply` takes the first, and with it its approvers. So that one must be open.
             let taken = view.state.offer_for((tenant, &call.identity.principal), &wanted, for_ms);
-            let is_closed = taken.is_ok_and(|offer| !offer.value.break_glass && !sight.may_ask(&offer.value));
+            let is_closed =
+                taken.is_ok_and(|offer| !offer.value.break_glass && !visibility.may_ask(&offer.value));
             if is_closed {
-                return Err(self.not_offered(&sight));
+                return Err(self.not_offered(&visibility));
             }
             let step = ApprovalStep::Ask { wanted, for_ms, reason };
             let id = self.id(call, draft.command_id)?;
@@ -135,19 +139,20 @@ impl Asked<'_> {
         Ok(pb::AskForAccessResponse { result, id: id.to_string(), approval })
     }
 
-    fn not_offered(&self, sight: &Sight<'_>) -> AdminError {
+    fn not_offered(&self, visibility: &Visibility<'_>) -> AdminError {
         let how =
             if matches!(self.wanted, Wanted::BreakGlass(_)) { "take by break-glass" } else { "ask for" };
         let detail = format!("no offer lets you {how} {:?}, from here and now", self.wanted.name());
-        let decision = sight.record_refusal(Reason::NoPermission);
+        let decision = visibility.record_refusal(Reason::NoPermission);
         AdminError::NotEntitled { code: "NOT_OFFERED", detail, decision }
     }
 
     /// Returns for how long it is asked, if an offer to the caller allows that.
-    fn offered_ms(&self, sight: &Sight<'_>) -> Result<u64, AdminError> {
+    fn offered_ms(&self, visibility: &Visibility<'_>) -> Result<u64, AdminError> {
         let fitting =
-            open_offers(sight, &self.tenant)?.into_iter().filter(|offer| offer.offers(&self.wanted));
-        let longest = fitting.map(|offer| offer.for_ms_max).max().ok_or_else(|| self.not_offered(sight))?;
+            open_offers(visibility, &self.tenant)?.into_iter().filter(|offer| offer.offers(&self.wanted));
+        let longest =
+            fitting.map(|offer| offer.for_ms_max).max().ok_or_else(|| self.not_offered(visibility))?;
         match self.for_ms {
             0 => Ok(longest.min(FOR_MS_DEFAULT)),
             ms if ms <= longest => Ok(ms),

@@ -1,4 +1,4 @@
-//! Answers an approval, or ends it before its time.
+//! Decides an approval, or withdraws it before it expires.
 
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::Reason;
@@ -8,13 +8,13 @@ use only1mcp_proto::admin as pb;
 use pb::decide_approval_request::Verdict;
 
 use super::read::{after_write, texts};
-use super::sight::Sight;
+use super::visibility::Visibility;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
-pub(super) async fn decide(
+pub(crate) async fn decide(
     core: &Core,
     call: &Call,
     message: pb::DecideApprovalRequest,
@@ -29,20 +29,20 @@ pub(super) async fn decide(
         Verdict::Unspecified => return Err(AdminError::invalid("verdict", "is neither APPROVE nor REFUSE")),
     };
     let write = core.write(call, &message, tenant.clone(), |_, view| {
-        let sight = Sight::of(core, call, view, &tenant)?;
-        let approval = find(&sight, &id)?;
-        if sight.has_asked(approval) {
+        let visibility = Visibility::of(core, call, view, &tenant)?;
+        let approval = find(&visibility, &id)?;
+        if visibility.has_asked(approval) {
             return Err(refused(
-                &sight,
+                &visibility,
                 Reason::NoPermission,
                 "nobody decides what they have asked for themselves".to_owned(),
             ));
         }
         if on_behalf_of.is_none() {
-            check_approver(&sight, approval)?;
-        } else if !sight.is_relay(approval) {
+            check_approver(&visibility, approval)?;
+        } else if !visibility.is_relay(approval) {
             let detail = format!("only a relay of {} decides on behalf of others", approval.rule);
-            return Err(refused(&sight, Reason::NoPermission, detail));
+            return Err(refused(&visibility, Reason::NoPermission, detail));
         }
         let (reason, standing_ms) = (message.reason.trim().to_owned(), message.standing_ms);
         Ok(command(approval, ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of }))
@@ -52,7 +52,7 @@ pub(super) async fn decide(
     Ok(pb::DecideApprovalResponse { result, approval })
 }
 
-pub(super) async fn end(
+pub(crate) async fn end(
     core: &Core,
     call: &Call,
     message: pb::EndApprovalRequest,
@@ -60,10 +60,10 @@ pub(super) async fn end(
     let tenant = call.tenant(&message.tenant)?;
     let id: RecordId = wire::id("id", &message.id)?;
     let write = core.write(call, &message, tenant.clone(), |_, view| {
-        let sight = Sight::of(core, call, view, &tenant)?;
-        let approval = find(&sight, &id)?;
-        if !sight.has_asked(approval) {
-            check_approver(&sight, approval)?;
+        let visibility = Visibility::of(core, call, view, &tenant)?;
+        let approval = find(&visibility, &id)?;
+        if !visibility.has_asked(approval) {
+            check_approver(&visibility, approval)?;
         }
         Ok(command(approval, ApprovalStep::End))
     });
@@ -78,16 +78,16 @@ fn command(approval: &Approval, step: ApprovalStep) -> Command {
     }))
 }
 
-/// The attempt is recorded whether the approval is hidden or missing, so the trail does not tell them apart either.
-fn find<'a>(sight: &Sight<'a>, id: &RecordId) -> Result<&'a Approval, AdminError> {
-    sight.find(id).inspect_err(|_| {
-        sight.record_refusal(Reason::NoPermission);
+/// The attempt is recorded whether the approval is hidden or missing, so the audit trail does not distinguish them.
+fn find<'a>(visibility: &Visibility<'a>, id: &RecordId) -> Result<&'a Approval, AdminError> {
+    visibility.find(id).inspect_err(|_| {
+        visibility.record_refusal(Reason::NoPermission);
     })
 }
 
-fn check_approver(sight: &Sight<'_>, approval: &Approval) -> Result<(), AdminError> {
-    let Err(reason) = sight.may_approve(approval) else { return Ok(()) };
-    let named = sight.view.state.approvers_of(approval).filter(|named| !named.names_nobody());
+fn check_approver(visibility: &Visibility<'_>, approval: &Approval) -> Result<(), AdminError> {
+    let Err(reason) = visibility.may_approve(approval) else { return Ok(()) };
+    let named = visibility.view.state.approvers_of(approval).filter(|named| !named.names_nobody());
     let who = named.map_or_else(
         || "whoever has RoleAssign".to_owned(),
         |named| {
@@ -99,9 +99,9 @@ fn check_approver(sight: &Sight<'_>, approval: &Approval) -> Result<(), AdminErr
         "you are no approver of {}, or not from here, now or without a second factor; they are: {who}",
         approval.rule
     );
-    Err(refused(sight, reason, detail))
+    Err(refused(visibility, reason, detail))
 }
 
-fn refused(sight: &Sight<'_>, reason: Reason, detail: String) -> AdminError {
-    AdminError::NotEntitled { code: "NOT_APPROVER", detail, decision: sight.record_refusal(reason) }
+fn refused(visibility: &Visibility<'_>, reason: Reason, detail: String) -> AdminError {
+    AdminError::NotEntitled { code: "NOT_APPROVER", detail, decision: visibility.record_refusal(reason) }
 }

@@ -1,11 +1,8 @@
-//! The Approvals service. `sight.rs` says who learns what of an approval, `read.rs` shows it, `decide.rs` answers and
-//! ends it, and `ask.rs` begins one for a role or a tool. The evaluator judges the circumstances of a request here;
-//! `apply` checks again what the state alone can tell.
+//! The Approvals service. `visibility.rs` decides who may see an approval, `read.rs` returns it, `decide.rs` decides
+//! and withdraws it, and `ask.rs` requests one for a role or a tool. The evaluator checks the request's context here;
+//! `apply` repeats the checks that depend only on the state.
 
-mod ask;
-mod decide;
-mod read;
-mod service;
-mod sight;
-
-pub(crate) use service::ApprovalsService;
+pub(crate) mod ask;
+pub(crate) mod decide;
+pub(crate) mod read;
+mod visibility;

@@ -7,7 +7,7 @@ use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
 use only1mcp_domain::model::{Approval, ApprovalStatus, SlotPart, Wanted};
 use only1mcp_proto::admin as pb;
 
-use super::sight::Sight;
+use super::visibility::Visibility;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -19,8 +19,8 @@ pub(super) fn texts<T: ToString>(all: &[T]) -> Vec<String> {
     all.iter().map(ToString::to_string).collect()
 }
 
-fn info(sight: &Sight<'_>, approval: &Approval) -> pb::ApprovalInfo {
-    let state = &sight.view.state;
+fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
+    let state = &visibility.view.state;
     let approvers = state.approvers_of(approval).cloned().unwrap_or_default();
     let digest = match &approval.wanted {
         Wanted::Call { digest, .. } => digest.0.to_vec(),
@@ -44,22 +44,22 @@ fn info(sight: &Sight<'_>, approval: &Approval) -> pb::ApprovalInfo {
         grant: approval.grant.as_ref().map(ToString::to_string).unwrap_or_default(),
         approver_roles: texts(&approvers.roles),
         approver_principals: texts(&approvers.principals),
-        may_decide: sight.may_decide(approval),
+        may_decide: visibility.may_decide(approval),
         link: state.approval_link(&approval.tenant, &approval.id).unwrap_or_default(),
     }
 }
 
-pub(super) async fn list(
+pub(crate) async fn list(
     core: &Core,
     call: &Call,
     message: pb::ListApprovalsRequest,
 ) -> Result<pb::ListApprovalsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let newest = core.view(call, message.consistency).await?;
-    let sight = Sight::of(core, call, &newest, &tenant)?;
+    let visibility = Visibility::of(core, call, &newest, &tenant)?;
     let pb::ListApprovalsRequest { status, principal, to_decide, .. } = &message;
     if !status.is_empty() && !ApprovalStatus::ALL.iter().any(|known| known.name() == status) {
-        return Err(AdminError::invalid("status", "is none of waiting, approved, refused and granted"));
+        return Err(AdminError::invalid("status", "is not one of waiting, approved, refused and granted"));
     }
     let filters = [tenant.as_str(), status, principal, if *to_decide { "to decide" } else { "" }];
     let list =
@@ -68,46 +68,46 @@ pub(super) async fn list(
     let chosen = list.view.state.approvals(&tenant).filter(|approval| {
         (status.is_empty() || approval.status.name() == status)
             && (principal.is_empty() || approval.principal.as_str() == principal)
-            && (!to_decide || sight.may_decide(approval))
-            && sight.knows(approval)
+            && (!to_decide || visibility.may_decide(approval))
+            && visibility.knows(approval)
     });
     let chosen: OrdMap<String, &Approval> =
         chosen.map(|approval| (approval.id.to_string(), approval)).collect();
     let start = list.after.clone().map_or(Bound::Unbounded, Bound::Excluded);
     let (rows, next_page_token) =
         list.take(&core.pins, &chosen, start, |_| true, |_| true, ToString::to_string);
-    let approvals = rows.into_iter().map(|approval| info(&sight, approval)).collect();
+    let approvals = rows.into_iter().map(|approval| info(&visibility, approval)).collect();
     Ok(pb::ListApprovalsResponse { read: core.read_info(&list.view), approvals, next_page_token })
 }
 
-pub(super) async fn get(
+pub(crate) async fn get(
     core: &Core,
     call: &Call,
     message: pb::GetApprovalRequest,
 ) -> Result<pb::GetApprovalResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(call, message.consistency).await?;
-    let sight = Sight::of(core, call, &view, &tenant)?;
-    let approval = sight.find(&wire::id("id", &message.id)?)?;
-    let (arguments, arguments_status) = match open_arguments(core, &sight, approval) {
+    let visibility = Visibility::of(core, call, &view, &tenant)?;
+    let approval = visibility.find(&wire::id("id", &message.id)?)?;
+    let (arguments, arguments_status) = match open_arguments(core, &visibility, approval) {
         Ok(arguments) => (arguments, "open".to_owned()),
         Err(status) => (String::new(), status),
     };
-    let approval = Some(info(&sight, approval));
+    let approval = Some(info(&visibility, approval));
     Ok(pb::GetApprovalResponse { read: core.read_info(&view), approval, arguments, arguments_status })
 }
 
 /// Errors: why they are not shown, as the API names it.
-fn open_arguments(core: &Core, sight: &Sight<'_>, approval: &Approval) -> Result<String, String> {
+fn open_arguments(core: &Core, visibility: &Visibility<'_>, approval: &Approval) -> Result<String, String> {
     let secrets = &approval.secrets;
     if secrets.slot.is_none() && secrets.text.is_empty() {
         return Err("none".to_owned());
     }
-    if !sight.sees_arguments(approval) {
+    if !visibility.sees_arguments(approval) {
         return Err("withheld".to_owned());
     }
     let Some(slot) = &secrets.slot else { return Ok(secrets.text.clone()) };
-    match core.ports.personal.open(&sight.view.state, SlotPart::Secrets, slot) {
+    match core.ports.personal.open(&visibility.view.state, SlotPart::Secrets, slot) {
         Opened::Open { fields, .. } => {
             Ok(fields.into_iter().next().map(|(_, text)| text).unwrap_or_default())
         }
@@ -134,6 +134,6 @@ pub(super) async fn after_write(
         let newest = core.ports.cluster.consistent(Consistency::Linearizable, call.deadline).await;
         view = newest.map_err(|_| AdminError::OutcomeUnknown { command_id: command_id(result) })?;
     }
-    let Ok(sight) = Sight::of(core, call, &view, tenant) else { return Ok(None) };
-    Ok(sight.find(id).ok().map(|approval| info(&sight, approval)))
+    let Ok(visibility) = Visibility::of(core, call, &view, tenant) else { return Ok(None) };
+    Ok(visibility.find(id).ok().map(|approval| info(&visibility, approval)))
 }

@@ -45,7 +45,7 @@ pub(super) struct PausedSearch {
     pub(super) read_to: u64,
 }
 
-/// The admissions read so far, and how far the search may still go.
+/// The admissions read so far, and the remaining search budget.
 pub(super) struct AdmissionSearch {
     origins: BTreeMap<CallId, CallOrigin>,
     /// Index of the first event that was read. Every event from it to the newest one filtered was read too.

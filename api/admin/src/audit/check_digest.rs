@@ -15,7 +15,7 @@ use crate::wire;
 
 const DIGESTS_MAX: usize = 16;
 
-pub(super) async fn check(
+pub(crate) async fn check(
     core: &Core,
     call: &Call,
     message: pb::CheckDigestRequest,

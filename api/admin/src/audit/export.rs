@@ -19,16 +19,16 @@ use crate::audit_event::{decode_event, full_record, place_record, unreadable_rec
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::long_read::{Outlet, Parts};
+use crate::long_read::{ResponseSender, ResponseStream};
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
 
-pub(super) async fn export(
+pub(crate) async fn export(
     core: Arc<Core>,
     call: Call,
     message: pb::ExportAuditRequest,
-) -> Result<Parts<pb::ExportAuditResponse>, AdminError> {
+) -> Result<ResponseStream<pb::ExportAuditResponse>, AdminError> {
     let trail = Trail::parse(&call, &message.tenant)?;
     let view = core.read(&call, None, &trail.authority()).await?;
     let read = core.long_reads.begin()?;
@@ -73,7 +73,7 @@ async fn send(
     trail: &Trail,
     header: Header,
     range: std::ops::RangeInclusive<u64>,
-    outlet: &Outlet<pb::ExportAuditResponse>,
+    outlet: &ResponseSender<pb::ExportAuditResponse>,
 ) -> Result<(), AdminError> {
     let part = |part| pb::ExportAuditResponse { part: Some(part) };
     let statement = statement(&header);

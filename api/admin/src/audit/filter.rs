@@ -169,5 +169,5 @@ fn kinds() -> String {
 }
 
 fn unknown_value(field: &str, value: &str, known: String) -> AdminError {
-    AdminError::invalid(format!("filter.{field}"), format!("{value:?} is none of {known}"))
+    AdminError::invalid(format!("filter.{field}"), format!("{value:?} is not one of {known}"))
 }

@@ -1,18 +1,16 @@
 //! The Audit service: query, verify, prove, export, watch, and retention.
 
 mod admission_search;
-mod check_digest;
-mod export;
+pub(crate) mod check_digest;
+pub(crate) mod export;
 mod filter;
-mod prove;
-mod query;
+pub(crate) mod head;
+pub(crate) mod prove;
+pub(crate) mod query;
 pub(crate) mod read_record;
-mod retention;
-mod service;
-mod verify;
-mod watch;
-
-pub(crate) use service::AuditService;
+pub(crate) mod retention;
+pub(crate) mod verify;
+pub(crate) mod watch;
 
 use only1mcp_domain::audit::SealedEvent;
 use only1mcp_domain::ids::{AuditIndex, TenantId};

@@ -28,7 +28,7 @@ async fn newest_checkpoint(core: &Core, call: &Call, size_min: u64) -> Result<(S
     })
 }
 
-pub(super) async fn checkpoint(
+pub(crate) async fn checkpoint(
     core: &Core,
     call: &Call,
     message: pb::GetCheckpointRequest,
@@ -40,7 +40,7 @@ pub(super) async fn checkpoint(
     Ok(pb::GetCheckpointResponse { checkpoint, size, path: path_bytes(proven) })
 }
 
-pub(super) async fn event(
+pub(crate) async fn event(
     core: &Core,
     call: &Call,
     message: pb::ProveAuditRequest,
@@ -77,7 +77,7 @@ pub(super) async fn event(
     })
 }
 
-pub(super) async fn signers(
+pub(crate) async fn signers(
     core: &Core,
     call: &Call,
     message: pb::GetSignersRequest,

@@ -25,19 +25,19 @@ const PAGE_BYTES_MAX: usize = 3 << 20;
 
 /// The range that is left to look at, both ends inclusive; empty when `from > to`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Range {
+struct IndexRange {
     from: u64,
     to: u64,
 }
 
-impl Range {
+impl IndexRange {
     /// Index of the event to examine next.
     fn next(self, reverse: bool) -> u64 {
         if reverse { self.to } else { self.from }
     }
 }
 
-pub(super) async fn query(
+pub(crate) async fn query(
     core: &Core,
     call: &Call,
     message: pb::QueryAuditRequest,
@@ -52,7 +52,7 @@ pub(super) async fn query(
     let (mut left, read_to) = if message.page_token.is_empty() {
         let head = view.state.chain.index.0;
         let to = if requested.to_index == 0 { head } else { requested.to_index.min(head) };
-        (Range { from: requested.from_index.max(1), to }, None)
+        (IndexRange { from: requested.from_index.max(1), to }, None)
     } else {
         parse_position(&Cursor::open(&message.page_token, &view, digest)?.after)?
     };
@@ -73,7 +73,7 @@ pub(super) async fn query(
         for (sealed, event) in &events {
             if let Some(event) = event {
                 if filter.is_past(event, reverse) {
-                    left = Range { from: 1, to: 0 };
+                    left = IndexRange { from: 1, to: 0 };
                     break;
                 }
                 match filter.matches(core, &mut search, (sealed.index.0, event)).await? {
@@ -108,7 +108,7 @@ pub(super) async fn query(
     Ok(pb::QueryAuditResponse { read: core.read_info(&view), records, next_page_token, knows_fields: true })
 }
 
-fn next_token(view: &View, left: (Range, Option<u64>), digest: [u8; 16]) -> String {
+fn next_token(view: &View, left: (IndexRange, Option<u64>), digest: [u8; 16]) -> String {
     Cursor { log_index: view.state.last_applied, after: format_position(left) }
         .seal(view, digest)
         .unwrap_or_default()
@@ -116,17 +116,17 @@ fn next_token(view: &View, left: (Range, Option<u64>), digest: [u8; 16]) -> Stri
 
 /// Formats the range that is left. If the search for the next event's call is unfinished, the lowest index that it has
 /// read follows.
-fn format_position((left, read_to): (Range, Option<u64>)) -> String {
+fn format_position((left, read_to): (IndexRange, Option<u64>)) -> String {
     let read_to = read_to.map(|read_to| format!("-{read_to}")).unwrap_or_default();
     format!("{}-{}{read_to}", left.from, left.to)
 }
 
 /// Parses what [`format_position`] writes.
-fn parse_position(text: &str) -> Result<(Range, Option<u64>), AdminError> {
+fn parse_position(text: &str) -> Result<(IndexRange, Option<u64>), AdminError> {
     let numbers: Result<Vec<u64>, _> = text.split('-').map(str::parse).collect();
     match numbers.as_deref() {
-        Ok(&[from, to]) => Ok((Range { from, to }, None)),
-        Ok(&[from, to, read_to]) => Ok((Range { from, to }, Some(read_to))),
+        Ok(&[from, to]) => Ok((IndexRange { from, to }, None)),
+        Ok(&[from, to, read_to]) => Ok((IndexRange { from, to }, Some(read_to))),
         Ok(_) | Err(_) => Err(AdminError::PageTokenInvalid),
     }
 }
@@ -137,7 +137,7 @@ mod tests {
 
     #[test]
     fn position_round_trips_through_text() {
-        let range = Range { from: 3, to: 70 };
+        let range = IndexRange { from: 3, to: 70 };
         for (left, text) in [((range, None), "3-70"), ((range, Some(12)), "3-70-12")] {
             assert_eq!((format_position(left).as_str(), parse_position(text)), (text, Ok(left)));
         }

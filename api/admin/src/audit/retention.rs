@@ -54,7 +54,7 @@ pub(super) fn verifiable_from(state: &State, from: u64, to: u64) -> Result<u64, 
     }
 }
 
-pub(super) async fn show(
+pub(crate) async fn show(
     core: &Core,
     call: &Call,
     message: pb::GetRetentionRequest,
@@ -81,7 +81,7 @@ pub(super) async fn show(
     })
 }
 
-pub(super) async fn set(
+pub(crate) async fn set(
     core: &Core,
     call: &Call,
     message: pb::SetRetentionRequest,
@@ -100,7 +100,7 @@ pub(super) async fn set(
     Ok(pb::SetRetentionResponse { result: result.await? })
 }
 
-pub(super) async fn run(
+pub(crate) async fn run(
     core: &Core,
     call: &Call,
     message: pb::RunRetentionRequest,
@@ -109,7 +109,7 @@ pub(super) async fn run(
     Ok(pb::RunRetentionResponse { result: write.await? })
 }
 
-pub(super) async fn plan(
+pub(crate) async fn plan(
     core: &Core,
     call: &Call,
     message: pb::PlanRetentionRequest,

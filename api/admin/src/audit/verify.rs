@@ -12,7 +12,7 @@ use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 
-pub(super) async fn verify(
+pub(crate) async fn verify(
     core: &Core,
     call: &Call,
     message: pb::VerifyAuditRequest,

@@ -1,5 +1,5 @@
-//! Streams a trail's events from an index on, as this node applies them. The stream ends when the caller loses the
-//! right to read the trail (P4).
+//! Streams audit events from an index on, as this node applies them. The stream closes when the caller loses permission
+//! to read the audit trail (P4).
 
 use std::sync::Arc;
 
@@ -17,16 +17,16 @@ use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 
-pub(super) type Records = mpsc::Receiver<Result<pb::WatchAuditResponse, Status>>;
+pub(super) type EventStream = mpsc::Receiver<Result<pb::WatchAuditResponse, Status>>;
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
 
-pub(super) async fn watch(
+pub(crate) async fn watch(
     core: Arc<Core>,
     call: Call,
     message: pb::WatchAuditRequest,
-) -> Result<Records, AdminError> {
+) -> Result<EventStream, AdminError> {
     let mut requested = message.filter.unwrap_or_default();
     if (requested.from_index, requested.to_index) != (0, 0) {
         return Err(AdminError::invalid(

@@ -9,19 +9,21 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use super::request::{Parts, Resource, ResourceKind, Setting, SubjectKind, needed, object};
+use super::request::{
+    EvaluationContext, ParsedEvaluation, Resource, ResourceKind, SubjectKind, needed, object,
+};
 use crate::authority::{Need, OTHERS_RIGHTS};
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::outside::{No, Question, pinned_hints};
+use crate::external::{ExternalDenial, ExternalQuery, pinned_hints};
 use crate::ports::View;
 use crate::wire;
 
 const EVALUATIONS_MAX: usize = 1_000;
 
 /// A request whose caller is valid by the state that answers it.
-pub(super) struct Asking<'a> {
+pub(super) struct Evaluator<'a> {
     pub(super) core: &'a Core,
     pub(super) call: &'a Call,
     pub(super) view: &'a View,
@@ -36,7 +38,7 @@ pub(super) struct Case<'a> {
     pub(super) action: &'a str,
     pub(super) arguments: Option<&'a Arguments<'a>>,
     pub(super) resource: (&'a Resource, &'a str),
-    pub(super) setting: &'a Setting,
+    pub(super) setting: &'a EvaluationContext,
 }
 
 #[derive(Deserialize)]
@@ -59,17 +61,18 @@ enum Semantic {
     PermitOnFirstPermit,
 }
 
-impl<'a> Asking<'a> {
+impl<'a> Evaluator<'a> {
     pub(super) fn new(core: &'a Core, call: &'a Call, view: &'a View) -> Result<Self, AdminError> {
         core.authorize_need(call, view, &call.identity.tenant, &Need::Authenticated)?;
         Ok(Self { core, call, view, last_tool: RefCell::default() })
     }
 
     pub(super) fn evaluation(&self, body: &str) -> Result<Value, AdminError> {
-        Ok(self.decision(self.evaluate(&Parts::read(body)?, &Parts::default())?))
+        Ok(self.decision(self.evaluate(&ParsedEvaluation::read(body)?, &ParsedEvaluation::default())?))
     }
 
-    /// A faulty question is a no with the fault. One that the caller may not ask refuses the whole request.
+    /// An invalid query is denied with its error. A query that the caller is not authorized for fails the whole
+    /// request.
     pub(super) fn evaluations(&self, body: &str) -> Result<Value, AdminError> {
         let Batch { evaluations, options } = object("body", body)?;
         let Some(evaluations) = evaluations.filter(|all| !all.is_empty()) else {
@@ -83,10 +86,10 @@ impl<'a> Asking<'a> {
             Some(Semantic::DenyOnFirstDeny) => Some(false),
             Some(Semantic::PermitOnFirstPermit) => Some(true),
         };
-        let (defaults, mut answers) = (Parts::read(body)?, Vec::new());
+        let (defaults, mut answers) = (ParsedEvaluation::read(body)?, Vec::new());
         for text in evaluations {
             let (allowed, answer) =
-                match Parts::read(text.get()).and_then(|own| self.evaluate(&own, &defaults)) {
+                match ParsedEvaluation::read(text.get()).and_then(|own| self.evaluate(&own, &defaults)) {
                     Ok(decided) => (decided.is_ok(), self.decision(decided)),
                     Err(fault @ AdminError::Invalid { .. }) => {
                         let error = json!({"status": 400, "message": fault.to_string()});
@@ -102,7 +105,11 @@ impl<'a> Asking<'a> {
         Ok(json!({"evaluations": answers}))
     }
 
-    fn evaluate(&self, own: &Parts<'_>, defaults: &Parts<'_>) -> Result<Result<(), No>, AdminError> {
+    fn evaluate(
+        &self,
+        own: &ParsedEvaluation<'_>,
+        defaults: &ParsedEvaluation<'_>,
+    ) -> Result<Result<(), ExternalDenial>, AdminError> {
         let subject = needed("subject", own.subject.as_ref().or(defaults.subject.as_ref()))?;
         let (action, arguments) = match (&own.action, &defaults.action) {
             (Some(action), _) => (&action.name, action.arguments.as_ref()),
@@ -115,7 +122,11 @@ impl<'a> Asking<'a> {
             action,
             arguments,
             resource: (resource, resource.id()?),
-            setting: own.context.as_ref().or(defaults.context.as_ref()).unwrap_or(&Setting::default()),
+            setting: own
+                .context
+                .as_ref()
+                .or(defaults.context.as_ref())
+                .unwrap_or(&EvaluationContext::default()),
         })
     }
 
@@ -133,7 +144,7 @@ impl<'a> Asking<'a> {
     }
 
     /// Errors: a faulty question, one that the caller may not ask, or a deadline that has passed, which is never a no.
-    pub(super) fn decide(&self, case: Case<'_>) -> Result<Result<(), No>, AdminError> {
+    pub(super) fn decide(&self, case: Case<'_>) -> Result<Result<(), ExternalDenial>, AdminError> {
         if Instant::now() >= self.call.deadline {
             return Err(AdminError::Overloaded);
         }
@@ -149,21 +160,21 @@ impl<'a> Asking<'a> {
         self.authorize(home, Some(principal))?;
         let tenant =
             if resource.kind == ResourceKind::Tenant { wire::id("resource.id", id)? } else { home.clone() };
-        // Only operators have rights in other tenants. For all others the evaluator tells nothing about those.
+        // Only operators have rights in other tenants. Other callers learn nothing about those tenants.
         if tenant != *home && home.is_system() {
             self.authorize(&tenant, None)?;
         }
         let record = self.view.state.principals.get(&(home.clone(), principal.clone()));
         if record.is_some_and(|record| !kind.includes(record.value.kind)) {
             let clause = Some("this id is of another subject.type; `principal` fits all".to_owned());
-            return Ok(Err(No { clause, ..Reason::PrincipalUnknown.into() }));
+            return Ok(Err(ExternalDenial { clause, ..Reason::PrincipalUnknown.into() }));
         }
         let hints = match resource.kind {
             ResourceKind::Tool => self.pinned_hints(&tenant, id).or(resource.hints),
             ResourceKind::Prompt | ResourceKind::Resource => Some(Hints::READING),
             ResourceKind::Tenant => None,
         };
-        let question = Question {
+        let question = ExternalQuery {
             tenant: &tenant,
             principal_tenant: home,
             principal,
@@ -182,9 +193,9 @@ impl<'a> Asking<'a> {
         last.get_or_insert_with(|| (tenant.clone(), tool.to_owned(), pinned_hints(self.view, tenant, tool))).2
     }
 
-    fn decision(&self, decided: Result<(), No>) -> Value {
+    fn decision(&self, decided: Result<(), ExternalDenial>) -> Value {
         let mut context = vec![("policy_revision", json!(self.view.policy.revision().0))];
-        if let Err(No { reason, rule, clause }) = &decided {
+        if let Err(ExternalDenial { reason, rule, clause }) = &decided {
             context.extend([("reason", json!(reason.code())), ("ask", json!(reason.ask()))]);
             context.extend(rule.iter().map(|rule| ("rule", json!(rule.as_str()))));
             context.extend(clause.iter().map(|clause| ("clause", json!(clause))));

@@ -16,9 +16,9 @@ use tokio::time::timeout_at;
 use tonic::Code;
 use tonic::metadata::MetadataMap;
 
-use super::evaluate::Asking;
+use super::evaluate::Evaluator;
 use crate::error::AdminError;
-use crate::outside::{Length, Outside};
+use crate::external::{ExternalAuthorizer, Length};
 
 const BODY_BYTES_MAX: usize = 1 << 20;
 const REQUEST_ID: &str = "x-request-id";
@@ -30,7 +30,7 @@ struct Endpoint {
     /// Its name in errors and audit events.
     method: &'static str,
     length: Length,
-    answer: fn(&Asking<'_>, &str) -> Result<Value, AdminError>,
+    answer: fn(&Evaluator<'_>, &str) -> Result<Value, AdminError>,
 }
 
 static ENDPOINTS: [Endpoint; 5] = [
@@ -71,10 +71,10 @@ static ENDPOINTS: [Endpoint; 5] = [
     },
 ];
 
-pub(crate) fn router(outside: Arc<Outside>) -> Router {
+pub(crate) fn router(external: Arc<ExternalAuthorizer>) -> Router {
     let mut router = Router::new().route("/.well-known/authzen-configuration", get(metadata));
     for endpoint in &ENDPOINTS {
-        router = router.route(endpoint.path, post(serve).with_state((outside.clone(), endpoint)));
+        router = router.route(endpoint.path, post(serve).with_state((external.clone(), endpoint)));
     }
     router.route_layer(middleware::from_fn(finish))
 }
@@ -104,21 +104,21 @@ async fn metadata(request: Request) -> Response {
 }
 
 async fn serve(
-    State((outside, endpoint)): State<(Arc<Outside>, &'static Endpoint)>,
+    State((external, endpoint)): State<(Arc<ExternalAuthorizer>, &'static Endpoint)>,
     request: Request,
 ) -> Response {
-    answer(&outside, endpoint, request).await.unwrap_or_else(failure)
+    answer(&external, endpoint, request).await.unwrap_or_else(failure)
 }
 
 async fn answer(
-    outside: &Outside,
+    external: &ExternalAuthorizer,
     endpoint: &'static Endpoint,
     request: Request,
 ) -> Result<Response, AdminError> {
     let (head, body) = request.into_parts();
     let is_json = is_json(&head.headers);
     let head = tonic::Request::from_parts(MetadataMap::from_headers(head.headers), head.extensions, ());
-    let call = outside.core.authenticate(endpoint.method, &head).await?;
+    let call = external.core.authenticate(endpoint.method, &head).await?;
     if !is_json {
         return Err(AdminError::invalid("Content-Type", "must be application/json"));
     }
@@ -126,10 +126,10 @@ async fn answer(
     let body = body.ok_or_else(|| {
         AdminError::invalid("body", format!("did not arrive whole, or is longer than {BODY_BYTES_MAX} bytes"))
     })?;
-    let answering = outside.answer(call, endpoint.length, move |core, call, view| {
+    let answering = external.answer(call, endpoint.length, move |core, call, view| {
         let body = std::str::from_utf8(&body).map_err(|_| AdminError::invalid("body", "is not UTF-8"))?;
         let body = body.strip_prefix('\u{feff}').unwrap_or(body);
-        Ok(Json((endpoint.answer)(&Asking::new(core, call, view)?, body)?).into_response())
+        Ok(Json((endpoint.answer)(&Evaluator::new(core, call, view)?, body)?).into_response())
     });
     answering.await
 }

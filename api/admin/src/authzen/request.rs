@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 
 use crate::call::Call;
 use crate::error::AdminError;
-use crate::outside::Circumstances;
+use crate::external::ExternalContext;
 use crate::wire;
 
 const ITEM_BYTES_MAX: usize = limits::SLUG_BYTES_MAX + 2 + limits::RESOURCE_URI_BYTES_MAX;
@@ -21,7 +21,7 @@ pub(super) const VIEW: &str = "view";
 
 /// The four parts of a question as they were sent.
 #[derive(Deserialize)]
-pub(super) struct Sent<'a> {
+pub(super) struct RawEvaluation<'a> {
     #[serde(borrow)]
     subject: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -34,21 +34,21 @@ pub(super) struct Sent<'a> {
 
 /// The same, each checked by itself.
 #[derive(Default)]
-pub(super) struct Parts<'a> {
+pub(super) struct ParsedEvaluation<'a> {
     pub(super) subject: Option<Subject>,
-    pub(super) action: Option<Act<'a>>,
+    pub(super) action: Option<RequestedAction<'a>>,
     pub(super) resource: Option<Resource>,
-    pub(super) context: Option<Setting>,
+    pub(super) context: Option<EvaluationContext>,
 }
 
-impl<'a> Parts<'a> {
+impl<'a> ParsedEvaluation<'a> {
     pub(super) fn read(text: &'a str) -> Result<Self, AdminError> {
-        let sent: Sent<'_> = object("body", text)?;
+        let sent: RawEvaluation<'_> = object("body", text)?;
         Ok(Self {
             subject: sent.subject.map(|raw| object("subject", raw.get())).transpose()?,
-            action: sent.action.map(|raw| Act::read(raw.get())).transpose()?,
+            action: sent.action.map(|raw| RequestedAction::read(raw.get())).transpose()?,
             resource: sent.resource.map(|raw| Resource::read(raw.get())).transpose()?,
-            context: sent.context.map(|raw| Setting::read(raw.get())).transpose()?,
+            context: sent.context.map(|raw| EvaluationContext::read(raw.get())).transpose()?,
         })
     }
 }
@@ -80,7 +80,7 @@ pub(super) struct Subject {
 pub(super) enum SubjectKind {
     Principal,
     Person,
-    /// What most software calls a person.
+    /// The usual name for a principal in other systems.
     User,
     Service,
 }
@@ -101,17 +101,17 @@ impl Subject {
     }
 }
 
-pub(super) struct Act<'a> {
+pub(super) struct RequestedAction<'a> {
     pub(super) name: String,
     /// Parsed once at most, however many questions share them.
     pub(super) arguments: Option<Arguments<'a>>,
     pub(super) arguments_text: Option<&'a str>,
 }
 
-impl<'a> Act<'a> {
+impl<'a> RequestedAction<'a> {
     fn read(text: &'a str) -> Result<Self, AdminError> {
         #[derive(Deserialize)]
-        struct Sent<'a> {
+        struct RawEvaluation<'a> {
             name: String,
             #[serde(borrow)]
             properties: Option<Properties<'a>>,
@@ -121,7 +121,7 @@ impl<'a> Act<'a> {
             #[serde(borrow)]
             arguments: Option<&'a RawValue>,
         }
-        let Sent { name, properties } = object("action", text)?;
+        let RawEvaluation { name, properties } = object("action", text)?;
         let arguments_text = properties.and_then(|properties| properties.arguments).map(RawValue::get);
         if arguments_text.is_some_and(|text| !text.starts_with('{')) {
             return Err(AdminError::invalid("action.properties.arguments", "is no JSON object"));
@@ -149,7 +149,7 @@ pub(super) struct Resource {
 impl Resource {
     fn read(text: &str) -> Result<Self, AdminError> {
         #[derive(Deserialize)]
-        struct Sent<'a> {
+        struct RawEvaluation<'a> {
             #[serde(rename = "type")]
             kind: ResourceKind,
             id: Option<String>,
@@ -160,7 +160,7 @@ impl Resource {
         struct Properties {
             annotations: Option<serde::de::IgnoredAny>,
         }
-        let Sent { kind, id, properties } = object("resource", text)?;
+        let RawEvaluation { kind, id, properties } = object("resource", text)?;
         if id.as_ref().is_some_and(|id| id.len() > ITEM_BYTES_MAX) {
             return Err(AdminError::invalid("resource.id", format!("is longer than {ITEM_BYTES_MAX} bytes")));
         }
@@ -189,7 +189,7 @@ impl ResourceKind {
             _ => None,
         };
         found.ok_or_else(|| {
-            AdminError::invalid("action.name", format!("is none of {}", self.actions().join(", ")))
+            AdminError::invalid("action.name", format!("is not one of {}", self.actions().join(", ")))
         })
     }
 
@@ -203,15 +203,15 @@ impl ResourceKind {
 
 /// AuthZEN's context.
 #[derive(Default, Debug)]
-pub(super) struct Setting {
+pub(super) struct EvaluationContext {
     tenant: Option<TenantId>,
-    pub(super) circumstances: Circumstances,
+    pub(super) circumstances: ExternalContext,
 }
 
-impl Setting {
+impl EvaluationContext {
     fn read(text: &str) -> Result<Self, AdminError> {
         #[derive(Deserialize)]
-        struct Sent {
+        struct RawEvaluation {
             tenant: Option<String>,
             ip: Option<IpAddr>,
             mfa: Option<bool>,
@@ -219,8 +219,8 @@ impl Setting {
             server: Option<String>,
             through_gateway: Option<bool>,
         }
-        let sent: Sent = object("context", text)?;
-        let circumstances = Circumstances {
+        let sent: RawEvaluation = object("context", text)?;
+        let circumstances = ExternalContext {
             ip: sent.ip.map(|ip| ip.to_canonical()),
             mfa: sent.mfa.unwrap_or(false),
             project: sent.project.map(|id| wire::id("context.project", &id)).transpose()?,

@@ -11,34 +11,34 @@ use only1mcp_domain::model::Upstream;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::evaluate::{Asking, Case};
-use super::request::{Parts, ResourceKind, Setting, needed, object};
+use super::evaluate::{Case, Evaluator};
+use super::request::{EvaluationContext, ParsedEvaluation, ResourceKind, needed, object};
 use crate::error::AdminError;
 use crate::page::{Cursor, filter_digest, page_size};
 use crate::wire;
 
 #[derive(Deserialize)]
-struct Paged {
-    page: Option<Page>,
+struct PagedRequest {
+    page: Option<PageParams>,
 }
 
 #[derive(Deserialize, Default)]
-struct Page {
+struct PageParams {
     token: Option<String>,
     limit: Option<u32>,
 }
 
 /// The page that is asked for.
-struct Wanted {
+struct SearchPage {
     after: Option<String>,
     size: usize,
     /// A token is good for the same question only.
     filter: [u8; 16],
 }
 
-impl Asking<'_> {
+impl Evaluator<'_> {
     pub(super) fn subjects(&self, body: &str) -> Result<Value, AdminError> {
-        let (parts, default) = (Parts::read(body)?, Setting::default());
+        let (parts, default) = (ParsedEvaluation::read(body)?, EvaluationContext::default());
         let setting = parts.context.as_ref().unwrap_or(&default);
         let kind = needed("subject", parts.subject.as_ref())?.kind;
         let action = needed("action", parts.action.as_ref())?;
@@ -59,7 +59,7 @@ impl Asking<'_> {
     }
 
     pub(super) fn resources(&self, body: &str) -> Result<Value, AdminError> {
-        let (parts, default) = (Parts::read(body)?, Setting::default());
+        let (parts, default) = (ParsedEvaluation::read(body)?, EvaluationContext::default());
         let setting = parts.context.as_ref().unwrap_or(&default);
         let subject = needed("subject", parts.subject.as_ref())?;
         let action = needed("action", parts.action.as_ref())?;
@@ -88,7 +88,7 @@ impl Asking<'_> {
     }
 
     pub(super) fn actions(&self, body: &str) -> Result<Value, AdminError> {
-        let (parts, default) = (Parts::read(body)?, Setting::default());
+        let (parts, default) = (ParsedEvaluation::read(body)?, EvaluationContext::default());
         let setting = parts.context.as_ref().unwrap_or(&default);
         let subject = needed("subject", parts.subject.as_ref())?;
         let resource = needed("resource", parts.resource.as_ref())?;
@@ -127,8 +127,8 @@ impl Asking<'_> {
         pins.take_while(|pin| pin.tenant == upstream.tenant && pin.upstream == upstream.id).collect()
     }
 
-    fn wanted(&self, body: &str, parts: &Parts<'_>) -> Result<Wanted, AdminError> {
-        let Page { token, limit } = object::<Paged>("page", body)?.page.unwrap_or_default();
+    fn wanted(&self, body: &str, parts: &ParsedEvaluation<'_>) -> Result<SearchPage, AdminError> {
+        let PageParams { token, limit } = object::<PagedRequest>("page", body)?.page.unwrap_or_default();
         let most = u32::try_from(limits::PAGE_ROWS_MAX).unwrap_or(u32::MAX);
         let size = page_size(limit.unwrap_or(0).min(most))?;
         let action = parts.action.as_ref().map(|action| (&action.name, action.arguments_text));
@@ -136,13 +136,13 @@ impl Asking<'_> {
         let filter = filter_digest(self.call, &[&question]);
         let cursor =
             token.filter(|token| !token.is_empty()).map(|token| Cursor::open(&token, self.view, filter));
-        Ok(Wanted { after: cursor.transpose()?.map(|cursor| cursor.after), size, filter })
+        Ok(SearchPage { after: cursor.transpose()?.map(|cursor| cursor.after), size, filter })
     }
 
     /// `result` returns what stands for a candidate that is allowed. If few are, a page may end before it is full.
     fn page<'c, T: AsRef<str> + ?Sized + 'c>(
         &self,
-        wanted: &Wanted,
+        wanted: &SearchPage,
         candidates: impl Iterator<Item = &'c T>,
         result: impl Fn(&'c T) -> Result<Option<Value>, AdminError>,
     ) -> Result<Value, AdminError> {

@@ -11,16 +11,16 @@ use only1mcp_proto::admin as pb;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::long_read::Parts;
+use crate::long_read::ResponseStream;
 
 /// Frames that are buffered until the caller takes them.
 const BUFFERED: usize = 2;
 
-pub(super) async fn create(
+pub(crate) async fn create(
     core: Arc<Core>,
     call: Call,
     message: pb::CreateBackupRequest,
-) -> Result<Parts<pb::CreateBackupResponse>, AdminError> {
+) -> Result<ResponseStream<pb::CreateBackupResponse>, AdminError> {
     let read = core.long_reads.begin()?;
     let node = core.ports.cluster.node();
     let command = Command::NoteBackup(BackupNote { node });
@@ -53,7 +53,7 @@ pub(super) async fn create(
     }))
 }
 
-/// Checks that the caller is still an operator. A backup takes a while, and ends when the caller loses that right.
+/// Checks that the caller is still an operator. A backup is slow, and is aborted if the caller loses that permission.
 /// INVARIANT: P4
 pub(super) fn check_authority(core: &Core, call: &Call) -> Result<(), AdminError> {
     core.authorize(call, &core.ports.cluster.view(), &TenantId::system())

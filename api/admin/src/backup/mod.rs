@@ -1,9 +1,7 @@
 //! The Backups service: an image of the state, and the segments it names.
 
-mod image;
+pub(crate) mod image;
 mod port;
-mod segment;
-mod service;
+pub(crate) mod segment;
 
 pub use port::{BackupImage, BackupPort};
-pub(crate) use service::BackupsService;

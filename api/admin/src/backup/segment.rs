@@ -11,17 +11,17 @@ use super::image::check_authority;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::long_read::Parts;
+use crate::long_read::ResponseStream;
 use crate::ports::TrailFailure;
 
 /// Chunks that are buffered until the caller takes them.
 const BUFFERED: usize = 2;
 
-pub(super) async fn read(
+pub(crate) async fn read(
     core: Arc<Core>,
     call: Call,
     message: pb::ReadSegmentRequest,
-) -> Result<Parts<pb::ReadSegmentResponse>, AdminError> {
+) -> Result<ResponseStream<pb::ReadSegmentResponse>, AdminError> {
     core.read(&call, None, &TenantId::system()).await?;
     let long_read = core.long_reads.begin()?;
     let address: [u8; 32] = message

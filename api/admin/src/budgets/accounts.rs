@@ -22,7 +22,7 @@ use crate::wire;
 /// How long a listing waits to find out which nodes are reachable.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
-pub(super) async fn list(
+pub(crate) async fn list(
     core: &Core,
     call: &Call,
     message: pb::ListAccountsRequest,

@@ -1,9 +1,8 @@
 //! Budget definitions: put, get, list, delete.
 
-use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::command::RecordCommand;
 use only1mcp_domain::model::{Budget, Measure, PeriodKind};
 use only1mcp_domain::state::Versioned;
-use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
@@ -11,8 +10,7 @@ use super::amount;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::page::Listing;
-use crate::ports::View;
+use crate::records::{delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// The time zone of a budget whose request names none.
@@ -54,30 +52,14 @@ fn has_calendar(period: PeriodKind) -> bool {
     !matches!(period, PeriodKind::Minute | PeriodKind::Hour | PeriodKind::Total)
 }
 
-/// Checks that the budget's time zone exists. The proposer does this, because `apply` has no zone tables.
-pub(crate) fn check_zone(core: &Core, budget: &Budget, at: TimestampMs) -> Result<(), AdminError> {
-    if budget.zone.is_empty() || core.ports.zones.local(&budget.zone, at).is_some() {
-        return Ok(());
-    }
-    Err(AdminError::invalid("budget.zone", format!("{:?} is no known time zone", budget.zone)))
-}
-
-pub(super) async fn put(
+pub(crate) async fn put(
     core: &Core,
     call: &Call,
     message: pb::PutBudgetRequest,
 ) -> Result<pb::PutBudgetResponse, AdminError> {
-    let mut budget = from_wire(call, message.budget.clone())?;
-    let write = core.write(call, &message, budget.tenant.clone(), |draft, view: &View| {
-        check_zone(core, &budget, view.now)?;
-        budget.created_at = draft.now;
-        budget.created_by = format!("{}/{}", call.identity.tenant, call.identity.principal);
-        Ok(Command::Record(RecordCommand::PutBudget {
-            budget: Box::new(budget),
-            if_revision: draft.if_revision,
-        }))
-    });
-    Ok(pb::PutBudgetResponse { result: write.await? })
+    let budget = from_wire(call, message.budget.clone())?;
+    let command = |budget, if_revision| RecordCommand::PutBudget { budget: Box::new(budget), if_revision };
+    Ok(pb::PutBudgetResponse { result: core.put_record(call, &message, budget, command).await? })
 }
 
 pub(crate) fn to_wire(record: &Versioned<Budget>) -> pb::BudgetRecord {
@@ -99,44 +81,8 @@ pub(crate) fn to_wire(record: &Versioned<Budget>) -> pb::BudgetRecord {
     pb::BudgetRecord { budget: Some(budget), revision: record.revision }
 }
 
-pub(super) async fn get(
-    core: &Core,
-    call: &Call,
-    message: pb::GetBudgetRequest,
-) -> Result<pb::GetBudgetResponse, AdminError> {
-    let key = (call.tenant(&message.tenant)?, wire::id("budget", &message.budget)?);
-    let view = core.read(call, message.consistency, &key.0).await?;
-    let record =
-        view.state.budgets.get(&key).ok_or_else(|| AdminError::not_found_in("budget", (&key.0, &key.1)))?;
-    Ok(pb::GetBudgetResponse { read: core.read_info(&view), record: Some(to_wire(record)) })
-}
+get_handler! { get(GetBudgetRequest) -> GetBudgetResponse, budget in budgets, |_, record| to_wire(record) }
 
-pub(super) async fn list(
-    core: &Core,
-    call: &Call,
-    message: pb::ListBudgetsRequest,
-) -> Result<pb::ListBudgetsResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str()];
-    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let start = wire::start(&tenant, list.after.as_deref())?;
-    let budgets = &list.view.state.budgets;
-    let (rows, next_page_token) =
-        list.take(&core.pins, budgets, start, |(t, _)| *t == tenant, |_| true, |(_, id)| id.to_string());
-    let records = rows.into_iter().map(to_wire).collect();
-    Ok(pb::ListBudgetsResponse { read: core.read_info(&list.view), records, next_page_token })
-}
+list_handler! { list(ListBudgetsRequest) -> ListBudgetsResponse, budgets, |_, record| to_wire(record) }
 
-pub(super) async fn delete(
-    core: &Core,
-    call: &Call,
-    message: pb::DeleteBudgetRequest,
-) -> Result<pb::DeleteBudgetResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let budget = wire::id("budget", &message.budget)?;
-    let write = core.write(call, &message, tenant.clone(), |_, _| {
-        Ok(Command::Record(RecordCommand::DeleteBudget { tenant, budget }))
-    });
-    Ok(pb::DeleteBudgetResponse { result: write.await? })
-}
+delete_handler! { delete(DeleteBudgetRequest) -> DeleteBudgetResponse, DeleteBudget { budget } }

@@ -16,7 +16,7 @@ use crate::error::AdminError;
 const SEARCHED_MAX: usize = 1_000;
 const MEASURES: [Measure; 3] = [Measure::Cost, Measure::Tokens, Measure::Calls];
 
-pub(super) async fn force_close(
+pub(crate) async fn force_close(
     core: &Core,
     call: &Call,
     message: pb::ForceCloseRequest,

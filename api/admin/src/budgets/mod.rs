@@ -1,10 +1,7 @@
 //! The Budgets service: budget definitions, the accounts of what was consumed, and allowances lent to nodes.
 
-mod accounts;
+pub(crate) mod accounts;
 mod amount;
 pub(crate) mod definitions;
-mod force_close;
-mod recall;
-mod service;
-
-pub(crate) use service::BudgetsService;
+pub(crate) mod force_close;
+pub(crate) mod recall;

@@ -9,7 +9,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::NodeRecall;
 
-pub(super) async fn recall(
+pub(crate) async fn recall(
     core: &Core,
     call: &Call,
     message: pb::RecallRequest,

@@ -15,7 +15,7 @@ use crate::write::derive_secret_id;
 const TTL_MS_DEFAULT: u64 = 3_600_000;
 const TTL_MS_MAX: u64 = 7 * 24 * 3_600_000;
 
-pub(super) async fn create(
+pub(crate) async fn create(
     core: &Core,
     call: &Call,
     message: pb::CreateJoinTokenRequest,

@@ -1,9 +1,7 @@
 //! The Cluster service: members, join tokens, settings, and the stream of configuration changes.
 
-mod join_token;
-mod service;
-mod status;
-mod upgrade;
-mod watch;
-
-pub(crate) use service::ClusterService;
+pub(crate) mod handlers;
+pub(crate) mod join_token;
+pub(crate) mod status;
+pub(crate) mod upgrade;
+pub(crate) mod watch;

@@ -10,7 +10,11 @@ use crate::error::AdminError;
 
 /// Returns the cluster's status. The caller is authorized by this node's own state, however old, because the status is
 /// needed most when there is no quorum.
-pub(super) async fn status(core: &Core, call: &Call) -> Result<pb::StatusResponse, AdminError> {
+pub(crate) async fn status(
+    core: &Core,
+    call: &Call,
+    _: pb::StatusRequest,
+) -> Result<pb::StatusResponse, AdminError> {
     let view = core.ports.cluster.view();
     core.authorize(call, &view, &TenantId::system())?;
     let observed = core.ports.cluster.status(call.deadline).await;

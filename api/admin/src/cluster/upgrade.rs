@@ -15,7 +15,7 @@ use crate::ports::{Consistency, MemberObservation};
 const FIELD: &str = "feature_level";
 
 /// Raises the feature level to the highest that all members support. Repeating it changes nothing.
-pub(super) async fn finish(
+pub(crate) async fn finish(
     core: &Core,
     call: &Call,
     message: pb::FinishUpgradeRequest,

@@ -16,16 +16,16 @@ use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 
-pub(super) type Changes = mpsc::Receiver<Result<pb::WatchConfigurationResponse, Status>>;
+pub(super) type ConfigurationStream = mpsc::Receiver<Result<pb::WatchConfigurationResponse, Status>>;
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
 
-pub(super) async fn watch(
+pub(crate) async fn watch(
     core: Arc<Core>,
     call: Call,
     message: pb::WatchConfigurationRequest,
-) -> Result<Changes, AdminError> {
+) -> Result<ConfigurationStream, AdminError> {
     let only = (!message.tenant.is_empty()).then(|| call.tenant(&message.tenant)).transpose()?;
     let view = core.read(&call, None, only.as_ref().unwrap_or(&TenantId::system())).await?;
     let permit = core.watches.clone().try_acquire_owned().map_err(|_| AdminError::Overloaded)?;

@@ -8,12 +8,12 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
 use pb::correct_cost_request::Refund;
 
-use super::{id, walk};
+use super::{id, scan};
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 
-pub(super) async fn correct(
+pub(crate) async fn correct(
     core: &Core,
     call: &Call,
     message: pb::CorrectCostRequest,
@@ -23,7 +23,7 @@ pub(super) async fn correct(
     core.read(call, None, &tenant).await?;
     let place = id::parse(&message.record);
     let place = place.ok_or_else(|| AdminError::invalid("record", "is no id of a cost record"))?;
-    let found = walk::find(core, &tenant, place).await?;
+    let found = scan::find(core, &tenant, place).await?;
     let record = found.ok_or_else(|| AdminError::not_found_in("cost record", (&tenant, &message.record)))?;
     let charges = refund_by_account(&record, message.refund.as_ref())?;
     let command = Command::CorrectCost(Box::new(CorrectCost {

@@ -10,23 +10,23 @@ use only1mcp_proto::admin as pb;
 use pb::export_costs_response::{Footer, Header, Part};
 
 use super::report::TOO_LARGE;
-use super::walk::Walk;
+use super::scan::CostScan;
 use super::{cost_record, period};
 use crate::audit::read_record::record_cost_read;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::long_read::{Outlet, Parts};
+use crate::long_read::{ResponseSender, ResponseStream};
 use crate::ports::View;
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
 
-pub(super) async fn export(
+pub(crate) async fn export(
     core: Arc<Core>,
     call: Call,
     message: pb::ExportCostsRequest,
-) -> Result<Parts<pb::ExportCostsResponse>, AdminError> {
+) -> Result<ResponseStream<pb::ExportCostsResponse>, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(&call, None, &tenant).await?;
     let from = TimestampMs(message.from_ms);
@@ -46,7 +46,7 @@ async fn send(
     view: &View,
     tenant: &TenantId,
     (from, to): (TimestampMs, TimestampMs),
-    outlet: &Outlet<pb::ExportCostsResponse>,
+    outlet: &ResponseSender<pb::ExportCostsResponse>,
 ) -> Result<(), AdminError> {
     let part = |part| pb::ExportCostsResponse { part: Some(part) };
     let header = Header {
@@ -57,14 +57,14 @@ async fn send(
         provisional: period::is_provisional(view, to),
     };
     outlet.send(part(Part::Header(header))).await?;
-    let mut walk = Walk::new(core, view, tenant, from, to);
+    let mut scan = CostScan::new(core, view, tenant, from, to);
     let (mut records, mut sum) = (0, PicoUsd::ZERO);
     loop {
-        let page = walk.page().await?;
+        let page = scan.page().await?;
         if page.is_empty() {
             break;
         }
-        // The export ends when the caller loses the right to see costs.
+        // The export stops when the caller loses permission to view costs.
         core.authorize(call, &core.ports.cluster.view(), tenant)?;
         for record in &page {
             let cost = record.amount().map_err(|_| TOO_LARGE)?;

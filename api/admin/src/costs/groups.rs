@@ -15,14 +15,14 @@ pub(super) struct Item {
 }
 
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
-pub(super) struct Sums {
+pub(super) struct CostTotals {
     records: u64,
     cost: PicoUsd,
     corrected: PicoUsd,
     units: BTreeMap<Meter, u64>,
 }
 
-impl Sums {
+impl CostTotals {
     fn add(&mut self, other: &Self) -> Result<(), Overflow> {
         self.records = self.records.checked_add(other.records).ok_or(Overflow)?;
         self.cost = self.cost.checked_add(other.cost)?;
@@ -64,14 +64,14 @@ impl Sums {
 #[derive(Default)]
 pub(super) struct Groups {
     /// The groups that are kept apart.
-    separate: BTreeMap<String, Sums>,
+    separate: BTreeMap<String, CostTotals>,
     /// All further groups in one sum.
-    merged: Sums,
-    total: Sums,
+    merged: CostTotals,
+    total: CostTotals,
 }
 
 /// The groups as a report lists them.
-pub(super) struct Listed {
+pub(super) struct ReportGroups {
     pub(super) groups: Vec<pb::CostGroup>,
     pub(super) rest: Option<pb::CostGroup>,
     pub(super) rest_groups: u64,
@@ -81,7 +81,7 @@ pub(super) struct Listed {
 
 impl Groups {
     pub(super) fn add(&mut self, key: &str, item: Item) -> Result<(), Overflow> {
-        let sums = Sums::of(item)?;
+        let sums = CostTotals::of(item)?;
         self.total.add(&sums)?;
         if let Some(group) = self.separate.get_mut(key) {
             return group.add(&sums);
@@ -95,10 +95,10 @@ impl Groups {
 
     /// Lists the first `max` groups, by key if `in_key_order` and else by cost, the highest first. All others are
     /// summed up in `rest`.
-    pub(super) fn list(self, max: usize, in_key_order: bool) -> Result<Listed, Overflow> {
+    pub(super) fn list(self, max: usize, in_key_order: bool) -> Result<ReportGroups, Overflow> {
         let Self { separate, merged, total } = self;
         let too_many = merged.records > 0;
-        let mut all: Vec<(String, Sums)> = separate.into_iter().collect();
+        let mut all: Vec<(String, CostTotals)> = separate.into_iter().collect();
         if !in_key_order {
             all.sort_by(|(a_key, a), (b_key, b)| b.cost.cmp(&a.cost).then_with(|| a_key.cmp(b_key)));
         }
@@ -109,7 +109,7 @@ impl Groups {
         }
         // The number of merged groups is unknown. They count as one.
         let rest_groups = others.len() as u64 + u64::from(too_many);
-        Ok(Listed {
+        Ok(ReportGroups {
             groups: all.into_iter().map(|(key, sums)| sums.to_wire(key)).collect(),
             rest: (rest.records > 0).then(|| rest.to_wire(String::new())),
             rest_groups,
@@ -129,7 +129,7 @@ mod tests {
         groups.add(key, item).unwrap();
     }
 
-    fn costs(listed: &Listed) -> Vec<(&str, &str)> {
+    fn costs(listed: &ReportGroups) -> Vec<(&str, &str)> {
         listed.groups.iter().map(|group| (group.key.as_str(), group.cost.as_str())).collect()
     }
 

@@ -50,8 +50,9 @@ impl<'a> Calendar<'a> {
             return Ok(last.start);
         }
         let found = self.zones.period(&self.zone, self.kind, at);
-        let period = found
-            .ok_or_else(|| AdminError::invalid("zone", format!("{:?} is no known time zone", self.zone)))?;
+        let period = found.ok_or_else(|| {
+            AdminError::invalid("zone", format!("{:?} is not a known time zone", self.zone))
+        })?;
         self.last = Some(period);
         Ok(period.start)
     }

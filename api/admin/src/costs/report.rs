@@ -15,9 +15,9 @@ use tokio::time::Instant;
 
 use super::amount;
 use super::cost_record;
-use super::groups::{Groups, Item, Listed};
+use super::groups::{Groups, Item, ReportGroups};
 use super::period::{self, Calendar};
-use super::walk::{self, Walk};
+use super::scan::{self, CostScan};
 use crate::audit::read_record::record_cost_read;
 use crate::call::Call;
 use crate::core::Core;
@@ -40,7 +40,7 @@ impl<'a> Parameters<'a> {
         let (from, to) = (TimestampMs(message.from_ms), TimestampMs(message.to_ms));
         period::check(from, to)?;
         let by = Dimension::try_from(message.by)
-            .map_err(|_| AdminError::invalid("by", "is none of the dimensions"))?;
+            .map_err(|_| AdminError::invalid("by", "is not one of the dimensions"))?;
         let kind = match by {
             Dimension::Day => Some(PeriodKind::Day),
             Dimension::Month => Some(PeriodKind::Month),
@@ -97,7 +97,7 @@ fn attribute(by: Dimension, payer: &TenantId, cost: &Cost) -> String {
     }
 }
 
-pub(super) async fn report(
+pub(crate) async fn report(
     core: &Core,
     call: &Call,
     message: pb::ReportCostsRequest,
@@ -106,11 +106,11 @@ pub(super) async fn report(
     let view = core.read(call, message.consistency, &tenant).await?;
     let mut parameters = Parameters::parse(core, call, &message)?;
     let _walk = core.long_reads.begin()?;
-    let mut walk = Walk::new(core, &view, &tenant, parameters.from, parameters.to);
+    let mut scan = CostScan::new(core, &view, &tenant, parameters.from, parameters.to);
     let mut groups = Groups::default();
     let mut records_read = 0;
     loop {
-        let records = walk.page().await?;
+        let records = scan.page().await?;
         if records.is_empty() {
             break;
         }
@@ -126,7 +126,7 @@ pub(super) async fn report(
     record_cost_read(core, call, AuditReadKind::CostReport, &tenant, text, records_read as u64)?;
     let in_key_order = parameters.calendar.is_some();
     let listed = groups.list(parameters.groups_max, in_key_order).map_err(|_| TOO_LARGE)?;
-    let Listed { groups, rest, rest_groups, too_many, total } = listed;
+    let ReportGroups { groups, rest, rest_groups, too_many, total } = listed;
     Ok(pb::ReportCostsResponse {
         read: core.read_info(&view),
         from_ms: message.from_ms,
@@ -172,7 +172,7 @@ async fn add(
     let Some(amount) = amount else { return Ok(()) };
     // A correction belongs to the group of the record that it corrects.
     let original = match record.corrects {
-        Some(place) => walk::find(core, &parameters.tenant, place).await?,
+        Some(place) => scan::find(core, &parameters.tenant, place).await?,
         None => None,
     };
     let attributed = original.as_ref().unwrap_or(record).cost.as_deref();

@@ -5,7 +5,7 @@ use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::model::Upstream;
 use tokio::time::{Duration, Instant};
 
-use super::question::Asked;
+use super::question::AccessQuery;
 use crate::call::Call;
 use crate::core::Core;
 use crate::ports::View;
@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const CONCURRENCY: usize = 32;
 
 #[derive(Default)]
-pub(super) struct Listed {
+pub(super) struct ToolListing {
     /// As `upstream__tool`.
     pub(super) tools: Vec<String>,
     /// The upstreams that gave no list.
@@ -22,7 +22,12 @@ pub(super) struct Listed {
 }
 
 /// Only upstreams that the principal could list through the gateway are contacted. The past has no lists.
-pub(super) async fn of_unpinned_upstreams(core: &Core, call: &Call, view: &View, asked: &Asked) -> Listed {
+pub(super) async fn of_unpinned_upstreams(
+    core: &Core,
+    call: &Call,
+    view: &View,
+    asked: &AccessQuery,
+) -> ToolListing {
     let (state, is_elsewhere) = (&view.state, asked.tenant != asked.principal_tenant);
     let holdings = Holdings::of(state, &asked.principal_tenant, &asked.principal, view.now);
     let mut upstreams = view.policy.upstreams(&asked.tenant);
@@ -37,7 +42,7 @@ pub(super) async fn of_unpinned_upstreams(core: &Core, call: &Call, view: &View,
     let deadline = call.deadline.min(Instant::now() + TIMEOUT);
     let lists: Vec<_> = upstreams.iter().map(|upstream| list(core, view, upstream, deadline)).collect();
     let lists: Vec<_> = stream::iter(lists).buffered(CONCURRENCY).collect().await;
-    let mut listed = Listed::default();
+    let mut listed = ToolListing::default();
     for (upstream, names) in upstreams.iter().zip(lists) {
         match names {
             Some(names) => listed.tools.extend(names.iter().map(|name| format!("{}__{name}", upstream.id))),

@@ -23,11 +23,11 @@ use crate::{permission_names, wire};
 const ARGUMENTS_BYTES_MAX: usize = 1 << 20;
 /// More than the longest name of an upstream and address of a resource together.
 const ITEM_BYTES_MAX: usize = 2 * limits::RESOURCE_URI_BYTES_MAX;
-/// How far the asker's "now" may be ahead of log time.
+/// The maximum by which the caller's clock may be ahead of log time.
 const CLOCKS_DIFFER_MS_MAX: u64 = 60_000;
 
 /// A question whose names are all checked.
-pub(super) struct Asked {
+pub(super) struct AccessQuery {
     pub(super) tenant: TenantId,
     pub(super) principal_tenant: TenantId,
     pub(super) principal: PrincipalId,
@@ -41,7 +41,7 @@ pub(super) struct Asked {
     pub(super) as_of: Option<TimestampMs>,
     arguments: Option<String>,
     hints: Option<Hints>,
-    /// What a survey leaves open, because the question does not say it.
+    /// The conditions that a survey does not evaluate, because the query omits them.
     pub(super) open: Unknown,
     zones: Arc<dyn Zones>,
 }
@@ -52,7 +52,7 @@ enum OwnedAction {
     Administer(Permission),
 }
 
-impl Asked {
+impl AccessQuery {
     pub(super) fn parse(core: &Core, call: &Call, question: pb::Question) -> Result<Self, AdminError> {
         let tenant = call.tenant(&question.tenant)?;
         let own = question.principal.is_empty();
@@ -154,7 +154,7 @@ impl Asked {
         from: TimestampMs,
         to: TimestampMs,
     ) -> Result<Rewind, AdminError> {
-        // For all but operators another tenant decides nothing, and an error about its past would tell of it.
+        // Only operators may query another tenant. An error about its history would leak information about it.
         let reached = if self.principal_tenant.is_system() { &self.tenant } else { &self.principal_tenant };
         present.state.rewind(&[reached], from, to).map_err(not_kept)
     }
@@ -231,7 +231,7 @@ fn action(action: WireAction) -> Result<OwnedAction, AdminError> {
             plain.map(OwnedAction::Administer).ok_or_else(|| {
                 let names = Permission::PLAIN.map(|permission| permission.name()).join(", ");
                 let nearest = permission_names::nearest(&name);
-                AdminError::invalid("question.administer", format!("{name:?} is none of {names}{nearest}"))
+                AdminError::invalid("question.administer", format!("{name:?} is not one of {names}{nearest}"))
             })
         }
     }

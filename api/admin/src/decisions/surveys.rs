@@ -1,4 +1,4 @@
-//! Who can, and what can: one request with each principal, or each known tool, put in. The answers come in pages.
+//! `WhoCan` and `WhatCan`: evaluates one request for each principal or each known tool. Results are paginated.
 
 use std::sync::Arc;
 
@@ -10,8 +10,8 @@ use only1mcp_proto::admin as pb;
 use pb::who_can_response::Entry;
 use prost::Message;
 
-use super::listed_tools::{Listed, of_unpinned_upstreams};
-use super::question::{Asked, check_past};
+use super::listed_tools::{ToolListing, of_unpinned_upstreams};
+use super::question::{AccessQuery, check_past};
 use super::verdicts::{annotations_from, path_to_wire};
 use crate::background::in_background;
 use crate::call::Call;
@@ -23,11 +23,11 @@ use crate::ports::View;
 
 /// The principals that one page of a span looks at.
 const SPAN_LOOKED_AT_MAX: usize = 1_000;
-/// A page ends after the row that makes it longer. Clients take 4 MiB.
+/// A page is cut after the row that exceeds this size. Clients accept 4 MiB.
 const PAGE_BYTES: usize = 1 << 20;
 const PERMISSIONS_MAX: usize = 1_000;
 
-pub(super) async fn who_can(
+pub(crate) async fn who_can(
     core: &Core,
     call: &Call,
     message: pb::WhoCanRequest,
@@ -44,9 +44,9 @@ pub(super) async fn who_can(
     }
     let filter = [hex::encode(&question.encode_to_vec()), format!("{from_ms}-{to_ms}")];
     let span = span(&question, from_ms, to_ms, &present)?;
-    let asked = Asked::parse(core, call, question)?.with_action()?;
+    let asked = AccessQuery::parse(core, call, question)?.with_action()?;
     asked.authorize_for_others(core, call, &present)?;
-    let page = Page::start(core, call, present, page_size, &page_token, &filter)?;
+    let page = SurveyPage::start(core, call, present, page_size, &page_token, &filter)?;
     let work = move |is_wanted: &dyn Fn() -> bool| {
         let view = page.view(&asked);
         let after: Option<PrincipalId> = page.after.as_deref().and_then(|id| PrincipalId::new(id).ok());
@@ -101,9 +101,9 @@ fn span(
 }
 
 fn at_one_moment(
-    page: &Page,
+    page: &SurveyPage,
     view: &View,
-    asked: &Asked,
+    asked: &AccessQuery,
     after: Option<&PrincipalId>,
 ) -> (Vec<Entry>, Option<String>, &'static str) {
     asked.put(view, |request| {
@@ -119,7 +119,7 @@ fn at_one_moment(
     })
 }
 
-pub(super) async fn what_can(
+pub(crate) async fn what_can(
     core: &Core,
     call: &Call,
     message: pb::WhatCanRequest,
@@ -131,11 +131,11 @@ pub(super) async fn what_can(
         return Err(AdminError::invalid("question", problem));
     }
     let filter = [hex::encode(&question.encode_to_vec())];
-    let asked = Asked::parse(core, call, question)?;
+    let asked = AccessQuery::parse(core, call, question)?;
     let present = core.read(call, consistency, &asked.tenant).await?;
     asked.authorize(core, call, &present)?;
-    let Listed { tools, failed } = of_unpinned_upstreams(core, call, &present, &asked).await;
-    let page = Page::start(core, call, present, page_size, &page_token, &filter)?;
+    let ToolListing { tools, failed } = of_unpinned_upstreams(core, call, &present, &asked).await;
+    let page = SurveyPage::start(core, call, present, page_size, &page_token, &filter)?;
     let work = move |_: &dyn Fn() -> bool| {
         let view = asked.moment(&page.view(&asked))?;
         if !view.state.principals.contains_key(&(asked.principal_tenant.clone(), asked.principal.clone())) {
@@ -155,7 +155,7 @@ pub(super) async fn what_can(
 }
 
 fn tools_of(
-    page: &Page,
+    page: &SurveyPage,
     view: &View,
     request: &Request<'_>,
     listed: Vec<String>,
@@ -186,7 +186,7 @@ fn tools_of(
 }
 
 /// Leaves open what the question does not say.
-fn opened<'r>(asked: &Asked, mut request: Request<'r>) -> Request<'r> {
+fn opened<'r>(asked: &AccessQuery, mut request: Request<'r>) -> Request<'r> {
     request.context.call.unknown = asked.open;
     request.context.ip = request.context.ip.filter(|_| !asked.open.ip);
     request
@@ -216,7 +216,7 @@ fn ability_to_wire(ability: &Ability) -> pb::Ability {
 }
 
 /// A requested page of a survey.
-struct Page {
+struct SurveyPage {
     /// The state that the first page was read from, with the policy of the present.
     first: View,
     is_older: bool,
@@ -225,7 +225,7 @@ struct Page {
     filter: [u8; 16],
 }
 
-impl Page {
+impl SurveyPage {
     fn start(
         core: &Core,
         call: &Call,
@@ -248,7 +248,7 @@ impl Page {
     }
 
     /// Returns the state of the first page with its own policy.
-    fn view(&self, asked: &Asked) -> View {
+    fn view(&self, asked: &AccessQuery) -> View {
         if !self.is_older {
             return self.first.clone();
         }

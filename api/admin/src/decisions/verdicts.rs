@@ -4,22 +4,22 @@ use only1mcp_domain::decide::{self, Decision, Request, SmallestGrant};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 
-use super::question::Asked;
+use super::question::AccessQuery;
 use crate::error::AdminError;
 use crate::ports::View;
 use crate::wire;
 
-pub(super) fn check(view: &View, asked: &Asked) -> pb::Verdict {
+pub(super) fn check(view: &View, asked: &AccessQuery) -> pb::Verdict {
     asked.put(view, |request| verdict(view, &request))
 }
 
 /// The policy of each moment is compiled once.
 pub(super) fn check_all(
     present: &View,
-    all: &[Asked],
+    all: &[AccessQuery],
     is_wanted: &dyn Fn() -> bool,
 ) -> Result<Vec<pb::Verdict>, AdminError> {
-    let moment = |asked: &Asked| (asked.as_of, asked.tenant.clone(), asked.principal_tenant.clone());
+    let moment = |asked: &AccessQuery| (asked.as_of, asked.tenant.clone(), asked.principal_tenant.clone());
     let mut verdicts = vec![pb::Verdict::default(); all.len()];
     let mut places: Vec<_> = all.iter().zip(&mut verdicts).collect();
     places.sort_by_cached_key(|(asked, _)| moment(asked));
@@ -39,7 +39,7 @@ pub(super) fn check_all(
     Ok(verdicts)
 }
 
-pub(super) fn explain(view: &View, asked: &Asked) -> pb::ExplainResponse {
+pub(super) fn explain(view: &View, asked: &AccessQuery) -> pb::ExplainResponse {
     asked.put(view, |given| {
         let request = decide::with_pinned_hints(&view.state, &given);
         let explanation = decide::explain(&view.policy, &view.state, &request);

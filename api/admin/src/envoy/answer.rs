@@ -1,4 +1,4 @@
-//! What Envoy is told to do: pass a request on, or answer it with a JSON-RPC error like those of the gateway.
+//! The response to Envoy: forward the request, or reply with a JSON-RPC error like those of the gateway.
 
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{DecisionId, PrincipalId, Revision};
@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tonic::Code;
 
-use crate::outside::No;
+use crate::external::ExternalDenial;
 
 const INVALID_REQUEST: i32 = -32_600;
 const INTERNAL_ERROR: i32 = -32_603;
@@ -27,7 +27,7 @@ pub(super) fn pass(principal: &PrincipalId) -> CheckResponse {
 pub(super) fn refused(
     id: Option<&RawValue>,
     item: &str,
-    no: &No,
+    no: &ExternalDenial,
     decision: DecisionId,
     revision: Revision,
 ) -> CheckResponse {
@@ -41,7 +41,7 @@ pub(super) fn refused(
 }
 
 /// A refusal before any rule is asked.
-pub(super) fn turned_away(reason: Reason) -> CheckResponse {
+pub(super) fn reject_early(reason: Reason) -> CheckResponse {
     let (code, ask) = (reason.code(), reason.ask());
     let retry = matches!(reason, Reason::Stale | Reason::Overloaded);
     let data = json!({"code": code, "ask": ask, "retry": retry});

@@ -37,11 +37,11 @@ type Members<'a> = BTreeMap<String, &'a RawValue>;
 pub(super) struct Message<'a> {
     /// Of a request, which is answered.
     pub(super) id: Option<&'a RawValue>,
-    pub(super) used: Option<Used<'a>>,
+    pub(super) used: Option<RequestedItem<'a>>,
 }
 
 /// The item that a message uses, by the server's own name for it.
-pub(super) struct Used<'a> {
+pub(super) struct RequestedItem<'a> {
     pub(super) kind: ItemKind,
     pub(super) name: String,
     pub(super) arguments: &'a str,
@@ -100,7 +100,7 @@ fn parse(text: &str) -> Result<Message<'_>, &'static str> {
     Ok(Message { id: envelope.get("id").copied(), used: used(&method, &members(&envelope, "params")?)? })
 }
 
-fn used<'a>(method: &str, params: &Members<'a>) -> Result<Option<Used<'a>>, &'static str> {
+fn used<'a>(method: &str, params: &Members<'a>) -> Result<Option<RequestedItem<'a>>, &'static str> {
     let reference = if method == "completion/complete" { members(params, "ref")? } else { Members::new() };
     let (kind, holder) = match (method, string(&reference, "type").as_deref()) {
         ("tools/call", _) => (ItemKind::Tool, params),
@@ -127,7 +127,7 @@ fn used<'a>(method: &str, params: &Members<'a>) -> Result<Option<Used<'a>>, &'st
     let has_arguments = matches!(method, "tools/call" | "prompts/get");
     let arguments =
         params.get("arguments").filter(|_| has_arguments).map_or("{}", |arguments| arguments.get());
-    Ok(Some(Used { kind, name, arguments }))
+    Ok(Some(RequestedItem { kind, name, arguments }))
 }
 
 fn string(object: &Members<'_>, name: &str) -> Option<String> {

@@ -15,17 +15,19 @@ use only1mcp_proto::envoy::{AttributeContext, CheckRequest, CheckResponse, HttpR
 use tonic::{Request, Response, Status};
 
 use super::answer;
-use super::message::{self, Used, header};
+use super::message::{self, RequestedItem, header};
 use crate::authority::{Need, OTHERS_RIGHTS};
 use crate::call::{Call, Identity};
 use crate::core::Core;
 use crate::credential::check_key;
 use crate::error::AdminError;
-use crate::outside::{Circumstances, Length, No, Outside, Question, pinned_hints};
+use crate::external::{
+    ExternalAuthorizer, ExternalContext, ExternalDenial, ExternalQuery, Length, pinned_hints,
+};
 use crate::ports::View;
 use crate::wire;
 
-pub(crate) struct EnvoyService(pub(crate) Arc<Outside>);
+pub(crate) struct EnvoyService(pub(crate) Arc<ExternalAuthorizer>);
 
 #[tonic::async_trait]
 impl Authorization for EnvoyService {
@@ -36,23 +38,23 @@ impl Authorization for EnvoyService {
             self.0.answer(call, Length::Single, |core, call, view| check(core, call, view, attributes));
         Ok(Response::new(match checking.await {
             Ok(response) => response,
-            Err(AdminError::Stale | AdminError::Unavailable) => answer::turned_away(Reason::Stale),
-            Err(AdminError::Overloaded) => answer::turned_away(Reason::Overloaded),
+            Err(AdminError::Stale | AdminError::Unavailable) => answer::reject_early(Reason::Stale),
+            Err(AdminError::Overloaded) => answer::reject_early(Reason::Overloaded),
             Err(fault @ AdminError::Invalid { .. }) => answer::misconfigured(&fault.to_string()),
             Err(error) => return Err(error.into()),
         }))
     }
 }
 
-/// What Envoy's configuration says of the route.
-struct Route {
+/// The route's settings from Envoy's configuration.
+struct RouteSettings {
     tenant: TenantId,
     upstream: UpstreamId,
     /// If there is one, callers are named by the rest of their source principal, and not by keys.
     principal_prefix: Option<String>,
 }
 
-impl Route {
+impl RouteSettings {
     fn read(call: &Call, mut extensions: BTreeMap<String, String>) -> Result<Self, AdminError> {
         let tenant =
             wire::optional_id("context_extensions.tenant", &extensions.remove("tenant").unwrap_or_default())?;
@@ -66,7 +68,7 @@ impl Route {
         })
     }
 
-    /// Returns the caller. Strangers learn no reason, and a key of another tenant is none.
+    /// Authenticates the caller. Unauthenticated clients get no reason, and a key of another tenant is invalid.
     fn identify(
         &self,
         core: &Core,
@@ -95,7 +97,7 @@ fn check(
     attributes: AttributeContext,
 ) -> Result<CheckResponse, AdminError> {
     core.authorize_need(call, view, &call.identity.tenant, &Need::Authenticated)?;
-    let route = Route::read(call, attributes.context_extensions)?;
+    let route = RouteSettings::read(call, attributes.context_extensions)?;
     core.authorize_need(call, view, &route.tenant, &OTHERS_RIGHTS)?;
     let request = attributes.request.and_then(|request| request.http).unwrap_or_default();
     let source = attributes.source.unwrap_or_default();
@@ -105,7 +107,7 @@ fn check(
         Ok(caller) => caller,
         Err(reason) => {
             core.ports.host.unauthenticated(ip);
-            return Ok(answer::turned_away(reason));
+            return Ok(answer::reject_early(reason));
         }
     };
     caller.key.iter().for_each(|key| core.ports.host.key_used(key));
@@ -117,9 +119,9 @@ fn check(
         Err(why) => return Ok(answer::unreadable(why)),
     };
     let used = message.used.as_ref();
-    let shown = Shown {
+    let shown = ProxiedRequest {
         item: format!("{}__{}", route.upstream, used.map_or("", |used| &used.name)),
-        circumstances: Circumstances { ip, project, ..Circumstances::default() },
+        circumstances: ExternalContext { ip, project, ..ExternalContext::default() },
         upstream: route.upstream,
         caller,
         used,
@@ -133,17 +135,17 @@ fn check(
 }
 
 /// The request that Envoy shows, with its caller.
-struct Shown<'a> {
+struct ProxiedRequest<'a> {
     caller: Identity,
     upstream: UpstreamId,
-    used: Option<&'a Used<'a>>,
+    used: Option<&'a RequestedItem<'a>>,
     /// The name that rules use; the upstream's prefix alone if no item is used.
     item: String,
-    circumstances: Circumstances,
+    circumstances: ExternalContext,
 }
 
-impl Shown<'_> {
-    fn decide(&self, core: &Core, view: &View) -> Result<(), No> {
+impl ProxiedRequest<'_> {
+    fn decide(&self, core: &Core, view: &View) -> Result<(), ExternalDenial> {
         let Identity { tenant, principal, key, .. } = &self.caller;
         core.ports.personal.serves(&view.state, tenant)?;
         let Some(used) = self.used else {
@@ -152,7 +154,7 @@ impl Shown<'_> {
         };
         let is_tool = used.kind == ItemKind::Tool;
         let arguments = Arguments::new(used.arguments);
-        let question = Question {
+        let question = ExternalQuery {
             tenant,
             principal_tenant: tenant,
             principal,

@@ -1,4 +1,5 @@
-//! Finds persons by mail address. Addresses are encrypted in the state, so each node keeps an index of their digests in
+//! Finds persons by email address. Addresses are encrypted in the state, so each node keeps an index of their digests
+//! in
 //! memory, and decrypts only the records that have changed.
 
 use std::collections::BTreeMap;
@@ -11,7 +12,7 @@ use only1mcp_domain::model::{Principal, PrincipalKind, SlotPart};
 use only1mcp_domain::state::{State, Versioned};
 use sha3::{Digest as _, Sha3_256};
 
-/// Begins the id of a person who was created under a mail address.
+/// Begins the id of a person who was created under a email address.
 const ID_PREFIX: &str = "person-";
 
 type AddressDigest = [u8; 32];
@@ -24,7 +25,7 @@ pub(crate) struct MailIndex {
 
 #[derive(Default)]
 struct TenantIndex {
-    /// What the index was built from; `None` while a record cannot be decrypted.
+    /// The source of the index; `None` while a record cannot be decrypted.
     source: Option<OrdMap<(TenantId, PrincipalId), Versioned<Principal>>>,
     /// With the revision of the record.
     by_id: BTreeMap<PrincipalId, (u64, AddressDigest)>,

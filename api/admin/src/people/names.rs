@@ -13,10 +13,10 @@ use crate::subjects::open_principal;
 const PRINCIPALS_MAX: usize = 1_000;
 
 /// A caller who may not see names gets none. That is no refusal, because clients ask whenever they print a table.
-pub(crate) fn get_names(
+pub(crate) async fn get_names(
     core: &Core,
     call: &Call,
-    message: &pb::GetNamesRequest,
+    message: pb::GetNamesRequest,
 ) -> Result<pb::GetNamesResponse, AdminError> {
     let (tenant, view) = (call.tenant(&message.tenant)?, core.ports.cluster.view());
     core.authorize(call, &view, &tenant)?;

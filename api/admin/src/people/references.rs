@@ -9,7 +9,7 @@ use pb::record::Kind;
 
 use crate::write::Write;
 
-/// What a request does with a name.
+/// How a request uses a name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Usage {
     /// It reads, or stores a name that need not exist.

@@ -1,4 +1,4 @@
-//! Replaces the mail addresses in a request by ids.
+//! Replaces the email addresses in a request by ids.
 //!
 //! An id that exists wins, also if it is an address. A new person who is named by an address gets a generated id, because
 //! ids stay in the audit trail when the person is erased.

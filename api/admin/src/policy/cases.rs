@@ -12,8 +12,8 @@ use only1mcp_proto::admin as pb;
 use pb::policy_case::{Action as WireAction, Annotations};
 use pb::test_policy_response::Result as CaseResult;
 
-use super::decided::{Decided, Outcome};
-use super::service::{authorize, changed_view};
+use super::decided::{Outcome, PartialDecision};
+use super::shared::{authorize, changed_view};
 use crate::background::in_background;
 use crate::call::Call;
 use crate::core::Core;
@@ -27,11 +27,12 @@ const CASES_MAX: usize = 10_000;
 const OF_UNKNOWN_NAMES: [Reason; 4] =
     [Reason::TenantUnknown, Reason::PrincipalUnknown, Reason::KeyUnknown, Reason::UpstreamUnknown];
 
-pub(super) async fn test(
-    core: Arc<Core>,
-    call: Call,
+pub(crate) async fn test(
+    core: &Arc<Core>,
+    call: &Call,
     message: pb::TestPolicyRequest,
 ) -> Result<pb::TestPolicyResponse, AdminError> {
+    let (core, call) = (core.clone(), call.clone());
     let pb::TestPolicyRequest { tenant, change, cases } = message;
     let view = core.view(&call, None).await?;
     let default = call.tenant(&tenant)?;
@@ -101,7 +102,7 @@ fn decide(
     };
     let request =
         Request { tenant, caller_tenant: tenant, principal: &principal, key: key.as_ref(), action, context };
-    let decided = Decided::of(&view.policy, &request);
+    let decided = PartialDecision::of(&view.policy, &request);
     let problem = problem(case, expected(case)?, &decided);
     Ok(CaseResult {
         passed: problem.is_none(),
@@ -152,7 +153,7 @@ fn expected(case: &pb::PolicyCase) -> Result<Outcome, AdminError> {
 }
 
 /// Returns why the case does not pass; `None` if it does.
-fn problem(case: &pb::PolicyCase, expected: Outcome, decided: &Decided) -> Option<String> {
+fn problem(case: &pb::PolicyCase, expected: Outcome, decided: &PartialDecision) -> Option<String> {
     let fits = |decision: &Decision| match decision {
         Decision::Allow(_) => expected == Outcome::Allow,
         Decision::Deny(denial) => {
@@ -167,7 +168,7 @@ fn problem(case: &pb::PolicyCase, expected: Outcome, decided: &Decided) -> Optio
         && case.reason != denial.reason.code()
     {
         let code = denial.reason.code();
-        return Some(format!("refused as {code}: mend the name, or expect this with `reason: {code}`"));
+        return Some(format!("refused as {code}: fix the name, or expect this with `reason: {code}`"));
     }
     match (fits(&decided.worst), fits(&decided.best)) {
         (true, true) => None,

@@ -59,12 +59,12 @@ pub(super) fn is_same(one: &Decision, other: &Decision) -> bool {
         && (masks(one) == masks(other) || masks(one).iter().map(effect).eq(masks(other).iter().map(effect)))
 }
 
-pub(super) struct Decided {
+pub(super) struct PartialDecision {
     pub(super) worst: Decision,
     pub(super) best: Decision,
 }
 
-impl Decided {
+impl PartialDecision {
     pub(super) fn of(policy: &CompiledPolicy, request: &Request<'_>) -> Self {
         let decide = |lenient: bool, arguments: Option<&Arguments<'_>>| {
             let mut request = *request;

@@ -1,16 +1,15 @@
-//! The Policy service: what a policy, or a change of it, does before it is applied. It changes nothing, and every
-//! decision is the evaluator's. Start at `decided.rs` (a decision when facts are unknown), then `rehearse.rs`.
+//! The Policy service: shows the effect of a policy or a change before it is applied. It writes nothing, and all
+//! decisions come from the evaluator. Start at `decided.rs` (decisions with unknown facts), then `rehearse.rs`.
 
-mod bearing;
-mod cases;
+pub(crate) mod cases;
 mod decided;
-mod lint;
-mod observed;
+mod impact;
+pub(crate) mod lint;
+pub(crate) mod observed;
 mod recorded;
-mod rehearse;
-mod service;
+pub(crate) mod rehearse;
+mod scan;
+mod shared;
 mod tenant_records;
-mod walk;
 
 pub(crate) use lint::Lint;
-pub(crate) use service::PolicyService;

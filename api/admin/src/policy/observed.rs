@@ -11,13 +11,13 @@ use pb::observed_summary::Rule;
 use pb::sum_observed_response::Part;
 
 use super::recorded::{details, is_admission};
+use super::scan::{AuditScan, EventConsumer};
 use super::tenant_records::of_tenant;
-use super::walk::{Reading, Walk};
 use crate::authority::Need;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::long_read::Parts;
+use crate::long_read::ResponseStream;
 
 /// The principals, and the items, that are counted for one rule.
 const NAMES_MAX: usize = 100;
@@ -25,37 +25,37 @@ const NAMES_MAX: usize = 100;
 const RULES_MAX: usize = 4_000;
 const FURTHER_RULES: &str = "(others)";
 
-pub(super) async fn sum(
+pub(crate) async fn sum(
     core: Arc<Core>,
     call: Call,
     message: pb::SumObservedRequest,
-) -> Result<Parts<pb::SumObservedResponse>, AdminError> {
-    let walk = Walk::open(core, call, message.period, Need::Authenticated).await?;
-    if let Some(answer) = walk.left_to_followers::<Sums>() {
+) -> Result<ResponseStream<pb::SumObservedResponse>, AdminError> {
+    let scan = AuditScan::open(core, call, message.period, Need::Authenticated).await?;
+    if let Some(answer) = scan.left_to_followers::<ObservedTotals>() {
         return Ok(answer);
     }
-    let (state, tenant) = (&walk.view.state, &walk.tenant);
+    let (state, tenant) = (&scan.view.state, &scan.tenant);
     let denies = of_tenant(&state.denies, tenant).filter(|rule| rule.observe).map(|rule| &rule.id);
     let restrictions =
         of_tenant(&state.restrictions, tenant).filter(|rule| rule.observe).map(|rule| &rule.id);
     let observing = |id: String| (id.clone(), Rule { rule: id, observes: true, ..Rule::default() });
-    let sums = Sums {
+    let sums = ObservedTotals {
         rules: denies.chain(restrictions).map(ToString::to_string).map(observing).collect(),
         calls: 0,
-        tells_idle: walk.core.may(&walk.call, &walk.view, tenant, &Need::InTenant(Permission::GlobalRead)),
+        tells_idle: scan.core.may(&scan.call, &scan.view, tenant, &Need::InTenant(Permission::GlobalRead)),
     };
-    let read = walk.core.long_reads.begin()?;
-    walk.start(read, "policy observed", sums)
+    let read = scan.core.long_reads.begin()?;
+    scan.start(read, "policy observed", sums)
 }
 
-struct Sums {
+struct ObservedTotals {
     rules: BTreeMap<String, Rule>,
     calls: u64,
     /// Whether the caller may know of rules that the trail does not name.
     tells_idle: bool,
 }
 
-impl Reading for Sums {
+impl EventConsumer for ObservedTotals {
     type Message = pb::SumObservedResponse;
 
     fn reader(reader: pb::TrailReader) -> Self::Message {
@@ -72,7 +72,7 @@ impl Reading for Sums {
         }
         self.calls += 1;
         for id in details(event, "would_refuse").flat_map(str::split_whitespace) {
-            // A detail that is too long ends within an id.
+            // A detail that is too long may be truncated in the middle of an id.
             let is_told_apart =
                 self.rules.contains_key(id) || (self.rules.len() < RULES_MAX && RuleId::new(id).is_ok());
             let id = if is_told_apart { id } else { FURTHER_RULES };

@@ -1,4 +1,4 @@
-//! A decision on a call, as far as its audit event tells.
+//! The decision on a call, reconstructed from its audit event.
 
 use std::net::IpAddr;
 
@@ -39,7 +39,7 @@ const OF_POLICY: [Reason; 24] = [
     Reason::CrossTenant,
 ];
 
-pub(super) struct Recorded<'e> {
+pub(super) struct RecordedCall<'e> {
     pub(super) caller_tenant: TenantId,
     pub(super) principal: PrincipalId,
     /// `None` also if the key is no longer on record.
@@ -55,7 +55,7 @@ pub(super) struct Recorded<'e> {
     pub(super) folded: u64,
 }
 
-impl<'e> Recorded<'e> {
+impl<'e> RecordedCall<'e> {
     /// Returns `None` unless the event is the admission of a call, or its refusal by the policy.
     pub(super) fn of(event: &'e AuditEvent, state: &State, personal: &dyn PersonalPort) -> Option<Self> {
         let outcome = outcome(event)?;

@@ -1,4 +1,4 @@
-//! Decides each call on record by today's policy and by the changed one, and tells where the two differ.
+//! Replays each recorded call against the current and the changed policy, and reports the differences.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -9,55 +9,55 @@ use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_proto::admin as pb;
 use pb::rehearse_policy_response::Part;
 
-use super::bearing::Bearing;
-use super::decided::{Decided, Outcome, is_same};
-use super::recorded::Recorded;
-use super::service::{changed_view, off_thread};
-use super::walk::{Reading, Walk};
+use super::decided::{Outcome, PartialDecision, is_same};
+use super::impact::Impact;
+use super::recorded::RecordedCall;
+use super::scan::{AuditScan, EventConsumer};
+use super::shared::{changed_view, off_thread};
 use crate::authority::OTHERS_RIGHTS;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::long_read::Parts;
+use crate::long_read::ResponseStream;
 use crate::ports::View;
 
 /// Answers that are kept because calls repeat. Beyond this they are worked out anew.
 const KEPT_MAX: usize = 10_000;
 
-pub(super) async fn rehearse(
+pub(crate) async fn rehearse(
     core: Arc<Core>,
     call: Call,
     message: pb::RehearsePolicyRequest,
-) -> Result<Parts<pb::RehearsePolicyResponse>, AdminError> {
-    let walk = Walk::open(core.clone(), call, message.period, OTHERS_RIGHTS.clone()).await?;
+) -> Result<ResponseStream<pb::RehearsePolicyResponse>, AdminError> {
+    let scan = AuditScan::open(core.clone(), call, message.period, OTHERS_RIGHTS.clone()).await?;
     let change = message.change.ok_or_else(|| AdminError::invalid("change", "is missing"))?;
-    let read = walk.core.long_reads.begin()?;
+    let read = scan.core.long_reads.begin()?;
     // Before a follower is named, so that a faulty change is refused once and not by each of them.
-    let changed = changed_view(&core, &walk.call, &walk.view, Some(change)).await?;
-    if let Some(answer) = walk.left_to_followers::<Rehearsal>() {
+    let changed = changed_view(&core, &scan.call, &scan.view, Some(change)).await?;
+    if let Some(answer) = scan.left_to_followers::<Replay>() {
         return Ok(answer);
     }
-    let (today, tenant) = (walk.view.clone(), walk.tenant.clone());
+    let (today, tenant) = (scan.view.clone(), scan.tenant.clone());
     let rehearsal = off_thread(move || {
-        let bearing = Bearing::new(&today.state, &changed.state, &tenant);
-        let summary = pb::RehearsalSummary { changed_records: bearing.changed_records, ..Default::default() };
-        Rehearsal {
+        let impact = Impact::new(&today.state, &changed.state, &tenant);
+        let summary = pb::RehearsalSummary { changed_records: impact.changed_records, ..Default::default() };
+        Replay {
             core,
             views: [today, changed],
-            bearing,
+            impact,
             borne: BTreeMap::new(),
             hints: BTreeMap::new(),
             summary,
         }
     });
-    walk.start(read, "policy rehearse", rehearsal.await?)
+    scan.start(read, "policy rehearse", rehearsal.await?)
 }
 
-struct Rehearsal {
+struct Replay {
     core: Arc<Core>,
     /// Today's, and the changed one.
     views: [View; 2],
-    bearing: Bearing,
+    impact: Impact,
     borne: BTreeMap<((TenantId, PrincipalId), Option<String>), bool>,
     /// By item, in each of the views.
     hints: BTreeMap<String, [Option<Hints>; 2]>,
@@ -72,7 +72,12 @@ enum Finding {
 }
 
 /// `bears`: whether the change touches anything that the call is decided by.
-fn compare(recorded: Outcome, today: &Decided, changed: &Decided, bears: impl FnOnce() -> bool) -> Finding {
+fn compare(
+    recorded: Outcome,
+    today: &PartialDecision,
+    changed: &PartialDecision,
+    is_affected: impl FnOnce() -> bool,
+) -> Finding {
     if today.is_certain() && changed.is_certain() {
         return if today.is_like(changed) { Finding::Unchanged } else { Finding::Altered };
     }
@@ -80,7 +85,7 @@ fn compare(recorded: Outcome, today: &Decided, changed: &Decided, bears: impl Fn
     if before.end() < after.start() || after.end() < before.start() {
         return Finding::Altered;
     }
-    if today.is_like(changed) && !bears() {
+    if today.is_like(changed) && !is_affected() {
         return Finding::Unchanged;
     }
     // Only today's answer is open, and the record says how the call went.
@@ -103,14 +108,14 @@ fn kept<K: Ord, V: Copy>(all: &mut BTreeMap<K, V>, key: K, make: impl FnOnce(&K)
     *all.entry(key).or_insert_with_key(make)
 }
 
-impl Rehearsal {
-    fn bears(&mut self, call: &Recorded<'_>, item: Option<&str>) -> bool {
+impl Replay {
+    fn is_affected(&mut self, call: &RecordedCall<'_>, item: Option<&str>) -> bool {
         let key = ((call.caller_tenant.clone(), call.principal.clone()), item.map(str::to_owned));
-        kept(&mut self.borne, key, |(caller, item)| self.bearing.bears_on(caller, item.as_deref()))
+        kept(&mut self.borne, key, |(caller, item)| self.impact.affects(caller, item.as_deref()))
     }
 
     /// Returns the decision with what differs; `None` if it stays as it is.
-    fn decide(&mut self, event: &AuditEvent, call: &Recorded<'_>) -> Option<pb::RehearsedDecision> {
+    fn decide(&mut self, event: &AuditEvent, call: &RecordedCall<'_>) -> Option<pb::RehearsedDecision> {
         let hints = match call.is_tool {
             true => kept(&mut self.hints, call.item.to_owned(), |item| {
                 self.views.each_ref().map(|view| view.state.pinned_hints(&event.tenant, item))
@@ -138,8 +143,10 @@ impl Rehearsal {
             },
         });
         let [old, new] = self.views.each_ref().map(|view| view.policy.clone());
-        let (today, changed) = (Decided::of(&old, &as_today), Decided::of(&new, &as_changed));
-        let lacking = match compare(call.outcome, &today, &changed, || self.bears(call, Some(call.item))) {
+        let (today, changed) = (PartialDecision::of(&old, &as_today), PartialDecision::of(&new, &as_changed));
+        let lacking = match compare(call.outcome, &today, &changed, || {
+            self.is_affected(call, Some(call.item))
+        }) {
             Finding::Unchanged => return None,
             Finding::Altered => BTreeSet::new(),
             Finding::Undecidable => {
@@ -157,7 +164,7 @@ impl Rehearsal {
     }
 }
 
-impl Reading for Rehearsal {
+impl EventConsumer for Replay {
     type Message = pb::RehearsePolicyResponse;
 
     fn reader(reader: pb::TrailReader) -> Self::Message {
@@ -170,9 +177,9 @@ impl Reading for Rehearsal {
 
     fn event(&mut self, index: u64, event: &AuditEvent, out: &mut Vec<Self::Message>) {
         let [today, _] = &self.views;
-        let Some(call) = Recorded::of(event, &today.state, &*self.core.ports.personal) else { return };
+        let Some(call) = RecordedCall::of(event, &today.state, &*self.core.ports.personal) else { return };
         self.summary.decisions += 1 + call.folded;
-        let folded = (call.folded > 0 && self.bears(&call, None)).then(|| pb::RehearsedDecision {
+        let folded = (call.folded > 0 && self.is_affected(&call, None)).then(|| pb::RehearsedDecision {
             count: call.folded,
             lacking: vec!["item".to_owned()],
             ..Default::default()

@@ -16,7 +16,7 @@ use super::values;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::page::Listing;
+use crate::records::{delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// Builds the discount that a request describes. The caller sets `valid_from`.
@@ -51,7 +51,7 @@ pub(crate) fn from_wire(call: &Call, message: Option<pb::Discount>) -> Result<Di
     })
 }
 
-pub(super) async fn put(
+pub(crate) async fn put(
     core: &Core,
     call: &Call,
     message: pb::PutDiscountRequest,
@@ -94,47 +94,8 @@ pub(crate) fn to_wire(record: &Versioned<Arc<Discount>>) -> pb::DiscountRecord {
     pb::DiscountRecord { discount: Some(message), revision: record.revision }
 }
 
-pub(super) async fn get(
-    core: &Core,
-    call: &Call,
-    message: pb::GetDiscountRequest,
-) -> Result<pb::GetDiscountResponse, AdminError> {
-    let key = (call.tenant(&message.tenant)?, wire::id("discount", &message.discount)?);
-    let view = core.read(call, message.consistency, &key.0).await?;
-    let record = view
-        .state
-        .discounts
-        .get(&key)
-        .ok_or_else(|| AdminError::not_found_in("discount", (&key.0, &key.1)))?;
-    Ok(pb::GetDiscountResponse { read: core.read_info(&view), record: Some(to_wire(record)) })
-}
+get_handler! { get(GetDiscountRequest) -> GetDiscountResponse, discount in discounts, |_, record| to_wire(record) }
 
-pub(super) async fn list(
-    core: &Core,
-    call: &Call,
-    message: pb::ListDiscountsRequest,
-) -> Result<pb::ListDiscountsResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str()];
-    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let start = wire::start(&tenant, list.after.as_deref())?;
-    let discounts = &list.view.state.discounts;
-    let (rows, next_page_token) =
-        list.take(&core.pins, discounts, start, |(t, _)| *t == tenant, |_| true, |(_, id)| id.to_string());
-    let records = rows.into_iter().map(to_wire).collect();
-    Ok(pb::ListDiscountsResponse { read: core.read_info(&list.view), records, next_page_token })
-}
+list_handler! { list(ListDiscountsRequest) -> ListDiscountsResponse, discounts, |_, record| to_wire(record) }
 
-pub(super) async fn delete(
-    core: &Core,
-    call: &Call,
-    message: pb::DeleteDiscountRequest,
-) -> Result<pb::DeleteDiscountResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let discount = wire::id("discount", &message.discount)?;
-    let write = core.write(call, &message, tenant.clone(), |_, _| {
-        Ok(Command::Record(RecordCommand::DeleteDiscount { tenant, discount }))
-    });
-    Ok(pb::DeleteDiscountResponse { result: write.await? })
-}
+delete_handler! { delete(DeleteDiscountRequest) -> DeleteDiscountResponse, DeleteDiscount { discount } }

@@ -15,7 +15,7 @@ use super::values;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::page::Listing;
+use crate::records::{delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// Builds the price that a request describes. The caller sets `valid_from`.
@@ -56,7 +56,7 @@ fn line_from_wire(position: usize, line: &pb::PriceLine) -> Result<PriceLine, Ad
     })
 }
 
-pub(super) async fn put(
+pub(crate) async fn put(
     core: &Core,
     call: &Call,
     message: pb::PutPriceRequest,
@@ -100,44 +100,8 @@ pub(crate) fn to_wire(record: &Versioned<Arc<PriceEntry>>) -> pb::PriceRecord {
     pb::PriceRecord { price: Some(message), revision: record.revision }
 }
 
-pub(super) async fn get(
-    core: &Core,
-    call: &Call,
-    message: pb::GetPriceRequest,
-) -> Result<pb::GetPriceResponse, AdminError> {
-    let key = (call.tenant(&message.tenant)?, wire::id("price", &message.price)?);
-    let view = core.read(call, message.consistency, &key.0).await?;
-    let record =
-        view.state.prices.get(&key).ok_or_else(|| AdminError::not_found_in("price", (&key.0, &key.1)))?;
-    Ok(pb::GetPriceResponse { read: core.read_info(&view), record: Some(to_wire(record)) })
-}
+get_handler! { get(GetPriceRequest) -> GetPriceResponse, price in prices, |_, record| to_wire(record) }
 
-pub(super) async fn list(
-    core: &Core,
-    call: &Call,
-    message: pb::ListPricesRequest,
-) -> Result<pb::ListPricesResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str()];
-    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let start = wire::start(&tenant, list.after.as_deref())?;
-    let prices = &list.view.state.prices;
-    let (rows, next_page_token) =
-        list.take(&core.pins, prices, start, |(t, _)| *t == tenant, |_| true, |(_, id)| id.to_string());
-    let records = rows.into_iter().map(to_wire).collect();
-    Ok(pb::ListPricesResponse { read: core.read_info(&list.view), records, next_page_token })
-}
+list_handler! { list(ListPricesRequest) -> ListPricesResponse, prices, |_, record| to_wire(record) }
 
-pub(super) async fn delete(
-    core: &Core,
-    call: &Call,
-    message: pb::DeletePriceRequest,
-) -> Result<pb::DeletePriceResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let price = wire::id("price", &message.price)?;
-    let write = core.write(call, &message, tenant.clone(), |_, _| {
-        Ok(Command::Record(RecordCommand::DeletePrice { tenant, price }))
-    });
-    Ok(pb::DeletePriceResponse { result: write.await? })
-}
+delete_handler! { delete(DeletePriceRequest) -> DeletePriceResponse, DeletePrice { price } }

@@ -14,7 +14,7 @@ use super::values;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::page::Listing;
+use crate::records::{delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// Builds the metering that a request describes.
@@ -62,7 +62,7 @@ fn source_from_wire(position: usize, usage: &pb::MeterSource) -> Result<(Meter, 
     Ok((meter, source))
 }
 
-pub(super) async fn put(
+pub(crate) async fn put(
     core: &Core,
     call: &Call,
     message: pb::PutMeteringRequest,
@@ -106,47 +106,8 @@ pub(crate) fn to_wire(record: &Versioned<Arc<Metering>>) -> pb::MeteringRecord {
     pb::MeteringRecord { metering: Some(message), revision: record.revision }
 }
 
-pub(super) async fn get(
-    core: &Core,
-    call: &Call,
-    message: pb::GetMeteringRequest,
-) -> Result<pb::GetMeteringResponse, AdminError> {
-    let key = (call.tenant(&message.tenant)?, wire::id("metering", &message.metering)?);
-    let view = core.read(call, message.consistency, &key.0).await?;
-    let record = view
-        .state
-        .meterings
-        .get(&key)
-        .ok_or_else(|| AdminError::not_found_in("metering", (&key.0, &key.1)))?;
-    Ok(pb::GetMeteringResponse { read: core.read_info(&view), record: Some(to_wire(record)) })
-}
+get_handler! { get(GetMeteringRequest) -> GetMeteringResponse, metering in meterings, |_, record| to_wire(record) }
 
-pub(super) async fn list(
-    core: &Core,
-    call: &Call,
-    message: pb::ListMeteringsRequest,
-) -> Result<pb::ListMeteringsResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str()];
-    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let start = wire::start(&tenant, list.after.as_deref())?;
-    let meterings = &list.view.state.meterings;
-    let (rows, next_page_token) =
-        list.take(&core.pins, meterings, start, |(t, _)| *t == tenant, |_| true, |(_, id)| id.to_string());
-    let records = rows.into_iter().map(to_wire).collect();
-    Ok(pb::ListMeteringsResponse { read: core.read_info(&list.view), records, next_page_token })
-}
+list_handler! { list(ListMeteringsRequest) -> ListMeteringsResponse, meterings, |_, record| to_wire(record) }
 
-pub(super) async fn delete(
-    core: &Core,
-    call: &Call,
-    message: pb::DeleteMeteringRequest,
-) -> Result<pb::DeleteMeteringResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let metering = wire::id("metering", &message.metering)?;
-    let write = core.write(call, &message, tenant.clone(), |_, _| {
-        Ok(Command::Record(RecordCommand::DeleteMetering { tenant, metering }))
-    });
-    Ok(pb::DeleteMeteringResponse { result: write.await? })
-}
+delete_handler! { delete(DeleteMeteringRequest) -> DeleteMeteringResponse, DeleteMetering { metering } }

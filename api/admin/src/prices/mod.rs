@@ -5,7 +5,4 @@ pub(crate) mod discounts;
 pub(crate) mod entries;
 pub(crate) mod meterings;
 pub(crate) mod rates;
-mod service;
 mod values;
-
-pub(crate) use service::PricesService;

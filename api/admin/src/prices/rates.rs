@@ -30,7 +30,7 @@ fn parse_currency(field: &str, text: &str) -> Result<Currency, AdminError> {
     Currency::parse(text).map_err(|error| AdminError::invalid(field, error))
 }
 
-pub(super) async fn put(
+pub(crate) async fn put(
     core: &Core,
     call: &Call,
     message: pb::PutExchangeRateRequest,
@@ -55,7 +55,7 @@ pub(crate) fn to_wire(record: &Versioned<ExchangeRate>) -> pb::ExchangeRateRecor
     pb::ExchangeRateRecord { rate: Some(message), revision: record.revision }
 }
 
-pub(super) async fn list(
+pub(crate) async fn list(
     core: &Core,
     call: &Call,
     message: pb::ListExchangeRatesRequest,
@@ -88,7 +88,7 @@ fn parse_key(text: &str) -> Result<(Currency, TimestampMs), AdminError> {
     parsed().ok_or(AdminError::PageTokenInvalid)
 }
 
-pub(super) async fn delete(
+pub(crate) async fn delete(
     core: &Core,
     call: &Call,
     message: pb::DeleteExchangeRateRequest,

@@ -16,7 +16,7 @@ pub(super) fn exact(field: &str, text: &str) -> Result<Exact, AdminError> {
 pub(super) fn meter(field: &str, code: &str) -> Result<Meter, AdminError> {
     Meter::parse(code).ok_or_else(|| {
         let known = Meter::ALL.map(Meter::code).join(", ");
-        AdminError::invalid(field, format!("{code:?} is none of {known}"))
+        AdminError::invalid(field, format!("{code:?} is not one of {known}"))
     })
 }
 

@@ -44,7 +44,7 @@ pub(super) fn generate_key(
     Ok((id, text, mac))
 }
 
-pub(super) async fn create(
+pub(crate) async fn create(
     core: &Core,
     call: &Call,
     message: pb::CreateKeyRequest,
@@ -103,7 +103,7 @@ pub(super) async fn create(
     })
 }
 
-pub(super) async fn rotate(
+pub(crate) async fn rotate(
     core: &Core,
     call: &Call,
     message: pb::RotateKeyRequest,
@@ -156,7 +156,7 @@ fn find_key<'a>(view: &'a View, tenant: &TenantId, id: &ApiKeyId) -> Result<&'a 
     found.filter(|key| key.tenant == *tenant).ok_or_else(|| AdminError::not_found_in("api_key", (tenant, id)))
 }
 
-pub(super) async fn revoke(
+pub(crate) async fn revoke(
     core: &Core,
     call: &Call,
     message: pb::RevokeKeyRequest,
@@ -170,7 +170,7 @@ pub(super) async fn revoke(
     Ok(pb::RevokeKeyResponse { result: write.await? })
 }
 
-pub(super) async fn list(
+pub(crate) async fn list(
     core: &Core,
     call: &Call,
     message: pb::ListKeysRequest,

@@ -1,4 +1,4 @@
-//! Tells a person by mail what an administrator did to its account.
+//! Notifies a person by email of an administrator's action on their account.
 
 use only1mcp_domain::apply::Sender;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
@@ -10,7 +10,7 @@ use crate::ports::Letter;
 use crate::subjects::open_principal;
 
 /// Returns why no mail went out; empty if one did.
-pub(super) async fn tell(
+pub(super) async fn notify(
     core: &Core,
     call: &Call,
     person: (TenantId, PrincipalId),
@@ -27,7 +27,7 @@ pub(super) async fn tell(
     };
     let subject = format!("{subject} (MCP gateway, {})", person.0);
     let host = core.ports.host.clone();
-    // A caller who hangs up does not keep the person from being told, and a slow server costs it no answer.
+    // The notification is sent even if the caller disconnects, and a slow mail server does not fail the request.
     let sending = tokio::spawn(async move { host.send_mail(sender, Letter { to, subject, text }).await });
     match timeout(call.deadline.saturating_duration_since(Instant::now()) / 2, sending).await {
         Ok(Ok(sent)) => sent.err().unwrap_or_default(),

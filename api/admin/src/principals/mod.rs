@@ -1,10 +1,8 @@
 //! The Principals service: persons, service accounts, and their API keys.
 
-mod keys;
+pub(crate) mod definitions;
+pub(crate) mod keys;
 mod mail;
-mod reset;
-mod run_as;
-pub(crate) mod service;
-mod who_am_i;
-
-pub(crate) use service::PrincipalsService;
+pub(crate) mod reset;
+pub(crate) mod run_as;
+pub(crate) mod who_am_i;

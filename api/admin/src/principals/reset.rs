@@ -17,7 +17,7 @@ use crate::ports::View;
 use crate::write::derive_secret_id;
 use crate::{hex, wire};
 
-pub(super) async fn reset(
+pub(crate) async fn reset(
     core: &Core,
     call: &Call,
     message: pb::ResetCredentialRequest,
@@ -30,10 +30,10 @@ pub(super) async fn reset(
         wire::check_level("credential", limits::FEATURE_LEVEL_PEOPLE, view)?;
         if factors && !may_take_factors(call, view, &tenant) {
             let problem =
-                "are reset by somebody who has shown a second factor: run `ctl login`, or ask an operator";
+                "can be reset only by a caller who has shown a second factor: run `ctl login`, or ask an operator";
             return Err(AdminError::invalid("factors", problem));
         }
-        // Who has the link sets up the second factor, and must not gain by it what its own key lacks.
+        // The holder of the link enrolls the second factor, and must not gain privileges that their own key lacks.
         let gives_factor = message.invite && view.state.is_asked_second_factor(&tenant, &principal);
         if gives_factor && !may_take_factors(call, view, &tenant) {
             core.authorize_need(call, view, &tenant, &Need::InTenant(Permission::GlobalAdmin))?;
@@ -62,7 +62,7 @@ pub(super) async fn reset(
     let result = write.await?;
     let by = &call.identity.principal;
     let taken = format!(
-        "{by} has taken your second factors away. If you did not ask for that, tell your security team.\n"
+        "{by} has taken your second factors away. If you did not ask for that, contact your security team.\n"
     );
     let invited = format!(
         "{by} invites you to choose a password. This link works once, within three days:\n\n{link}\n"
@@ -74,7 +74,7 @@ pub(super) async fn reset(
         (true, true) => Some(("Your second factors were reset", format!("{taken}\n{invited}"))),
     };
     let not_mailed = match letter {
-        Some((subject, text)) => mail::tell(core, call, (tenant, principal), subject, text).await,
+        Some((subject, text)) => mail::notify(core, call, (tenant, principal), subject, text).await,
         None => String::new(),
     };
     Ok(pb::ResetCredentialResponse { result, invitation: link, not_mailed })

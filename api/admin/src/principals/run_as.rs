@@ -1,4 +1,4 @@
-//! Gives the caller a key of another person for a while, and tells that person.
+//! Issues a short-lived key for impersonating a person, and notifies that person.
 
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::PrincipalId;
@@ -13,7 +13,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
-pub(super) async fn run_as(
+pub(crate) async fn run_as(
     core: &Core,
     call: &Call,
     message: pb::RunAsRequest,
@@ -53,6 +53,7 @@ pub(super) async fn run_as(
         by.principal,
         message.ttl_ms.div_ceil(60_000),
     );
-    answer.not_mailed = mail::tell(core, call, (tenant, principal), "Somebody acts in your name", text).await;
+    answer.not_mailed =
+        mail::notify(core, call, (tenant, principal), "Somebody acts in your name", text).await;
     Ok(answer)
 }

@@ -1,4 +1,4 @@
-//! Tells callers which principal their credentials identify, with its roles and administrative permissions.
+//! Returns the caller's principal, with its roles and administrative permissions.
 
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
@@ -8,7 +8,11 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::subjects::open_principal;
 
-pub(super) async fn who_am_i(core: &Core, call: &Call) -> Result<pb::WhoAmIResponse, AdminError> {
+pub(crate) async fn who_am_i(
+    core: &Core,
+    call: &Call,
+    _: pb::WhoAmIRequest,
+) -> Result<pb::WhoAmIResponse, AdminError> {
     let identity = &call.identity;
     let view = core.read(call, None, &identity.tenant).await?;
     let principal = view.state.principals.get(&(identity.tenant.clone(), identity.principal.clone()));

@@ -1,4 +1,4 @@
-//! Who may read records of which kind.
+//! The permission needed to read each kind of record.
 
 use only1mcp_domain::model::Permission;
 
@@ -11,7 +11,7 @@ pub(super) fn needed_to_read(kind: &str) -> Need {
         "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" => {
             Need::InTenant(Permission::CostView)
         }
-        // They tell what happened.
+        // Alert instances reveal audit events.
         "matter" => Need::InTenant(Permission::AuditView),
         _ => Need::InTenant(Permission::GlobalRead),
     }

@@ -17,10 +17,10 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout_at;
 
 use super::access::needed_to_read;
-use super::from_wire::{Reader, touch};
-use super::order::{Order, as_role};
+use super::defaults::RecordContext;
+use super::order::{CreationOrder, as_role};
 use super::people::People;
-use super::to_wire::{Secrets, Writer, without_stamps};
+use super::to_wire::{RecordPresenter, Secrets, without_stamps};
 use crate::authority::Need;
 use crate::call::Call;
 use crate::core::Core;
@@ -34,7 +34,7 @@ use crate::write::Draft;
 const WARNINGS_MAX: usize = 100;
 
 /// One change that is needed.
-struct Needed {
+struct PlannedChange {
     name: RecordName,
     /// The position of the record in the request; `None` for pruned ones.
     position: Option<u32>,
@@ -44,19 +44,20 @@ struct Needed {
     forbidden: bool,
 }
 
-/// What a request asks for, compared with the stored records.
+/// The changes that a request needs, compared with the stored records.
 #[derive(Default)]
 struct Plan {
-    needed: Vec<Needed>,
+    needed: Vec<PlannedChange>,
     unchanged: u32,
     warnings: Vec<String>,
 }
 
-pub(super) async fn apply(
-    core: Arc<Core>,
-    call: Call,
+pub(crate) async fn apply(
+    core: &Arc<Core>,
+    call: &Call,
     message: pb::ApplyRequest,
 ) -> Result<pb::ApplyResponse, AdminError> {
+    let (core, call) = (core.clone(), call.clone());
     let view = core.ports.cluster.consistent(Consistency::Linearizable, call.deadline).await?;
     core.authorize(&call, &view, &call.identity.tenant)?;
     check_size(&message)?;
@@ -66,7 +67,7 @@ pub(super) async fn apply(
         return Ok(pb::ApplyResponse { result, ..Default::default() });
     }
     let source = source_of(&call, &message)?;
-    let request = Arc::new(Request { core, call, view, draft, message, source });
+    let request = Arc::new(Applier { core, call, view, draft, message, source });
     // Thousands of records take a while, in which other requests must go on.
     let planning = request.clone();
     let plan = spawn_blocking(move || planning.plan()).await;
@@ -105,7 +106,7 @@ pub(crate) async fn applied_to_copy(
     let message = pb::ApplyRequest { dry_run: true, ..message };
     let (draft, source) = (core.draft(call, &message, view)?, source_of(call, &message)?);
     let (core, call, view) = (core.clone(), call.clone(), view.clone());
-    let request = Arc::new(Request { core, call, view, draft, message, source });
+    let request = Arc::new(Applier { core, call, view, draft, message, source });
     let planning = request.clone();
     let plan = spawn_blocking(move || planning.plan()).await.map_err(|_| AdminError::Stopped)??;
     let judged = !plan.needed.iter().any(|needed| needed.forbidden);
@@ -138,7 +139,7 @@ fn check_size(message: &pb::ApplyRequest) -> Result<(), AdminError> {
     Ok(())
 }
 
-struct Request {
+struct Applier {
     core: Arc<Core>,
     call: Call,
     view: View,
@@ -156,19 +157,19 @@ fn source_of(call: &Call, message: &pb::ApplyRequest) -> Result<Option<SourceId>
     source.map(Some).map_err(|error| AdminError::invalid("source", error))
 }
 
-impl Request {
+impl Applier {
     /// Finds out which changes are needed, in the order in which they can be made.
     fn plan(&self) -> Result<Plan, AdminError> {
         let Self { core, call, view, message, .. } = self;
         let people = People::find(core, call, view, &message.records)?;
-        let reader = Reader { core, call, view };
+        let context = RecordContext { core, call, view };
         let mut plan = Plan::default();
         let mut named: BTreeMap<RecordName, u32> = BTreeMap::new();
         for (position, wanted) in (0u32..).zip(&message.records) {
             let mut record = wanted.record.clone().unwrap_or_default();
             people.redirect(call, &mut record)?;
             let shown_name = name_in_message(&record);
-            let built = reader.build(record).map_err(|error| in_record(position, &shown_name, error))?;
+            let built = context.build(record).map_err(|error| in_record(position, &shown_name, error))?;
             let name = built.0.name();
             if named.insert(name.clone(), position).is_some() {
                 let twice = AdminError::invalid(&name.kind, "is described twice");
@@ -190,22 +191,22 @@ impl Request {
             RecordWrite::Put { record, .. } => as_role(record),
             RecordWrite::Delete { .. } => None,
         });
-        let order = Order::new(written.chain(stored_roles.iter().filter_map(as_role)));
+        let order = CreationOrder::new(written.chain(stored_roles.iter().filter_map(as_role)));
         plan.needed.sort_by_cached_key(|needed| {
             let (rank, depth) = order.of(&needed.name);
             match needed.write {
                 RecordWrite::Put { .. } => (false, rank, depth),
-                // What refers to others goes first, and after everything that may have referred to it was changed.
+                // Deletions come last, with referring records before the records that they refer to.
                 RecordWrite::Delete { .. } => (true, usize::MAX - rank, usize::MAX - depth),
             }
         });
         Ok(plan)
     }
 
-    fn add(&self, plan: &mut Plan, needed: Needed, changes: bool) -> Result<(), AdminError> {
+    fn add(&self, plan: &mut Plan, needed: PlannedChange, changes: bool) -> Result<(), AdminError> {
         let may_change = self.authorize(&needed.name, needed.position, &needed.write, changes)?;
         if changes {
-            plan.needed.push(Needed { forbidden: !may_change, ..needed });
+            plan.needed.push(PlannedChange { forbidden: !may_change, ..needed });
         } else {
             plan.unchanged += 1;
         }
@@ -217,18 +218,18 @@ impl Request {
         &self,
         name: RecordName,
         position: u32,
-        (mut record, new_secret): (AnyRecord, Option<String>),
-    ) -> Result<(Needed, bool), AdminError> {
+        (record, new_secret): (AnyRecord, Option<String>),
+    ) -> Result<(PlannedChange, bool), AdminError> {
         let stored = self.view.state.record(&name);
-        let writer = self.writer();
-        let before = stored.as_ref().map(|stored| writer.show(&self.view.state, &stored.value));
-        let after = without_stamps(writer.show(&self.view.state, &record));
+        let presenter = self.presenter();
+        let before = stored.as_ref().map(|stored| presenter.show(&self.view.state, &stored.value));
+        let after = without_stamps(presenter.show(&self.view.state, &record));
         let same = before.clone().is_some_and(|before| without_stamps(before) == after);
         let claims = self.message.take_over && self.view.state.sources.get(&name) != self.source.as_ref();
-        touch(&mut record, self.draft.now);
         let if_revision = Some(stored.map_or(0, |stored| stored.revision));
         let write = RecordWrite::Put { record: Box::new(record), if_revision };
-        let needed = Needed { name, position: Some(position), write, before, new_secret, forbidden: false };
+        let needed =
+            PlannedChange { name, position: Some(position), write, before, new_secret, forbidden: false };
         Ok((needed, !same || claims))
     }
 
@@ -249,7 +250,8 @@ impl Request {
         for (name, _) in left_out {
             if name.kind == "tenant" {
                 let tenant = &name.name;
-                plan.warnings.push(format!("tenant {tenant} stays: `ctl tenant close {tenant}` ends it"));
+                plan.warnings
+                    .push(format!("tenant {tenant} stays: use `ctl tenant close {tenant}` to close it"));
                 continue;
             }
             self.add_deletion(plan, name.clone(), None)?;
@@ -271,9 +273,9 @@ impl Request {
             name: name.name.clone(),
             if_revision: stored.as_ref().map(|stored| stored.revision),
         };
-        let before = stored.map(|stored| self.writer().show(state, &stored.value));
+        let before = stored.map(|stored| self.presenter().show(state, &stored.value));
         let exists = before.is_some();
-        let needed = Needed { name, position, write, before, new_secret: None, forbidden: false };
+        let needed = PlannedChange { name, position, write, before, new_secret: None, forbidden: false };
         self.add(plan, needed, exists)
     }
 
@@ -315,8 +317,13 @@ impl Request {
         }
     }
 
-    fn writer(&self) -> Writer<'_> {
-        Writer { core: &self.core, call: &self.call, view: &self.view, secrets: Secrets::Fingerprints }
+    fn presenter(&self) -> RecordPresenter<'_> {
+        RecordPresenter {
+            core: &self.core,
+            call: &self.call,
+            view: &self.view,
+            secrets: Secrets::Fingerprints,
+        }
     }
 
     fn entry(&self, plan: &Plan) -> Entry {
@@ -380,7 +387,7 @@ impl Request {
         }
     }
 
-    /// Tells what is wrong with the changed records, and with others because of them.
+    /// Returns lint warnings for the changed records and for other records that they affect.
     fn warnings(&self, plan: &Plan, after: &State) -> Vec<String> {
         let mut warnings = plan.warnings.clone();
         let mut changed: BTreeMap<&TenantId, Vec<&RecordName>> = BTreeMap::new();
@@ -394,15 +401,16 @@ impl Request {
             }
         }
         for (tenant, changed) in changed {
-            // Whoever may change records need not be allowed to read the others.
+            // Permission to change records does not imply permission to read the others.
             let (within, need) = self.reading(&RecordName {
                 kind: "role".to_owned(),
                 tenant: tenant.clone(),
                 name: String::new(),
             });
             let reads_all = self.core.may(&self.call, &self.view, &within, &need);
-            let room = WARNINGS_MAX.saturating_sub(warnings.len());
-            let found = Lint::new(&self.core, &self.view, after, tenant).of_change(&changed, reads_all, room);
+            let remaining = WARNINGS_MAX.saturating_sub(warnings.len());
+            let found =
+                Lint::new(&self.core, &self.view, after, tenant).of_change(&changed, reads_all, remaining);
             warnings.extend(
                 found.iter().map(|one| format!("{} {}: {}", one.record.kind, one.record.name, one.text)),
             );
@@ -412,9 +420,9 @@ impl Request {
     }
 
     fn differences(&self, plan: &Plan, after: &State) -> Vec<pb::RecordDifference> {
-        let writer = self.writer();
-        let difference = |needed: &Needed| {
-            // Whoever may change a record need not be allowed to read it.
+        let presenter = self.presenter();
+        let difference = |needed: &PlannedChange| {
+            // Permission to change a record does not imply permission to read it.
             let (tenant, need) = self.reading(&needed.name);
             let is_readable = self.core.may(&self.call, &self.view, &tenant, &need);
             let shown = |record: Option<pb::Record>| record.filter(|_| is_readable);
@@ -428,7 +436,7 @@ impl Request {
                 name: Some(name_message(&needed.name)),
                 position: needed.position,
                 before: shown(needed.before.clone()),
-                after: shown(after.record(&needed.name).map(|record| writer.show(after, &record.value))),
+                after: shown(after.record(&needed.name).map(|record| presenter.show(after, &record.value))),
                 new_secret: needed.new_secret.clone().filter(|_| !self.message.dry_run).unwrap_or_default(),
                 forbidden: needed.forbidden,
             }
@@ -455,7 +463,7 @@ pub(super) fn check_kind(kind: &str) -> Result<(), AdminError> {
     if kinds.contains(&kind) {
         return Ok(());
     }
-    Err(AdminError::invalid("kind", format!("{kind:?} is none of {}", kinds.join(", "))))
+    Err(AdminError::invalid("kind", format!("{kind:?} is not one of {}", kinds.join(", "))))
 }
 
 fn in_record(position: u32, (kind, name): &(String, String), error: AdminError) -> AdminError {

@@ -3,11 +3,10 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use only1mcp_domain::apply::{AnyRecord, header_values};
+use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::command::Secret32;
-use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Grant, Principal, Tenant, Upstream};
+use only1mcp_domain::model::{Grant, Tenant, Upstream};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -15,49 +14,36 @@ use only1mcp_proto::model as m;
 use pb::record::Kind;
 use sha3::{Digest as _, Sha3_256};
 
-use crate::call::Call;
-use crate::core::Core;
+use super::defaults::RecordContext;
 use crate::error::AdminError;
-use crate::ports::View;
 use crate::{budgets, hex, prices, principals, roles, tenants, upstreams, webhooks, wire};
-
-/// Reads the records of one request.
-pub(super) struct Reader<'r> {
-    pub(super) core: &'r Core,
-    pub(super) call: &'r Call,
-    pub(super) view: &'r View,
-}
 
 /// A record, and the text of a secret that was made for it.
 pub(super) type Built = (AnyRecord, Option<String>);
 
-impl Reader<'_> {
+impl RecordContext<'_> {
     pub(super) fn build(&self, record: pb::Record) -> Result<Built, AdminError> {
         let (call, state) = (self.call, &self.view.state);
-        let created_by = || format!("{}/{}", call.identity.tenant, call.identity.principal);
         let kind = record.kind.ok_or_else(|| AdminError::invalid("record", "is of no kind"))?;
         let record: AnyRecord = match kind {
-            Kind::Tenant(tenant) => self.tenant(tenant)?.into(),
-            Kind::Principal(principal) => self.principal(principal)?.into(),
+            Kind::Tenant(tenant) => {
+                let tenant: Tenant = wire::record("tenant", Some(tenants::with_defaults(tenant)))?;
+                self.complete(tenant)?.into()
+            }
+            Kind::Principal(principal) => {
+                self.complete(principals::definitions::from_wire(call, Some(principal))?)?.into()
+            }
             Kind::ApiKey(_) => {
                 let problem = "is made with `ctl key create`, which shows its secret once";
                 return Err(AdminError::invalid("api_key", problem));
             }
-            Kind::Role(role) => {
-                let mut role = roles::definitions::from_wire(call, Some(role))?;
-                self.check_constraints("role.constraints", &role.constraints)?;
-                (role.created_at, role.created_by) = (self.view.now, created_by());
-                role.into()
-            }
-            Kind::Grant(grant) => self.grant(grant, created_by())?.into(),
+            Kind::Role(role) => self.complete(roles::definitions::from_wire(call, Some(role))?)?.into(),
+            Kind::Grant(grant) => self.grant(grant)?.into(),
             Kind::Restriction(rule) => roles::rules::restriction(call, Some(rule))?.into(),
             Kind::Deny(rule) => roles::rules::deny(call, Some(rule))?.into(),
-            Kind::Upstream(upstream) => self.upstream(upstream)?.into(),
+            Kind::Upstream(upstream) => self.upstream(upstreams::with_defaults(call, upstream))?.into(),
             Kind::Budget(budget) => {
-                let mut budget = budgets::definitions::from_wire(call, Some(budget))?;
-                budgets::definitions::check_zone(self.core, &budget, self.view.now)?;
-                (budget.created_at, budget.created_by) = (self.view.now, created_by());
-                budget.into()
+                self.complete(budgets::definitions::from_wire(call, Some(budget))?)?.into()
             }
             Kind::Price(message) => {
                 let valid_from = message.valid_from_ms;
@@ -85,7 +71,7 @@ impl Reader<'_> {
                 rate.valid_from = TimestampMs(valid_from);
                 rate.into()
             }
-            Kind::Webhook(webhook) => return self.webhook(webhook, created_by()),
+            Kind::Webhook(webhook) => return self.webhook(webhook),
             Kind::Plain(record) => self.plain(record)?,
         };
         wire::check_record(&record, self.view)?;
@@ -113,7 +99,7 @@ impl Reader<'_> {
         {
             return Err(AdminError::invalid(
                 "quiet_hours",
-                format!("{:?} is no known time zone", window.zone),
+                format!("{:?} is not a known time zone", window.zone),
             ));
         }
         let stored = self.view.state.record(&record.name());
@@ -125,37 +111,8 @@ impl Reader<'_> {
         requested.map(TimestampMs).or(stored).unwrap_or(self.view.now)
     }
 
-    fn check_constraints(
-        &self,
-        field: &str,
-        constraints: &only1mcp_domain::model::Constraints,
-    ) -> Result<(), AdminError> {
-        wire::check_constraints(field, constraints, self.view, &*self.core.ports.zones)
-    }
-
-    fn tenant(&self, message: m::Tenant) -> Result<Tenant, AdminError> {
-        let mut tenant: Tenant = wire::record("tenant", Some(tenants::with_defaults(message)))?;
-        self.check_constraints("tenant.constraints", &tenant.constraints)?;
-        let stored = self.view.state.tenants.get(&tenant.id).map(|stored| &stored.value);
-        tenant.created_at = stored.map_or(self.view.now, |stored| stored.created_at);
-        tenant.updated_at = stored.map_or(self.view.now, |stored| stored.updated_at);
-        if let Some(stored) = stored {
-            tenant.status = stored.status;
-        }
-        Ok(tenant)
-    }
-
-    fn principal(&self, message: m::Principal) -> Result<Principal, AdminError> {
-        let mut principal = principals::service::from_wire(self.call, Some(message))?;
-        let stored = self.view.state.principals.get(&(principal.tenant.clone(), principal.id.clone()));
-        let stored = stored.map(|stored| &stored.value);
-        principal.created_at = stored.map_or(self.view.now, |stored| stored.created_at);
-        principal.updated_at = stored.map_or(self.view.now, |stored| stored.updated_at);
-        Ok(principal)
-    }
-
     /// A grant without an id is named by what it gives to whom.
-    fn grant(&self, mut message: m::Grant, created_by: String) -> Result<Grant, AdminError> {
+    fn grant(&self, mut message: m::Grant) -> Result<Grant, AdminError> {
         if message.id.is_empty() {
             message.id = format!("{}/{}", message.principal, message.role);
             if message.id.len() > limits::NAME_BYTES_MAX {
@@ -163,34 +120,23 @@ impl Reader<'_> {
                 message.id = format!("g{}", hex::encode(&digest));
             }
         }
-        let mut grant = roles::grants::from_wire(self.call, Some(message))?;
-        self.check_constraints("grant.conditions", &grant.conditions)?;
-        let stored = self.view.state.grants.get(&(grant.tenant.clone(), grant.id.clone()));
-        grant.created_at = stored.map_or(self.view.now, |stored| stored.value.created_at);
-        grant.created_by = stored.map_or(created_by, |stored| stored.value.created_by.clone());
-        Ok(grant)
+        self.complete(roles::grants::from_wire(self.call, Some(message))?)
     }
 
     /// An absent value of a header or variable is that of the stored upstream.
-    fn upstream(&self, message: m::Upstream) -> Result<Upstream, AdminError> {
-        let mut message = upstreams::with_defaults(self.call, message);
-        let tenant: TenantId = wire::id("upstream.tenant", &message.tenant)?;
-        let key = (tenant, wire::id("upstream.id", &message.id)?);
+    pub(crate) fn upstream(&self, mut message: m::Upstream) -> Result<Upstream, AdminError> {
+        let key = upstreams::key_of(&message)?;
         let stored = self.view.state.upstreams.get(&key).map(|record| &record.value);
         let personal = &self.core.ports.personal;
         if let Some(readable) = stored.and_then(|stored| personal.upstream(&self.view.state, stored)) {
             message.fill_secrets_from(&readable);
         }
-        let mut upstream: Upstream = wire::record("upstream", Some(message))?;
-        // Checked here, because `apply` cannot read sealed headers.
-        header_values(&upstream).map_err(AdminError::Rejected)?;
-        upstream.created_at = stored.map_or(self.view.now, |stored| stored.created_at);
-        upstream.updated_at = stored.map_or(self.view.now, |stored| stored.updated_at);
-        Ok(upstream)
+        let upstream: Upstream = wire::record("upstream", Some(message))?;
+        self.complete(upstream)
     }
 
     /// A new webhook without a secret gets one. An existing one keeps its own.
-    fn webhook(&self, mut message: pb::Webhook, created_by: String) -> Result<Built, AdminError> {
+    fn webhook(&self, mut message: pb::Webhook) -> Result<Built, AdminError> {
         let given = message.secret.take().map(|text| webhook_key(&text)).transpose()?;
         let made = Secret32(self.core.random());
         let mut webhook = webhooks::definitions::from_wire(self.call, Some(message), made)?;
@@ -201,8 +147,7 @@ impl Reader<'_> {
             (None, Some(stored)) => webhook.key = stored.value.key.clone(),
             (None, None) => new_secret = Some(secret::format_webhook_secret(&webhook.key)),
         }
-        (webhook.created_at, webhook.created_by) = (self.view.now, created_by);
-        Ok((webhook.into(), new_secret))
+        Ok((self.complete(webhook)?.into(), new_secret))
     }
 }
 
@@ -212,16 +157,6 @@ fn webhook_key(text: &str) -> Result<Secret32, AdminError> {
     let bytes = BASE64_STANDARD.decode(text.strip_prefix("whsec_").ok_or_else(wrong)?);
     let bytes: Result<[u8; 32], _> = bytes.map_err(|_| wrong())?.try_into();
     bytes.map(Secret32).map_err(|_| wrong())
-}
-
-/// Sets the time of change of a record that will be changed.
-pub(super) fn touch(record: &mut AnyRecord, now: TimestampMs) {
-    match record {
-        AnyRecord::Tenant(tenant) => tenant.updated_at = now,
-        AnyRecord::Principal(principal) => principal.updated_at = now,
-        AnyRecord::Upstream(upstream) => upstream.updated_at = now,
-        _ => {}
-    }
 }
 
 /// Checks a service key, and reduces metadata that is too large for a record.

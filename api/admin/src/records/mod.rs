@@ -1,16 +1,19 @@
-//! The Records service: administered records of all kinds alike. Start at `apply.rs`: how records that somebody wants are
-//! compared with the stored ones, and changed together.
+//! The Records service: one API for all kinds of records. Start at `apply.rs`, which compares desired records with the
+//! stored ones and changes them atomically. `defaults.rs` and `typed.rs` also serve the typed RPCs of each kind.
 
 mod access;
-mod apply;
+pub(crate) mod apply;
+mod defaults;
 mod from_wire;
+pub(crate) mod handlers;
 mod order;
 mod people;
-mod read;
-mod service;
+pub(crate) mod read;
 mod sink_defaults;
 mod to_wire;
-mod watch;
+mod typed;
+pub(crate) mod watch;
 
 pub(crate) use apply::{applied_to_copy, name_message};
-pub(crate) use service::RecordsService;
+pub(crate) use defaults::RecordContext;
+pub(crate) use typed::{delete_handler, get_handler, list_handler};

@@ -17,9 +17,9 @@ fn rank(kind: &str) -> usize {
 }
 
 /// The place of a record among those that are created. Roles come after the roles that they inherit from.
-pub(super) struct Order(BTreeMap<(TenantId, RoleId), usize>);
+pub(super) struct CreationOrder(BTreeMap<(TenantId, RoleId), usize>);
 
-impl Order {
+impl CreationOrder {
     /// `roles` are all roles that are created, changed or deleted together.
     pub(super) fn new<'r>(roles: impl Iterator<Item = &'r Role>) -> Self {
         let parents: BTreeMap<(TenantId, RoleId), &[RoleId]> = roles
@@ -39,8 +39,8 @@ impl Order {
     }
 }
 
-/// Returns the number of roles on the longest way to one without parents among `parents`. A cycle ends the way; `apply`
-/// refuses it.
+/// Returns the number of roles on the longest path to a role without parents in `parents`. A cycle terminates the path;
+/// `apply` rejects it.
 fn depth(
     role: &(TenantId, RoleId),
     parents: &BTreeMap<(TenantId, RoleId), &[RoleId]>,
@@ -93,7 +93,7 @@ mod tests {
     }
 
     fn sorted(roles: &[Role], names: &[(&str, &str)]) -> Vec<String> {
-        let order = Order::new(roles.iter());
+        let order = CreationOrder::new(roles.iter());
         let name = |(kind, name): &(&str, &str)| RecordName {
             kind: (*kind).to_owned(),
             tenant: TenantId::system(),

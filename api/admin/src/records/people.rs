@@ -1,4 +1,4 @@
-//! Finds persons by mail address: a file may give a role to a person who exists under another id.
+//! Finds persons by email address: a file may give a role to a person who exists under another id.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::error::AdminError;
 use crate::ports::View;
 use crate::subjects::open_principal;
 
-/// The ids of persons whom a request names by mail address.
+/// The ids of persons whom a request names by email address.
 #[derive(Default)]
 pub(super) struct People(BTreeMap<(TenantId, String), PrincipalId>);
 

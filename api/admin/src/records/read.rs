@@ -13,7 +13,7 @@ use only1mcp_proto::admin as pb;
 
 use super::access::needed_to_read;
 use super::apply::{check_kind, name_message, read_name};
-use super::to_wire::{Secrets, Writer};
+use super::to_wire::{RecordPresenter, Secrets};
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -30,7 +30,7 @@ pub(super) fn known(
     name: &RecordName,
     record: &Versioned<AnyRecord>,
 ) -> pb::KnownRecord {
-    let writer = Writer { core, call, view, secrets: Secrets::Hidden };
+    let writer = RecordPresenter { core, call, view, secrets: Secrets::Hidden };
     pb::KnownRecord {
         name: Some(name_message(name)),
         record: Some(writer.show(state, &record.value)),
@@ -45,7 +45,7 @@ fn shown_source(call: &Call, source: &SourceId) -> String {
     own.and_then(|own| own.strip_prefix('/')).unwrap_or(source.as_str()).to_owned()
 }
 
-pub(super) async fn get(
+pub(crate) async fn get(
     core: &Core,
     call: &Call,
     message: pb::GetRecordRequest,
@@ -59,7 +59,7 @@ pub(super) async fn get(
     Ok(pb::GetRecordResponse { read: core.read_info(&view), record: Some(record) })
 }
 
-pub(super) async fn list(
+pub(crate) async fn list(
     core: &Core,
     call: &Call,
     message: pb::ListRecordsRequest,
@@ -94,7 +94,7 @@ pub(super) async fn list(
     })
 }
 
-pub(super) async fn delete(
+pub(crate) async fn delete(
     core: &Core,
     call: &Call,
     message: pb::DeleteRecordRequest,

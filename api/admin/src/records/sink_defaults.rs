@@ -6,7 +6,7 @@ use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::{State, limits};
 use only1mcp_proto::model as m;
 
-/// Asks for line ends as soon as the cluster supports them. It is never stored.
+/// Selects newline framing once the cluster supports it. This value is never stored.
 const AUTO_NEWLINE: &str = "auto_newline";
 
 pub(super) fn fill(sink: &mut m::Sink, state: &State) {

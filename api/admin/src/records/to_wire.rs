@@ -28,14 +28,14 @@ pub(super) enum Secrets {
     Fingerprints,
 }
 
-pub(super) struct Writer<'w> {
+pub(super) struct RecordPresenter<'w> {
     pub(super) core: &'w Core,
     pub(super) call: &'w Call,
     pub(super) view: &'w View,
     pub(super) secrets: Secrets,
 }
 
-impl Writer<'_> {
+impl RecordPresenter<'_> {
     /// Shows a record of `state`, or one that could be stored there.
     pub(super) fn show(&self, state: &State, record: &AnyRecord) -> pb::Record {
         let kind = match record {

@@ -15,16 +15,16 @@ use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 
-pub(super) type Changes = mpsc::Receiver<Result<pb::WatchRecordsResponse, Status>>;
+pub(super) type RecordStream = mpsc::Receiver<Result<pb::WatchRecordsResponse, Status>>;
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
 
-pub(super) async fn watch(
+pub(crate) async fn watch(
     core: Arc<Core>,
     call: Call,
     message: pb::WatchRecordsRequest,
-) -> Result<Changes, AdminError> {
+) -> Result<RecordStream, AdminError> {
     message.kinds.iter().try_for_each(|kind| check_kind(kind))?;
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(&call, None).await?;
@@ -61,7 +61,7 @@ async fn follow(
 ) -> Result<(), AdminError> {
     let mut applied = core.ports.cluster.applied();
     let mut seen = core.ports.cluster.view().state;
-    // The first message tells from which state on changes are sent.
+    // The first message identifies the state from which changes are sent.
     let mut message = pb::WatchRecordsResponse { log_index: seen.last_applied, ..Default::default() };
     let mut is_first = true;
     loop {

@@ -1,7 +1,6 @@
 //! Roles: the four built-in ones, and those that a tenant defines.
 
-use only1mcp_domain::apply::AnyRecord;
-use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::command::RecordCommand;
 use only1mcp_domain::ids::{RoleId, TenantId};
 use only1mcp_domain::model::{BUILT_IN_ROLES, Role, built_in_roles};
 use only1mcp_domain::state::{State, Versioned};
@@ -12,6 +11,7 @@ use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
+use crate::records::delete_handler;
 use crate::{permission_names, wire};
 
 type Roles = imbl::OrdMap<(TenantId, RoleId), Versioned<Role>>;
@@ -53,28 +53,17 @@ pub(crate) fn from_wire(call: &Call, message: Option<m::Role>) -> Result<Role, A
     Ok(role)
 }
 
-pub(super) async fn put(
+pub(crate) async fn put(
     core: &Core,
     call: &Call,
     message: pb::PutRoleRequest,
 ) -> Result<pb::PutRoleResponse, AdminError> {
-    let mut role = from_wire(call, message.role.clone())?;
-    let key = (role.tenant.clone(), role.id.clone());
-    let write = core.write(call, &message, key.0.clone(), |draft, view| {
-        wire::check_constraints("role.constraints", &role.constraints, view, &*core.ports.zones)?;
-        wire::check_level("role", AnyRecord::from(role.clone()).since_level(), view)?;
-        let stored = view.state.roles.get(&key);
-        role.created_at = stored.map_or(draft.now, |stored| stored.value.created_at);
-        role.created_by = match stored {
-            Some(stored) => stored.value.created_by.clone(),
-            None => format!("{}/{}", call.identity.tenant, call.identity.principal),
-        };
-        Ok(Command::Record(RecordCommand::PutRole { role, if_revision: draft.if_revision }))
-    });
-    Ok(pb::PutRoleResponse { result: write.await? })
+    let role = from_wire(call, message.role.clone())?;
+    let command = |role, if_revision| RecordCommand::PutRole { role, if_revision };
+    Ok(pb::PutRoleResponse { result: core.put_record(call, &message, role, command).await? })
 }
 
-pub(super) async fn get(
+pub(crate) async fn get(
     core: &Core,
     call: &Call,
     message: pb::GetRoleRequest,
@@ -86,7 +75,7 @@ pub(super) async fn get(
     Ok(pb::GetRoleResponse { read: core.read_info(&view), record: Some(to_wire(record)) })
 }
 
-pub(super) async fn list(
+pub(crate) async fn list(
     core: &Core,
     call: &Call,
     message: pb::ListRolesRequest,
@@ -103,15 +92,4 @@ pub(super) async fn list(
     Ok(pb::ListRolesResponse { read: core.read_info(&list.view), records, next_page_token })
 }
 
-pub(super) async fn delete(
-    core: &Core,
-    call: &Call,
-    message: pb::DeleteRoleRequest,
-) -> Result<pb::DeleteRoleResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let role = wire::id("role", &message.role)?;
-    let write = core.write(call, &message, tenant.clone(), |draft, _| {
-        Ok(Command::Record(RecordCommand::DeleteRole { tenant, role, if_revision: draft.if_revision }))
-    });
-    Ok(pb::DeleteRoleResponse { result: write.await? })
-}
+delete_handler! { delete(DeleteRoleRequest) -> DeleteRoleResponse, DeleteRole { role, if_revision } }

@@ -11,6 +11,7 @@ use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
+use crate::records::{RecordContext, delete_handler};
 use crate::wire;
 
 /// Placeholder for an id that the server generates. It is replaced before the command is built.
@@ -31,7 +32,7 @@ pub(crate) fn from_wire(call: &Call, message: Option<m::Grant>) -> Result<Grant,
     wire::record("grant", requested)
 }
 
-pub(super) async fn create(
+pub(crate) async fn create(
     core: &Core,
     call: &Call,
     message: pb::CreateGrantRequest,
@@ -41,13 +42,10 @@ pub(super) async fn create(
     let tenant = grant.tenant.clone();
     let named = (!unnamed).then(|| grant.id.to_string());
     let write = core.write(call, &message, tenant.clone(), |draft, view| {
-        wire::check_constraints("grant.conditions", &grant.conditions, view, &*core.ports.zones)?;
-        wire::check_record(&grant.clone().into(), view)?;
         if unnamed {
             grant.id = wire::id("grant.id", &draft.generated_id('g'))?;
         }
-        grant.created_at = draft.now;
-        grant.created_by = format!("{}/{}", call.identity.tenant, call.identity.principal);
+        let grant = RecordContext { core, call, view }.complete_new(grant)?;
         Ok(Command::Record(RecordCommand::CreateGrant(grant)))
     });
     let result = write.await?;
@@ -66,7 +64,7 @@ fn to_wire(record: &Versioned<Grant>, now: TimestampMs) -> pb::GrantRecord {
     }
 }
 
-pub(super) async fn list(
+pub(crate) async fn list(
     core: &Core,
     call: &Call,
     message: pb::ListGrantsRequest,
@@ -88,15 +86,4 @@ pub(super) async fn list(
     Ok(pb::ListGrantsResponse { read: core.read_info(&list.view), records, next_page_token })
 }
 
-pub(super) async fn revoke(
-    core: &Core,
-    call: &Call,
-    message: pb::RevokeGrantRequest,
-) -> Result<pb::RevokeGrantResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let grant = wire::id("grant", &message.grant)?;
-    let write = core.write(call, &message, tenant.clone(), |_, _| {
-        Ok(Command::Record(RecordCommand::RevokeGrant { tenant, grant }))
-    });
-    Ok(pb::RevokeGrantResponse { result: write.await? })
-}
+delete_handler! { revoke(RevokeGrantRequest) -> RevokeGrantResponse, RevokeGrant { grant } }

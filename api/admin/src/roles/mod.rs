@@ -3,6 +3,3 @@
 pub(crate) mod definitions;
 pub(crate) mod grants;
 pub(crate) mod rules;
-mod service;
-
-pub(crate) use service::RolesService;

@@ -14,7 +14,7 @@ use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
 
-pub(super) async fn page(
+pub(crate) async fn page(
     core: &Core,
     call: &Call,
     message: pb::ReadKeyTableRequest,

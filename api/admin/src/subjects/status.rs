@@ -10,7 +10,7 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
-pub(super) async fn subject(
+pub(crate) async fn subject(
     core: &Core,
     call: &Call,
     message: pb::GetSubjectRequest,
@@ -42,7 +42,7 @@ pub(super) async fn subject(
     })
 }
 
-pub(super) async fn erasure(
+pub(crate) async fn erasure(
     core: &Core,
     call: &Call,
     message: pb::GetErasureRequest,

@@ -2,7 +2,8 @@
 
 use only1mcp_domain::command::{Command, RecordCommand, Secret32};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{DutyId, Webhook, WebhookEvent};
+use only1mcp_domain::model::{DutyId, Permission, Webhook, WebhookEvent};
+use only1mcp_domain::redact;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
@@ -12,8 +13,8 @@ use only1mcp_proto::model as m;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::page::Listing;
 use crate::ports::View;
+use crate::records::{RecordContext, delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// Builds the webhook that a request describes. `key` takes effect only if the write makes a new secret.
@@ -27,7 +28,7 @@ pub(crate) fn from_wire(
     let event = |number: i32| {
         let event = m::WebhookEvent::try_from(number).ok();
         let event = event.and_then(|event| WebhookEvent::try_from(event).ok());
-        event.ok_or_else(|| AdminError::invalid("webhook.events", format!("{number} is no kind of event")))
+        event.ok_or_else(|| AdminError::invalid("webhook.events", format!("{number} is not a kind of event")))
     };
     let events = match webhook.events.as_slice() {
         [] => WebhookEvent::ALL.to_vec(),
@@ -65,12 +66,12 @@ fn overlap_ms(view: &View, requested: Option<u64>, replaces: bool) -> Result<Opt
     }
 }
 
-pub(super) async fn put(
+pub(crate) async fn put(
     core: &Core,
     call: &Call,
     message: pb::PutWebhookRequest,
 ) -> Result<pb::PutWebhookResponse, AdminError> {
-    let mut webhook = from_wire(call, message.webhook.clone(), Secret32(core.random()))?;
+    let webhook = from_wire(call, message.webhook.clone(), Secret32(core.random()))?;
     let (mut secret_text, mut old_secret_ends_ms) = (String::new(), None);
     let write = core.write(call, &message, webhook.tenant.clone(), |draft, view: &View| {
         let exists = view.state.webhooks.contains_key(&(webhook.tenant.clone(), webhook.id.clone()));
@@ -81,8 +82,7 @@ pub(super) async fn put(
         let replaces = exists && message.new_secret;
         let overlap_ms = overlap_ms(view, message.overlap_ms, replaces)?;
         old_secret_ends_ms = replaces.then(|| draft.now.plus_ms(overlap_ms.unwrap_or(0)).0);
-        webhook.created_at = draft.now;
-        webhook.created_by = format!("{}/{}", call.identity.tenant, call.identity.principal);
+        let webhook = RecordContext { core, call, view }.complete(webhook)?;
         // Of two concurrent requests that create the webhook, only one succeeds and gets a secret.
         let if_revision = draft.if_revision.or_else(|| (!exists).then_some(0));
         Ok(Command::Record(RecordCommand::PutWebhook {
@@ -135,44 +135,22 @@ pub(crate) fn to_wire(view: &View, record: &Versioned<Webhook>) -> pb::WebhookRe
     }
 }
 
-pub(super) async fn get(
-    core: &Core,
-    call: &Call,
-    message: pb::GetWebhookRequest,
-) -> Result<pb::GetWebhookResponse, AdminError> {
-    let key = (call.tenant(&message.tenant)?, wire::id("webhook", &message.webhook)?);
-    let view = core.read(call, message.consistency, &key.0).await?;
-    let record =
-        view.state.webhooks.get(&key).ok_or_else(|| AdminError::not_found_in("webhook", (&key.0, &key.1)))?;
-    Ok(pb::GetWebhookResponse { read: core.read_info(&view), record: Some(to_wire(&view, record)) })
+/// Redacts the URL unless the caller may change the webhook, because many receivers expect their key in the URL.
+fn redacted(context: &RecordContext<'_>, record: &Versioned<Webhook>) -> pb::WebhookRecord {
+    let RecordContext { core, call, view } = context;
+    let mut shown = to_wire(view, record);
+    // Later pages come from an older state, but the newest one decides what the caller may see.
+    let newest = core.ports.cluster.view();
+    if !core.decide(call, &newest, &record.value.tenant, &Permission::CostBudgetSet).is_allow()
+        && let Some(webhook) = &mut shown.webhook
+    {
+        webhook.url = redact::address(&webhook.url);
+    }
+    shown
 }
 
-pub(super) async fn list(
-    core: &Core,
-    call: &Call,
-    message: pb::ListWebhooksRequest,
-) -> Result<pb::ListWebhooksResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str()];
-    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let start = wire::start(&tenant, list.after.as_deref())?;
-    let webhooks = &list.view.state.webhooks;
-    let (rows, next_page_token) =
-        list.take(&core.pins, webhooks, start, |(t, _)| *t == tenant, |_| true, |(_, id)| id.to_string());
-    let records = rows.into_iter().map(|record| to_wire(&list.view, record)).collect();
-    Ok(pb::ListWebhooksResponse { read: core.read_info(&list.view), records, next_page_token })
-}
+get_handler! { get(GetWebhookRequest) -> GetWebhookResponse, webhook in webhooks, |context, record| redacted(context, record) }
 
-pub(super) async fn delete(
-    core: &Core,
-    call: &Call,
-    message: pb::DeleteWebhookRequest,
-) -> Result<pb::DeleteWebhookResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let webhook = wire::id("webhook", &message.webhook)?;
-    let write = core.write(call, &message, tenant.clone(), |_, _| {
-        Ok(Command::Record(RecordCommand::DeleteWebhook { tenant, webhook }))
-    });
-    Ok(pb::DeleteWebhookResponse { result: write.await? })
-}
+list_handler! { list(ListWebhooksRequest) -> ListWebhooksResponse, webhooks, |context, record| redacted(context, record) }
+
+delete_handler! { delete(DeleteWebhookRequest) -> DeleteWebhookResponse, DeleteWebhook { webhook } }

@@ -1,6 +1,3 @@
 //! The Webhooks service: the definitions of webhooks and the state of their delivery.
 
 pub(crate) mod definitions;
-mod service;
-
-pub(crate) use service::WebhooksService;

@@ -465,7 +465,7 @@ fn faulty_cases_are_refused_with_their_places() {
     for (case, fault) in [
         (
             "{principal: a, tool: t, expect: alow}",
-            "f.yaml:2:37: \"alow\" is none of allow, deny, approval (did you mean",
+            "f.yaml:2:37: \"alow\" is not one of allow, deny, approval (did you mean",
         ),
         (
             "{principal: a, tol: t, expect: allow}",

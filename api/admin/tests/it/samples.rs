@@ -8,7 +8,7 @@ macro_rules! samples {
     ($method:expr, $($name:literal => $message:expr,)*) => {
         match $method {
             $($name => $message.encode_to_vec(),)*
-            other => panic!("{other} is new: give it a line here, in api/admin/src/authority.rs, and in the allow lists"),
+            other => panic!("{other} is new: give it a line here, in api/admin/src/rpc/table.rs, and in the allow lists"),
         }
     };
 }

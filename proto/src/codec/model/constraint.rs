@@ -2,9 +2,8 @@
 
 use only1mcp_domain::model::{Constraints, TimeWindow, Weekdays};
 
-use super::call_conditions::{read_conditions, write_conditions};
 use crate::codec::error::{DecodeError, Problem};
-use crate::codec::parts::{display_list, money, parsed_list, text_list, write_list, write_money};
+use crate::codec::messages::messages;
 use crate::model;
 
 impl From<&TimeWindow> for model::TimeWindow {
@@ -39,48 +38,10 @@ impl TryFrom<model::TimeWindow> for TimeWindow {
     }
 }
 
-impl From<&Constraints> for model::Constraints {
-    fn from(constraints: &Constraints) -> Self {
-        let networks = constraints.ip_allowlist.as_ref();
-        let projects = constraints.allowed_projects.as_ref();
-        Self {
-            time_window: constraints.time_window.as_ref().map(Into::into),
-            ip_allowlist: networks.map(|list| model::TextList { items: display_list(list) }),
-            mfa_required: constraints.mfa_required,
-            allowed_projects: projects.map(|list| model::TextList { items: write_list(list) }),
-            allowed_servers: constraints
-                .allowed_servers
-                .as_ref()
-                .map(|list| model::TextList { items: write_list(list) }),
-            calls: write_conditions(constraints.calls.as_deref()),
-            max_requests_per_hour: constraints.max_requests_per_hour,
-            cost_limit_daily_pico_usd: constraints.cost_limit_daily_pico_usd.map(write_money),
-        }
-    }
-}
-
-impl TryFrom<model::Constraints> for Constraints {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::Constraints) -> Result<Self, DecodeError> {
-        let networks = wire.ip_allowlist.map(|list| parsed_list("Constraints.ip_allowlist", &list.items));
-        let projects =
-            wire.allowed_projects.map(|list| text_list("Constraints.allowed_projects", &list.items));
-        let limit = wire.cost_limit_daily_pico_usd;
-        Ok(Self {
-            time_window: wire.time_window.map(TryInto::try_into).transpose()?,
-            ip_allowlist: networks.transpose()?,
-            mfa_required: wire.mfa_required,
-            allowed_projects: projects.transpose()?,
-            allowed_servers: wire
-                .allowed_servers
-                .map(|list| text_list("Constraints.allowed_servers", &list.items))
-                .transpose()?,
-            calls: read_conditions(wire.calls)?,
-            max_requests_per_hour: wire.max_requests_per_hour,
-            cost_limit_daily_pico_usd: limit
-                .map(|bytes| money("Constraints.cost_limit_daily_pico_usd", &bytes))
-                .transpose()?,
-        })
+messages! {
+    Constraints <=> model::Constraints {
+        time_window: optional_message, ip_allowlist: optional_parsed_list, mfa_required,
+        allowed_projects: optional_text_list, allowed_servers: optional_text_list, calls: conditions,
+        max_requests_per_hour, cost_limit_daily_pico_usd: optional_money,
     }
 }

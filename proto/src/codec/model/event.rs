@@ -3,13 +3,14 @@
 use only1mcp_domain::audit::{
     AuditEvent, EventActor, EventKind, EventOutcome, EventResource, SealedEvent, Severity,
 };
-use only1mcp_domain::ids::{AuditIndex, NodeId, Revision};
+use only1mcp_domain::ids::{NodeId, Revision};
 use only1mcp_domain::model::{Slot, SlotPart};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
+use crate::codec::messages::messages;
 use crate::codec::parts::{
-    Raw as _, Text as _, enumeration, optional_raw, parsed, raw, record, required, text, wire_enum,
+    Raw as _, Text as _, enumeration, optional_raw, parsed, record, required, text, wire_enum,
 };
 use crate::model;
 
@@ -157,26 +158,6 @@ fn read_part(wire: model::SealedPart) -> Result<(SlotPart, Slot), DecodeError> {
     Ok((required("SealedPart.part", number)?, record("SealedPart.slot", wire.slot)?))
 }
 
-impl From<&SealedEvent> for model::SealedEvent {
-    fn from(event: &SealedEvent) -> Self {
-        Self {
-            index: event.index.0,
-            canonical: event.bytes.clone().into(),
-            digest: event.digest.to_wire(),
-            hash: event.hash.to_wire(),
-        }
-    }
-}
-
-impl TryFrom<model::SealedEvent> for SealedEvent {
-    type Error = DecodeError;
-
-    fn try_from(wire: model::SealedEvent) -> Result<Self, DecodeError> {
-        Ok(Self {
-            index: AuditIndex(wire.index),
-            bytes: wire.canonical.to_vec(),
-            digest: raw("SealedEvent.digest", &wire.digest)?,
-            hash: raw("SealedEvent.hash", &wire.hash)?,
-        })
-    }
+messages! {
+    SealedEvent <=> model::SealedEvent { index: number, bytes as canonical: byte_vec, digest: raw, hash: raw }
 }

@@ -3,7 +3,7 @@
 
 mod api_key;
 mod budget;
-mod call_conditions;
+pub(super) mod call_conditions;
 mod constraint;
 mod event;
 mod grant;

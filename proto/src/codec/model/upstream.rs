@@ -161,7 +161,7 @@ impl model::Upstream {
 
     /// Fills in missing secrets from the stored record, as needed for an edited answer of the API. Headers match by
     /// name and by position among headers of that name, environment variables by name. This happens only if the URL, or
-    /// command and arguments, are the stored ones. Otherwise somebody who may edit an upstream could have its secrets
+    /// command and arguments, are the stored ones. Otherwise someone who may edit an upstream could have its secrets
     /// sent elsewhere. The conversion refuses values that are still missing.
     pub fn fill_secrets_from(&mut self, stored: &Upstream) {
         if !self.same_destination(&stored.transport) || self.openapi != stored.handling.openapi {

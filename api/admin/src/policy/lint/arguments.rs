@@ -18,7 +18,7 @@ pub(super) fn conflict(all: &[&ArgumentCondition]) -> Option<String> {
         };
         let same_field = all.iter().copied().filter(|other| other.pointer == one.pointer);
         let (must_not, must): (Vec<_>, Vec<_>) = same_field.filter(applies).partition(|other| other.not);
-        is_empty(&must) || lists_nothing(&must, &must_not) || is_taken_back(&must, &must_not)
+        is_empty(&must) || lists_nothing(&must, &must_not) || is_contradicted(&must, &must_not)
     };
     let one = all.iter().find(is_impossible)?;
     let of_tools = one.tools.as_ref().map(|tools| format!(" of {tools}")).unwrap_or_default();
@@ -99,7 +99,7 @@ fn is_listed_alone(one: &ArgumentCondition, value: &String) -> bool {
 }
 
 /// Whether a condition forbids all that another one asks for.
-fn is_taken_back(must: &[&ArgumentCondition], must_not: &[&ArgumentCondition]) -> bool {
+fn is_contradicted(must: &[&ArgumentCondition], must_not: &[&ArgumentCondition]) -> bool {
     must_not.iter().map(|one| tests(one)).any(|forbidden| {
         let by_prefix = ArgumentCondition { prefix: forbidden.prefix.clone(), ..Default::default() };
         let only_prefix = forbidden.prefix.as_deref().filter(|_| forbidden == by_prefix);

@@ -9,7 +9,7 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{CallConditions, DenyRule, Glob, ToolRestriction};
 use only1mcp_domain::state::State;
 
-use super::known::Known;
+use super::known::KnownTargets;
 use crate::core::Core;
 use crate::policy::tenant_records::of_tenant;
 use crate::ports::View;
@@ -49,8 +49,8 @@ fn conditions_of(record: &AnyRecord) -> Option<&CallConditions> {
     }
 }
 
-/// What is wrong with a record, and which other records it follows from.
-pub(super) type Found = (Code, String, Vec<RecordName>);
+/// A problem with a record, and the other records that cause it.
+pub(super) type LintFinding = (Code, String, Vec<RecordName>);
 
 pub(crate) struct Warning {
     pub(crate) code: Code,
@@ -68,7 +68,7 @@ pub(crate) struct Lint<'l> {
     /// The rules that do more than observe.
     pub(super) denies: Vec<&'l DenyRule>,
     pub(super) restrictions: Vec<&'l ToolRestriction>,
-    known: OnceCell<Known>,
+    known: OnceCell<KnownTargets>,
     policy: OnceCell<CompiledPolicy>,
     steps_left: Cell<usize>,
 }
@@ -88,8 +88,8 @@ impl<'l> Lint<'l> {
         }
     }
 
-    /// Returns the warnings about changed records, then those about others that follow from these. A caller that does not
-    /// read all records is told nothing that follows from others than its own.
+    /// Returns the warnings about changed records, then the warnings that they cause in other records. A caller that
+    /// cannot read all records gets only warnings that follow from its own.
     pub(crate) fn of_change(&self, changed: &[&RecordName], reads_all: bool, max: usize) -> Vec<Warning> {
         let own: BTreeSet<&RecordName> = changed.iter().copied().collect();
         let records = changed.iter().filter_map(|name| self.state.record(name));
@@ -127,8 +127,8 @@ impl<'l> Lint<'l> {
             .collect()
     }
 
-    pub(super) fn known(&self) -> &Known {
-        self.known.get_or_init(|| Known::new(self.core, self.state, self.tenant))
+    pub(super) fn known(&self) -> &KnownTargets {
+        self.known.get_or_init(|| KnownTargets::new(self.core, self.state, self.tenant))
     }
 
     pub(super) fn policy(&self) -> &CompiledPolicy {

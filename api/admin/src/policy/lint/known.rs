@@ -14,14 +14,14 @@ use super::check::{Lint, beginning};
 use crate::core::Core;
 use crate::policy::tenant_records::of_tenant;
 
-/// What a tenant can call.
-pub(super) struct Known {
+/// The upstreams and tools that a tenant can call.
+pub(super) struct KnownTargets {
     /// Each with whether its tools are known, from their pins or from a list that this node has seen.
     upstreams: BTreeMap<String, bool>,
     tools: BTreeSet<String>,
 }
 
-impl Known {
+impl KnownTargets {
     pub(super) fn new(core: &Core, state: &State, tenant: &TenantId) -> Self {
         let mut known = Self { upstreams: BTreeMap::new(), tools: BTreeSet::new() };
         for owner in BTreeSet::from([tenant, &TenantId::system()]) {
@@ -82,7 +82,7 @@ impl Lint<'_> {
     }
 }
 
-/// What a record names.
+/// The names that a record refers to.
 #[derive(Default)]
 struct Names<'r> {
     tools: BTreeSet<Glob>,

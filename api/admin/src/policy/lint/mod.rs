@@ -1,4 +1,4 @@
-//! Warnings about a tenant's policy. A contradiction is told only where it is proven. Start at `check.rs`.
+//! Lints a tenant's policy. A contradiction is reported only if it is proven. Start at `check.rs`.
 
 mod arguments;
 mod check;
@@ -9,4 +9,4 @@ mod roles;
 mod rules;
 
 pub(crate) use check::Lint;
-pub(super) use request::lint;
+pub(crate) use request::lint;

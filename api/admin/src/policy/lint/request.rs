@@ -8,7 +8,7 @@ use super::check::Lint;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::policy::service::{authorize, changed_view, off_thread};
+use crate::policy::shared::{authorize, changed_view, off_thread};
 use crate::records::name_message;
 
 /// The warnings of one answer.
@@ -17,11 +17,12 @@ const WARNINGS_MAX: usize = 1_000;
 const KINDS: [&str; 8] =
     ["tenant", "role", "deny", "restriction", "mask", "access_offer", "virtual_server", "grant"];
 
-pub(in crate::policy) async fn lint(
-    core: Arc<Core>,
-    call: Call,
+pub(crate) async fn lint(
+    core: &Arc<Core>,
+    call: &Call,
     message: pb::LintPolicyRequest,
 ) -> Result<pb::LintPolicyResponse, AdminError> {
+    let (core, call) = (core.clone(), call.clone());
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(&call, None).await?;
     authorize(&core, &call, &view, &tenant)?;

@@ -6,7 +6,7 @@ use only1mcp_domain::apply::RecordName;
 use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::model::{Constraints, DenySubject, Glob, Grant, Permission, Role, Tenant};
 
-use super::check::{Code, Found, Lint, covers};
+use super::check::{Code, Lint, LintFinding, covers};
 use super::conditions::{conflict, excluded_upstream, steps};
 use super::known::pattern;
 use crate::policy::tenant_records::role;
@@ -15,7 +15,7 @@ use crate::policy::tenant_records::role;
 type Step<'s> = (&'s RoleId, &'s Constraints);
 
 impl<'l> Lint<'l> {
-    pub(super) fn of_tenant(&self, tenant: &Tenant) -> Option<Found> {
+    pub(super) fn of_tenant(&self, tenant: &Tenant) -> Option<LintFinding> {
         let networks = Constraints {
             ip_allowlist: Some(tenant.network_config.ip_allowlist.clone()).filter(|list| !list.is_empty()),
             ..Constraints::default()
@@ -24,14 +24,14 @@ impl<'l> Lint<'l> {
         Some((Code::Contradiction, format!("its conditions can never hold: {why}"), Vec::new()))
     }
 
-    pub(super) fn of_role(&self, role: &Role) -> Vec<Found> {
-        let mut found: Vec<Found> =
+    pub(super) fn of_role(&self, role: &Role) -> Vec<LintFinding> {
+        let mut found: Vec<LintFinding> =
             self.conflict_of(&role.constraints, &role.inherits_from).into_iter().collect();
         found.extend(role.permissions.iter().filter_map(|permission| self.of_permission(role, permission)));
         found
     }
 
-    pub(super) fn of_grant(&self, grant: &Grant) -> Option<Found> {
+    pub(super) fn of_grant(&self, grant: &Grant) -> Option<LintFinding> {
         if grant.expires_at.is_some_and(|end| end <= self.base.now) {
             return Some((Code::Unreachable, "it has ended".to_owned(), Vec::new()));
         }
@@ -51,7 +51,7 @@ impl<'l> Lint<'l> {
     }
 
     /// Compares conditions with themselves, with the tenant's, and with those on each path that goes on to `roles`.
-    fn conflict_of(&self, own: &Constraints, roles: &[RoleId]) -> Option<Found> {
+    fn conflict_of(&self, own: &Constraints, roles: &[RoleId]) -> Option<LintFinding> {
         let of_tenant = &self.state.tenants.get(self.tenant)?.value.constraints;
         if own.is_unrestricted() || !self.spend(steps(&[own, of_tenant])) {
             return None;
@@ -73,7 +73,8 @@ impl<'l> Lint<'l> {
         Some(told(format!(" together with those of role {}", ids.join(" > ")), why, because))
     }
 
-    /// Leaves in `path` the roles that lead to the conflict. One that exists without `own` is told of there.
+    /// Leaves in `path` the roles that lead to the conflict. A conflict that exists without `own` is reported at its
+    /// source.
     fn conflict_along(
         &self,
         own: &Constraints,
@@ -100,7 +101,7 @@ impl<'l> Lint<'l> {
         None
     }
 
-    fn of_permission(&self, role: &Role, permission: &Permission) -> Option<Found> {
+    fn of_permission(&self, role: &Role, permission: &Permission) -> Option<LintFinding> {
         let all = || (*permission == Permission::ToolAll).then(|| Glob::new("*").ok()).flatten();
         let tools = pattern(permission).cloned().or_else(all)?;
         if let Some(upstream) =

@@ -7,7 +7,7 @@ use only1mcp_domain::model::{
     Approvers, CallConditions, DenyRule, DenySubject, Glob, Permission, ToolRestriction,
 };
 
-use super::check::{Code, Found, Lint, covers};
+use super::check::{Code, Lint, LintFinding, covers};
 use super::conditions::{conflict_of_calls, excluded_upstream};
 use crate::policy::tenant_records::{of_tenant, with_inherited};
 
@@ -20,13 +20,13 @@ impl Lint<'_> {
         deny.when.is_none() && deny.expires_at.is_none() && deny.is_in_force(self.base.now)
     }
 
-    pub(super) fn of_deny(&self, rule: &DenyRule) -> Option<Found> {
+    pub(super) fn of_deny(&self, rule: &DenyRule) -> Option<LintFinding> {
         if rule.expires_at.is_some_and(|end| end <= self.base.now) {
             return Some((Code::Unreachable, "it has ended".to_owned(), Vec::new()));
         }
         of_when(&rule.tools, rule.when.as_deref()).or_else(|| {
             self.spend(self.denies.len()).then_some(())?;
-            // Of two that say the same, the later one is told of.
+            // Of two equivalent rules, the later one is reported.
             let is_first =
                 |other: &DenyRule| rule.observe || other.id < rule.id || !self.includes(rule, other);
             let wider = self
@@ -47,14 +47,14 @@ impl Lint<'_> {
             && wide.expires_at.is_none_or(|end| narrow.expires_at.is_some_and(|own| own <= end))
     }
 
-    pub(super) fn of_restriction(&self, rule: &ToolRestriction) -> Option<Found> {
+    pub(super) fn of_restriction(&self, rule: &ToolRestriction) -> Option<LintFinding> {
         of_when(&rule.tools, rule.when.as_deref())
             .or_else(|| self.shadow_of(rule))
             .or_else(|| self.of_members(rule))
             .or_else(|| self.of_approvers(&rule.approvers))
     }
 
-    fn shadow_of(&self, rule: &ToolRestriction) -> Option<Found> {
+    fn shadow_of(&self, rule: &ToolRestriction) -> Option<LintFinding> {
         self.spend(self.denies.len() + self.restrictions.len()).then_some(())?;
         let refuses_all = |deny: &&&DenyRule| {
             deny.subject == DenySubject::Everyone
@@ -72,12 +72,12 @@ impl Lint<'_> {
         Some(self.shadowed_by("restriction", &closing.id))
     }
 
-    fn shadowed_by(&self, kind: &str, id: &impl std::fmt::Display) -> Found {
+    fn shadowed_by(&self, kind: &str, id: &impl std::fmt::Display) -> LintFinding {
         let text = format!("it changes nothing: {kind} {id} already refuses all that it concerns");
         (Code::Unreachable, text, vec![self.name(kind, id)])
     }
 
-    fn of_members(&self, rule: &ToolRestriction) -> Option<Found> {
+    fn of_members(&self, rule: &ToolRestriction) -> Option<LintFinding> {
         if admits_nobody(rule) {
             // By itself that is how a tool is closed.
             let text =
@@ -102,7 +102,7 @@ impl Lint<'_> {
         Some((Code::Unreachable, text, self.of_people()))
     }
 
-    pub(super) fn of_approvers(&self, approvers: &Approvers) -> Option<Found> {
+    pub(super) fn of_approvers(&self, approvers: &Approvers) -> Option<LintFinding> {
         if approvers.names_nobody()
             || self.anybody(|request| self.policy().may_approve(request, approvers).is_ok())
         {
@@ -117,7 +117,7 @@ impl Lint<'_> {
         vec![self.name("principal", &"*")]
     }
 
-    /// Whether the evaluator says yes for some principal under some circumstances, or the steps do not suffice to tell.
+    /// Whether the evaluator allows some principal in some context, or the step limit is reached before that is known.
     fn anybody(&self, may: impl Fn(&Request<'_>) -> bool) -> bool {
         self.state.is_active(self.tenant) != Some(true)
             || self.state.principals_of(self.tenant).any(|principal| {
@@ -148,7 +148,7 @@ fn admits_nobody(rule: &ToolRestriction) -> bool {
     !rule.everyone && rule.allowed_roles.is_empty()
 }
 
-fn of_when(tools: &Glob, when: Option<&CallConditions>) -> Option<Found> {
+fn of_when(tools: &Glob, when: Option<&CallConditions>) -> Option<LintFinding> {
     let when = when?;
     let elsewhere =
         || excluded_upstream(tools, when).map(|upstream| format!("its tools are of upstream {upstream}"));

@@ -11,7 +11,7 @@ use crate::ports::View;
 /// Records read at one time.
 const PAGE: usize = 500;
 
-pub(super) struct Walk<'a> {
+pub(super) struct CostScan<'a> {
     core: &'a Core,
     tenant: &'a TenantId,
     next: CostPlace,
@@ -21,7 +21,7 @@ pub(super) struct Walk<'a> {
     ended: bool,
 }
 
-impl<'a> Walk<'a> {
+impl<'a> CostScan<'a> {
     /// Reads the records posted in `from..to` that `view` has applied.
     pub(super) fn new(
         core: &'a Core,

@@ -1,5 +1,5 @@
-//! What the interfaces for other software (AuthZEN, Envoy) share: a fresh state, a bounded number of threads, and the
-//! question to the evaluator.
+//! Shared by the external authorization APIs (AuthZEN, Envoy): a fresh state, bounded concurrency, and the query to the
+//! evaluator.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -30,13 +30,13 @@ pub(crate) enum Length {
     Long,
 }
 
-pub(crate) struct Outside {
+pub(crate) struct ExternalAuthorizer {
     pub(crate) core: Arc<Core>,
     single: Arc<Semaphore>,
     long: Arc<Semaphore>,
 }
 
-impl Outside {
+impl ExternalAuthorizer {
     pub(crate) fn new(core: Arc<Core>) -> Self {
         let threads = |count| Arc::new(Semaphore::new(count));
         Self { core, single: threads(SINGLE_QUESTIONS_MAX), long: threads(LONG_QUESTIONS_MAX) }
@@ -82,9 +82,9 @@ impl Outside {
     }
 }
 
-/// What other software says of a request, beside who wants to do what.
+/// The request context that an external system supplies, apart from subject and action.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Circumstances {
+pub(crate) struct ExternalContext {
     pub(crate) ip: Option<IpAddr>,
     pub(crate) mfa: bool,
     pub(crate) project: Option<ProjectId>,
@@ -94,7 +94,7 @@ pub(crate) struct Circumstances {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Question<'a> {
+pub(crate) struct ExternalQuery<'a> {
     pub(crate) tenant: &'a TenantId,
     pub(crate) principal_tenant: &'a TenantId,
     pub(crate) principal: &'a PrincipalId,
@@ -102,7 +102,7 @@ pub(crate) struct Question<'a> {
     pub(crate) action: Action<'a>,
     pub(crate) arguments: Option<&'a Arguments<'a>>,
     pub(crate) hints: Option<Hints>,
-    pub(crate) circumstances: &'a Circumstances,
+    pub(crate) circumstances: &'a ExternalContext,
 }
 
 /// Returns the approved annotations of a tool, if a rule asks for them.
@@ -111,22 +111,22 @@ pub(crate) fn pinned_hints(view: &View, tenant: &TenantId, tool: &str) -> Option
 }
 
 /// Why the answer to a question is no.
-pub(crate) struct No {
+pub(crate) struct ExternalDenial {
     pub(crate) reason: Reason,
     pub(crate) rule: Option<RuleId>,
     pub(crate) clause: Option<String>,
 }
 
-impl From<Reason> for No {
+impl From<Reason> for ExternalDenial {
     fn from(reason: Reason) -> Self {
         Self { reason, rule: None, clause: None }
     }
 }
 
-impl Question<'_> {
+impl ExternalQuery<'_> {
     /// Asks the evaluator. What is not said counts against the principal, and so does a mask that nobody would apply.
-    pub(crate) fn ask(self, core: &Core, view: &View) -> Result<(), No> {
-        let Circumstances { ip, mfa, project, server, through_gateway } = self.circumstances;
+    pub(crate) fn ask(self, core: &Core, view: &View) -> Result<(), ExternalDenial> {
+        let ExternalContext { ip, mfa, project, server, through_gateway } = self.circumstances;
         let decision = view.policy.decide(&Request {
             tenant: self.tenant,
             caller_tenant: self.principal_tenant,
@@ -146,7 +146,11 @@ impl Question<'_> {
         let evidence = match decision {
             Decision::Allow(evidence) => evidence,
             Decision::Deny(denial) => {
-                return Err(No { reason: denial.reason, rule: denial.rule, clause: denial.clause });
+                return Err(ExternalDenial {
+                    reason: denial.reason,
+                    rule: denial.rule,
+                    clause: denial.clause,
+                });
             }
         };
         // The gateway refuses such a name before it asks.

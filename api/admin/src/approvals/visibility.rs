@@ -1,4 +1,4 @@
-//! What the caller of one request is to the approvals of a tenant, and so what it may learn and do.
+//! The caller's relation to a tenant's approvals, which determines what it may see and do.
 
 use only1mcp_domain::apply::AccessOffer;
 use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request};
@@ -14,7 +14,7 @@ use crate::ports::{AdminRefusal, View};
 
 static READS_ALL: Need = Need::InTenant(Permission::GlobalRead);
 
-pub(super) struct Sight<'a> {
+pub(super) struct Visibility<'a> {
     core: &'a Core,
     call: &'a Call,
     pub(super) view: &'a View,
@@ -22,11 +22,11 @@ pub(super) struct Sight<'a> {
     /// The caller is of the tenant, and meets what the tenant and its own key demand of administration.
     pub(super) is_member: bool,
     reads_all: bool,
-    /// Somebody else holds the caller's key. That one sees what there is, but neither arguments nor decides.
+    /// The key belongs to an impersonator, who can list approvals but cannot see arguments or decide.
     is_run_as: bool,
 }
 
-impl<'a> Sight<'a> {
+impl<'a> Visibility<'a> {
     /// Errors: `Denied`, which is recorded, if the caller is no member and may not read the tenant. INVARIANT: P7
     pub(super) fn of(
         core: &'a Core,
@@ -37,12 +37,12 @@ impl<'a> Sight<'a> {
         let key = call.identity.key.as_ref().and_then(|id| view.state.api_keys.get(id));
         let is_run_as = key.is_some_and(|key| key.value.run_as.is_some());
         let reads_all = core.may(call, view, tenant, &READS_ALL);
-        let mut sight = Self { core, call, view, tenant, is_member: false, reads_all, is_run_as };
-        sight.is_member = view.policy.may_ask(&sight.request(), &[]).is_ok();
-        if !sight.is_member {
+        let mut visibility = Self { core, call, view, tenant, is_member: false, reads_all, is_run_as };
+        visibility.is_member = view.policy.may_ask(&visibility.request(), &[]).is_ok();
+        if !visibility.is_member {
             core.authorize_need(call, view, tenant, &READS_ALL)?;
         }
-        Ok(sight)
+        Ok(visibility)
     }
 
     fn request(&self) -> Request<'_> {
@@ -69,7 +69,7 @@ impl<'a> Sight<'a> {
         self.view.policy.may_ask(&self.request(), &offer.askers).is_ok()
     }
 
-    /// Where its rule is gone, whoever may assign roles counts, as in `apply`.
+    /// If the rule was deleted, anyone who may assign roles is an approver, as in `apply`.
     pub(super) fn may_approve(&self, approval: &Approval) -> Result<(), Reason> {
         let unnamed = Approvers::default();
         self.view

@@ -1,6 +1,6 @@
-//! Whether a change can bear on a call at all. Two policies may both leave a call open for lack of its arguments, and
-//! still differ: one allows up to 100, the other up to 50. Such a call is undecidable only if the change touches what it
-//! is decided by. This decides no access, and in doubt it says yes.
+//! Determines whether a change can affect a call. Two policies may both be undecidable without the call's arguments and
+//! still differ: one allows up to 100, the other up to 50. Such a call is reported as undecidable only if the change
+//! touches a record that decides it. This is not an access decision; when unsure, it assumes an impact.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use only1mcp_domain::state::State;
 
 use super::tenant_records::{names_item, of_tenant, role, with_inherited};
 
-pub(super) struct Bearing {
+pub(super) struct Impact {
     /// Before and after the change.
     states: [Arc<State>; 2],
     tenant: TenantId,
@@ -32,11 +32,11 @@ pub(super) struct Bearing {
     asked_roles: Vec<(Glob, Vec<RoleId>)>,
 }
 
-impl Bearing {
+impl Impact {
     pub(super) fn new(before: &Arc<State>, after: &Arc<State>, tenant: &TenantId) -> Self {
         let changed = after.records_changed_since(before);
         let (principals, grants, upstreams, rules, asked_roles) = Default::default();
-        let mut bearing = Self {
+        let mut impact = Self {
             states: [before.clone(), after.clone()],
             tenant: tenant.clone(),
             changed_records: u64::try_from(changed.len()).unwrap_or(u64::MAX),
@@ -52,7 +52,7 @@ impl Bearing {
         {
             let (old, new) = (before.record(&name).map(|old| old.value), new.map(|new| new.value));
             if !old.as_ref().zip(new.as_ref()).is_some_and(decide_alike) {
-                old.into_iter().chain(new).for_each(|record| bearing.note(record));
+                old.into_iter().chain(new).for_each(|record| impact.note(record));
             }
         }
         for state in [before, after] {
@@ -64,9 +64,9 @@ impl Bearing {
                 .map(|rule| (rule.tools.clone(), rule.allowed_roles.clone()));
             let of_masks = of_tenant(&state.plain.masks, tenant)
                 .map(|mask| (mask.tools.clone(), [&*mask.roles, &*mask.except_roles].concat()));
-            bearing.asked_roles.extend(of_denies.chain(of_restrictions).chain(of_masks));
+            impact.asked_roles.extend(of_denies.chain(of_restrictions).chain(of_masks));
         }
-        bearing
+        impact
     }
 
     fn note(&mut self, record: AnyRecord) {
@@ -111,7 +111,7 @@ impl Bearing {
     }
 
     /// Whether the change may bear on a caller's calls of `item`; with `None`, of any item.
-    pub(super) fn bears_on(&self, caller: &(TenantId, PrincipalId), item: Option<&str>) -> bool {
+    pub(super) fn affects(&self, caller: &(TenantId, PrincipalId), item: Option<&str>) -> bool {
         let (home, principal) = caller;
         let matches = |tools: &Glob| item.is_none_or(|item| tools.matches(item));
         let upstream = item.and_then(split_item).map(|(upstream, _)| upstream);

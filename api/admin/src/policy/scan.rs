@@ -11,7 +11,7 @@ use only1mcp_proto::admin as pb;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
-use super::service::off_thread;
+use super::shared::off_thread;
 use crate::audit::read_record::record_read;
 use crate::audit::scan;
 use crate::audit_event::decode_event;
@@ -19,7 +19,7 @@ use crate::authority::Need;
 use crate::call::Call;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::long_read::{LongRead, Outlet, Parts};
+use crate::long_read::{LongRead, ResponseSender, ResponseStream};
 use crate::ports::View;
 
 /// After each step the reading rests this many times as long as the step took: it uses a quarter of one core.
@@ -31,8 +31,8 @@ const FOLLOWERS_WITHIN: Duration = Duration::from_secs(1);
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
 
-/// What is made of the events.
-pub(super) trait Reading: Send + 'static {
+/// Processes the events of a scan.
+pub(super) trait EventConsumer: Send + 'static {
     type Message: Send + 'static;
 
     fn reader(reader: pb::TrailReader) -> Self::Message;
@@ -45,18 +45,18 @@ pub(super) trait Reading: Send + 'static {
 }
 
 /// A reading that the caller is authorized for.
-pub(super) struct Walk {
+pub(super) struct AuditScan {
     pub(super) core: Arc<Core>,
     pub(super) call: Call,
     pub(super) view: View,
     pub(super) tenant: TenantId,
     period: pb::TrailPeriod,
-    /// What the caller needs beside the authority of the method.
+    /// The authority that the caller needs in addition to that of the method.
     also: Need,
     reader: pb::TrailReader,
 }
 
-impl Walk {
+impl AuditScan {
     pub(super) async fn open(
         core: Arc<Core>,
         call: Call,
@@ -66,13 +66,13 @@ impl Walk {
         let period = period.unwrap_or_default();
         let tenant = call.tenant(&period.tenant)?;
         let view = core.view(&call, None).await?;
-        let mut walk = Self { core, call, view, tenant, period, also, reader: pb::TrailReader::default() };
-        walk.authorize(&walk.view)?;
-        if walk.period.to_ms != 0 && walk.period.to_ms <= walk.period.from_ms {
+        let mut scan = Self { core, call, view, tenant, period, also, reader: pb::TrailReader::default() };
+        scan.authorize(&scan.view)?;
+        if scan.period.to_ms != 0 && scan.period.to_ms <= scan.period.from_ms {
             return Err(AdminError::invalid("period.to_ms", "is not after from_ms"));
         }
-        walk.reader = walk.find_reader().await;
-        Ok(walk)
+        scan.reader = scan.find_reader().await;
+        Ok(scan)
     }
 
     fn authorize(&self, view: &View) -> Result<(), AdminError> {
@@ -108,22 +108,22 @@ impl Walk {
     }
 
     /// Returns the whole answer if it only names followers.
-    pub(super) fn left_to_followers<R: Reading>(&self) -> Option<Parts<R::Message>> {
+    pub(super) fn left_to_followers<R: EventConsumer>(&self) -> Option<ResponseStream<R::Message>> {
         (!self.reader.followers.is_empty()).then(|| {
             let (sender, parts) = mpsc::channel(1);
-            // The channel is new, so it has room.
+            // The channel is new, so it has capacity.
             let _ = sender.try_send(Ok(R::reader(self.reader.clone())));
             parts
         })
     }
 
-    /// Records the reading in the trail, and starts it. It ends when the caller goes away or loses its authority.
-    pub(super) fn start<R: Reading>(
+    /// Records the read in the audit trail, and starts it. It stops when the caller disconnects or loses its authority.
+    pub(super) fn start<R: EventConsumer>(
         self,
         read: LongRead,
         purpose: &str,
         reading: R,
-    ) -> Result<Parts<R::Message>, AdminError> {
+    ) -> Result<ResponseStream<R::Message>, AdminError> {
         let pb::TrailPeriod { from_ms, to_ms, .. } = self.period;
         let until = if to_ms == 0 { String::new() } else { format!(" to_ms={to_ms}") };
         let asked = format!("{purpose} from_ms={from_ms}{until}");
@@ -131,9 +131,13 @@ impl Walk {
         Ok(read.stream(BUFFERED, |outlet| async move { self.run(reading, &outlet).await }))
     }
 
-    async fn run<R: Reading>(&self, mut reading: R, outlet: &Outlet<R::Message>) -> Result<(), AdminError> {
+    async fn run<R: EventConsumer>(
+        &self,
+        mut reading: R,
+        outlet: &ResponseSender<R::Message>,
+    ) -> Result<(), AdminError> {
         outlet.send(R::reader(self.reader.clone())).await?;
-        let mut place = Place {
+        let mut place = ScanPosition {
             tenant: self.tenant.clone(),
             from_ms: self.period.from_ms,
             to_ms: if self.period.to_ms == 0 { u64::MAX } else { self.period.to_ms },
@@ -168,8 +172,8 @@ impl Walk {
     }
 }
 
-/// How far a reading has come.
-struct Place {
+/// The position of a scan.
+struct ScanPosition {
     tenant: TenantId,
     from_ms: u64,
     to_ms: u64,
@@ -179,8 +183,8 @@ struct Place {
     unreadable: u64,
 }
 
-impl Place {
-    fn pass<R: Reading>(
+impl ScanPosition {
+    fn pass<R: EventConsumer>(
         &mut self,
         state: &State,
         events: &[SealedEvent],

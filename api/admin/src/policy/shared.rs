@@ -1,0 +1,47 @@
+//! The steps that the RPCs of the Policy service share.
+
+use std::sync::Arc;
+
+use only1mcp_domain::ids::TenantId;
+use only1mcp_proto::admin as pb;
+
+use crate::background::in_background;
+use crate::call::Call;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::ports::View;
+use crate::records::applied_to_copy;
+
+/// Authorizes the call's method in a tenant. A tenant that the change would create is accessible only to operators.
+pub(super) fn authorize(core: &Core, call: &Call, view: &View, tenant: &TenantId) -> Result<(), AdminError> {
+    let is_to_come = call.identity.tenant.is_system() && !view.state.tenants.contains_key(tenant);
+    core.authorize(call, view, if is_to_come { &call.identity.tenant } else { tenant })
+}
+
+/// Returns the view as `change` would leave it.
+pub(super) async fn changed_view(
+    core: &Arc<Core>,
+    call: &Call,
+    view: &View,
+    change: Option<pb::ApplyRequest>,
+) -> Result<View, AdminError> {
+    let Some(change) = change else { return Ok(view.clone()) };
+    let (state, view) = (applied_to_copy(core, call, view, change).await?, view.clone());
+    in_background(call, move |_| {
+        let changed = state.records_changed_since(&view.state).into_iter().map(|(name, _)| name.tenant);
+        let mut tenants: Vec<TenantId> = changed.collect();
+        tenants.sort();
+        tenants.dedup();
+        // The records of `system` are shared with all tenants.
+        let only = Some(&*tenants).filter(|tenants| !tenants.iter().any(TenantId::is_system));
+        Ok(View { policy: Arc::new(view.policy.rebuild(&state, only)), state, now: view.now })
+    })
+    .await
+}
+
+/// Runs slow work of a long read, whose place bounds how many there are.
+pub(super) async fn off_thread<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, AdminError> {
+    tokio::task::spawn_blocking(work).await.map_err(|_| AdminError::Stopped)
+}

@@ -1,0 +1,78 @@
+//! Principals: create, get, list, update, delete.
+
+use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::model::Principal;
+use only1mcp_domain::state::Versioned;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+
+use crate::call::Call;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::ports::View;
+use crate::records::{RecordContext, delete_handler, get_handler, list_handler};
+use crate::subjects::open_principal;
+use crate::wire;
+
+pub(crate) fn to_wire(core: &Core, view: &View, record: &Versioned<Principal>) -> pb::PrincipalRecord {
+    let principal = Some(open_principal(core, &view.state, &record.value));
+    pb::PrincipalRecord { principal, revision: record.revision }
+}
+
+/// Builds the principal that a request describes, in the caller's own tenant if it names none.
+pub(crate) fn from_wire(call: &Call, principal: Option<m::Principal>) -> Result<Principal, AdminError> {
+    let principal = principal.map(|mut principal| {
+        if principal.tenant.is_empty() {
+            principal.tenant = call.identity.tenant.to_string();
+        }
+        // The proposing node seals the personal data.
+        principal.personal = None;
+        principal
+    });
+    wire::record("principal", principal)
+}
+
+pub(crate) async fn create_principal(
+    core: &Core,
+    call: &Call,
+    message: pb::CreatePrincipalRequest,
+) -> Result<pb::CreatePrincipalResponse, AdminError> {
+    let principal = Principal { enabled: true, ..from_wire(call, message.principal.clone())? };
+    let id = principal.id.to_string();
+    let write = core.write(call, &message, principal.tenant.clone(), |_, view| {
+        let principal = RecordContext { core, call, view }.complete_new(principal)?;
+        Ok(Command::Record(RecordCommand::CreatePrincipal(principal)))
+    });
+    Ok(pb::CreatePrincipalResponse { result: write.await?, principal: id })
+}
+
+get_handler! {
+    get_principal(GetPrincipalRequest) -> GetPrincipalResponse, principal in principals,
+    |context, record| to_wire(context.core, context.view, record)
+}
+
+list_handler! {
+    list_principals(ListPrincipalsRequest) -> ListPrincipalsResponse, principals,
+    |context, record| to_wire(context.core, context.view, record)
+}
+
+pub(crate) async fn update_principal(
+    core: &Core,
+    call: &Call,
+    message: pb::UpdatePrincipalRequest,
+) -> Result<pb::UpdatePrincipalResponse, AdminError> {
+    let principal = from_wire(call, message.principal.clone())?;
+    let key = (principal.tenant.clone(), principal.id.clone());
+    let write = core.write(call, &message, key.0.clone(), |draft, view| {
+        if !view.state.principals.contains_key(&key) {
+            return Err(AdminError::not_found_in("principal", (&key.0, &key.1)));
+        }
+        let principal = RecordContext { core, call, view }.complete(principal)?;
+        Ok(Command::Record(RecordCommand::UpdatePrincipal { principal, if_revision: draft.if_revision }))
+    });
+    Ok(pb::UpdatePrincipalResponse { result: write.await? })
+}
+
+delete_handler! {
+    delete_principal(DeletePrincipalRequest) -> DeletePrincipalResponse, DeletePrincipal { principal, if_revision }
+}

@@ -1,0 +1,178 @@
+//! The fields of a record that the server sets, and the checks that only the proposing node can make. `Records/Apply`
+//! and the typed RPCs both go through here.
+
+use only1mcp_domain::apply::{AnyRecord, header_values};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{
+    Budget, Constraints, DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Upstream, Webhook,
+};
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+
+use crate::call::Call;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::ports::View;
+use crate::wire;
+
+/// The request for which records are built or shown, and the state that it sees.
+pub(crate) struct RecordContext<'r> {
+    pub(crate) core: &'r Core,
+    pub(crate) call: &'r Call,
+    pub(crate) view: &'r View,
+}
+
+/// A kind of record that the server completes before it is proposed.
+pub(crate) trait Complete: Clone + Into<AnyRecord> {
+    fn tenant(&self) -> &TenantId;
+
+    /// Returns the stored record that this one replaces.
+    fn stored<'s>(&self, state: &'s State) -> Option<&'s Self>;
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError>;
+}
+
+impl RecordContext<'_> {
+    /// Completes a record that replaces the stored one, if there is one.
+    pub(crate) fn complete<T: Complete>(&self, record: T) -> Result<T, AdminError> {
+        let stored = record.stored(&self.view.state);
+        self.complete_from(record, stored)
+    }
+
+    /// Completes a record that must not exist yet, so it inherits nothing.
+    pub(crate) fn complete_new<T: Complete>(&self, record: T) -> Result<T, AdminError> {
+        self.complete_from(record, None)
+    }
+
+    fn complete_from<T: Complete>(&self, mut record: T, stored: Option<&T>) -> Result<T, AdminError> {
+        record.complete(self, stored)?;
+        wire::check_record(&record.clone().into(), self.view)?;
+        Ok(record)
+    }
+
+    /// Returns `created_at` and `created_by`.
+    fn creation(&self, stored: Option<(TimestampMs, &String)>) -> (TimestampMs, String) {
+        let caller = &self.call.identity;
+        match stored {
+            Some((at, by)) => (at, by.clone()),
+            None => (self.view.now, format!("{}/{}", caller.tenant, caller.principal)),
+        }
+    }
+
+    /// Returns `created_at` and `updated_at`.
+    fn timestamps(&self, created_at: Option<TimestampMs>) -> (TimestampMs, TimestampMs) {
+        (created_at.unwrap_or(self.view.now), self.view.now)
+    }
+
+    fn check_constraints(&self, field: &str, constraints: &Constraints) -> Result<(), AdminError> {
+        wire::check_constraints(field, constraints, self.view, &*self.core.ports.zones)
+    }
+}
+
+/// Implements the lookup methods of [`Complete`] for a table that is keyed by tenant and id.
+macro_rules! stored_in {
+    ($table:ident) => {
+        fn tenant(&self) -> &TenantId {
+            &self.tenant
+        }
+
+        fn stored<'s>(&self, state: &'s State) -> Option<&'s Self> {
+            state.$table.get(&(self.tenant.clone(), self.id.clone())).map(|stored| &stored.value)
+        }
+    };
+}
+
+impl Complete for Tenant {
+    fn tenant(&self) -> &TenantId {
+        &self.id
+    }
+
+    fn stored<'s>(&self, state: &'s State) -> Option<&'s Self> {
+        state.tenants.get(&self.id).map(|stored| &stored.value)
+    }
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
+        (self.created_at, self.updated_at) = context.timestamps(stored.map(|old| old.created_at));
+        self.status = stored.map_or(self.status, |old| old.status);
+        context.check_constraints("tenant.constraints", &self.constraints)
+    }
+}
+
+impl Complete for Principal {
+    stored_in!(principals);
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
+        (self.created_at, self.updated_at) = context.timestamps(stored.map(|old| old.created_at));
+        Ok(())
+    }
+}
+
+impl Complete for Upstream {
+    stored_in!(upstreams);
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
+        (self.created_at, self.updated_at) = context.timestamps(stored.map(|old| old.created_at));
+        // Checked here, because `apply` cannot read encrypted headers.
+        header_values(self).map_err(AdminError::Rejected)
+    }
+}
+
+impl Complete for Role {
+    stored_in!(roles);
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
+        (self.created_at, self.created_by) =
+            context.creation(stored.map(|old| (old.created_at, &old.created_by)));
+        context.check_constraints("role.constraints", &self.constraints)
+    }
+}
+
+impl Complete for Grant {
+    stored_in!(grants);
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
+        (self.created_at, self.created_by) =
+            context.creation(stored.map(|old| (old.created_at, &old.created_by)));
+        context.check_constraints("grant.conditions", &self.conditions)
+    }
+}
+
+impl Complete for Budget {
+    stored_in!(budgets);
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
+        (self.created_at, self.created_by) =
+            context.creation(stored.map(|old| (old.created_at, &old.created_by)));
+        // Checked here, because `apply` has no time zone tables.
+        if self.zone.is_empty() || context.core.ports.zones.local(&self.zone, context.view.now).is_some() {
+            return Ok(());
+        }
+        Err(AdminError::invalid("budget.zone", format!("{:?} is not a known time zone", self.zone)))
+    }
+}
+
+impl Complete for Webhook {
+    stored_in!(webhooks);
+
+    fn complete(&mut self, context: &RecordContext<'_>, stored: Option<&Self>) -> Result<(), AdminError> {
+        (self.created_at, self.created_by) =
+            context.creation(stored.map(|old| (old.created_at, &old.created_by)));
+        Ok(())
+    }
+}
+
+impl Complete for ToolRestriction {
+    stored_in!(restrictions);
+
+    fn complete(&mut self, _: &RecordContext<'_>, _: Option<&Self>) -> Result<(), AdminError> {
+        Ok(())
+    }
+}
+
+impl Complete for DenyRule {
+    stored_in!(denies);
+
+    fn complete(&mut self, _: &RecordContext<'_>, _: Option<&Self>) -> Result<(), AdminError> {
+        Ok(())
+    }
+}

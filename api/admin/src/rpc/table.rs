@@ -1,0 +1,248 @@
+//! Declares every RPC once: its method, the permission that it needs, its handler, and whether it writes.
+//!
+//! The permission is checked before anything about the request's subject is looked up. A write's command is then also
+//! checked against the domain's own table, which `apply` consults again. A test compares this table with the service
+//! descriptors, so no RPC can be missing.
+
+use std::sync::Arc;
+
+use only1mcp_domain::ids::{ApiKeyId, CommandId};
+use only1mcp_domain::model::Permission::{
+    AuditDelete, AuditExport, AuditView, CostBudgetSet, CostView, GlobalAdmin, GlobalRead, RoleAssign,
+    ServerCreate, ServerDelete, ServerModify, ServerView, UserCreate, UserDelete, UserImpersonate,
+    UserModify,
+};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::grpc::Server;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::Response;
+
+use super::declare::{register, services};
+use crate::authority::Need::{self, Authenticated, InSystem, InTenant, OfCommand};
+use crate::core::Core;
+use crate::write::impl_write;
+use crate::{
+    approvals, audit, backup, budgets, cluster, costs, decisions, people, policy, prices, principals,
+    records, roles, sinks, subjects, tenants, upstreams, webhooks,
+};
+
+/// The largest request that carries records. A gRPC server accepts 4 MiB by default.
+const RECORDS_REQUEST_BYTES_MAX: usize = 16 << 20;
+
+services! {
+    Cluster in cluster_methods {
+        unary STATUS: InSystem(GlobalRead) => cluster::status::status;
+        unary CREATE_JOIN_TOKEN: InSystem(GlobalAdmin) => cluster::join_token::create,
+            secret(CreateJoinTokenRequest token_id);
+        unary REMOVE_NODE: InSystem(GlobalAdmin) => cluster::handlers::remove_node, write(RemoveNodeRequest);
+        unary TRANSFER_LEADER: InSystem(GlobalAdmin) => cluster::handlers::transfer_leader;
+        unary GET_SETTINGS: InSystem(GlobalRead) => cluster::handlers::get_settings;
+        unary SET_SETTINGS: InSystem(GlobalAdmin) => cluster::handlers::set_settings,
+            conditional(SetSettingsRequest);
+        unary PROMOTE_NODE: InSystem(GlobalAdmin) => cluster::handlers::promote_node,
+            write(PromoteNodeRequest);
+        unary FINISH_UPGRADE: InSystem(GlobalAdmin) => cluster::upgrade::finish, write(FinishUpgradeRequest);
+        stream WATCH_CONFIGURATION: InTenant(GlobalRead) => cluster::watch::watch;
+    }
+
+    Tenants in tenants_methods {
+        unary CREATE_TENANT: InSystem(GlobalAdmin) => tenants::create_tenant, write(CreateTenantRequest);
+        unary GET_TENANT: InTenant(GlobalRead) => tenants::get_tenant;
+        unary LIST_TENANTS: InSystem(GlobalRead) => tenants::list_tenants;
+        unary UPDATE_TENANT: InSystem(GlobalAdmin) => tenants::update_tenant,
+            conditional(UpdateTenantRequest);
+        unary SET_TENANT_STATUS: InSystem(GlobalAdmin) => tenants::set_tenant_status,
+            conditional(SetTenantStatusRequest);
+        unary LIST_TEMPLATES: Authenticated => tenants::list_templates;
+    }
+
+    Principals in principals_methods {
+        unary CREATE_PRINCIPAL: InTenant(UserCreate) => principals::definitions::create_principal,
+            write(CreatePrincipalRequest);
+        unary GET_PRINCIPAL: InTenant(GlobalRead) => principals::definitions::get_principal;
+        unary LIST_PRINCIPALS: InTenant(GlobalRead) => principals::definitions::list_principals;
+        unary UPDATE_PRINCIPAL: InTenant(UserModify) => principals::definitions::update_principal,
+            conditional(UpdatePrincipalRequest);
+        unary DELETE_PRINCIPAL: InTenant(UserDelete) => principals::definitions::delete_principal,
+            conditional(DeletePrincipalRequest);
+        unary CREATE_KEY: InTenant(UserModify) => principals::keys::create, secret(CreateKeyRequest key_id);
+        unary LIST_KEYS: InTenant(GlobalRead) => principals::keys::list;
+        // A caller's own key needs no permission.
+        unary ROTATE_KEY: OfCommand(UserModify) => principals::keys::rotate, secret(RotateKeyRequest key_id);
+        unary REVOKE_KEY: OfCommand(UserModify) => principals::keys::revoke, write(RevokeKeyRequest);
+        unary RESET_CREDENTIAL: InTenant(UserModify) => principals::reset::reset,
+            write(ResetCredentialRequest);
+        unary RUN_AS: InTenant(UserImpersonate) => principals::run_as::run_as, secret(RunAsRequest key_id);
+        unary WHO_AM_I: Authenticated => principals::who_am_i::who_am_i;
+        // Only a caller with GlobalRead or AuditView gets any (`people/names.rs`).
+        unary GET_NAMES: Authenticated => people::names::get_names;
+    }
+
+    Roles in roles_methods {
+        unary PUT_ROLE: InTenant(RoleAssign) => roles::definitions::put, conditional(PutRoleRequest);
+        unary GET_ROLE: InTenant(GlobalRead) => roles::definitions::get;
+        unary LIST_ROLES: InTenant(GlobalRead) => roles::definitions::list;
+        unary DELETE_ROLE: InTenant(RoleAssign) => roles::definitions::delete, conditional(DeleteRoleRequest);
+        unary CREATE_GRANT: InTenant(RoleAssign) => roles::grants::create, write(CreateGrantRequest);
+        unary LIST_GRANTS: InTenant(GlobalRead) => roles::grants::list;
+        unary REVOKE_GRANT: InTenant(RoleAssign) => roles::grants::revoke, write(RevokeGrantRequest);
+        unary PUT_RESTRICTION: InTenant(RoleAssign) => roles::rules::put_restriction,
+            conditional(PutRestrictionRequest);
+        unary LIST_RESTRICTIONS: InTenant(GlobalRead) => roles::rules::list_restrictions;
+        unary DELETE_RESTRICTION: InTenant(RoleAssign) => roles::rules::delete_restriction,
+            write(DeleteRestrictionRequest);
+        unary PUT_DENY: InTenant(RoleAssign) => roles::rules::put_deny, conditional(PutDenyRequest);
+        unary LIST_DENIES: InTenant(GlobalRead) => roles::rules::list_denies;
+        unary DELETE_DENY: InTenant(RoleAssign) => roles::rules::delete_deny, write(DeleteDenyRequest);
+    }
+
+    Records in records_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
+        unary TRY_PROVIDER: InTenant(GlobalAdmin) => records::handlers::try_provider;
+        // Each record is checked by itself: changes by the domain's table, reading by `records/access.rs`.
+        unary APPLY: Authenticated => records::apply::apply, write(ApplyRequest);
+        unary GET_RECORD: Authenticated => records::read::get;
+        unary LIST_RECORDS: Authenticated => records::read::list;
+        unary DELETE_RECORD: OfCommand(GlobalAdmin) => records::read::delete,
+            conditional(DeleteRecordRequest);
+        stream WATCH_RECORDS: Authenticated => records::watch::watch;
+        unary GET_SCHEMA: Authenticated => records::handlers::get_schema;
+    }
+
+    Decisions in decisions_methods {
+        // For the caller's own rights. Questions about another principal also need GlobalRead (`decisions.rs`).
+        unary CHECK: Authenticated => decisions::check;
+        unary EXPLAIN: Authenticated => decisions::explain;
+        unary CHECK_MANY: Authenticated => decisions::check_many;
+        unary WHAT_CAN: Authenticated => decisions::surveys::what_can;
+        unary WHO_CAN: InTenant(GlobalRead) => decisions::surveys::who_can;
+    }
+
+    Approvals in approvals_methods {
+        // Rules and offers define who is authorized (`approvals/visibility.rs`).
+        unary LIST_APPROVALS: Authenticated => approvals::read::list;
+        unary GET_APPROVAL: Authenticated => approvals::read::get;
+        unary DECIDE_APPROVAL: Authenticated => approvals::decide::decide, write(DecideApprovalRequest);
+        unary END_APPROVAL: Authenticated => approvals::decide::end, write(EndApprovalRequest);
+        unary LIST_OFFERS: Authenticated => approvals::ask::offers;
+        unary ASK_FOR_ACCESS: Authenticated => approvals::ask::ask, write(AskForAccessRequest);
+        unary BREAK_GLASS: Authenticated => approvals::ask::break_glass, write(BreakGlassRequest);
+    }
+
+    Policy in policy_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
+        unary TEST_POLICY: InTenant(GlobalRead) => policy::cases::test;
+        unary LINT_POLICY: InTenant(GlobalRead) => policy::lint::lint;
+        // It reveals every principal's rights, so it also needs GlobalRead (`policy/rehearse.rs`).
+        stream REHEARSE_POLICY: InTenant(AuditView) => policy::rehearse::rehearse;
+        stream SUM_OBSERVED: InTenant(AuditView) => policy::observed::sum;
+    }
+
+    Upstreams in upstreams_methods {
+        // Creating an upstream needs another permission than changing one. Only operators may register one that starts a
+        // process.
+        unary PUT_UPSTREAM: OfCommand(ServerCreate) => upstreams::put, conditional(PutUpstreamRequest);
+        unary GET_UPSTREAM: InTenant(ServerView) => upstreams::get_upstream;
+        unary LIST_UPSTREAMS: InTenant(ServerView) => upstreams::list_upstreams;
+        unary DELETE_UPSTREAM: InTenant(ServerDelete) => upstreams::delete_upstream,
+            write(DeleteUpstreamRequest);
+        unary SET_UPSTREAM_ENABLED: InTenant(ServerModify) => upstreams::set_upstream_enabled,
+            write(SetUpstreamEnabledRequest);
+        unary SET_TOOL_ENABLED: InTenant(ServerModify) => upstreams::set_tool_enabled,
+            write(SetToolEnabledRequest);
+        // Only operators may try an upstream that starts a process, as with any change of it.
+        unary TRY_UPSTREAM: InTenant(ServerModify) => upstreams::try_upstream;
+    }
+
+    Budgets in budgets_methods {
+        unary PUT_BUDGET: InTenant(CostBudgetSet) => budgets::definitions::put, conditional(PutBudgetRequest);
+        unary GET_BUDGET: InTenant(CostView) => budgets::definitions::get;
+        unary LIST_BUDGETS: InTenant(CostView) => budgets::definitions::list;
+        unary DELETE_BUDGET: InTenant(CostBudgetSet) => budgets::definitions::delete,
+            write(DeleteBudgetRequest);
+        unary LIST_ACCOUNTS: InTenant(CostView) => budgets::accounts::list;
+        unary FORCE_CLOSE: InSystem(GlobalAdmin) => budgets::force_close::force_close,
+            write(ForceCloseRequest);
+        unary RECALL: InTenant(CostBudgetSet) => budgets::recall::recall;
+    }
+
+    Webhooks in webhooks_methods {
+        unary PUT_WEBHOOK: InTenant(CostBudgetSet) => webhooks::definitions::put,
+            conditional(PutWebhookRequest);
+        unary GET_WEBHOOK: InTenant(CostView) => webhooks::definitions::get;
+        unary LIST_WEBHOOKS: InTenant(CostView) => webhooks::definitions::list;
+        unary DELETE_WEBHOOK: InTenant(CostBudgetSet) => webhooks::definitions::delete,
+            write(DeleteWebhookRequest);
+    }
+
+    Sinks in sinks_methods {
+        unary LIST_SINKS: InTenant(GlobalRead) => sinks::list_sinks;
+        unary TEST_SINK: InTenant(GlobalAdmin) => sinks::test_sink;
+        unary RECONCILE_SINK: InTenant(GlobalAdmin) => sinks::reconcile_sink;
+    }
+
+    Prices in prices_methods {
+        unary PUT_PRICE: InTenant(CostBudgetSet) => prices::entries::put, conditional(PutPriceRequest);
+        unary GET_PRICE: InTenant(CostView) => prices::entries::get;
+        unary LIST_PRICES: InTenant(CostView) => prices::entries::list;
+        unary DELETE_PRICE: InTenant(CostBudgetSet) => prices::entries::delete, write(DeletePriceRequest);
+        unary PUT_METERING: InTenant(CostBudgetSet) => prices::meterings::put,
+            conditional(PutMeteringRequest);
+        unary GET_METERING: InTenant(CostView) => prices::meterings::get;
+        unary LIST_METERINGS: InTenant(CostView) => prices::meterings::list;
+        unary DELETE_METERING: InTenant(CostBudgetSet) => prices::meterings::delete,
+            write(DeleteMeteringRequest);
+        unary PUT_DISCOUNT: InTenant(CostBudgetSet) => prices::discounts::put,
+            conditional(PutDiscountRequest);
+        unary GET_DISCOUNT: InTenant(CostView) => prices::discounts::get;
+        unary LIST_DISCOUNTS: InTenant(CostView) => prices::discounts::list;
+        unary DELETE_DISCOUNT: InTenant(CostBudgetSet) => prices::discounts::delete,
+            write(DeleteDiscountRequest);
+        // Rates hold for all tenants.
+        unary PUT_EXCHANGE_RATE: InSystem(CostBudgetSet) => prices::rates::put, write(PutExchangeRateRequest);
+        unary LIST_EXCHANGE_RATES: InTenant(CostView) => prices::rates::list;
+        unary DELETE_EXCHANGE_RATE: InSystem(CostBudgetSet) => prices::rates::delete,
+            write(DeleteExchangeRateRequest);
+    }
+
+    Costs in costs_methods {
+        unary REPORT_COSTS: InTenant(CostView) => costs::report::report;
+        stream EXPORT_COSTS: InTenant(CostView) => costs::export::export;
+        unary CORRECT_COST: InTenant(CostBudgetSet) => costs::correct::correct, write(CorrectCostRequest);
+    }
+
+    Audit in audit_methods {
+        unary QUERY_AUDIT: InTenant(AuditView) => audit::query::query;
+        unary VERIFY_AUDIT: InTenant(AuditView) => audit::verify::verify;
+        stream EXPORT_AUDIT: InTenant(AuditExport) => audit::export::export;
+        unary GET_AUDIT_HEAD: InTenant(AuditView) => audit::head::get_audit_head;
+        unary GET_CHECKPOINT: InTenant(AuditView) => audit::prove::checkpoint;
+        unary PROVE_AUDIT: InTenant(AuditView) => audit::prove::event;
+        // It lets the caller test guesses of what was in a call.
+        unary CHECK_DIGEST: InTenant(AuditExport) => audit::check_digest::check;
+        unary GET_SIGNERS: InTenant(AuditView) => audit::prove::signers;
+        stream WATCH_AUDIT: InTenant(AuditView) => audit::watch::watch;
+        unary GET_RETENTION: InTenant(AuditView) => audit::retention::show;
+        // Retention holds for all tenants.
+        unary SET_RETENTION: InSystem(GlobalAdmin) => audit::retention::set, conditional(SetRetentionRequest);
+        unary RUN_RETENTION: InSystem(AuditDelete) => audit::retention::run, write(RunRetentionRequest);
+        unary PLAN_RETENTION: InSystem(AuditDelete) => audit::retention::plan;
+    }
+
+    Backups in backups_methods {
+        // Backups hold every secret of the cluster.
+        stream CREATE_BACKUP: InSystem(GlobalAdmin) => backup::image::create, write(CreateBackupRequest);
+        stream READ_SEGMENT: InSystem(GlobalAdmin) => backup::segment::read;
+    }
+
+    Subjects in subjects_methods {
+        unary GET_SUBJECT: InTenant(GlobalRead) => subjects::status::subject;
+        unary ERASE_SUBJECT: InTenant(UserDelete) => subjects::handlers::erase_subject,
+            write(EraseSubjectRequest);
+        // A principal who may erase a person's data may not thereby lift a hold that forbids it.
+        unary HOLD_SUBJECT: InTenant(GlobalAdmin) => subjects::handlers::hold_subject,
+            write(HoldSubjectRequest);
+        unary GET_ERASURE: InSystem(GlobalRead) => subjects::status::erasure;
+        unary RENEW_ERASURE: InSystem(GlobalAdmin) => subjects::handlers::renew_erasure,
+            write(RenewErasureRequest);
+        unary READ_KEY_TABLE: InSystem(GlobalAdmin) => subjects::key_table::page, write(ReadKeyTableRequest);
+    }
+}

@@ -1,0 +1,44 @@
+//! Erasure of personal data, legal holds, and renewal of the key generation.
+
+use only1mcp_domain::command::Command;
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_proto::admin as pb;
+
+use crate::call::Call;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::wire;
+
+pub(crate) async fn erase_subject(
+    core: &Core,
+    call: &Call,
+    message: pb::EraseSubjectRequest,
+) -> Result<pb::EraseSubjectResponse, AdminError> {
+    let tenant: TenantId = call.tenant(&message.tenant)?;
+    let principal: PrincipalId = wire::id("principal", &message.principal)?;
+    let write =
+        core.write(call, &message, tenant.clone(), |_, _| Ok(Command::EraseSubject { tenant, principal }));
+    Ok(pb::EraseSubjectResponse { result: write.await? })
+}
+
+pub(crate) async fn hold_subject(
+    core: &Core,
+    call: &Call,
+    message: pb::HoldSubjectRequest,
+) -> Result<pb::HoldSubjectResponse, AdminError> {
+    let tenant: TenantId = call.tenant(&message.tenant)?;
+    let principal: PrincipalId = wire::id("principal", &message.principal)?;
+    let hold = message.hold.clone();
+    let write = core
+        .write(call, &message, tenant.clone(), |_, _| Ok(Command::HoldSubject { tenant, principal, hold }));
+    Ok(pb::HoldSubjectResponse { result: write.await? })
+}
+
+pub(crate) async fn renew_erasure(
+    core: &Core,
+    call: &Call,
+    message: pb::RenewErasureRequest,
+) -> Result<pb::RenewErasureResponse, AdminError> {
+    let write = core.write(call, &message, TenantId::system(), |_, _| Ok(Command::WantGeneration));
+    Ok(pb::RenewErasureResponse { result: write.await? })
+}

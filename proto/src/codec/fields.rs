@@ -1,0 +1,149 @@
+//! The field codecs of [`messages!`](super::messages). Each is a module with a `write` and a `read` function.
+
+use std::fmt::Display;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use only1mcp_domain::command::Secret32;
+use only1mcp_domain::ids::{AuditIndex, Incarnation, NodeId, Revision};
+use only1mcp_domain::model::{Approvers, CallConditions};
+use only1mcp_domain::time::TimestampMs;
+
+use super::error::DecodeError;
+use super::model::call_conditions::{read_approvers, read_conditions, write_approvers, write_conditions};
+use super::parts::{self, Decoded, FromWire, Raw, Text};
+use crate::{log, model};
+
+/// A newtype that is a `uint64` on the wire.
+pub(crate) trait Number {
+    fn from_number(number: u64) -> Self;
+    fn number(&self) -> u64;
+}
+
+macro_rules! numbers {
+    ($($ty:ident),*) => {$(
+        impl Number for $ty {
+            fn from_number(number: u64) -> Self {
+                Self(number)
+            }
+
+            fn number(&self) -> u64 {
+                self.0
+            }
+        }
+    )*};
+}
+
+numbers!(AuditIndex, Incarnation, NodeId, Revision, TimestampMs);
+
+/// Defines codecs: `name[generic parameters] Domain => Wire`, then the bodies of `write` and `read`.
+macro_rules! codecs {
+    ($(
+        $name:ident[$($generics:tt)*] $domain:ty => $wire:ty,
+        |$value:ident| $write:expr,
+        |$what:pat_param, $input:ident| $read:expr;
+    )*) => {$(
+        #[allow(clippy::ptr_arg, reason = "every codec takes a reference to the field's own type")]
+        pub(crate) mod $name {
+            use super::*;
+
+            #[inline]
+            pub(crate) fn write<$($generics)*>($value: &$domain) -> $wire {
+                $write
+            }
+
+            #[inline]
+            pub(crate) fn read<$($generics)*>($what: &'static str, $input: $wire) -> Decoded<$domain> {
+                $read
+            }
+        }
+    )*};
+}
+
+codecs! {
+    identity[T: Clone] T => T,
+        |value| value.clone(),
+        |_, wire| Ok(wire);
+    byte_vec[] Vec<u8> => Bytes,
+        |value| value.clone().into(),
+        |_, wire| Ok(wire.to_vec());
+    secret[] Secret32 => Bytes,
+        |value| Bytes::copy_from_slice(&value.0),
+        |what, wire| parts::fixed(what, &wire).map(Secret32);
+
+    number[T: Number] T => u64,
+        |value| value.number(),
+        |_, wire| Ok(T::from_number(wire));
+    optional_number[T: Number] Option<T> => Option<u64>,
+        |value| value.as_ref().map(T::number),
+        |_, wire| Ok(wire.map(T::from_number));
+
+    text[T: Text] T => String,
+        |value| value.to_wire(),
+        |what, wire| parts::text(what, &wire);
+    optional_text[T: Text] Option<T> => Option<String>,
+        |value| parts::write_text(value.as_ref()),
+        |what, wire| parts::optional_text(what, wire.as_deref());
+    text_list[T: Text] Vec<T> => Vec<String>,
+        |value| parts::write_list(value),
+        |what, wire| parts::text_list(what, &wire);
+    optional_text_list[T: Text] Option<Vec<T>> => Option<model::TextList>,
+        |value| value.as_ref().map(|list| model::TextList { items: parts::write_list(list) }),
+        |what, wire| wire.map(|list| parts::text_list(what, &list.items)).transpose();
+
+    optional_parsed[T: Display + FromStr<Err: Display>] Option<T> => Option<String>,
+        |value| value.as_ref().map(T::to_string),
+        |what, wire| wire.map(|text| parts::parsed(what, &text)).transpose();
+    optional_parsed_list[T: Display + FromStr<Err: Display>] Option<Vec<T>> => Option<model::TextList>,
+        |value| value.as_ref().map(|list| model::TextList { items: parts::display_list(list) }),
+        |what, wire| wire.map(|list| parts::parsed_list(what, &list.items)).transpose();
+
+    raw[T: Raw] T => Bytes,
+        |value| value.to_wire(),
+        |what, wire| parts::raw(what, &wire);
+    optional_raw[T: Raw] Option<T> => Option<Bytes>,
+        |value| value.as_ref().map(T::to_wire),
+        |what, wire| parts::optional_raw(what, wire.as_deref());
+
+    money[] i128 => Bytes,
+        |value| parts::write_money(*value),
+        |what, wire| parts::money(what, &wire);
+    optional_money[] Option<i128> => Option<Bytes>,
+        |value| value.map(parts::write_money),
+        |what, wire| wire.map(|bytes| parts::money(what, &bytes)).transpose();
+    // Zero is omitted, so that values from before the field existed keep their bytes.
+    money_or_zero[] i128 => Bytes,
+        |value| if *value == 0 { Bytes::new() } else { parts::write_money(*value) },
+        |what, wire| if wire.is_empty() { Ok(0) } else { parts::money(what, &wire) };
+
+    enumeration[D: Copy + FromWire<W>, W: From<D> + Into<i32> + TryFrom<i32>] D => i32,
+        |value| W::from(*value).into(),
+        |what, wire| parts::enumeration::<W, D>(what, wire);
+    optional_enumeration[D: Copy + FromWire<W>, W: From<D> + Into<i32> + TryFrom<i32>] Option<D> => Option<i32>,
+        |value| value.map(|value| W::from(value).into()),
+        |what, wire| wire.map(|number| parts::enumeration::<W, D>(what, number)).transpose();
+    enumeration_list[D: Copy + FromWire<W>, W: From<D> + Into<i32> + TryFrom<i32>] Vec<D> => Vec<i32>,
+        |value| value.iter().map(|value| W::from(*value).into()).collect(),
+        |what, wire| wire.into_iter().map(|number| parts::enumeration::<W, D>(what, number)).collect();
+
+    message[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] D => Option<W>,
+        |value| Some(W::from(value)),
+        |what, wire| parts::record(what, wire);
+    optional_message[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Option<D> => Option<W>,
+        |value| value.as_ref().map(W::from),
+        |_, wire| wire.map(D::try_from).transpose();
+    message_list[D: TryFrom<W, Error = DecodeError>, W: for<'a> From<&'a D>] Vec<D> => Vec<W>,
+        |value| value.iter().map(W::from).collect(),
+        |_, wire| wire.into_iter().map(D::try_from).collect();
+
+    conditions[] Option<Arc<CallConditions>> => Option<Box<model::CallConditions>>,
+        |value| write_conditions(value.as_deref()),
+        |_, wire| read_conditions(wire);
+    approvers[] Approvers => Option<model::Approvers>,
+        |value| write_approvers(value),
+        |_, wire| read_approvers(wire);
+    groups[] Option<Vec<String>> => Option<log::Groups>,
+        |value| value.clone().map(|names| log::Groups { names }),
+        |_, wire| Ok(wire.map(|groups| groups.names));
+}
