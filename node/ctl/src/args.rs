@@ -5,12 +5,16 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 
-use super::output::Output;
-use super::session::{Connection, Session};
-use super::{
-    alert, approval, approval_ask, audit, backup, budget, cluster, connect, cost, decide, deny, error, grant,
-    import, key, login, price, principal, provider, records, restriction, role, sink, subject, tenant,
-    upstream, webhook, whoami, wrong_port,
+use crate::access::{deny, grant, restriction, role};
+use crate::approval::ask;
+use crate::client::session::{Connection, Session};
+use crate::client::wrong_port;
+use crate::identity::{key, login, principal, provider, subject, whoami};
+use crate::integrations::{alert, sink, webhook};
+use crate::output::Output;
+use crate::{
+    approval, audit, backup, budget, cluster, connect, cost, decide, error, import, price, records, tenant,
+    upstream,
 };
 
 /// Administer a cluster.
@@ -37,7 +41,7 @@ enum Command {
     /// Tenants: the boundaries of isolation.
     #[command(subcommand)]
     Tenant(Box<tenant::Command>),
-    /// Persons and service accounts.
+    /// Users and service accounts.
     #[command(subcommand)]
     Principal(principal::Command),
     /// Identity providers, where people log in.
@@ -64,21 +68,21 @@ enum Command {
     /// Explicit denies, which win over everything.
     #[command(subcommand)]
     Deny(deny::Command),
-    /// Approvals: decide on calls that wait for you, or ask for a role or a tool.
+    /// Approvals: decide pending requests, or request a role or a tool.
     #[command(subcommand)]
     Approval(approval::Command),
-    /// In an emergency, take a role at once and for a short while. It is recorded as a critical event.
-    BreakGlass(approval_ask::BreakGlassArgs),
+    /// In an emergency, take a temporary role immediately. It is recorded as a critical event.
+    BreakGlass(ask::BreakGlassArgs),
     /// Budgets, and the usage of every limit.
     #[command(subcommand)]
     Budget(budget::Command),
     /// Webhooks: addresses that receive events about budgets.
     #[command(subcommand)]
     Webhook(webhook::Command),
-    /// What calls cost: prices, metering, discounts, exchange rates.
+    /// Prices, metering, discounts and exchange rates.
     #[command(subcommand)]
     Price(price::Command),
-    /// What was charged: reports, records, corrections.
+    /// Cost reports, records and corrections.
     #[command(subcommand)]
     Cost(Box<cost::Command>),
     /// MCP servers behind the gateway.
@@ -91,24 +95,24 @@ enum Command {
     Decide(decide::Command),
     /// Test, rehearse and check a policy before it is applied.
     #[command(subcommand)]
-    Policy(Box<super::policy::Command>),
+    Policy(Box<crate::policy::Command>),
     /// The audit trail.
     #[command(subcommand)]
     Audit(audit::Command),
-    /// Sinks: where the audit trail and the notices of alerts are sent.
+    /// Sinks: destinations of the audit trail and of alert notifications.
     #[command(subcommand)]
     Sink(sink::Command),
-    /// Alerts: what people are told of.
+    /// Alerts and their firing instances.
     #[command(subcommand)]
     Alert(alert::Command),
-    /// Backups of the whole cluster, in a folder.
+    /// Backups of the whole cluster, in a directory.
     #[command(subcommand)]
     Backup(backup::Command),
     /// Log in at your company's provider, to administer without a key.
     Login(login::LoginArgs),
-    /// End that login.
+    /// Log out.
     Logout,
-    /// Shows to which principal these credentials belong.
+    /// Shows the principal that these credentials belong to.
     Whoami,
 }
 
@@ -167,14 +171,14 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Restriction(command) => restriction::run(&session, command).await,
         Command::Deny(command) => deny::run(&session, command).await,
         Command::Approval(command) => Box::pin(approval::run(&session, command)).await,
-        Command::BreakGlass(args) => Box::pin(approval_ask::break_glass(&session, args)).await,
+        Command::BreakGlass(args) => Box::pin(ask::break_glass(&session, args)).await,
         Command::Budget(command) => Box::pin(budget::run(&session, command)).await,
         Command::Webhook(command) => Box::pin(webhook::run(&session, command)).await,
         Command::Price(command) => Box::pin(price::run(&session, command)).await,
         Command::Cost(command) => Box::pin(cost::run(&session, *command)).await,
         Command::Upstream(command) => Box::pin(upstream::run(&args.connection, &session, command)).await,
         Command::Decide(command) => decide::run(&session, command).await,
-        Command::Policy(command) => Box::pin(super::policy::run(&args.connection, &session, *command)).await,
+        Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,
         Command::Audit(command) => audit::run(&session, command).await,
         Command::Sink(command) => Box::pin(sink::run(&session, command)).await,
         Command::Alert(command) => Box::pin(alert::run(&session, command)).await,

@@ -11,9 +11,9 @@ use tokio::time::timeout;
 use tonic::{Code, Status};
 use url::Url;
 
-use super::output::{Output, Printer};
-use super::session::{Connection, Session};
-use super::{error, records};
+use crate::client::session::{Connection, Session};
+use crate::output::{Output, Printer};
+use crate::{error, records};
 
 const EXAMPLES: &str = "\
 The configuration goes to standard output, and where to put it to standard error. It never holds a key.
@@ -38,7 +38,7 @@ enum Client {
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ConnectArgs {
-    /// The program to connect.
+    /// The MCP client to configure.
     client: Client,
     /// Where clients reach the gateway, without a path; nothing is then checked against the cluster. By default the
     /// address of the tenant's catalogue, of its login provider, its custom domain, or a node.
@@ -55,7 +55,7 @@ pub(super) struct ConnectArgs {
     login: bool,
 }
 
-/// The result is pasted into shells, so it has no character that ends a quotation.
+/// The result is pasted into shells, so it contains no character that closes a quoted string.
 fn origin(text: &str) -> Result<String, String> {
     let url = Url::parse(text).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
     let bare = url.and_then(|url| {
@@ -93,7 +93,7 @@ pub(super) async fn run(
 }
 
 impl ConnectArgs {
-    /// A key tells its tenant. The tenant's address would offer a login to a client whose key is wrong.
+    /// A key identifies its tenant. The tenant's URL would offer a login to a client whose key is wrong.
     fn url(&self) -> String {
         let tenant = self.tenant.as_ref().filter(|_| self.login).map(|id| format!("/t/{id}"));
         let server = self.server.as_ref().map(|id| format!("/s/{id}"));

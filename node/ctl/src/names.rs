@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use only1mcp_proto::admin as pb;
 use serde_json::Value;
 
-use super::output::Column;
-use super::session::Session;
+use crate::client::session::Session;
+use crate::output::Column;
 
 /// The headings of the columns that hold a principal.
 const HEADINGS: [&str; 4] = ["PRINCIPAL", "ACTOR", "IMPERSONATOR", "OF"];
@@ -35,7 +35,7 @@ impl Session {
         Some(self.names(tenant, vec![name.to_owned()]).await?.is_empty())
     }
 
-    /// Returns the id for a mail address, and any other name as it is.
+    /// Returns the id for a email address, and any other name as it is.
     pub(super) async fn id_of(&self, tenant: &str, name: &str) -> anyhow::Result<String> {
         if !name.contains('@') {
             return Ok(name.to_owned());

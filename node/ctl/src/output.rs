@@ -1,5 +1,4 @@
-//! How results are shown: as a table for people, as JSON or YAML for programs, as CSV for spreadsheets. Each record is
-//! JSON first; a table and CSV show some of its fields.
+//! Output formats: a table, JSON, YAML or CSV. Each record is JSON first; a table and CSV show some of its fields.
 
 use std::io::{IsTerminal as _, Write as _};
 
@@ -85,7 +84,7 @@ impl Printer {
         }
     }
 
-    /// Prints the result of a write: a sentence for people, or the record for programs.
+    /// Prints the result of a write: a sentence in table format, or the record in structured formats.
     pub(super) fn done(&self, sentence: &str, record: &Value) -> anyhow::Result<()> {
         if self.output == Output::Table { line(sentence) } else { self.structured(record) }
     }

@@ -13,7 +13,8 @@ pub(super) fn duration_or_ms(text: &str) -> Result<u64, String> {
     text.parse().or_else(|_| duration(text))
 }
 
-/// Parses a lifetime, given as a duration or as the time at which it ends. Units: milliseconds from now.
+/// Parses a lifetime, given as a duration or as an expiry time.
+/// Units: milliseconds from now.
 pub(super) fn lifetime_ms(text: &str) -> Result<u64, String> {
     lifetime(text, HostClock.now_ms())
 }

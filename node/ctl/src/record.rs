@@ -1,4 +1,4 @@
-//! Arguments and code shared by all commands that set, delete and list named records.
+//! Arguments and code shared by all commands that set, get and delete named records.
 
 use std::future::Future;
 
@@ -7,8 +7,8 @@ use only1mcp_proto::admin as pb;
 use serde_json::json;
 use tonic::{Response, Status};
 
-use super::session::Session;
-use super::write::WriteArgs;
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
 
 /// The tenant whose records are listed.
 #[derive(Args, Debug)]
@@ -34,32 +34,16 @@ pub(super) struct DeleteArgs {
     pub(super) write: WriteArgs,
 }
 
-/// The number of records in one page of a list.
-pub(super) const PAGE: u32 = 500;
-
 /// The response to a write of one record.
 pub(super) trait WriteResponse {
     fn result(self) -> Option<pb::WriteResult>;
 }
 
-/// One page of a list, and the token of the next one; empty at the end.
-pub(super) trait Page {
-    type Record;
-    fn take(self) -> (Vec<Self::Record>, String);
-}
-
 macro_rules! responses {
-    ($($write:ident)*; $($list:ident $record:ident,)*) => {
+    ($($write:ident)*) => {
         $(impl WriteResponse for pb::$write {
             fn result(self) -> Option<pb::WriteResult> {
                 self.result
-            }
-        })*
-        $(impl Page for pb::$list {
-            type Record = pb::$record;
-
-            fn take(self) -> (Vec<pb::$record>, String) {
-                (self.records, self.next_page_token)
             }
         })*
     };
@@ -68,13 +52,7 @@ macro_rules! responses {
 responses! {
     PutBudgetResponse DeleteBudgetResponse PutPriceResponse DeletePriceResponse PutMeteringResponse
     DeleteMeteringResponse PutDiscountResponse DeleteDiscountResponse
-    DeleteWebhookResponse EraseSubjectResponse HoldSubjectResponse;
-    ListBudgetsResponse BudgetRecord,
-    ListPricesResponse PriceRecord,
-    ListMeteringsResponse MeteringRecord,
-    ListDiscountsResponse DiscountRecord,
-    ListExchangeRatesResponse ExchangeRateRecord,
-    ListWebhooksResponse WebhookRecord,
+    DeleteWebhookResponse EraseSubjectResponse HoldSubjectResponse
 }
 
 impl Session {
@@ -91,22 +69,5 @@ impl Session {
     {
         let result = self.send(attempt).await?.result();
         self.report_write(&format!("{kind} {id} is {done}"), result, json!({kind: id}))
-    }
-
-    /// Fetches every record of a list, page by page.
-    pub(super) async fn pages<T: Page, F>(&self, page: impl Fn(String) -> F) -> Result<Vec<T::Record>, Status>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
-        let mut records = Vec::new();
-        let mut token = String::new();
-        loop {
-            let (more, next) = page(token).await?.into_inner().take();
-            records.extend(more);
-            if next.is_empty() {
-                return Ok(records);
-            }
-            token = next;
-        }
     }
 }

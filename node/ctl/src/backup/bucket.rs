@@ -1,5 +1,5 @@
-//! A bucket that holds backups, in AWS S3 or a compatible store. Large files pass through a folder for temporary files,
-//! so that objects are written completely or not at all, and fetched in one request.
+//! A bucket that holds backups, in AWS S3 or a compatible store. Large files pass through a directory for temporary
+//! files, so that objects are written completely or not at all, and fetched in one request.
 //!
 //! `bucket_access.rs` finds credentials, region and endpoint. `bucket_objects.rs` has the large files.
 
@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 
 use super::bucket_access;
 use super::bucket_objects::Objects;
-use super::place::{Part, Place, Written};
+use super::place::{Part, Place, WriteOutcome};
 
 /// The time limit of a request with its body. The library's default of half a minute is too short for a large image.
 const REQUEST_TIMEOUT: &str = "1 hour";
@@ -26,10 +26,10 @@ const REQUEST_TIMEOUT: &str = "1 hour";
 const SILENCE_TIMEOUT: &str = "1 minute";
 
 pub(super) struct Bucket {
-    shared: Arc<Shared>,
+    shared: Arc<BucketState>,
 }
 
-pub(super) struct Shared {
+pub(super) struct BucketState {
     store: AmazonS3,
     prefix: Path,
     location: String,
@@ -59,7 +59,7 @@ impl Worker {
     ) -> object_store::Result<T> {
         let (done, result) = mpsc::channel();
         self.handle.spawn(async move {
-            // The send fails only when the whole program is ending.
+            // The send fails only when the process is exiting.
             let _ = done.send(work.await);
         });
         result.recv().unwrap_or_else(|_| {
@@ -91,18 +91,18 @@ impl Bucket {
         let timeout = AmazonS3ConfigKey::Client(ClientConfigKey::Timeout);
         let silence = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);
         let store = store.with_config(timeout, REQUEST_TIMEOUT).with_config(silence, SILENCE_TIMEOUT).build();
-        let shared = Shared {
+        let shared = BucketState {
             store: store.with_context(|| at.to_owned())?,
             prefix,
             location: at.to_owned(),
             worker: Worker::start()?,
-            temporary: tempfile::tempdir().context("no folder for temporary files")?,
+            temporary: tempfile::tempdir().context("cannot create a temporary directory")?,
         };
         Ok(Self { shared: Arc::new(shared) })
     }
 }
 
-impl Shared {
+impl BucketState {
     /// Returns the URL as the user gave it.
     pub(super) fn location(&self) -> &str {
         &self.location
@@ -194,7 +194,7 @@ impl Place for Bucket {
 
     /// Puts the object twice, on the condition that it does not exist. A store that accepts the second put as well
     /// ignores conditions.
-    fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<Written> {
+    fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<WriteOutcome> {
         let put = || {
             let content = PutPayload::from(content.to_vec());
             self.shared.ask(name, |store, path| async move {
@@ -204,16 +204,16 @@ impl Place for Bucket {
         let failed = || format!("writing {name} in {}", self.shared.location);
         match put() {
             Ok(None) => bail!("{}: there is no such bucket", self.shared.location),
-            Err(object_store::Error::AlreadyExists { .. }) => return Ok(Written::AlreadyExists),
+            Err(object_store::Error::AlreadyExists { .. }) => return Ok(WriteOutcome::AlreadyExists),
             Err(error) if refuses_conditions(&error) => self.write(name, content)?,
             Err(error) => return Err(error).with_context(failed),
             Ok(Some(_)) => match put() {
-                Err(object_store::Error::AlreadyExists { .. }) => return Ok(Written::New),
+                Err(object_store::Error::AlreadyExists { .. }) => return Ok(WriteOutcome::New),
                 Err(error) => return Err(error).with_context(failed),
                 Ok(_) => {}
             },
         }
-        Ok(Written::Unguarded)
+        Ok(WriteOutcome::Unguarded)
     }
 
     /// Removes nothing: files without a manifest may belong to another backup that is under way.

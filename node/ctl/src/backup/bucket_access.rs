@@ -55,21 +55,21 @@ pub(super) async fn find() -> AmazonS3Builder {
     store
 }
 
-/// Provides credentials and keeps them until they expire, so that a profile's program does not run for each request.
+/// Caches credentials until they expire, so that a profile's credential process does not run for each request.
 #[derive(Debug)]
 struct CachedCredentials {
     access: AwsAccess,
-    kept: Mutex<Option<Kept>>,
+    kept: Mutex<Option<CachedCredential>>,
 }
 
 #[derive(Debug)]
-struct Kept {
+struct CachedCredential {
     credential: Arc<AwsCredential>,
     /// `None` if they never expire.
     expires_ms: Option<u64>,
 }
 
-impl Kept {
+impl CachedCredential {
     fn is_valid(&self, now_ms: u64) -> bool {
         self.expires_ms.is_none_or(|expires_ms| now_ms.saturating_add(RENEW_MS) < expires_ms)
     }
@@ -88,7 +88,7 @@ impl CachedCredentials {
             secret_key: found.secret_access_key.to_string(),
             token: found.session_token,
         });
-        *kept = Some(Kept { credential: credential.clone(), expires_ms: found.expires_ms });
+        *kept = Some(CachedCredential { credential: credential.clone(), expires_ms: found.expires_ms });
         Ok(credential)
     }
 }
@@ -122,7 +122,7 @@ mod tests {
     fn credentials_are_renewed_before_they_end() {
         let credential =
             Arc::new(AwsCredential { key_id: String::new(), secret_key: String::new(), token: None });
-        let kept = |expires_ms| Kept { credential: credential.clone(), expires_ms };
+        let kept = |expires_ms| CachedCredential { credential: credential.clone(), expires_ms };
         let ends_ms = 10 * RENEW_MS;
         assert!(kept(Some(ends_ms)).is_valid(ends_ms - RENEW_MS - 1));
         assert!(!kept(Some(ends_ms)).is_valid(ends_ms - RENEW_MS));

@@ -1,4 +1,5 @@
-//! Large files in a bucket. Everything that is written or read passes through the spool, a folder for temporary files.
+//! Large files in a bucket. Everything that is written or read passes through the spool, a directory for temporary
+//! files.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,7 +9,7 @@ use object_store::{ObjectStoreExt as _, WriteMultipart};
 use only1mcp_domain::ids::Digest;
 use only1mcp_storage::{FileSegments, SegmentCopy, Segments, StorageError};
 
-use super::bucket::Shared;
+use super::bucket::BucketState;
 use super::place::Part;
 
 /// The size of a part of an upload. S3 refuses parts under 5 MiB, except for the last one, and allows ten thousand
@@ -21,7 +22,7 @@ const KEPT_BYTES: u64 = 1 << 30;
 
 /// Objects of a bucket as files. Unfinished files are in the spool.
 pub(super) struct Objects {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<BucketState>,
     pub(super) part: Part,
     pub(super) spool: FileSegments,
     /// The complete files in the spool, the oldest first.

@@ -12,8 +12,8 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use super::bucket::Bucket;
-use super::place::{Part, Place, Written};
-use super::protection::{self, Opened, Protection};
+use super::place::{Part, Place, WriteOutcome};
+use super::protection::{self, OpenKeys, Protection};
 use super::target::image_address;
 
 /// An S3 server in a process of its own, which is killed when dropped.
@@ -184,7 +184,7 @@ fn keys(folder: &std::path::Path) -> Protection {
 }
 
 /// Returns whether one can open what the other sealed.
-fn have_same_keys(one: &Opened, other: &Opened) -> bool {
+fn have_same_keys(one: &OpenKeys, other: &OpenKeys) -> bool {
     let sealed = one.sealer.seal_file("name", b"content").unwrap();
     other.sealer.open_file("name", &sealed).is_ok_and(|opened| opened == b"content")
 }
@@ -217,7 +217,7 @@ impl Place for LateRing<'_> {
         self.place.write(name, content)
     }
 
-    fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<Written> {
+    fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<WriteOutcome> {
         self.place.write_new(name, content)
     }
 
@@ -234,7 +234,7 @@ impl Place for LateRing<'_> {
     }
 }
 
-/// This must hold in a folder as well, because its lock may not reach every machine that has it mounted.
+/// This must hold in a directory as well, because its lock may not reach every machine that has it mounted.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_first_backups_use_the_same_keys() {
     let moto = Moto::start().await;
@@ -250,8 +250,8 @@ async fn two_first_backups_use_the_same_keys() {
         let second = protection::begin(&late, &protection).await.unwrap().unwrap();
         assert!(have_same_keys(&first, &second) && have_same_keys(&second, &first));
         assert_eq!(place.read("key-ring", 1 << 20).unwrap(), ring);
-        assert_eq!(place.write_new("name", b"first").unwrap(), Written::New);
-        assert_eq!(place.write_new("name", b"second").unwrap(), Written::AlreadyExists);
+        assert_eq!(place.write_new("name", b"first").unwrap(), WriteOutcome::New);
+        assert_eq!(place.write_new("name", b"second").unwrap(), WriteOutcome::AlreadyExists);
         assert_eq!(place.read("name", 100).unwrap().unwrap(), b"first");
     }
 }
@@ -264,13 +264,13 @@ async fn store_without_conditional_puts_is_detected() {
         let (port, _) = start_proxy(moto.port, behavior).await;
         let bucket = bucket(port);
         let name = if behavior == Behavior::IgnoresConditions { "ignored" } else { "refused" };
-        assert_eq!(bucket.write_new(name, b"content").unwrap(), Written::Unguarded);
+        assert_eq!(bucket.write_new(name, b"content").unwrap(), WriteOutcome::Unguarded);
         assert_eq!(bucket.read(name, 100).unwrap().unwrap(), b"content");
     }
     // A backup fails if its key ring was replaced while it was under way.
     let (port, _) = start_proxy(moto.port, Behavior::IgnoresConditions).await;
     let bucket = bucket(port);
-    let (_, ring) = Opened::split(protection::begin(&bucket, &keys(folder.path())).await.unwrap());
+    let (_, ring) = OpenKeys::split(protection::begin(&bucket, &keys(folder.path())).await.unwrap());
     protection::ensure_unchanged(&bucket, ring.as_ref()).unwrap();
     let elsewhere = tempfile::tempdir().unwrap();
     let place = super::place::create(elsewhere.path().to_str().unwrap()).unwrap();

@@ -1,4 +1,4 @@
-//! Reads a whole backup back and reports every fault.
+//! Reads a whole backup back and reports every defect.
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::Digest;
@@ -11,7 +11,7 @@ use super::copy::segment_name;
 use super::manifest::Manifest;
 use super::target::{Target, image_address};
 
-/// A fault that makes a backup unusable. Each kind has a stable code.
+/// A defect that makes a backup unusable. Each kind has a stable code.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     #[error("the image: {0} (IMAGE_INVALID)")]
@@ -29,7 +29,8 @@ pub struct Checked {
     pub segments: Vec<SegmentName>,
 }
 
-/// Checks the image and every segment of a backup. Errors: all faults that were found.
+/// Checks the image and every segment of a backup.
+/// Errors: all defects that were found.
 pub fn check(target: &Target, manifest: &Manifest) -> Result<Checked, Vec<Fault>> {
     let (state, segments) = image(target, manifest).map_err(|fault| vec![fault])?;
     let mut faults = Vec::new();

@@ -15,10 +15,10 @@ use super::node_source::NodeSource;
 use super::protection::Protection;
 use super::seal::{Seal, UNSEALED};
 use super::target::Target;
+use crate::client::session::{Connection, Session};
+use crate::client::write::WriteArgs;
 use crate::output::{Output, Printer};
 use crate::parse::time_text;
-use crate::session::{Connection, Session};
-use crate::write::WriteArgs;
 
 const COLUMNS: [(&str, &str); 9] = [
     ("BACKUP", "name"),
@@ -34,17 +34,17 @@ const COLUMNS: [(&str, &str); 9] = [
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Makes a backup of the whole cluster at one log index. Segments of the audit trail that the place has already are
-    /// not sent again. Whoever can read a backup that is not encrypted has every secret of the cluster.
+    /// Backs up the whole cluster at one log index. Audit segments that the destination already has are not sent again.
+    /// Anyone who can read an unencrypted backup has every secret of the cluster.
     Create {
-        /// A folder, which is created if needed, or s3://BUCKET/PREFIX. For a bucket, region, credentials and the
+        /// A directory, which is created if needed, or s3://BUCKET/PREFIX. For a bucket, region, credentials and the
         /// endpoint of a store other than AWS come from the environment (AWS_REGION, AWS_ACCESS_KEY_ID,
         /// AWS_ENDPOINT_URL_S3, …) or from a profile (AWS_PROFILE).
         #[arg(long, value_name = "PLACE")]
         to: String,
         #[command(flatten)]
         keys: KeysArgs,
-        /// Do not encrypt the backups in this place.
+        /// Do not encrypt the backups at this destination.
         #[arg(long, conflicts_with = "keys")]
         plaintext: bool,
         /// Take the backup from the node of the endpoint, even if it is the leader.
@@ -66,7 +66,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
-    /// Lists the backups in a place. Needs no server, and keys only to check that the manifests were not changed.
+    /// Lists the backups at a destination. Needs no server, and keys only to check that the manifests were not changed.
     List {
         #[arg(long, value_name = "PLACE")]
         from: String,

@@ -18,8 +18,9 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec;
 use serde::{Deserialize, Serialize};
 
-use crate::session::Session;
-use crate::write::WriteArgs;
+use crate::client::pager::Pager;
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
 use only1mcp_proofs::{hex, unhex};
 
 const FORMAT: &str = "only1mcp-key-table-1";
@@ -34,7 +35,7 @@ pub struct KeyTable {
     check: String,
     wrapped_generation: String,
     keys: Vec<Key>,
-    erased: Vec<Gone>,
+    erased: Vec<ErasedSubject>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -46,7 +47,7 @@ struct Key {
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Gone {
+struct ErasedSubject {
     tenant: String,
     principal: String,
     at_ms: u64,
@@ -66,7 +67,7 @@ impl KeyTable {
         let table: Self =
             serde_json::from_str(&text).with_context(|| format!("{} is no key table", path.display()))?;
         let known = [FORMAT, FORMAT_OLD].contains(&table.format.as_str());
-        ensure!(known, "{} is of format {}; this program reads {FORMAT}", path.display(), table.format);
+        ensure!(known, "{} is of format {}; this version reads {FORMAT}", path.display(), table.format);
         Ok(table)
     }
 
@@ -144,15 +145,15 @@ pub(super) async fn fetch(
     to: &Path,
     write: WriteArgs,
 ) -> anyhow::Result<KeyTable> {
-    let mut page_token = String::new();
+    let mut pager = Pager::new();
     let mut table: Option<KeyTable> = None;
-    loop {
+    while let Some(page_token) = pager.next_token() {
         let request = pb::ReadKeyTableRequest {
             options: write.options(),
             recovery_public: recovery_public.to_owned(),
             page_token,
         };
-        let page = session.subjects().read_key_table(request).await?.into_inner();
+        let page = pager.advance(session.subjects().read_key_table(request).await?);
         let so_far = table.get_or_insert_with(|| KeyTable {
             format: FORMAT.to_owned(),
             cluster_id: hex(&page.cluster_id),
@@ -176,17 +177,13 @@ pub(super) async fn fetch(
         }
         for gone in page.erased {
             let (tenant, principal, erased) = codec::read_erased(gone)?;
-            so_far.erased.push(Gone {
+            so_far.erased.push(ErasedSubject {
                 tenant: tenant.to_string(),
                 principal: principal.to_string(),
                 at_ms: erased.at.0,
                 generation: erased.generation,
                 unrecoverable_since_ms: erased.unrecoverable_since.map(|at| at.0),
             });
-        }
-        page_token = page.next_page_token;
-        if page_token.is_empty() {
-            break;
         }
     }
     let table = table.context("the server gave no table")?;
@@ -206,7 +203,7 @@ mod tests {
             id: id.repeat(16),
             wrapped: "0102".to_owned(),
         };
-        let gone = Gone {
+        let gone = ErasedSubject {
             tenant: "acme".to_owned(),
             principal: "bob".to_owned(),
             at_ms: 5,
@@ -220,7 +217,7 @@ mod tests {
             check: "cd".repeat(32),
             wrapped_generation: "ef".repeat(4),
             keys: vec![key("0a"), key("0b")],
-            erased: vec![Gone { unrecoverable_since_ms: None, ..gone.clone() }, gone],
+            erased: vec![ErasedSubject { unrecoverable_since_ms: None, ..gone.clone() }, gone],
         }
     }
 

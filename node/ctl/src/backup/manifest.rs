@@ -107,7 +107,7 @@ impl Manifest {
         let seal = seals.check(file, &sha3, written.seal.as_deref())?;
         let format: serde_json::Value = serde_json::from_str(text)?;
         let format = format.get("format").and_then(|format| format.as_str()).unwrap_or_default();
-        ensure!(format == FORMAT, "it is of format {format:?}; this program reads {FORMAT:?}");
+        ensure!(format == FORMAT, "it is of format {format:?}; this version reads {FORMAT:?}");
         let manifest = serde_json::from_str(text).context("it is no manifest (MANIFEST_DAMAGED)")?;
         Ok(Found { manifest, seal })
     }
@@ -225,7 +225,7 @@ mod tests {
         }
     }
 
-    /// Without the seal, somebody could raise the time in an old manifest and compute a new hash.
+    /// Without the seal, someone could raise the time in an old manifest and compute a new hash.
     #[test]
     fn manifest_with_a_raised_time_is_refused() {
         let (seals, manifest) = (sealed(7), manifest());

@@ -1,9 +1,9 @@
-//! Backups in a folder or a bucket. `images/` holds the state at one log index each, and `segments/` the sealed part of
-//! the audit trail, which all images share. `manifests/` is written last: a backup without a manifest does not count.
-//! Images and segments are encrypted with data keys, which are stored wrapped in `key-ring`, as a node's own data is.
-//! Manifests are readable. They contain only names, sizes and hashes, and a seal.
+//! Backups in a directory or a bucket. `images/` holds the state at one log index each, and `segments/` the sealed part
+//! of the audit trail, which all images share. `manifests/` is written last: a backup without a manifest does not
+//! count. Images and segments are encrypted with data keys, which are stored wrapped in `key-ring`, as a node's own
+//! data is. Manifests are readable. They contain only names, sizes and hashes, and a seal.
 //!
-//! `place.rs` is the interface to storage (`folder.rs`, `bucket.rs`), `protection.rs` the encryption, and `target.rs`
+//! `place.rs` is the interface to storage (`directory.rs`, `bucket.rs`), `protection.rs` the encryption, and `target.rs`
 //! both together. `manifest.rs` lists the content of a backup, and `seal.rs` proves who wrote that list. `copy.rs`
 //! makes a backup from a [`Source`], `node_source.rs` is a node as the source, `check.rs` reads a backup back, and
 //! `command.rs` is `ctl backup`.
@@ -16,7 +16,7 @@ mod bucket_tests;
 mod check;
 mod command;
 mod copy;
-mod folder;
+mod directory;
 mod key_table;
 mod manifest;
 mod node_source;

@@ -12,10 +12,10 @@ use tonic::Request;
 
 use super::copy::{Origin, Pieces, Replaced, Source};
 use crate::audit::without_deadline;
+use crate::client::session::{Connection, Session};
+use crate::client::write::WriteArgs;
 use crate::error::code;
 use crate::output::Output;
-use crate::session::{Connection, Session};
-use crate::write::WriteArgs;
 
 pub(super) struct NodeSource {
     session: Session,

@@ -1,5 +1,5 @@
-//! The place that holds backups: a folder, or a bucket of an S3-compatible store. Names of files are relative to it, as
-//! in `manifests/NAME.json`.
+//! The place that holds backups: a directory, or a bucket of an S3-compatible store. Names of files are relative to it,
+//! as in `manifests/NAME.json`.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use only1mcp_storage::Segments;
 
 use super::bucket::Bucket;
-use super::folder::Folder;
+use super::directory::Directory;
 
 /// A subfolder of a place. Besides them, a place has small files at its top.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,7 +31,7 @@ impl Part {
 
 /// The result of [`Place::write_new`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Written {
+pub(super) enum WriteOutcome {
     New,
     /// Nothing was written: a file with that name exists.
     AlreadyExists,
@@ -56,7 +56,7 @@ pub(super) trait Place: Send + Sync + Debug {
     fn write(&self, name: &str, content: &[u8]) -> anyhow::Result<()>;
 
     /// Writes a small file in the same way, unless a file with that name exists.
-    fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<Written>;
+    fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<WriteOutcome>;
 
     /// Removes `names`, which no backup refers to, if no other backup can be under way.
     fn sweep(&self, names: &[String]) -> anyhow::Result<()>;
@@ -72,7 +72,7 @@ pub(super) trait Place: Send + Sync + Debug {
 pub(super) fn create(at: &str) -> anyhow::Result<Box<dyn Place>> {
     Ok(match remote(at)? {
         Some(bucket) => Box::new(bucket),
-        None => Box::new(Folder::create(at)?),
+        None => Box::new(Directory::create(at)?),
     })
 }
 
@@ -80,7 +80,7 @@ pub(super) fn create(at: &str) -> anyhow::Result<Box<dyn Place>> {
 pub(super) fn existing(at: &str) -> anyhow::Result<Box<dyn Place>> {
     Ok(match remote(at)? {
         Some(bucket) => Box::new(bucket),
-        None => Box::new(Folder::existing(at)?),
+        None => Box::new(Directory::existing(at)?),
     })
 }
 

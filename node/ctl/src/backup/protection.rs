@@ -11,13 +11,13 @@ use only1mcp_storage::Sealer;
 use serde::Deserialize;
 use tokio::time::{Duration, sleep};
 
-use super::place::{self, Part, Place, Written};
+use super::place::{self, Part, Place, WriteOutcome};
 
 const RING: &str = "key-ring";
 const RING_BYTES_MAX: u64 = 1 << 20;
 const FIRST_TRIES: u32 = 5;
 const FIRST_PAUSE: Duration = Duration::from_millis(200);
-/// The owner's name in the key ring of a place. In a data folder it is the node's name.
+/// The owner's name in the key ring of a place. In a data directory it is the node's name.
 const OWNER: &str = "backup";
 
 /// How backups are protected.
@@ -32,7 +32,7 @@ pub enum Protection {
 }
 
 #[derive(Deserialize)]
-struct Configured {
+struct ConfiguredKeys {
     keys: KeysConfig,
 }
 
@@ -40,7 +40,7 @@ impl Protection {
     /// Reads a file with a section `keys:`, such as a node's configuration.
     pub fn load(file: &Path) -> anyhow::Result<Self> {
         let text = only1mcp_text::read(file)?;
-        let configured: Configured = only1mcp_text::from_yaml_or_json(&text)
+        let configured: ConfiguredKeys = only1mcp_text::from_yaml_or_json(&text)
             .map_err(|why| anyhow::anyhow!("{}: {why}", file.display()))?;
         let mut keys = configured.keys;
         let beside = file.parent().unwrap_or(Path::new(""));
@@ -65,7 +65,7 @@ fn ring(place: &dyn Place) -> anyhow::Result<Option<KeyRing>> {
     ring.map_err(|error| with_code(error, place.location()))
 }
 
-/// Adds a stable code to the error, which tells a damaged or foreign key ring from missing keys.
+/// Adds a stable code to the error, which distinguishes a damaged or foreign key ring from missing keys.
 fn with_code(error: RingError, location: &str) -> anyhow::Error {
     let code = match &error {
         RingError::Damaged { .. } | RingError::Key(KeyError::Wrong { .. }) => " (KEY_RING_INVALID)",
@@ -87,13 +87,13 @@ pub fn key_uses(at: &str) -> anyhow::Result<BTreeMap<String, Vec<String>>> {
 }
 
 /// The opened keys of a place.
-pub(super) struct Opened {
+pub(super) struct OpenKeys {
     pub(super) sealer: Arc<Sealer>,
     ring: KeyRing,
 }
 
 /// Opens the keys of a place, or creates them if the place is new.
-pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<Opened>> {
+pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<OpenKeys>> {
     if ring(place)?.is_some() {
         return open(place, protection).await;
     }
@@ -113,12 +113,12 @@ pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow:
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
     let (ring, keys) = KeyRing::begin(source.provider.as_ref(), &owner, recovery, now_ms).await?;
     match write_first_ring(place, &ring).await? {
-        Written::New => {
-            return Ok(Some(Opened { sealer: Arc::new(Sealer::with_system_randomness(keys)?), ring }));
+        WriteOutcome::New => {
+            return Ok(Some(OpenKeys { sealer: Arc::new(Sealer::with_system_randomness(keys)?), ring }));
         }
         // Another first backup has stored its key ring meanwhile: this one uses the same keys.
-        Written::AlreadyExists => {}
-        Written::Unguarded => eprintln!(
+        WriteOutcome::AlreadyExists => {}
+        WriteOutcome::Unguarded => eprintln!(
             "warning: the store of {} does not support conditional puts (If-None-Match): let the first backup there finish \
              before you start another one (CONDITIONAL_PUT_UNKNOWN)",
             place.location()
@@ -128,10 +128,10 @@ pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow:
 }
 
 /// Writes the first key ring. A store may refuse both of two writes at the same time, so a refused write is repeated.
-async fn write_first_ring(place: &dyn Place, own: &KeyRing) -> anyhow::Result<Written> {
+async fn write_first_ring(place: &dyn Place, own: &KeyRing) -> anyhow::Result<WriteOutcome> {
     for _ in 0..FIRST_TRIES {
         let written = place.write_new(RING, &own.encode()?)?;
-        if written != Written::AlreadyExists || ring(place)?.is_some() {
+        if written != WriteOutcome::AlreadyExists || ring(place)?.is_some() {
             return Ok(written);
         }
         sleep(FIRST_PAUSE).await;
@@ -140,7 +140,7 @@ async fn write_first_ring(place: &dyn Place, own: &KeyRing) -> anyhow::Result<Wr
 }
 
 /// Opens the keys of a place that has backups.
-pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<Opened>> {
+pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::Result<Option<OpenKeys>> {
     let location = place.location();
     let (ring, keys) = match (ring(place)?, protection) {
         (None, Protection::Keys(_)) => bail!(
@@ -155,7 +155,7 @@ pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::
     };
     let source = source(keys).await?.context("the keys come from nowhere")?;
     let keys = ring.open(source.provider.as_ref()).await.map_err(|error| with_code(error, location))?;
-    Ok(Some(Opened { sealer: Arc::new(Sealer::with_system_randomness(keys)?), ring }))
+    Ok(Some(OpenKeys { sealer: Arc::new(Sealer::with_system_randomness(keys)?), ring }))
 }
 
 /// Checks that a place still has the key ring with which it was opened. Errors: it has another one, which cannot open
@@ -175,7 +175,7 @@ pub(super) fn ensure_unchanged(place: &dyn Place, opened: Option<&KeyRing>) -> a
     Ok(())
 }
 
-impl Opened {
+impl OpenKeys {
     /// Returns the sealer, and the key ring for [`ensure_unchanged`].
     pub(super) fn split(opened: Option<Self>) -> (Option<Arc<Sealer>>, Option<KeyRing>) {
         opened.map_or((None, None), |Self { sealer, ring }| (Some(sealer), Some(ring)))

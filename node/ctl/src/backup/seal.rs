@@ -18,7 +18,7 @@ pub enum Seal {
     Sound,
     /// There is a seal, but no keys were given to check it.
     Unchecked,
-    /// The place is encrypted, but the manifest has no seal. An old version wrote it, or somebody without the keys.
+    /// The place is encrypted, but the manifest has no seal. An old version wrote it, or someone without the keys.
     Missing,
     /// The place is not encrypted.
     Plain,

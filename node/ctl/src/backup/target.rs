@@ -16,7 +16,7 @@ use only1mcp_storage::{
 
 use super::manifest::{Found, Manifest};
 use super::place::{self, Part, Place};
-use super::protection::{self, Opened, Protection};
+use super::protection::{self, OpenKeys, Protection};
 use super::seal::{Seal, Seals, UNSEALED};
 
 /// The largest manifest that is read. One with a million segments is smaller.
@@ -62,11 +62,11 @@ impl Stores {
 }
 
 impl Target {
-    /// Opens a folder or `s3://BUCKET/PREFIX` for writing, and creates it if needed. Errors: `protection` does not fit
-    /// the backups that are there.
+    /// Opens a directory or `s3://BUCKET/PREFIX` for writing, and creates it if needed.
+    /// Errors: `protection` does not fit the backups that are there.
     pub async fn create(at: &str, protection: &Protection) -> anyhow::Result<Self> {
         let place = place::create(at)?;
-        let (keys, ring) = Opened::split(protection::begin(&*place, protection).await?);
+        let (keys, ring) = OpenKeys::split(protection::begin(&*place, protection).await?);
         let stores = Stores::open(&*place, keys.as_ref());
         Ok(Self { place, stores, ring })
     }
@@ -74,7 +74,7 @@ impl Target {
     /// Opens a place for reading. Errors: it holds no backups, or the keys do not open them.
     pub async fn existing(at: &str, protection: &Protection) -> anyhow::Result<Self> {
         let place = place::existing(at)?;
-        let (keys, ring) = Opened::split(protection::open(&*place, protection).await?);
+        let (keys, ring) = OpenKeys::split(protection::open(&*place, protection).await?);
         let stores = Stores::open(&*place, keys.as_ref());
         Ok(Self { place, stores, ring })
     }

@@ -13,7 +13,7 @@ use super::probe::Metrics;
 const BACKUP_HOURS_MAX: f64 = 26.0;
 const CLUSTER: &str = "cluster";
 
-/// What is known of one member.
+/// The observed state of one member.
 pub(super) struct Member<'s> {
     /// As the asked node sees it.
     pub(super) status: &'s pb::MemberStatus,

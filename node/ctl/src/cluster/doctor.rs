@@ -12,9 +12,10 @@ use tokio::time::timeout;
 use super::checks::{Member, check};
 use super::findings::Findings;
 use super::probe::{self, Metrics};
+use crate::client::session::{Connection, Session};
+use crate::client::wrong_port;
+use crate::error;
 use crate::output::{Output, line};
-use crate::session::{Connection, Session};
-use crate::{error, wrong_port};
 
 const NO_ANSWER: &str = "a node that is sealed, or starts without a quorum, has no admin port yet: name other members by \
                          --endpoint, or its HTTP port, which says what it waits for";

@@ -1,4 +1,4 @@
-//! The page that `doctor` prints of a running cluster, for people and for programs.
+//! The findings that `doctor` prints for a running cluster, as text or as structured output.
 
 use std::collections::BTreeMap;
 

@@ -32,7 +32,7 @@ const BOUNDS: &[Bound] = &[
         metric: "scrub_faults_total",
         max: 0.0,
         problem: (Verdict::Wrong, "DiskDamaged"),
-        detail: "damage was found in the data folder",
+        detail: "damage was found in the data directory",
         advice: "its log says where; replace the disk if it repeats",
     },
     Bound {
@@ -53,14 +53,14 @@ const BOUNDS: &[Bound] = &[
         metric: "folder_failed",
         max: 0.0,
         problem: (Verdict::Wrong, "FolderNotApplied"),
-        detail: "the followed folder is not applied",
+        detail: "the followed directory is not applied",
         advice: "its log names file and line",
     },
     Bound {
         metric: "folder_differences",
         max: 0.0,
         problem: (Verdict::Soon, "FolderNotApplied"),
-        detail: "records differ from the followed folder",
+        detail: "records differ from the followed directory",
         advice: "`ctl diff -f FOLDER` shows how",
     },
     Bound {
@@ -106,7 +106,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
         } else if has_quorum {
             format!("start it, or repair its network; if it is lost for good: `ctl cluster replace {id}`")
         } else {
-            "start it on its own data folder, or repair its network".to_owned()
+            "start it on its own data directory, or repair its network".to_owned()
         };
         found.wrong("NodeDown", name, format!("no answer at {peer_address}"), &advice);
     } else if let Err(why) = &member.metrics {
@@ -155,7 +155,7 @@ fn certificates(name: &str, metrics: &Metrics, found: &mut Findings) {
         if days < 0.0 {
             found.wrong("CertificateEnds", &port, format!("{what} has expired"), advice);
         } else if days < CERTIFICATE_DAYS_MIN {
-            found.soon("CertificateEnds", &port, format!("{what} ends in {days:.1} days"), advice);
+            found.soon("CertificateEnds", &port, format!("{what} expires in {days:.1} days"), advice);
         }
     }
 }

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 use tower::ServiceExt as _;
 
-use crate::session::Connection;
+use crate::client::session::Connection;
 
 const METRICS_BYTES_MAX: usize = 32 << 20;
 const HEALTH_BYTES_MAX: u64 = 16 << 10;
@@ -73,7 +73,7 @@ async fn health(connection: &Connection, endpoint: &str, secure: bool) -> Option
     stream.write_all(b"GET /health HTTP/1.1\r\nhost: node\r\nconnection: close\r\n\r\n").await.ok()?;
     stream.flush().await.ok()?;
     let mut answer = Vec::new();
-    // However the connection ends: an answer that is cut short is no JSON.
+    // It is irrelevant how the connection closes: a truncated response is not valid JSON.
     let _ = stream.take(HEALTH_BYTES_MAX).read_to_end(&mut answer).await;
     serde_json::from_str(str::from_utf8(&answer).ok()?.split_once("\r\n\r\n")?.1).ok()
 }

@@ -9,20 +9,20 @@ use pb::question::Action;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::command::{joined, to_json};
 use super::question::{hints, past_moment};
-use super::{joined, to_json};
+use crate::client::session::Session;
 use crate::parse::future_time;
-use crate::session::Session;
 
-/// What the server takes at once.
+/// The server's limit for one request.
 const BATCH_QUESTIONS_MAX: usize = 1_000;
-/// A batch ends after the question that makes its texts longer.
+/// A batch is cut after the query that exceeds this size.
 const BATCH_BYTES: usize = 1 << 20;
 
 /// One question of a file. The fields are named like the options.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct QuestionLine {
     principal: Option<String>,
     tenant: Option<String>,
     #[serde(alias = "principal-tenant")]
@@ -43,7 +43,7 @@ struct Written {
     for_key: Option<String>,
 }
 
-impl Written {
+impl QuestionLine {
     fn over(self, defaults: pb::Question) -> anyhow::Result<pb::Question> {
         let named = [
             self.tool.map(Action::Execute),
@@ -88,13 +88,13 @@ fn text_of(file: &Path) -> anyhow::Result<String> {
 
 fn read(file: &Path, defaults: &pb::Question) -> anyhow::Result<Vec<pb::Question>> {
     let text = text_of(file)?;
-    let written: Vec<Written> = match text.trim_start().chars().next() {
+    let written: Vec<QuestionLine> = match text.trim_start().chars().next() {
         None => bail!("it holds no question"),
         Some('{') => serde_json::Deserializer::from_str(&text).into_iter().collect::<Result<_, _>>()?,
         Some('[') => serde_json::from_str(&text)?,
         Some(_) => only1mcp_text::from_yaml_or_json(&text).map_err(anyhow::Error::msg)?,
     };
-    let question = |(number, one): (u64, Written)| {
+    let question = |(number, one): (u64, QuestionLine)| {
         one.over(defaults.clone()).with_context(|| format!("question {number}"))
     };
     (1..).zip(written).map(question).collect()

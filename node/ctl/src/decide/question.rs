@@ -38,7 +38,7 @@ pub(super) struct ActionArgs {
 }
 
 #[derive(Args, Debug)]
-pub(super) struct Circumstances {
+pub(super) struct ContextArgs {
     /// The tenant that offers the tool; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
@@ -72,7 +72,7 @@ pub(super) fn past_moment(text: &str) -> Result<u64, String> {
     past_time(text).map(|ms| ms.max(1))
 }
 
-impl Circumstances {
+impl ContextArgs {
     pub(super) fn question(self) -> pb::Question {
         pb::Question {
             tenant: self.tenant,
@@ -99,7 +99,7 @@ impl ActionArgs {
         let (tool, view) = (self.tool.map(Action::Execute), self.view.map(Action::View));
         question.action = tool.or(view).or(self.permission.map(Action::Administer));
         if let Some(given) = self.arguments {
-            // They go as they are written: a field that is there twice matters.
+            // Arguments are sent verbatim, because duplicate fields affect the decision.
             question.arguments_json = object("--arguments", given)?.0;
         }
         if let Some(given) = self.annotations {

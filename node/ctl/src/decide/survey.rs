@@ -7,11 +7,12 @@ use only1mcp_proto::admin as pb;
 use pb::ability::Answer;
 use serde_json::{Value, json};
 
-use super::question::{ActionArgs, Circumstances, PrincipalArgs, past_moment};
-use super::{grant, joined, roles};
+use super::command::{grant, joined, roles};
+use super::question::{ActionArgs, ContextArgs, PrincipalArgs, past_moment};
+use crate::client::pager::Pager;
+use crate::client::session::Session;
 use crate::output::{Column, line};
 use crate::parse::time_text;
-use crate::session::Session;
 
 const PAGE_SIZE: u32 = 1_000;
 const ABILITY: [Column<'static>; 4] =
@@ -29,7 +30,7 @@ pub(crate) struct WhoArgs {
     #[arg(long, value_parser = past_moment, value_name = "TIME", requires = "from")]
     to: Option<u64>,
     #[command(flatten)]
-    circumstances: Circumstances,
+    circumstances: ContextArgs,
 }
 
 #[derive(Args, Debug)]
@@ -37,7 +38,7 @@ pub(crate) struct WhatArgs {
     #[command(flatten)]
     principal: PrincipalArgs,
     #[command(flatten)]
-    circumstances: Circumstances,
+    circumstances: ContextArgs,
 }
 
 pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<()> {
@@ -50,8 +51,10 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
         to_ms: args.to.unwrap_or_default(),
     };
     let mut rows = Vec::new();
-    loop {
-        let page = session.decisions().who_can(request.clone()).await?.into_inner();
+    let mut pager = Pager::new();
+    while let Some(page_token) = pager.next_token() {
+        request.page_token = page_token;
+        let page = pager.advance(session.decisions().who_can(request.clone()).await?);
         for entry in &page.entries {
             rows.extend(entry.periods.iter().map(|period| {
                 let row = joined(json!({"principal": entry.principal}), ability(period.ability.as_ref()));
@@ -63,11 +66,9 @@ pub(super) async fn who_can(session: &Session, args: WhoArgs) -> anyhow::Result<
                 }
             }));
         }
-        request.page_token = page.next_page_token;
-        if request.page_token.is_empty() {
-            break;
+        if pager.has_more() {
+            progress(rows.len());
         }
-        progress(rows.len());
     }
     let times = [("FROM", "from"), ("TO", "to")].into_iter().filter(|_| args.from.is_some());
     let columns: Vec<_> = [("PRINCIPAL", "principal")].into_iter().chain(times).chain(ABILITY).collect();
@@ -83,8 +84,10 @@ pub(super) async fn what_can(session: &Session, args: WhatArgs) -> anyhow::Resul
         page_token: String::new(),
     };
     let (mut tools, mut permissions, mut left_out) = (Vec::new(), Vec::new(), 0);
-    loop {
-        let page = session.decisions().what_can(request.clone()).await?.into_inner();
+    let mut pager = Pager::new();
+    while let Some(page_token) = pager.next_token() {
+        request.page_token = page_token;
+        let page = pager.advance(session.decisions().what_can(request.clone()).await?);
         tools.extend(
             page.tools.iter().map(|tool| joined(json!({"tool": tool.name}), ability(tool.ability.as_ref()))),
         );
@@ -96,11 +99,9 @@ pub(super) async fn what_can(session: &Session, args: WhatArgs) -> anyhow::Resul
         for upstream in page.upstreams_not_listed.iter().filter(|_| request.page_token.is_empty()) {
             eprintln!("warning: the tools of upstream {upstream} could not be listed");
         }
-        request.page_token = page.next_page_token;
-        if request.page_token.is_empty() {
-            break;
+        if pager.has_more() {
+            progress(tools.len());
         }
-        progress(tools.len());
     }
     let columns: Vec<_> = [("TOOL", "tool")].into_iter().chain(ABILITY).collect();
     if session.printer.is_csv() {

@@ -4,7 +4,7 @@
 use serde_json::Value;
 
 use super::fields::{Fields, has_key, is_blank};
-use super::found::{Found, NO_EQUAL, NO_SERVER, Server};
+use super::found::{ImportedConfig, NO_EQUAL, NO_SERVER, Server};
 use super::text::{Dialect, Text};
 
 /// The lists through which targets are reached.
@@ -29,16 +29,16 @@ const HARMLESS: [&str; 14] = [
 const LOGINS: [&str; 5] = ["apiKey", "basicAuth", "jwtAuth", "mcpAuthentication", "oidc"];
 const RULE: &str = "is a rule, which is not translated: write roles, restrictions, denies or limits for it";
 
-/// What the levels above a target say about it.
+/// The settings that a target inherits from the levels above it.
 #[derive(Clone, Default)]
-struct Above {
+struct Inherited {
     held_by: Vec<String>,
     headers: Vec<(String, Text)>,
     has_tls: bool,
 }
 
-pub(super) fn read(mut top: Fields, found: &mut Found) -> Result<(), String> {
-    let mut above = Above::default();
+pub(super) fn read(mut top: Fields, found: &mut ImportedConfig) -> Result<(), String> {
+    let mut above = Inherited::default();
     let mut inner = serde_json::Map::new();
     // Routes refer to these two by name, so any rule of the file may be meant for them.
     let mut named = serde_json::Map::new();
@@ -67,7 +67,7 @@ fn is_rule(key: &str) -> bool {
     ["authorization", "authz", "ratelimit", "extproc", "guard"].iter().any(|word| key.contains(word))
 }
 
-fn level(mut fields: Fields, mut above: Above, found: &mut Found) -> Result<(), String> {
+fn level(mut fields: Fields, mut above: Inherited, found: &mut ImportedConfig) -> Result<(), String> {
     let mut below = Vec::new();
     for name in LEVELS {
         below.extend(fields.list(name)?);
@@ -97,8 +97,8 @@ fn level(mut fields: Fields, mut above: Above, found: &mut Found) -> Result<(), 
     Ok(())
 }
 
-impl Above {
-    fn hold(&mut self, place: String, why: &str, found: &mut Found) {
+impl Inherited {
+    fn hold(&mut self, place: String, why: &str, found: &mut ImportedConfig) {
         self.held_by.push(place.clone());
         found.leave(place, why);
     }
@@ -108,7 +108,7 @@ impl Above {
         self.headers.push((name.to_owned(), value));
     }
 
-    fn policies(&mut self, mut policies: Fields, found: &mut Found) -> Result<(), String> {
+    fn policies(&mut self, mut policies: Fields, found: &mut ImportedConfig) -> Result<(), String> {
         let mut modifier = policies.object("requestHeaderModifier")?;
         for how in ["add", "set"] {
             if modifier.peek(how).is_some_and(Value::is_object) {
@@ -152,13 +152,13 @@ fn bearer(auth: &Value) -> Option<Text> {
     }
 }
 
-fn target(mut fields: Fields, mut above: Above, found: &mut Found) -> Result<Server, String> {
+fn target(mut fields: Fields, mut above: Inherited, found: &mut ImportedConfig) -> Result<Server, String> {
     let mut server = Server::new(&fields.text("name")?.ok_or("it has no name")?, &fields.place);
     above.policies(fields.object("policies")?, found)?;
     server.held_by = above.held_by;
     let kind = ["stdio", "mcp", "sse"].into_iter().find(|kind| fields.peek(kind).is_some());
     let kind =
-        kind.ok_or("it is none of stdio, mcp and sse; add an HTTP API with `ctl upstream add --openapi`")?;
+        kind.ok_or("it is not one of stdio, mcp and sse; add an HTTP API with `ctl upstream add --openapi`")?;
     let mut how = fields.object(kind)?;
     if kind == "stdio" {
         server.take_program(&mut how, "cmd", Dialect::Shell)?;

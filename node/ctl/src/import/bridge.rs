@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::found::{Found, Server};
+use super::found::{ImportedConfig, Server};
 use super::text::{Dialect, Piece, Text};
 
-/// What may stand before `mcp-remote`.
+/// The words that may precede `mcp-remote`.
 const LAUNCHER_WORDS: [&str; 9] = ["npx", "bunx", "pnpm", "pnpx", "dlx", "-y", "--yes", "-q", "--quiet"];
 const BRIDGE_ONLY: &str = "is for the bridge, which the gateway does not need";
 
-pub(super) fn unwrap(server: &mut Server, found: &mut Found) -> Result<(), String> {
+pub(super) fn unwrap(server: &mut Server, found: &mut ImportedConfig) -> Result<(), String> {
     split_line(server)?;
     let names: Vec<String> = server.words.iter().map(program_name).collect();
     let has_shell = matches!(names.as_slice(), [cmd, c, _, ..] if cmd == "cmd" && c == "c");
@@ -51,7 +51,7 @@ fn split_line(server: &mut Server) -> Result<(), String> {
     Ok(())
 }
 
-/// The word without folders and the endings of Windows. A package of a scope keeps that.
+/// The word without directories and Windows file extensions. A scoped package keeps its scope.
 fn program_name(word: &Text) -> String {
     let word = word.shape().to_lowercase();
     let name =
@@ -59,7 +59,7 @@ fn program_name(word: &Text) -> String {
     name.trim_end_matches(".exe").trim_end_matches(".cmd").to_owned()
 }
 
-fn remote(server: &mut Server, at: usize, found: &mut Found) -> Result<(), String> {
+fn remote(server: &mut Server, at: usize, found: &mut ImportedConfig) -> Result<(), String> {
     let (env, mut used) = (std::mem::take(&mut server.env), BTreeSet::new());
     let mut words = std::mem::take(&mut server.words).into_iter().enumerate().skip(at + 1);
     while let Some((index, word)) = words.next() {

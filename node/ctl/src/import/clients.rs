@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use super::bridge;
 use super::fields::{Fields, is_blank};
-use super::found::{Found, NO_EQUAL, NO_SERVER, Server};
+use super::found::{ImportedConfig, NO_EQUAL, NO_SERVER, Server};
 use super::text::{Dialect, Piece, Text};
 
-/// Fields of a server that restrict nothing. `env` is left over only beside an address, `headers` beside a program.
+/// Fields of a server that restrict nothing. `env` is unused only with a URL, `headers` only with a command.
 const HARMLESS: [&str; 14] = [
     "alwaysAllow",
     "alwaysLoad",
@@ -31,14 +31,14 @@ const PROGRAM_TYPES: [&str; 3] = ["stdio", "std", "local"];
 
 struct Reader<'f> {
     dialect: Dialect,
-    found: &'f mut Found,
+    found: &'f mut ImportedConfig,
     /// The place of each server by its name and content: projects often repeat one.
     seen: BTreeMap<String, String>,
 }
 
 const GROUPS: [&str; 3] = ["mcpServers", "servers", "mcp.servers"];
 
-pub(super) fn read(mut top: Fields, dialect: Dialect, found: &mut Found) -> Result<(), String> {
+pub(super) fn read(mut top: Fields, dialect: Dialect, found: &mut ImportedConfig) -> Result<(), String> {
     let mut reader = Reader { dialect, found, seen: BTreeMap::new() };
     // The `.mcp.json` of a plugin lists its servers at the top.
     let mut sections = GROUPS.iter().chain(&["mcp", "settings", "projects"]);
@@ -112,13 +112,13 @@ impl Reader<'_> {
             None => fields.peek("command").is_none_or(is_blank),
             Some(kind) if REMOTE_TYPES.contains(&kind) => true,
             Some(kind) if PROGRAM_TYPES.contains(&kind) => false,
-            Some(_) => return Err("its type is none of stdio, http and sse".to_owned()),
+            Some(_) => return Err("its type is not one of stdio, http and sse".to_owned()),
         };
         server.description = fields.text("description")?.unwrap_or_default();
         server.is_off = (fields.flag("disabled")? == Some(true)) | (fields.flag("enabled")? == Some(false));
         server.disabled_tools = fields.texts("disabledTools")?;
         if is_remote {
-            let url = fields.text("url")?.ok_or("it has neither an address nor a program")?;
+            let url = fields.text("url")?.ok_or("it has neither a URL nor a command")?;
             server.url = Some(Text::read(url.trim(), self.dialect));
             server.take_headers(&mut fields, "headers", self.dialect)?;
             if let Some(token) = fields.text("bearerToken")? {

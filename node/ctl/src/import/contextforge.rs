@@ -4,13 +4,13 @@
 use serde_json::Value;
 
 use super::fields::Fields;
-use super::found::{Found, NO_EQUAL, NO_SERVER, Selection, Server};
+use super::found::{ImportedConfig, NO_EQUAL, NO_SERVER, Selection, Server};
 use super::text::Text;
 
 /// Fields of a gateway that restrict nothing.
 const HARMLESS: [&str; 4] = ["capabilities", "health_check", "passthrough_headers", "tags"];
 
-pub(super) fn read(mut top: Fields, found: &mut Found) -> Result<(), String> {
+pub(super) fn read(mut top: Fields, found: &mut ImportedConfig) -> Result<(), String> {
     let mut entities = top.object("entities")?;
     for (place, value) in entities.list("gateways")? {
         let place = named(place, &value);
@@ -39,7 +39,7 @@ pub(super) fn read(mut top: Fields, found: &mut Found) -> Result<(), String> {
     found.leave_rest(&mut top, NO_SERVER);
     if !found.servers.is_empty() {
         let note =
-            "an export tells neither which tools of a gateway were switched off, nor its team, nor its OAuth";
+            "an export shows neither which tools of a gateway were switched off, nor its team, nor its OAuth";
         found.notes.push(note.to_owned());
     }
     Ok(())
@@ -52,7 +52,7 @@ fn named(place: String, value: &Value) -> String {
     }
 }
 
-fn gateway(mut fields: Fields, found: &mut Found) -> Result<Server, String> {
+fn gateway(mut fields: Fields, found: &mut ImportedConfig) -> Result<Server, String> {
     let mut server = Server::new(&fields.text("name")?.ok_or("it has no name")?, &fields.place);
     let mut url = Text::plain(fields.text("url")?.ok_or("it has no url")?.trim());
     server.description = fields.text("description")?.unwrap_or_default();
@@ -91,7 +91,7 @@ fn gateway(mut fields: Fields, found: &mut Found) -> Result<Server, String> {
     Ok(server)
 }
 
-fn selection(mut fields: Fields, found: &mut Found) -> Result<Selection, String> {
+fn selection(mut fields: Fields, found: &mut ImportedConfig) -> Result<Selection, String> {
     let name = fields.text("name")?.ok_or("it has no name")?;
     if fields.flag("is_active")? == Some(false) {
         return Err("it is switched off, which a virtual server cannot be".to_owned());
@@ -106,7 +106,10 @@ fn selection(mut fields: Fields, found: &mut Found) -> Result<Selection, String>
         };
         let owners: Vec<(String, String)> = found.servers.iter().filter_map(own).collect();
         let [(place, own)] = owners.as_slice() else {
-            found.leave(fields.at(&format!("tool_ids.{tool}")), "does not tell which gateway's tool it is");
+            found.leave(
+                fields.at(&format!("tool_ids.{tool}")),
+                "does not identify which gateway's tool it is",
+            );
             continue;
         };
         tools.push((place.clone(), own.clone()));

@@ -1,4 +1,4 @@
-//! What a file holds, in terms that are the same for all products, and what of it is not taken over.
+//! The content of a file in a product-independent form, and the parts that are not imported.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -10,7 +10,7 @@ pub(super) const NO_EQUAL: &str = "has no equal here";
 pub(super) const NO_SERVER: &str = "is no MCP server";
 
 #[derive(Default)]
-pub(super) struct Found {
+pub(super) struct ImportedConfig {
     pub(super) servers: Vec<Server>,
     pub(super) selections: Vec<Selection>,
     /// The place of each field that is not taken over, and why.
@@ -23,9 +23,9 @@ pub(super) struct Server {
     pub(super) name: String,
     pub(super) place: String,
     pub(super) description: String,
-    /// Without one it is a program.
+    /// Without one, the server is a local command.
     pub(super) url: Option<Text>,
-    /// The program and its arguments.
+    /// The command and its arguments.
     pub(super) words: Vec<Text>,
     pub(super) env: Vec<(String, Text)>,
     pub(super) headers: Vec<(String, Text)>,
@@ -55,7 +55,7 @@ pub(super) struct Selection {
     pub(super) tools: Vec<(String, String)>,
 }
 
-impl Found {
+impl ImportedConfig {
     pub(super) fn leave(&mut self, place: impl Into<String>, why: impl Into<String>) {
         self.left.push((place.into(), why.into()));
     }
@@ -104,14 +104,14 @@ impl Server {
         Self { name: name.to_owned(), place: place.to_owned(), ..Self::default() }
     }
 
-    /// Takes the program from the field `command`, with `args` and `env`.
+    /// Takes the executable from the field `command`, with `args` and `env`.
     pub(super) fn take_program(
         &mut self,
         from: &mut Fields,
         command: &str,
         dialect: Dialect,
     ) -> Result<(), String> {
-        let program = from.text(command)?.ok_or("it has neither an address nor a program")?;
+        let program = from.text(command)?.ok_or("it has neither a URL nor a command")?;
         let words = std::iter::once(program).chain(from.texts("args")?);
         self.words = words.map(|word| Text::read(&word, dialect)).collect();
         self.env =

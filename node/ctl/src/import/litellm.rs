@@ -4,7 +4,7 @@ use only1mcp_domain::limits::{CALL_TIMEOUT_MS_MAX, UPSTREAM_CONCURRENCY_MAX};
 use serde_json::Value;
 
 use super::fields::{Fields, has_key};
-use super::found::{Found, NO_EQUAL, NO_SERVER, Server, basic};
+use super::found::{ImportedConfig, NO_EQUAL, NO_SERVER, Server, basic};
 use super::text::{Dialect, Text};
 
 /// Fields of a server that restrict nothing.
@@ -20,7 +20,7 @@ const HARMLESS: [&str; 9] = [
     "tool_name_to_display_name",
 ];
 
-pub(super) fn read(mut top: Fields, found: &mut Found) -> Result<(), String> {
+pub(super) fn read(mut top: Fields, found: &mut ImportedConfig) -> Result<(), String> {
     let aliases = top.peek("litellm_settings").and_then(|settings| settings.get("mcp_aliases")).cloned();
     for (name, place, value) in top.object("mcp_servers")?.rest() {
         let server =
@@ -52,7 +52,7 @@ fn server(
     name: &str,
     mut fields: Fields,
     aliases: Option<&Value>,
-    found: &mut Found,
+    found: &mut ImportedConfig,
 ) -> Result<Server, String> {
     let mut server = Server::new(name, &fields.place);
     if fields.peek("spec_path").is_some() {
@@ -65,7 +65,7 @@ fn server(
             server.take_headers(&mut fields, "static_headers", Dialect::Environ)?;
             credentials(&mut server, &mut fields, found)?;
         }
-        Some(_) => return Err("its transport is none of stdio, http and sse".to_owned()),
+        Some(_) => return Err("its transport is not one of stdio, http and sse".to_owned()),
     }
     let mut info = fields.object("mcp_info")?;
     server.description = fields
@@ -90,7 +90,7 @@ fn access(
     server: &mut Server,
     fields: &mut Fields,
     aliases: Option<&Value>,
-    found: &mut Found,
+    found: &mut ImportedConfig,
 ) -> Result<(), String> {
     // A tool may be named with any name of its server before it.
     let own = ["alias", "server_id"].into_iter().filter_map(|field| fields.peek(field)?.as_str());
@@ -126,7 +126,7 @@ fn access(
     Ok(())
 }
 
-fn credentials(server: &mut Server, fields: &mut Fields, found: &mut Found) -> Result<(), String> {
+fn credentials(server: &mut Server, fields: &mut Fields, found: &mut ImportedConfig) -> Result<(), String> {
     let kind = fields.text("auth_type")?.unwrap_or_else(|| "none".to_owned());
     match kind.as_str() {
         "none" => return Ok(()),
@@ -163,7 +163,7 @@ fn credentials(server: &mut Server, fields: &mut Fields, found: &mut Found) -> R
     Ok(())
 }
 
-fn oauth(server: &mut Server, fields: &mut Fields, found: &mut Found) -> Result<(), String> {
+fn oauth(server: &mut Server, fields: &mut Fields, found: &mut ImportedConfig) -> Result<(), String> {
     let has = |name| fields.peek(name).is_some();
     let has_client = has("client_id") && (has("issuer") || has("token_url"));
     let is_login = match fields.peek("oauth2_flow").and_then(Value::as_str) {

@@ -7,7 +7,7 @@ use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::limits::{LIST_MAX, SLUG_BYTES_MAX, TOOL_NAME_BYTES_MAX, UPSTREAMS_PER_TENANT_MAX};
 use serde_json::{Map, Value, json};
 
-use super::found::{Found, Server};
+use super::found::{ImportedConfig, Server};
 use super::upstream::{self, description, filled};
 use super::variables::Variables;
 
@@ -23,7 +23,7 @@ pub(super) struct Records {
 }
 
 pub(super) fn make(
-    found: &mut Found,
+    found: &mut ImportedConfig,
     product: &str,
     tenant: Option<&TenantId>,
     variables: &mut Variables,
@@ -85,7 +85,7 @@ impl Records {
         }
     }
 
-    fn select(&mut self, found: &mut Found, by_place: &BTreeMap<&str, &String>) {
+    fn select(&mut self, found: &mut ImportedConfig, by_place: &BTreeMap<&str, &String>) {
         let selections = std::mem::take(&mut found.selections);
         let names: Vec<&str> = selections.iter().map(|selection| selection.name.as_str()).collect();
         for (selection, id) in selections.iter().zip(ids(&names)) {
@@ -152,13 +152,13 @@ fn ids(names: &[&str]) -> Vec<String> {
     names.iter().map(id).collect()
 }
 
-/// What is different here, although every field was taken over.
-fn notes(servers: &[Server], is_shared: bool, has_roles: bool, found: &mut Found) {
+/// Differences in behavior that remain although every field was imported.
+fn notes(servers: &[Server], is_shared: bool, has_roles: bool, found: &mut ImportedConfig) {
     let is_local = |url: String| ["//localhost", "//127.", "//[::1]"].iter().any(|host| url.contains(host));
     let all = [
         (
             servers.iter().any(|server| server.url.is_none()),
-            "programs run on the nodes and see the nodes' files: install them there; only operators can apply them",
+            "commands run on the nodes and see the nodes' files: install them there; only operators can apply them",
         ),
         (
             servers.iter().filter_map(|server| server.url.as_ref()).any(|url| is_local(url.shape())),
@@ -167,7 +167,7 @@ fn notes(servers: &[Server], is_shared: bool, has_roles: bool, found: &mut Found
         (has_roles, "nobody has the new roles until `ctl grant create` gives them"),
         (
             !servers.is_empty(),
-            "whoever has ToolAll, as `developer` does, uses unrestricted upstreams with these secrets",
+            "anyone with ToolAll, as `developer` does, uses unrestricted upstreams with these secrets",
         ),
         (
             !servers.is_empty() && is_shared,

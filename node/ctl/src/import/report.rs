@@ -1,21 +1,21 @@
-//! Tells what became of a file, for people and for programs. It names places in the file, and never a value.
+//! Reports the result of an import, as text or as structured output. It names positions in the file, never values.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::found::Found;
+use super::found::ImportedConfig;
 use super::records::Records;
 use super::variables::{Origin, Variable, Variables};
 
 pub(super) struct Report<'r> {
-    found: &'r Found,
+    found: &'r ImportedConfig,
     records: &'r Records,
     variables: &'r [Variable],
 }
 
 impl<'r> Report<'r> {
-    pub(super) fn new(found: &'r Found, records: &'r Records, variables: &'r Variables) -> Self {
+    pub(super) fn new(found: &'r ImportedConfig, records: &'r Records, variables: &'r Variables) -> Self {
         Self { found, records, variables: &variables.all }
     }
 

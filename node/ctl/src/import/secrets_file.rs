@@ -14,7 +14,7 @@ use super::variables::{Origin, Variables};
 /// Writes a new file that only its owner can read, and returns what to do next.
 pub(super) fn write(path: &Path, variables: &mut Variables) -> anyhow::Result<String> {
     let name = path.display();
-    // Told before anybody types secrets in vain. `create_new` below is what protects the file.
+    // Fails early, before the user types any secrets. `create_new` below is what protects the file.
     ensure!(
         !path.exists(),
         "{name} exists already: remove it, or name another file (IMPORT_SECRETS_UNWRITTEN)"

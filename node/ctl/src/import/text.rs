@@ -100,7 +100,7 @@ impl Text {
         }
     }
 
-    /// The text as far as the file tells it, with `x` for each part that it does not.
+    /// The text as far as the file defines it, with `x` for each unknown part.
     pub(super) fn shape(&self) -> String {
         let parts = self.0.iter().map(|piece| match piece {
             Piece::Plain(text) | Piece::Secret(text) | Piece::Variable { default: Some(text), .. } => {

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use only1mcp_domain::limits;
 use serde_json::{Map, Value, json};
 
-use super::found::{Found, Server, basic};
-use super::hiding;
+use super::found::{ImportedConfig, Server, basic};
+use super::redaction;
 use super::text::{Piece, Text};
 use super::variables::{Variables, escaped};
 
 /// Brings a server into the form that an upstream has. Errors: why it cannot be one.
-pub(super) fn prepare(server: &mut Server, found: &mut Found) -> Result<(), String> {
+pub(super) fn prepare(server: &mut Server, found: &mut ImportedConfig) -> Result<(), String> {
     move_credentials(server)?;
     for (name, _) in server.headers.extract_if(.., |(_, value)| value.0.is_empty()) {
         found.leave(format!("{}: the header {name}", server.place), "is empty");
@@ -45,7 +45,7 @@ pub(super) fn prepare(server: &mut Server, found: &mut Found) -> Result<(), Stri
     let checks = [
         (
             !pieces.any(is_ours),
-            "it would be given a variable of this gateway, such as the key of whoever applies it",
+            "it would be given a variable of this gateway, such as the key of the caller who applies it",
         ),
         (server.url.as_ref().is_none_or(is_address), "its address is no plain http or https address"),
         (server.words.len() <= limits::UPSTREAM_ARGS_MAX + 1, "it has too many arguments"),
@@ -95,8 +95,8 @@ fn move_credentials(server: &mut Server) -> Result<(), String> {
 }
 
 /// Returns a description that a record can have.
-pub(super) fn description(text: &str, place: &str, found: &mut Found) -> String {
-    if hiding::looks_random(text) {
+pub(super) fn description(text: &str, place: &str, found: &mut ImportedConfig) -> String {
+    if redaction::looks_random(text) {
         found.leave(format!("{place}.description"), "may hold a secret");
         return String::new();
     }
@@ -111,12 +111,17 @@ pub(super) fn description(text: &str, place: &str, found: &mut Found) -> String 
 
 pub(super) fn record(server: &Server, id: &str, description: String, variables: &mut Variables) -> Value {
     let transport = match (&server.url, server.words.split_first()) {
-        (Some(url), _) => json!({"http": variables.write(&hiding::address(url), id, "address")}),
+        (Some(url), _) => json!({"http": variables.write(&redaction::address(url), id, "address")}),
         (None, first) => {
-            let command = first.map(|(word, _)| variables.write(&hiding::argument("", word), id, "program"));
+            let command =
+                first.map(|(word, _)| variables.write(&redaction::argument("", word), id, "program"));
             let pairs = server.words.iter().zip(server.words.iter().skip(1)).zip(1..);
             let args = pairs.map(|((before, word), number): (_, u32)| {
-                variables.write(&hiding::argument(&before.shape(), word), id, &format!("argument {number}"))
+                variables.write(
+                    &redaction::argument(&before.shape(), word),
+                    id,
+                    &format!("argument {number}"),
+                )
             });
             let args: Vec<String> = args.collect();
             json!({"stdio": filled(json!({"command": command, "args": args, "env": values(&server.env, id, variables)}))})
@@ -133,8 +138,8 @@ pub(super) fn record(server: &Server, id: &str, description: String, variables: 
     let mut oauth = Map::new();
     for (name, text) in &server.oauth {
         let text = match *name {
-            "client_secret" => hiding::whole(text),
-            "issuer" | "token_url" | "authorize_url" => hiding::address(text),
+            "client_secret" => redaction::whole(text),
+            "issuer" | "token_url" | "authorize_url" => redaction::address(text),
             _ => text.clone(),
         };
         oauth.insert((*name).to_owned(), variables.write(&text, id, name).into());
@@ -156,7 +161,7 @@ pub(super) fn record(server: &Server, id: &str, description: String, variables: 
 
 fn values(named: &[(String, Text)], id: &str, variables: &mut Variables) -> Value {
     let write = |(name, text): &(String, Text)| {
-        (name.clone(), variables.write(&hiding::value(name, text), id, name).into())
+        (name.clone(), variables.write(&redaction::value(name, text), id, name).into())
     };
     named.iter().map(write).collect::<Map<String, Value>>().into()
 }

@@ -11,7 +11,7 @@ const PREFIX: &str = "MCP_";
 pub(super) enum Origin {
     /// It stood in the file, or was typed.
     Known(String),
-    /// Somebody has to give it.
+    /// The user has to supply it.
     Asked,
     /// The other product took it from its environment too.
     Environment,

@@ -10,9 +10,9 @@ use pb::test_policy_response::Result as CaseResult;
 use serde_json::{Value, json};
 
 use super::rehearse::{decision_json, outcome_name};
+use crate::client::session::Session;
 use crate::output::printable;
 use crate::records::{FilesArgs, with_place};
-use crate::session::Session;
 
 const EXAMPLES: &str = "Examples:
   only1mcp ctl policy test tests.yaml                  against the cluster's policy
@@ -29,7 +29,7 @@ A file:
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES, mut_arg("file", |file| file.required(false)))]
 pub(crate) struct TestArgs {
-    /// A file or folder with cases under `tests:`, or - for standard input. Records in it are left aside.
+    /// A file or directory with cases under `tests:`, or - for standard input. Records in it are ignored.
     #[arg(value_name = "CASES", required_unless_present = "file")]
     cases: Vec<PathBuf>,
     #[command(flatten)]

@@ -5,9 +5,9 @@ use clap::Args;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
+use crate::client::session::Session;
 use crate::output::printable;
 use crate::records::{FilesArgs, with_place};
-use crate::session::Session;
 
 const EXAMPLES: &str = "Examples:
   only1mcp ctl policy lint --tenant acme                          the tenant's policy
@@ -29,7 +29,7 @@ pub(super) async fn lint(session: &Session, args: LintArgs) -> anyhow::Result<()
     let send = || async { session.policy().lint_policy(request.clone()).await };
     let answer = session.send(send).await.map_err(|status| with_place(&document, status))?;
     if answer.incomplete {
-        eprintln!("note: there may be more warnings than these: mend them, and ask again");
+        eprintln!("note: there may be more warnings than these: fix them, and run the command again");
     }
     if !answer.unlisted_upstreams.is_empty() {
         let upstreams = answer.unlisted_upstreams.join(", ");

@@ -9,17 +9,17 @@ mod trail;
 use clap::Subcommand;
 
 pub(crate) use self::cases::require_tests;
-use crate::session::{Connection, Session};
+use crate::client::session::{Connection, Session};
 
 #[derive(Subcommand, Debug)]
 pub(super) enum Command {
-    /// Decides the cases of files, and fails unless each is decided as expected.
+    /// Runs the test cases in files, and fails unless each has the expected decision.
     Test(cases::TestArgs),
-    /// Tells each decision in the audit trail that a change would alter.
+    /// Lists each decision in the audit trail that a change would alter.
     Rehearse(rehearse::RehearseArgs),
     /// Warns of contradictions, rules without effect and patterns that match nothing known.
     Lint(lint::LintArgs),
-    /// Sums up what the rules that only observe would have refused.
+    /// Summarizes the calls that observe-only rules would have denied.
     Observed(observed::ObservedArgs),
 }
 

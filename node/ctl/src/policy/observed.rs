@@ -8,11 +8,11 @@ use only1mcp_proto::admin as pb;
 use pb::sum_observed_response::Part;
 use serde_json::{Value, json};
 
-use super::trail::{Opened, PeriodArgs, unreadable_text};
+use super::trail::{OpenStream, PeriodArgs, unreadable_text};
 use crate::audit::without_deadline;
+use crate::client::session::{Connection, Session};
 use crate::output::line;
 use crate::parse::time_text;
-use crate::session::{Connection, Session};
 
 /// The principals and tools that a table names for one rule.
 const NAMED_MAX: usize = 3;
@@ -42,7 +42,10 @@ pub(super) async fn observed(
     bail!("the node stopped before it had read all: run the command again")
 }
 
-async fn ask(session: &Session, period: pb::TrailPeriod) -> anyhow::Result<Opened<pb::SumObservedResponse>> {
+async fn ask(
+    session: &Session,
+    period: pb::TrailPeriod,
+) -> anyhow::Result<OpenStream<pb::SumObservedResponse>> {
     let mut request = tonic::Request::new(pb::SumObservedRequest { period: Some(period) });
     without_deadline(&mut request);
     let mut stream = session.policy().sum_observed(request).await?.into_inner();

@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 
 use super::trail::{PeriodArgs, unreadable_text};
 use crate::audit::without_deadline;
+use crate::client::session::{Connection, Session};
 use crate::output::printable;
 use crate::parse::time_text;
 use crate::records::{FilesArgs, with_place};
-use crate::session::{Connection, Session};
 
 const EXAMPLES: &str = "Examples:
   only1mcp ctl policy rehearse --tenant acme -f roles.yaml --since 7d

@@ -1,4 +1,4 @@
-//! What the commands that read the audit trail share: the period, the search for a follower, and progress.
+//! Shared by the commands that read the audit trail: the period, the search for a follower, and progress.
 
 use anyhow::{Context as _, ensure};
 use clap::Args;
@@ -6,25 +6,25 @@ use only1mcp_proto::admin as pb;
 use only1mcp_tls::host::HostClock;
 use tonic::Streaming;
 
+use crate::client::session::{Connection, Session};
 use crate::output::{Output, printable};
 use crate::parse::{past_time, time_text};
-use crate::session::{Connection, Session};
 
 #[derive(Args, Debug)]
 pub(super) struct PeriodArgs {
-    /// From when: a duration back from now, as 7d, or a time, as 2026-12-01.
+    /// Start of the period: a duration before now, as 7d, or a time, as 2026-12-01.
     #[arg(long, value_parser = past_time, default_value = "7d")]
     since: u64,
-    /// Until when, in the same way; now by default.
+    /// End of the period, in the same format; now by default.
     #[arg(long, value_parser = past_time)]
     until: Option<u64>,
-    /// Have the node of --endpoint read the trail even if it leads.
+    /// Have the node of --endpoint read the trail even if it is the leader.
     #[arg(long)]
     here: bool,
 }
 
 /// The first message of a stream, and the rest of it.
-pub(super) type Opened<M> = (Option<pb::TrailReader>, Streaming<M>);
+pub(super) type OpenStream<M> = (Option<pb::TrailReader>, Streaming<M>);
 
 impl PeriodArgs {
     /// Starts a reading on a follower if there is one, and says where.
@@ -32,7 +32,7 @@ impl PeriodArgs {
         &self,
         (connection, session): (&Connection, &Session),
         tenant: String,
-        ask: impl AsyncFn(&Session, pb::TrailPeriod) -> anyhow::Result<Opened<M>>,
+        ask: impl AsyncFn(&Session, pb::TrailPeriod) -> anyhow::Result<OpenStream<M>>,
     ) -> anyhow::Result<Streaming<M>> {
         ensure!(self.until.is_none_or(|until| until > self.since), "--until is not after --since");
         let period = pb::TrailPeriod {
@@ -58,7 +58,7 @@ impl PeriodArgs {
         self.announce(ask(session, period).await?)
     }
 
-    fn announce<M>(&self, (reader, stream): Opened<M>) -> anyhow::Result<Streaming<M>> {
+    fn announce<M>(&self, (reader, stream): OpenStream<M>) -> anyhow::Result<Streaming<M>> {
         let reader = reader.context("the server's answer is incomplete")?;
         let role = match (reader.is_leader, self.here) {
             (false, _) => "a follower",

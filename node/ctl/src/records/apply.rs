@@ -14,11 +14,11 @@ use tonic_types::StatusExt as _;
 
 use super::differences::{summary, text, to_json};
 use super::files::FilesArgs;
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
 use crate::error::code;
 use crate::output::line;
 use crate::policy::require_tests;
-use crate::session::Session;
-use crate::write::WriteArgs;
 
 /// Attempts if others change the same records meanwhile.
 const ATTEMPTS: usize = 5;
@@ -44,18 +44,18 @@ pub(crate) struct ApplyArgs {
     /// Only show what would change.
     #[arg(long)]
     dry_run: bool,
-    /// Change without asking first. Only a terminal is asked.
+    /// Do not ask for confirmation. The prompt appears only on a terminal.
     #[arg(long, short)]
     yes: bool,
     /// Make more changes than fit into one entry of the log, one part after the other. If one fails, the parts before it
-    /// stay, and the same command goes on there.
+    /// stay, and running the command again resumes there.
     #[arg(long)]
     in_parts: bool,
-    /// Decide the cases under `tests:` by the policy that would result. Nothing is changed if one fails, or if there are
+    /// Run the cases under `tests:` by the policy that would result. Nothing is changed if one fails, or if there are
     /// none. `ctl policy test --help` shows how they look.
     #[arg(long)]
     require_tests: bool,
-    /// A file or folder with further cases. May be repeated.
+    /// A file or directory with further cases. May be repeated.
     #[arg(long, value_name = "PATH", requires = "require_tests")]
     tests: Vec<PathBuf>,
     #[command(flatten)]
@@ -204,7 +204,7 @@ fn show(session: &Session, document: &Document, planned: &pb::ApplyResponse) -> 
     session.printer.done(&text, &record(document, planned))
 }
 
-/// Tells what was changed, and the secrets that were made for it.
+/// Reports the changes, and the secrets that were generated for them.
 fn report(
     session: &Session,
     document: &Document,
@@ -235,7 +235,7 @@ fn report(
     }
     match made.result {
         Some(result) => session.report_write(&sentence, Some(result), more),
-        // Somebody else had made the same changes meanwhile.
+        // Another client made the same changes concurrently.
         None => session.printer.done(&sentence, &more),
     }
 }

@@ -1,4 +1,4 @@
-//! Shows what an apply changes, or would change: lines for people, fields for programs.
+//! Shows what an apply changes or would change, as text or as structured output.
 
 use only1mcp_files::{Document, SecretsAs, describe, to_value};
 use only1mcp_proto::admin as pb;
@@ -60,7 +60,7 @@ pub(super) fn summary(response: &pb::ApplyResponse, is_done: bool) -> String {
     }
 }
 
-/// Returns the differences for programs, with the place of each record in its file.
+/// Returns the differences as structured output, with the position of each record in its file.
 pub(super) fn to_json(document: &Document, differences: &[pb::RecordDifference]) -> Value {
     let one = |difference: &pb::RecordDifference| {
         let name = difference.name.clone().unwrap_or_default();

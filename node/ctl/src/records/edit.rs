@@ -11,9 +11,9 @@ use super::apply::{make, rehearse};
 use super::differences::{summary, text};
 use super::files::{Environment, list};
 use super::single::{RecordArgs, find};
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
 use crate::output::line;
-use crate::session::Session;
-use crate::write::WriteArgs;
 
 #[cfg(windows)]
 const EDITOR: &str = "notepad";
@@ -41,7 +41,7 @@ pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()
     match apply(session, file.path(), args.write).await {
         Ok(()) => Ok(()),
         Err(failure) => {
-            // What was typed is not lost.
+            // The user's edits are kept.
             let (_, kept) = file.keep()?;
             eprintln!("your text stays in {}", kept.display());
             Err(failure)
@@ -59,7 +59,7 @@ async fn apply(session: &Session, file: &Path, write: WriteArgs) -> anyhow::Resu
     }
     let made = make(session, &document, request, write, async || Ok(())).await?;
     let sentence = format!("{}{}", text(&planned.differences), summary(&planned, true));
-    let result = made.result.context("somebody else made the same change meanwhile")?;
+    let result = made.result.context("another client made the same change concurrently")?;
     line(&format!("{sentence} (log index {})", result.log_index))
 }
 

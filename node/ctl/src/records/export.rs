@@ -7,15 +7,15 @@ use only1mcp_proto::admin::{self as pb, record::Kind};
 use tonic::Code;
 
 use super::single::{kind, list};
+use crate::client::session::Session;
 use crate::output::line;
-use crate::session::Session;
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArgs {
     /// Only records of this kind, such as role. May be repeated.
     #[arg(long, value_parser = kind)]
     kind: Vec<String>,
-    /// Only what this source made.
+    /// Only records that this source owns.
     #[arg(long)]
     source: Option<String>,
     /// The tenant; your own by default.

@@ -14,16 +14,16 @@ const INPUT_BYTES_MAX: u64 = 64 << 20;
 
 #[derive(Args, Debug, Clone)]
 pub(crate) struct FilesArgs {
-    /// A file, a folder, or - for standard input. May be repeated.
+    /// A file, a directory, or - for standard input. May be repeated.
     #[arg(short, long, value_name = "PATH", required = true)]
     file: Vec<PathBuf>,
-    /// Who applies the files, such as the name of a repository. What it creates is marked as its own.
+    /// The source that applies the files, such as the name of a repository. It owns the records that it creates.
     #[arg(long)]
     source: Option<String>,
-    /// Also delete what the source made before and the files no longer hold. An empty file is then an error.
+    /// Also delete the source's records that the files no longer contain. An empty file is then an error.
     #[arg(long)]
     prune: bool,
-    /// Also change what other sources made, and mark it as this source's.
+    /// Also change records of other sources, and take ownership of them.
     #[arg(long)]
     take_over: bool,
     /// The tenant of the records and cases that name none; your own by default.
@@ -133,9 +133,9 @@ fn input() -> anyhow::Result<String> {
     Ok(only1mcp_text::decode(&bytes).map_err(|fault| anyhow::anyhow!("standard input {fault}"))?.to_string())
 }
 
-/// Returns the faults of files, one in each line.
+/// Returns the errors of files, one per line.
 pub(super) fn list(faults: &[Fault]) -> String {
     let lines: Vec<String> = faults.iter().map(ToString::to_string).collect();
-    let many = if lines.len() == 1 { String::new() } else { format!("{} faults:\n", lines.len()) };
+    let many = if lines.len() == 1 { String::new() } else { format!("{} errors:\n", lines.len()) };
     format!("{many}{}", lines.join("\n"))
 }

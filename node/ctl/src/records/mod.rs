@@ -14,11 +14,11 @@ use clap::Subcommand;
 pub(crate) use self::apply::with_place;
 pub(crate) use self::files::FilesArgs;
 pub(crate) use self::single::list;
-use crate::session::Session;
+use crate::client::session::Session;
 
 #[derive(Subcommand, Debug)]
 pub(super) enum Command {
-    /// Makes the cluster's records as files describe them, all or none.
+    /// Applies the records in files to the cluster, atomically.
     Apply(Box<apply::ApplyArgs>),
     /// Shows what `apply` would change.
     Diff(Box<apply::DiffArgs>),

@@ -6,9 +6,10 @@ use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 use tonic::Status;
 
+use crate::client::pager::PAGE_SIZE;
+use crate::client::session::Session;
+use crate::client::write::ConditionalArgs;
 use crate::output::line;
-use crate::session::Session;
-use crate::write::ConditionalArgs;
 
 /// The longest summary of a record in a list.
 const SUMMARY_CHARS: usize = 100;
@@ -109,22 +110,17 @@ pub(crate) async fn list(
     kind: &str,
     tenant: &str,
 ) -> Result<Vec<pb::KnownRecord>, Status> {
-    let (mut records, mut page_token) = (Vec::new(), String::new());
-    loop {
+    let pages = session.pages(|page_token| async {
         let request = pb::ListRecordsRequest {
             consistency: session.consistency(),
             kind: kind.to_owned(),
             tenant: tenant.to_owned(),
-            page_size: 500,
+            page_size: PAGE_SIZE,
             page_token,
         };
-        let page = session.records().list_records(request).await?.into_inner();
-        records.extend(page.records);
-        page_token = page.next_page_token;
-        if page_token.is_empty() {
-            return Ok(records);
-        }
-    }
+        session.records().list_records(request).await
+    });
+    pages.await
 }
 
 pub(super) async fn delete(session: &Session, args: DeleteArgs) -> anyhow::Result<()> {

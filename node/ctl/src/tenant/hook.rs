@@ -1,4 +1,4 @@
-//! Finds and runs hooks: programs of the operator, which take JSON and answer JSON, within a time and a size.
+//! Finds and runs hooks: the operator's executables, which read and write JSON within time and size limits.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -23,12 +23,12 @@ const ANSWER_BYTES_MAX: usize = 64 << 10;
 const COMPLAINT_BYTES_MAX: usize = 2 << 10;
 /// From SIGTERM to SIGKILL.
 const GRACE: Duration = Duration::from_secs(5);
-/// What a hook has started may keep its output open for good.
+/// A hook's child processes may keep its output open indefinitely.
 const LAST_OUTPUT: Duration = Duration::from_secs(1);
 /// The operator's credentials, which no hook inherits.
 const WITHHELD: [&str; 4] = ["ONLY1MCP_KEY", "ONLY1MCP_CERT", "ONLY1MCP_CERT_KEY", "ONLY1MCP_MAIL_PASSWORD"];
 
-/// Ctrl-C, SIGTERM, and a terminal that is closed. Once this exists they no longer end the program.
+/// Handlers for Ctrl-C, SIGTERM and SIGHUP. Once they are installed, these signals no longer terminate the process.
 pub(super) struct Interrupts([unix::Signal; 3]);
 
 impl Interrupts {
@@ -57,7 +57,8 @@ pub(super) struct Hook {
 }
 
 impl Hook {
-    /// Returns the program of the folder that has the action's name. Errors: it is there and unfit.
+    /// Returns the executable in the directory that has the action's name.
+    /// Errors: it exists but is unsafe or not executable.
     pub(super) fn find(folder: Option<&Path>, action: &str, timeout_ms: u64) -> anyhow::Result<Option<Self>> {
         check_name(action)?;
         let Some(folder) = folder else { return Ok(None) };
@@ -68,7 +69,7 @@ impl Hook {
             ensure!(mode & 0o002 == 0, "everybody may change {shown}: run `chmod o-w` on it (HOOK_UNFIT)");
             Ok((found.is_dir(), mode))
         };
-        ensure!(mode(folder)?.0, "{} is no folder (HOOK_UNFIT)", folder.display());
+        ensure!(mode(folder)?.0, "{} is not a directory (HOOK_UNFIT)", folder.display());
         let program = std::path::absolute(folder.join(action))?;
         if program.symlink_metadata().is_err_and(|why| why.kind() == std::io::ErrorKind::NotFound) {
             return Ok(None);
@@ -76,13 +77,14 @@ impl Hook {
         let (is_folder, mode) = mode(&program)?;
         ensure!(
             !is_folder && mode & 0o111 != 0,
-            "{} is no program: run `chmod +x` on it (HOOK_UNFIT)",
+            "{} is not executable: run `chmod +x` on it (HOOK_UNFIT)",
             program.display()
         );
         Ok(Some(Self { action: action.to_owned(), program, timeout_ms }))
     }
 
-    /// Runs `PROGRAM PHASE`, and returns what it printed. Errors: it failed, or was ended with all that it had started.
+    /// Runs `PROGRAM PHASE`, and returns its output.
+    /// Errors: it failed, or was killed with its child processes.
     pub(super) async fn run(
         &self,
         phase: &str,

@@ -1,5 +1,5 @@
-//! What a provisioning has begun, kept as a note of `system` until it is finished or undone, so that a run on any machine
-//! can end it. The note's source names the run: the cluster refuses the writes of every other.
+//! The progress of a provisioning, stored as a note of `system` until it is finished or undone, so that a run on any
+//! machine can complete it. The note's source names the run: the cluster rejects writes of every other run.
 
 use anyhow::{Context as _, anyhow, bail};
 use only1mcp_domain::decide::Reason;
@@ -10,10 +10,10 @@ use only1mcp_tls::host::{HostClock, HostEntropy};
 use serde::{Deserialize, Serialize};
 use tonic::Status;
 
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
 use crate::error::code;
 use crate::parse::time_text;
-use crate::session::Session;
-use crate::write::WriteArgs;
 
 /// Begins the source of every run, and the id of every note.
 const PREFIX: &str = "provisioning/";
@@ -22,7 +22,7 @@ const MARGIN_MS: u64 = 30_000;
 
 /// It stands in the audit trail, so it holds no answers of hooks.
 #[derive(Serialize, Deserialize, Default)]
-pub(super) struct Progress {
+pub(super) struct ProvisioningProgress {
     pub(super) template: String,
     /// The hooks that may have done something, in their order.
     pub(super) begun: Vec<String>,
@@ -35,7 +35,7 @@ pub(super) struct Journal<'s> {
     session: &'s Session,
     tenant: String,
     source: String,
-    pub(super) progress: Progress,
+    pub(super) progress: ProvisioningProgress,
     /// An earlier run left it.
     pub(super) is_old: bool,
 }
@@ -78,8 +78,13 @@ impl<'s> Journal<'s> {
     /// Reads what an earlier run has left. Changes nothing.
     pub(super) async fn read(session: &'s Session, tenant: &str) -> anyhow::Result<Self> {
         let source = new_source();
-        let mut journal =
-            Self { session, tenant: tenant.to_owned(), source, progress: Progress::default(), is_old: false };
+        let mut journal = Self {
+            session,
+            tenant: tenant.to_owned(),
+            source,
+            progress: ProvisioningProgress::default(),
+            is_old: false,
+        };
         let known = find(session, journal.name()).await?;
         if let Some(pb::record::Kind::Plain(plain)) = known.and_then(|known| known.record?.kind)
             && let Some(m::plain_record::Kind::Note(note)) = plain.kind
@@ -181,18 +186,18 @@ impl<'s> Journal<'s> {
     async fn check_own(&self) -> anyhow::Result<()> {
         match find(self.session, self.name()).await? {
             Some(known) if known.source.ends_with(&self.source) => Ok(()),
-            _ => Err(Overtaken(self.tenant.clone()).into()),
+            _ => Err(RunSuperseded(self.tenant.clone()).into()),
         }
     }
 
     async fn write(&self, request: pb::ApplyRequest) -> anyhow::Result<()> {
         apply(self.session, request).await.map(drop).map_err(|status| match code(&status).as_str() {
-            "OTHER_SOURCE" | "REVISION_MISMATCH" => Overtaken(self.tenant.clone()).into(),
+            "OTHER_SOURCE" | "REVISION_MISMATCH" => RunSuperseded(self.tenant.clone()).into(),
             _ => anyhow!(status),
         })
     }
 }
 
 #[derive(Debug, thiserror::Error)]
-#[error("another run has taken the provisioning of {0} over, and ends it (PROVISIONING_RUNS)")]
-pub(super) struct Overtaken(String);
+#[error("another run has taken the provisioning of {0} over, and will complete it (PROVISIONING_RUNS)")]
+pub(super) struct RunSuperseded(String);

@@ -1,4 +1,4 @@
-//! What is to be made: the tenant as template, flags and hooks describe it, and the records that come with it.
+//! The desired result: the tenant as template, flags and hooks describe it, and the records that come with it.
 
 use std::path::PathBuf;
 
@@ -10,11 +10,11 @@ use only1mcp_proto::model::isolation_mode::Mode;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
+use super::isolation::{Isolation, mode};
 use super::plan::{ADMIN, MONITORING, Plan};
 use super::provision::{Options, origin};
-use crate::tenant_isolation::{Isolation, mode};
 
-pub(super) struct Order {
+pub(super) struct TenantSpec {
     pub(super) tenant: m::Tenant,
     /// Where people reach the gateway.
     pub(super) address: Option<String>,
@@ -22,14 +22,14 @@ pub(super) struct Order {
     pub(super) endpoint: Option<String>,
     pub(super) ca: Option<PathBuf>,
     pub(super) key_file: Option<PathBuf>,
-    /// What hooks tell later ones.
+    /// Values that hooks pass to later hooks.
     pub(super) facts: Map<String, Value>,
 }
 
-/// What a hook may print.
+/// The output that a hook may print.
 #[derive(Deserialize, Default)]
 #[serde(default, deny_unknown_fields)]
-struct Answer {
+struct HookOutput {
     dedicated_nodes: Vec<u64>,
     dedicated_cluster: String,
     dedicated_endpoint: Option<String>,
@@ -50,7 +50,7 @@ fn fill<T: Default + PartialEq>(field: &mut T, value: T) {
     }
 }
 
-impl Order {
+impl TenantSpec {
     pub(super) fn new(tenant: m::Tenant, options: &Options) -> anyhow::Result<Self> {
         let order = Self {
             tenant,
@@ -72,7 +72,7 @@ impl Order {
     }
 
     /// The flags that the tenant's isolation still needs.
-    pub(super) fn lack(&self) -> Option<&'static str> {
+    pub(super) fn missing_flags(&self) -> Option<&'static str> {
         let has_access = self.endpoint.is_some() && self.key_file.is_some();
         match mode(&self.tenant)? {
             Mode::Hybrid(hybrid) if hybrid.dedicated_nodes.is_empty() => Some("--dedicated-node"),
@@ -92,7 +92,7 @@ impl Order {
             printed.trim_ascii().starts_with(b"{"),
             "it is no JSON object; other output belongs on standard error"
         );
-        let answer: Answer = serde_json::from_slice(printed)?;
+        let answer: HookOutput = serde_json::from_slice(printed)?;
         let (has_nodes, has_cluster) =
             (!answer.dedicated_nodes.is_empty(), !answer.dedicated_cluster.is_empty());
         let tenant = &mut self.tenant;
@@ -127,7 +127,7 @@ impl Order {
         self.address.clone().or_else(of_domain)
     }
 
-    /// The tenant in the cluster that is asked. One that only leads on holds no data, and so no key.
+    /// The tenant in the connected cluster. A tenant that only forwards holds no data, and so no key.
     pub(super) fn tenant_here(&self) -> m::Tenant {
         if self.is_physical() { without_region(&self.tenant) } else { self.tenant.clone() }
     }
@@ -161,7 +161,7 @@ impl Order {
         }
         let mut records = Vec::new();
         for group in groups {
-            let read = only1mcp_files::read("provisioning", &group.to_string(), &self.tenant.id, &Nothing);
+            let read = only1mcp_files::read("provisioning", &group.to_string(), &self.tenant.id, &NoSources);
             let read = read
                 .map_err(|faults| faults.into_iter().next().map(|fault| fault.problem).unwrap_or_default());
             let document = read.map_err(anyhow::Error::msg).context("--admin or --admin-email")?;
@@ -176,9 +176,9 @@ pub(super) fn without_region(tenant: &m::Tenant) -> m::Tenant {
 }
 
 /// Our own records name no variables and no files.
-struct Nothing;
+struct NoSources;
 
-impl Sources for Nothing {
+impl Sources for NoSources {
     fn variable(&self, name: &str) -> Result<String, String> {
         Err(format!("holds the variable {name}"))
     }

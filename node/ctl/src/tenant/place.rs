@@ -6,12 +6,12 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_proto::model::isolation_mode::Mode;
 
-use super::order::Order;
+use super::isolation::mode;
+use super::order::TenantSpec;
+use super::progress::within;
 use super::provision::origin;
-use super::tell::within;
+use crate::client::session::{Connection, Level, Session};
 use crate::output::Output;
-use crate::session::{Connection, Level, Session};
-use crate::tenant_isolation::mode;
 
 pub(super) async fn status(session: &Session) -> anyhow::Result<pb::StatusResponse> {
     Ok(session.cluster().status(pb::StatusRequest {}).await?.into_inner())
@@ -27,9 +27,9 @@ pub(super) fn check_level(status: &pb::StatusResponse, tenant: &m::Tenant) -> an
 }
 
 /// Returns the connection to the tenant's own cluster, if it has one.
-pub(super) async fn check(session: &Session, order: &Order) -> anyhow::Result<Option<Session>> {
-    if let Some(lack) = order.lack() {
-        bail!("the tenant's isolation needs {lack}, or the same in the answer of a hook");
+pub(super) async fn check(session: &Session, order: &TenantSpec) -> anyhow::Result<Option<Session>> {
+    if let Some(missing_flags) = order.missing_flags() {
+        bail!("the tenant's isolation needs {missing_flags}, or the same in the answer of a hook");
     }
     let here = status(session).await?;
     match mode(&order.tenant) {
@@ -57,7 +57,7 @@ pub(super) async fn check(session: &Session, order: &Order) -> anyhow::Result<Op
 }
 
 /// It has none of the credentials for this cluster.
-async fn connect(session: &Session, order: &Order) -> anyhow::Result<Session> {
+async fn connect(session: &Session, order: &TenantSpec) -> anyhow::Result<Session> {
     let endpoint: Vec<String> =
         order.endpoint.iter().flat_map(|all| all.split(',')).map(str::to_owned).collect();
     ensure!(!endpoint.concat().trim().is_empty(), "its endpoint is empty");

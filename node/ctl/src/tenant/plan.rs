@@ -5,11 +5,11 @@ use only1mcp_proto::model::isolation_mode::Mode;
 use serde_json::{Value, json};
 
 use super::hook::Hook;
-use super::order::Order;
+use super::isolation::mode;
+use super::order::TenantSpec;
 use super::provision::Options;
 use super::recipe::Recipe;
 use crate::output::Column;
-use crate::tenant_isolation::mode;
 
 pub(super) const COMPUTE: &str = "provision_compute";
 pub(super) const MONITORING: &str = "setup_monitoring";
@@ -19,7 +19,7 @@ pub(super) const WELCOME: &str = "send_welcome_email";
 pub(super) const COLUMNS: [Column<'static>; 4] =
     [("STEP", "step"), ("ACTION", "action"), ("BY", "by"), ("WHAT", "what")];
 
-enum By {
+enum Executor {
     Us(&'static str),
     Hook {
         hook: Hook,
@@ -30,10 +30,10 @@ enum By {
     Missing(Option<&'static str>),
 }
 
-pub(super) struct Plan(Vec<(String, String, By)>);
+pub(super) struct Plan(Vec<(String, String, Executor)>);
 
 impl Plan {
-    pub(super) fn new(recipe: &Recipe, options: &Options, order: &Order) -> anyhow::Result<Self> {
+    pub(super) fn new(recipe: &Recipe, options: &Options, order: &TenantSpec) -> anyhow::Result<Self> {
         for name in &options.skip {
             let is_known = recipe.actions.iter().any(|action| action.name == *name);
             ensure!(is_known, "--skip names {name:?}, which is no action of the file (PROVISIONING_REFUSED)");
@@ -46,11 +46,11 @@ impl Plan {
                 "{COMPUTE} cannot come `afterwards`: the tenant needs its answer (PROVISIONING_FILE)"
             );
             let by = if options.skip.contains(&action.name) {
-                By::Skipped
+                Executor::Skipped
             } else if let Some(hook) = options.hook(recipe, name)? {
-                By::Hook { hook, afterwards: action.afterwards || name == WELCOME }
+                Executor::Hook { hook, afterwards: action.afterwards || name == WELCOME }
             } else {
-                ours(name, options, order)
+                built_in_executor(name, options, order)
             };
             all.push((action.step.clone(), action.name.clone(), by));
         }
@@ -58,10 +58,10 @@ impl Plan {
     }
 
     /// Errors: an action has nobody who does it, or lacks another.
-    pub(super) fn check(&self, options: &Options, order: &Order) -> anyhow::Result<()> {
+    pub(super) fn check(&self, options: &Options, order: &TenantSpec) -> anyhow::Result<()> {
         let (mut names, mut lines) = (Vec::new(), String::new());
         for (_, name, by) in &self.0 {
-            let By::Missing(instead) = by else { continue };
+            let Executor::Missing(instead) = by else { continue };
             names.push(name.as_str());
             lines += &format!("\n  {name} {}", needs(*instead));
         }
@@ -69,7 +69,7 @@ impl Plan {
             let folder = options
                 .hooks
                 .as_ref()
-                .map_or("the folder that --hooks names".into(), |path| path.display().to_string());
+                .map_or("the directory that --hooks names".into(), |path| path.display().to_string());
             bail!(
                 "nothing was begun, because nobody would do these actions:{lines}\nA hook is a program with the action's \
                  name in {folder}. To go without them, add --skip {} (HOOK_MISSING)",
@@ -80,9 +80,9 @@ impl Plan {
             self.has(ADMIN) || !(self.has(WELCOME) || options.admin_key.is_some()),
             "{WELCOME} and --admin-key need the action {ADMIN} (PROVISIONING_REFUSED)"
         );
-        match order.lack() {
-            Some(lack) if self.hook(COMPUTE).is_none() => {
-                bail!("the tenant's isolation needs {lack} (PROVISIONING_REFUSED)")
+        match order.missing_flags() {
+            Some(missing_flags) if self.hook(COMPUTE).is_none() => {
+                bail!("the tenant's isolation needs {missing_flags} (PROVISIONING_REFUSED)")
             }
             _ => Ok(()),
         }
@@ -90,7 +90,7 @@ impl Plan {
 
     /// Whether the action is in the file and not skipped.
     pub(super) fn has(&self, action: &str) -> bool {
-        self.0.iter().any(|(_, name, by)| name == action && !matches!(by, By::Skipped))
+        self.0.iter().any(|(_, name, by)| name == action && !matches!(by, Executor::Skipped))
     }
 
     pub(super) fn hook(&self, action: &str) -> Option<&Hook> {
@@ -100,21 +100,21 @@ impl Plan {
     /// The hooks that run before the tenant is made, or those after, in the order of the file.
     pub(super) fn hooks(&self, after: bool) -> impl Iterator<Item = &Hook> {
         self.0.iter().filter_map(move |(_, _, by)| match by {
-            By::Hook { hook, afterwards } if *afterwards == after => Some(hook),
+            Executor::Hook { hook, afterwards } if *afterwards == after => Some(hook),
             _ => None,
         })
     }
 
     pub(super) fn rows(&self) -> Vec<Value> {
-        let row = |(step, action, by): &(String, String, By)| {
+        let row = |(step, action, by): &(String, String, Executor)| {
             let (by, what) = match by {
-                By::Us(what) => ("only1mcp", (*what).to_owned()),
-                By::Hook { hook, afterwards } => {
+                Executor::Us(what) => ("only1mcp", (*what).to_owned()),
+                Executor::Hook { hook, afterwards } => {
                     let when = if *afterwards { ", once the tenant is made" } else { "" };
                     ("hook", format!("{}{when}", hook.program.display()))
                 }
-                By::Skipped => ("skipped", String::new()),
-                By::Missing(instead) => ("missing", needs(*instead)),
+                Executor::Skipped => ("skipped", String::new()),
+                Executor::Missing(instead) => ("missing", needs(*instead)),
             };
             json!({"step": step, "action": action, "by": by, "what": what})
         };
@@ -126,11 +126,11 @@ fn needs(instead: Option<&str>) -> String {
     instead.map_or_else(|| "needs a hook".to_owned(), |instead| format!("needs a hook, or {instead}"))
 }
 
-/// What we do for an action that has no hook.
-fn ours(action: &str, options: &Options, order: &Order) -> By {
+/// The built-in implementation of an action that has no hook.
+fn built_in_executor(action: &str, options: &Options, order: &TenantSpec) -> Executor {
     let tenant = &order.tenant;
     let has_networks = tenant.network_config.as_ref().is_some_and(|network| !network.ip_allowlist.is_empty());
-    By::Us(match action {
+    Executor::Us(match action {
         "create_database_schema" => "the tenant's namespace, with quotas and built-in roles",
         "create_storage_bucket" => "no bucket: a quota in the cluster's own store",
         "generate_encryption_keys" if tenant.data_region.is_empty() => "a key for each person's data",
@@ -140,8 +140,8 @@ fn ours(action: &str, options: &Options, order: &Order) -> By {
         "setup_dns_records" if tenant.custom_domain.is_none() => {
             "no record without --custom-domain: it has a path"
         }
-        COMPUTE => match (order.lack(), mode(tenant)) {
-            (Some(lack), _) => return By::Missing(Some(lack)),
+        COMPUTE => match (order.missing_flags(), mode(tenant)) {
+            (Some(missing_flags), _) => return Executor::Missing(Some(missing_flags)),
             (None, Some(Mode::Hybrid(_))) => "the nodes that are named become its own",
             (None, Some(Mode::Physical(_))) => "the cluster that is named becomes its own",
             (None, Some(Mode::Logical(_)) | None) => "its calls run on the shared nodes",
@@ -150,7 +150,7 @@ fn ours(action: &str, options: &Options, order: &Order) -> By {
         MONITORING => "alerts on refusals and budgets",
         ADMIN => "a person with the role admin, invited to choose a password",
         WELCOME if options.admin_email.is_some() && options.mail.is_given() => "a mail with the invitation",
-        WELCOME => return By::Missing(Some("--admin-email, --mail-server and --mail-from")),
-        _ => return By::Missing(None),
+        WELCOME => return Executor::Missing(Some("--admin-email, --mail-server and --mail-from")),
+        _ => return Executor::Missing(None),
     })
 }

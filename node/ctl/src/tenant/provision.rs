@@ -11,19 +11,19 @@ use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 use url::Url;
 
+use super::command::{TenantFields, to_json};
 use super::hook::Hook;
+use super::isolation::mode;
 use super::journal::Journal;
-use super::order::Order;
+use super::order::TenantSpec;
 use super::plan::{COLUMNS, Plan};
+use super::progress::why;
 use super::recipe::{Recipe, Template, timeout_ms};
 use super::run::Run;
-use super::tell::why;
-use super::undo::{self, Found};
+use super::undo::{self, ExistingTenant};
 use super::welcome::MailArgs;
-use super::{Fields, to_json};
+use crate::client::session::Session;
 use crate::parse;
-use crate::session::Session;
-use crate::tenant_isolation::mode;
 use crate::variable::variable;
 
 const EXAMPLES: &str = "\
@@ -42,7 +42,7 @@ pub(crate) struct ProvisionArgs {
     #[command(flatten)]
     options: Options,
     #[command(flatten, next_help_heading = "Instead of what the template says")]
-    fields: Fields,
+    fields: TenantFields,
 }
 
 #[derive(Args, Debug)]
@@ -56,7 +56,7 @@ pub(super) struct Options {
     /// Templates and steps, instead of the built-in tenant-provisioning.yaml.
     #[arg(short, long, env = variable("ONLY1MCP_PROVISIONING"))]
     file: Option<PathBuf>,
-    /// A folder of programs, each with the name of the action that it does.
+    /// A directory of executables, each named after the action that it performs.
     #[arg(long, value_name = "DIR", env = variable("ONLY1MCP_HOOKS"))]
     pub(super) hooks: Option<PathBuf>,
     /// How long a hook may take whose action has no `timeout`.
@@ -77,7 +77,7 @@ pub(super) struct Options {
     /// The id of the first administrator.
     #[arg(long, value_name = "ID", default_value = "admin")]
     pub(super) admin: String,
-    /// The first administrator's mail address.
+    /// The first administrator's email address.
     #[arg(long, value_name = "ADDRESS", value_parser = mail_address)]
     pub(super) admin_email: Option<String>,
     /// Also print an API key of the administrator that lasts so long, as 7d. No hook and no mail gets it.
@@ -138,20 +138,22 @@ pub(super) async fn run(
     let id = &options.id;
     let recipe = Recipe::load(options.file.as_deref())?;
     let mut journal = Journal::read(session, id).await?;
-    let found = Found::read(session, id).await?;
+    let found = ExistingTenant::read(session, id).await?;
     let Some(name) = options.template.as_deref().filter(|_| !options.undo) else {
         return undo::command(session, (&recipe, &options), journal, found).await;
     };
     let template = recipe.template(name)?;
     match &found {
-        Found::Other => {
+        ExistingTenant::Other => {
             bail!("the id {id} is taken by a tenant that was not provisioned, or is closed (ALREADY_EXISTS)")
         }
-        Found::Provisioned(stored) if !journal.is_old => return compare(session, stored, template, fields),
-        Found::Provisioned(_) | Found::Nothing => {}
+        ExistingTenant::Provisioned(stored) if !journal.is_old => {
+            return compare(session, stored, template, fields);
+        }
+        ExistingTenant::Provisioned(_) | ExistingTenant::Nothing => {}
     }
-    let is_made = matches!(found, Found::Provisioned(_));
-    let order = Order::new(new_tenant(session, id, template, fields).await?, &options)?;
+    let is_made = matches!(found, ExistingTenant::Provisioned(_));
+    let order = TenantSpec::new(new_tenant(session, id, template, fields).await?, &options)?;
     let plan = Plan::new(&recipe, &options, &order)?;
     if options.dry_run {
         session.printer.list(&COLUMNS, plan.rows())?;
@@ -179,7 +181,7 @@ async fn new_tenant(
     session: &Session,
     id: &str,
     template: &Template,
-    fields: Fields,
+    fields: TenantFields,
 ) -> anyhow::Result<m::Tenant> {
     let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner().templates;
     let of_tier = tiers.into_iter().find(|one| one.tier() == template.tier()).and_then(|one| one.quotas);
@@ -198,7 +200,12 @@ async fn new_tenant(
 }
 
 /// A finished tenant stays as it is. Errors: its tier, its isolation, or what a flag says is otherwise.
-fn compare(session: &Session, stored: &m::Tenant, template: &Template, fields: Fields) -> anyhow::Result<()> {
+fn compare(
+    session: &Session,
+    stored: &m::Tenant,
+    template: &Template,
+    fields: TenantFields,
+) -> anyhow::Result<()> {
     let (id, mut stored) = (&stored.id, stored.clone());
     stored.cost_tags.get_or_insert_default();
     let mut wanted = m::Tenant { tier: template.tier().into(), ..stored.clone() };
@@ -207,7 +214,7 @@ fn compare(session: &Session, stored: &m::Tenant, template: &Template, fields: F
     }
     fields.set(&mut wanted)?;
     if mode(&stored).map(discriminant) == mode(&wanted).map(discriminant)
-        && crate::tenant_isolation::lack(&wanted).is_some()
+        && super::isolation::missing_flags(&wanted).is_some()
     {
         wanted.isolation_mode.clone_from(&stored.isolation_mode);
     }

@@ -11,9 +11,10 @@ use rust_decimal::Decimal;
 use serde::Deserialize;
 use serde_norway::Value;
 
-use super::Tier;
-use crate::tenant_isolation::Isolation;
-use crate::{parse, quotas};
+use super::command::Tier;
+use super::isolation::Isolation;
+use super::quotas;
+use crate::parse;
 
 const BUILT_IN: &str = include_str!("../../tenant-provisioning.yaml");
 /// So many names of this length fit into the journal.
@@ -137,7 +138,9 @@ impl Template {
                 other => serde_norway::to_string(other)?.trim().to_owned(),
             };
             let set = match UNITS.iter().find(|(theirs, ..)| theirs == name) {
-                Some((_, ours, factor)) => quotas::set(all, ours, &scaled(&text, *factor).unwrap_or(text)),
+                Some((_, built_in_executor, factor)) => {
+                    quotas::set(all, built_in_executor, &scaled(&text, *factor).unwrap_or(text))
+                }
                 None => quotas::set(all, name, &text),
             };
             set.with_context(|| format!("quota {name}"))?;
@@ -172,7 +175,7 @@ pub(super) fn timeout_ms(text: &str) -> Result<u64, String> {
     }
 }
 
-/// An action's name becomes that of a file, so it holds nothing that leads out of the hooks' folder.
+/// An action's name becomes a file name, so it must not escape the hooks directory.
 pub(super) fn check_name(name: &str) -> anyhow::Result<()> {
     let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
     ensure!(

@@ -8,21 +8,21 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::hook::{Hook, Interrupts};
-use super::journal::{Journal, Overtaken, apply, everywhere};
-use super::order::{Order, without_region};
+use super::journal::{Journal, RunSuperseded, apply, everywhere};
+use super::order::{TenantSpec, without_region};
 use super::place;
 use super::plan::{ADMIN, COMPUTE, Plan, WELCOME};
+use super::progress::{report_progress, why, within};
 use super::provision::{Options, settings};
 use super::recipe::Recipe;
-use super::tell::{tell, why, within};
-use super::undo::{self, Found};
-use crate::session::Session;
+use super::undo::{self, ExistingTenant};
+use crate::client::session::Session;
 
 pub(super) struct Run<'r> {
     pub(super) session: &'r Session,
     pub(super) options: &'r Options,
     pub(super) plan: &'r Plan,
-    pub(super) order: Order,
+    pub(super) order: TenantSpec,
     pub(super) journal: Journal<'r>,
     pub(super) is_made: bool,
 }
@@ -54,7 +54,7 @@ impl Run<'_> {
         if plan.hook(COMPUTE).is_none()
             && let Some(own) = place::check(session, order).await?
         {
-            self.rehearse_there(&own, with_contents(known(order.tenant_there()), &contents)).await?;
+            self.dry_run_remote(&own, with_contents(known(order.tenant_there()), &contents)).await?;
         }
         if plan.has(WELCOME) && plan.hook(WELCOME).is_none() && !self.journal.progress.mailed {
             options.mail.check().await?;
@@ -72,10 +72,10 @@ impl Run<'_> {
     /// Has a node try the records on a copy of its state. Nobody else's tenant may get our administrator.
     async fn rehearse(&self, session: &Session, records: Vec<pb::Record>) -> anyhow::Result<()> {
         let id = &self.options.id;
-        match Found::read(session, id).await? {
-            Found::Nothing => {}
-            Found::Provisioned(_) if self.is_made => {}
-            Found::Provisioned(_) | Found::Other => bail!("there is a tenant {id} already"),
+        match ExistingTenant::read(session, id).await? {
+            ExistingTenant::Nothing => {}
+            ExistingTenant::Provisioned(_) if self.is_made => {}
+            ExistingTenant::Provisioned(_) | ExistingTenant::Other => bail!("there is a tenant {id} already"),
         }
         let tried =
             apply(session, pb::ApplyRequest { dry_run: true, ..self.journal.request(records) }).await?;
@@ -86,7 +86,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn rehearse_there(&self, own: &Session, records: Vec<pb::Record>) -> anyhow::Result<()> {
+    async fn dry_run_remote(&self, own: &Session, records: Vec<pb::Record>) -> anyhow::Result<()> {
         self.rehearse(own, records).await.map_err(|failure| within("the tenant's own cluster", &failure))
     }
 
@@ -95,7 +95,7 @@ impl Run<'_> {
         let mut interrupts = Interrupts::catch()?;
         self.journal.begin(self.options.take_over).await?;
         let Err(failure) = Box::pin(self.steps(began, &mut interrupts)).await else { return Ok(()) };
-        if failure.is::<Overtaken>() {
+        if failure.is::<RunSuperseded>() {
             return Err(failure);
         }
         let cause = why(&failure);
@@ -125,7 +125,7 @@ impl Run<'_> {
         }
         let address = self.address().await?;
         if self.order.known_address().is_none() {
-            tell(&format!("warning: {address} is one node; --address names a load balancer"));
+            report_progress(&format!("warning: {address} is one node; --address names a load balancer"));
         }
         let own = Box::pin(self.make(&address, interrupts)).await?;
         let home = own.as_ref().unwrap_or(self.session);
@@ -148,7 +148,7 @@ impl Run<'_> {
         interrupts: &mut Interrupts,
     ) -> anyhow::Result<Vec<u8>> {
         self.journal.save(hook.timeout_ms).await?;
-        tell(&format!("{}: running {}", hook.action, hook.program.display()));
+        report_progress(&format!("{}: running {}", hook.action, hook.program.display()));
         let Self { options, order, journal, .. } = self;
         let mut input = undo::input(hook, &options.id, &journal.progress.template);
         let more = [
@@ -172,7 +172,7 @@ impl Run<'_> {
         self.rehearse(self.session, with_contents(here.clone(), if own.is_some() { &[] } else { &contents }))
             .await?;
         if let Some(own) = &own {
-            self.rehearse_there(own, with_contents(there.clone(), &contents)).await?;
+            self.dry_run_remote(own, with_contents(there.clone(), &contents)).await?;
         }
         // People are sealed under the key of their region only if an earlier entry has made it.
         let is_resident = !there.data_region.is_empty();
@@ -180,7 +180,7 @@ impl Run<'_> {
         interrupts.check()?;
         self.journal.commit(with_contents(here, if own.is_some() { &[] } else { first })).await?;
         self.is_made = true;
-        tell(&format!("tenant {} is made", self.options.id));
+        report_progress(&format!("tenant {} is made", self.options.id));
         let write = |records| pb::ApplyRequest { options: everywhere(), ..self.journal.request(records) };
         if let Some(own) = &own {
             let made = apply(own, write(with_contents(there, first))).await;

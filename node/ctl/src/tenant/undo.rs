@@ -7,22 +7,22 @@ use only1mcp_tls::host::HostClock;
 use serde_json::{Value, json};
 
 use super::hook::{Hook, Interrupts};
-use super::journal::{Journal, Overtaken, find, is_provisioned};
+use super::journal::{Journal, RunSuperseded, find, is_provisioned};
+use super::progress::{report_progress, why};
 use super::provision::Options;
 use super::recipe::Recipe;
-use super::tell::{tell, why};
+use crate::client::session::Session;
 use crate::parse::time_text;
-use crate::session::Session;
 
-/// What a cluster has under a tenant's id.
-pub(super) enum Found {
+/// The existing state of a cluster under a tenant's id.
+pub(super) enum ExistingTenant {
     Nothing,
     Provisioned(Box<m::Tenant>),
     /// A tenant that was made otherwise, or is closed.
     Other,
 }
 
-impl Found {
+impl ExistingTenant {
     pub(super) async fn read(session: &Session, id: &str) -> anyhow::Result<Self> {
         let name = pb::RecordName { kind: "tenant".to_owned(), tenant: id.to_owned(), name: id.to_owned() };
         let Some(known) = find(session, name).await? else { return Ok(Self::Nothing) };
@@ -38,7 +38,7 @@ impl Found {
     }
 }
 
-/// What every hook is told, to do and to undo.
+/// The input of every hook, for both apply and undo.
 pub(super) fn input(hook: &Hook, tenant: &str, template: &str) -> Value {
     let deadline = time_text(HostClock.now_ms().saturating_add(hook.timeout_ms));
     json!({"action": hook.action, "tenant": tenant, "template": template, "deadline": deadline})
@@ -49,11 +49,13 @@ pub(super) async fn command(
     session: &Session,
     (recipe, options): (&Recipe, &Options),
     mut journal: Journal<'_>,
-    found: Found,
+    found: ExistingTenant,
 ) -> anyhow::Result<()> {
     let id = &options.id;
-    if let Found::Provisioned(_) = found {
-        bail!("tenant {id} is made, and is not undone: `ctl tenant close` ends it (PROVISIONING_REFUSED)");
+    if let ExistingTenant::Provisioned(_) = found {
+        bail!(
+            "tenant {id} is made, and is not undone: use `ctl tenant close` to close it (PROVISIONING_REFUSED)"
+        );
     }
     let undone = journal.progress.begun.clone();
     let record = json!({"tenant": id, "undone": undone});
@@ -78,15 +80,15 @@ pub(super) async fn all(
     interrupts: &mut Interrupts,
 ) -> anyhow::Result<()> {
     journal.fence().await?;
-    if let Found::Provisioned(_) = Found::read(session, &options.id).await? {
+    if let ExistingTenant::Provisioned(_) = ExistingTenant::read(session, &options.id).await? {
         bail!("the tenant was made after all");
     }
     while let Some(action) = journal.progress.begun.last() {
         let hook = options.hook(recipe, action)?;
         let hook =
-            hook.with_context(|| format!("the hook {action} is missing: name its folder with --hooks"))?;
+            hook.with_context(|| format!("the hook {action} is missing: name its directory with --hooks"))?;
         journal.save(hook.timeout_ms).await?;
-        tell(&format!("{}: undoing", hook.action));
+        report_progress(&format!("{}: undoing", hook.action));
         hook.run("undo", &input(&hook, &options.id, &journal.progress.template), interrupts).await?;
         journal.progress.begun.pop();
     }
@@ -95,7 +97,7 @@ pub(super) async fn all(
 
 /// Leaves what is not undone to the next run, and says so.
 pub(super) async fn left(journal: &mut Journal<'_>, failure: anyhow::Error, cause: &str) -> anyhow::Error {
-    if failure.is::<Overtaken>() {
+    if failure.is::<RunSuperseded>() {
         return failure;
     }
     let _ = journal.leave().await;

@@ -25,7 +25,7 @@ pub(super) struct MailArgs {
     /// The user at that server. The password is the environment variable ONLY1MCP_MAIL_PASSWORD.
     #[arg(long, value_name = "NAME", env = variable("ONLY1MCP_MAIL_USER"))]
     mail_user: Option<String>,
-    /// Who signed the server's certificate, if the system does not know.
+    /// The CA of the server's certificate, if it is not in the system trust store.
     #[arg(long, value_name = "FILE", env = variable("ONLY1MCP_MAIL_CA"))]
     mail_ca: Option<PathBuf>,
 }

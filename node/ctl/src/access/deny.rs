@@ -1,0 +1,161 @@
+//! `ctl deny`.
+
+use clap::{ArgGroup, Args, Subcommand};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use serde_json::{Value, json};
+
+use super::call_conditions::{self, CallArgs};
+use crate::client::pager::PAGE_SIZE;
+use crate::client::session::Session;
+use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::parse::{future_time, time_text};
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Creates or replaces a rule that forbids tools, whatever roles allow.
+    Put {
+        id: String,
+        /// Tool pattern, as github__* or demo__echo.
+        #[arg(long)]
+        tools: String,
+        #[command(flatten)]
+        whom: SubjectArgs,
+        /// When it begins: a time, as 2026-12-31T10:00Z, or a duration from now, as 2h.
+        #[arg(long, value_parser = future_time)]
+        starts: Option<u64>,
+        /// When it expires, in the same format.
+        #[arg(long, value_parser = future_time)]
+        expires: Option<u64>,
+        /// Dry-run mode: allow calls, and record those that would be denied: see `ctl policy observed`.
+        #[arg(long)]
+        observe: bool,
+        #[arg(long, default_value = "")]
+        description: String,
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        #[command(flatten)]
+        write: ConditionalArgs,
+        #[command(flatten)]
+        when: Box<CallArgs>,
+    },
+    /// Lists the tenant's denies.
+    List {
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+    },
+    /// Deletes a deny.
+    Delete {
+        id: String,
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
+}
+
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("whom").required(true))]
+pub(crate) struct SubjectArgs {
+    #[arg(long, group = "whom")]
+    everyone: bool,
+    #[arg(long, group = "whom")]
+    principal: Option<String>,
+    /// Members of this role.
+    #[arg(long, group = "whom")]
+    role: Option<String>,
+}
+
+impl SubjectArgs {
+    fn message(self) -> m::DenySubject {
+        use m::deny_subject::Subject;
+        let subject = match (self.principal, self.role) {
+            (Some(principal), _) => Subject::Principal(principal),
+            (None, Some(role)) => Subject::Role(role),
+            (None, None) => Subject::Everyone(m::Everyone {}),
+        };
+        m::DenySubject { subject: Some(subject) }
+    }
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Put { id, tools, whom, starts, expires, observe, description, tenant, write, when } => {
+            let rule = m::DenyRule {
+                tenant,
+                id: id.clone(),
+                tools,
+                subject: Some(whom.message()),
+                description,
+                when: when.message(),
+                starts_at_ms: starts,
+                expires_at_ms: expires,
+                observe,
+            };
+            let request = pb::PutDenyRequest { options: write.options(), deny: Some(rule) };
+            let send = || async { session.roles().put_deny(request.clone()).await };
+            session.report_write(
+                &format!("deny {id} is set"),
+                session.send(send).await?.result,
+                json!({"rule": id}),
+            )
+        }
+        Command::List { tenant } => list(session, tenant).await,
+        Command::Delete { id, tenant, write } => {
+            let request = pb::DeleteDenyRequest { options: write.options(), tenant, rule: id.clone() };
+            let send = || async { session.roles().delete_deny(request.clone()).await };
+            session.report_write(
+                &format!("deny {id} is deleted"),
+                session.send(send).await?.result,
+                json!({"rule": id}),
+            )
+        }
+    }
+}
+
+async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
+    let pages = session.pages(|page_token| async {
+        let consistency = session.consistency();
+        let request =
+            pb::ListDeniesRequest { consistency, tenant: tenant.clone(), page_size: PAGE_SIZE, page_token };
+        session.roles().list_denies(request).await
+    });
+    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let columns = [
+        ("ID", "id"),
+        ("TOOLS", "tools"),
+        ("WHOM", "whom"),
+        ("WHEN", "when"),
+        ("STARTS", "starts_at"),
+        ("EXPIRES", "expires_at"),
+        ("OBSERVE", "observe"),
+        ("DESCRIPTION", "description"),
+    ];
+    session.printer.list(&columns, records)
+}
+
+fn to_json(record: &pb::DenyRecord) -> Value {
+    use m::deny_subject::Subject;
+    let Some(rule) = &record.deny else { return Value::Null };
+    let whom = match rule.subject.as_ref().and_then(|subject| subject.subject.as_ref()) {
+        None => "-".to_owned(),
+        Some(Subject::Everyone(m::Everyone {})) => "everyone".to_owned(),
+        Some(Subject::Principal(principal)) => format!("principal {principal}"),
+        Some(Subject::Role(role)) => format!("role {role}"),
+    };
+    json!({
+        "tenant": rule.tenant,
+        "id": rule.id,
+        "tools": rule.tools,
+        "whom": whom,
+        "when": call_conditions::to_json(rule.when.as_deref()),
+        "starts_at": rule.starts_at_ms.map(time_text),
+        "expires_at": rule.expires_at_ms.map(time_text),
+        "observe": rule.observe,
+        "description": rule.description,
+        "revision": record.revision,
+    })
+}

@@ -1,0 +1,156 @@
+//! `ctl grant`.
+
+use clap::{Args, Subcommand};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use serde_json::{Value, json};
+
+use super::conditions::{self, ConditionArgs};
+use crate::client::pager::PAGE_SIZE;
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::parse::{future_time, time_text};
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Gives a role to a principal.
+    Create(Box<CreateArgs>),
+    /// Lists grants.
+    List {
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        /// Only grants to this principal; to everybody by default.
+        #[arg(long, default_value = "")]
+        principal: String,
+        /// Only grants of this role; of every role by default.
+        #[arg(long, default_value = "")]
+        role: String,
+    },
+    /// Revokes a grant.
+    Revoke {
+        id: String,
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct CreateArgs {
+    #[arg(long)]
+    principal: String,
+    #[arg(long)]
+    role: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// Id of the grant; a new one by default.
+    #[arg(long, default_value = "")]
+    id: String,
+    /// Limit the grant to this project. May be repeated.
+    #[arg(long)]
+    project: Vec<String>,
+    /// Waives the second factor that the role requires. For service accounts only, and noted in the audit trail.
+    #[arg(long)]
+    waive_mfa: bool,
+    /// When the grant expires: a time, as 2026-12-31 or 2026-12-31T10:00Z, or a duration from now, as 30d.
+    #[arg(long, value_parser = future_time)]
+    expires: Option<u64>,
+    /// When the grant begins, in the same format; immediately by default.
+    #[arg(long, value_parser = future_time)]
+    starts: Option<u64>,
+    #[command(flatten)]
+    conditions: ConditionArgs,
+    #[command(flatten)]
+    write: WriteArgs,
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Create(args) => create(session, *args).await,
+        Command::List { tenant, principal, role } => list(session, tenant, principal, role).await,
+        Command::Revoke { id, tenant, write } => {
+            let request = pb::RevokeGrantRequest { options: write.options(), tenant, grant: id.clone() };
+            let send = || async { session.roles().revoke_grant(request.clone()).await };
+            session.report_write(
+                &format!("grant {id} is revoked"),
+                session.send(send).await?.result,
+                json!({"grant": id}),
+            )
+        }
+    }
+}
+
+async fn create(session: &Session, args: CreateArgs) -> anyhow::Result<()> {
+    let sentence = format!("{} has role {}", args.principal, args.role);
+    let grant = m::Grant {
+        tenant: args.tenant,
+        id: args.id,
+        principal: args.principal,
+        role: args.role,
+        projects: args.project,
+        conditions: Some(args.conditions.message()),
+        waive_mfa: args.waive_mfa,
+        starts_at_ms: args.starts,
+        expires_at_ms: args.expires,
+        ..Default::default()
+    };
+    let request = pb::CreateGrantRequest { options: args.write.options(), grant: Some(grant) };
+    let send = || async { session.roles().create_grant(request.clone()).await };
+    let answer = session.send(send).await?;
+    let record = json!({"grant": answer.grant_id});
+    session.report_write(&format!("{sentence} by grant {0}\n{0}", answer.grant_id), answer.result, record)
+}
+
+async fn list(session: &Session, tenant: String, principal: String, role: String) -> anyhow::Result<()> {
+    let pages = session.pages(|page_token| async {
+        let request = pb::ListGrantsRequest {
+            consistency: session.consistency(),
+            tenant: tenant.clone(),
+            principal: principal.clone(),
+            role: role.clone(),
+            page_size: PAGE_SIZE,
+            page_token,
+        };
+        session.roles().list_grants(request).await
+    });
+    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let columns = [
+        ("ID", "id"),
+        ("PRINCIPAL", "principal"),
+        ("ROLE", "role"),
+        ("PROJECTS", "projects"),
+        ("CONDITIONS", "conditions"),
+        ("WAIVES MFA", "waive_mfa"),
+        ("EXPIRES", "expires_at"),
+    ];
+    session.require_match(&records, &tenant, &principal).await?;
+    session.list_with_names(&tenant, &columns, records).await
+}
+
+fn to_json(record: &pb::GrantRecord) -> Value {
+    let Some(grant) = &record.grant else { return Value::Null };
+    let expires = grant.expires_at_ms.map(|at| {
+        let text = time_text(at);
+        if record.expired { format!("{text} (expired)") } else { text }
+    });
+    json!({
+        "tenant": grant.tenant,
+        "id": grant.id,
+        "principal": grant.principal,
+        "role": grant.role,
+        "projects": grant.projects,
+        "conditions": conditions::to_json(grant.conditions.as_ref()),
+        "waive_mfa": grant.waive_mfa,
+        "starts_at": grant.starts_at_ms.map(time_text),
+        "approves": grant.approves.as_ref().map(|of| json!({"rule": of.rule, "tools": of.tools})),
+        "expires_at": expires,
+        "expired": record.expired,
+        "created_at": time_text(grant.created_at_ms),
+        "created_by": grant.created_by,
+        "revision": record.revision,
+    })
+}

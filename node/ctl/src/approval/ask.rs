@@ -1,0 +1,126 @@
+//! `ctl approval offers` and `ask`, and `ctl break-glass`: temporary self-service access.
+
+use clap::{ArgGroup, Args};
+use only1mcp_proto::admin as pb;
+use pb::ask_for_access_request::Wanted;
+use serde_json::json;
+
+use super::command::{allows, span};
+use super::show::ApprovalFormatter;
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::parse::{duration_text, time_text};
+
+const BREAK_GLASS: &str =
+    "It takes an access offer with `break_glass: true`: `ctl approval offers` lists yours. The role \
+                           ends by itself, or by `ctl approval withdraw ID`.
+
+Example:
+  only1mcp ctl break-glass --role admin --for 30m --reason 'incident 4711: payments are down'";
+
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("wanted").required(true))]
+pub(crate) struct AskArgs {
+    /// The role that you want.
+    #[arg(long, group = "wanted")]
+    role: Option<String>,
+    /// The tool that you want, as github__merge.
+    #[arg(long, group = "wanted")]
+    tool: Option<String>,
+    #[command(flatten)]
+    terms: RequestTerms,
+}
+
+#[derive(Args, Debug)]
+#[command(after_help = BREAK_GLASS)]
+pub(crate) struct BreakGlassArgs {
+    /// The role that you take.
+    #[arg(long)]
+    role: String,
+    #[command(flatten)]
+    terms: RequestTerms,
+}
+
+#[derive(Args, Debug)]
+struct RequestTerms {
+    /// For how long, as 30m or 2h; by default an hour, or less if the offer allows no more.
+    #[arg(long = "for", value_name = "DURATION", value_parser = span)]
+    for_ms: Option<u64>,
+    /// Why you need it. Others read it, and it stays in the audit trail.
+    #[arg(long)]
+    reason: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: WriteArgs,
+}
+
+pub(crate) async fn offers(session: &Session, tenant: String) -> anyhow::Result<()> {
+    let request = pb::ListOffersRequest { consistency: session.consistency(), tenant };
+    let offers = session.approvals().list_offers(request).await?.into_inner().offers;
+    let records = offers.iter().map(|offer| {
+        json!({
+            "id": offer.id,
+            "roles": offer.roles,
+            "tools": offer.tools,
+            "for_max": duration_text(offer.for_ms_max),
+            "break_glass": offer.break_glass,
+            "approver_roles": offer.approver_roles,
+            "approver_principals": offer.approver_principals,
+            "description": offer.description,
+        })
+    });
+    let columns = [
+        ("OFFER", "id"),
+        ("ROLES", "roles"),
+        ("TOOLS", "tools"),
+        ("AT MOST", "for_max"),
+        ("BREAK-GLASS", "break_glass"),
+        ("APPROVING ROLES", "approver_roles"),
+        ("APPROVERS", "approver_principals"),
+        ("DESCRIPTION", "description"),
+    ];
+    session.printer.list(&columns, records.collect())
+}
+
+pub(crate) async fn ask(session: &Session, args: AskArgs) -> anyhow::Result<()> {
+    let RequestTerms { for_ms, reason, tenant, write } = args.terms;
+    let request = pb::AskForAccessRequest {
+        options: write.options(),
+        tenant,
+        wanted: args.role.map(Wanted::Role).or(args.tool.map(Wanted::Tool)),
+        for_ms: for_ms.unwrap_or_default(),
+        reason,
+    };
+    let send = || async { session.approvals().ask_for_access(request.clone()).await };
+    let pb::AskForAccessResponse { result, id, approval } = session.send(send).await?;
+    let sentence = match &approval {
+        Some(asked) if asked.status == "waiting" => {
+            format!("approval {id} waits for a decision until {}", time_text(asked.ends_at_ms))
+        }
+        Some(asked) => format!("approval {id} is {} already", asked.status),
+        None => format!("approval {id} is over already"),
+    };
+    let record = ApprovalFormatter::of(session).after_write(&id, approval.as_ref());
+    session.report_write(&format!("{sentence}\n{id}"), result, record)
+}
+
+pub(crate) async fn break_glass(session: &Session, args: BreakGlassArgs) -> anyhow::Result<()> {
+    let RequestTerms { for_ms, reason, tenant, write } = args.terms;
+    let request = pb::BreakGlassRequest {
+        options: write.options(),
+        tenant,
+        role: args.role,
+        for_ms: for_ms.unwrap_or_default(),
+        reason,
+    };
+    let send = || async { session.approvals().break_glass(request.clone()).await };
+    let pb::BreakGlassResponse { result, id, approval } = session.send(send).await?;
+    let sentence = match &approval {
+        Some(taken) => format!("{}; this is recorded as a critical event", allows(taken)),
+        None => format!("break-glass {id} is over already"),
+    };
+    let record = ApprovalFormatter::of(session).after_write(&id, approval.as_ref());
+    session.report_write(&format!("{sentence}\n{id}"), result, record)
+}

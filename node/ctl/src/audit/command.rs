@@ -1,0 +1,516 @@
+//! `ctl audit`.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use clap::{Args, Subcommand};
+use only1mcp_domain::audit::{self, ChainHead, SealedEvent};
+use only1mcp_domain::ids::{AuditIndex, Digest};
+use only1mcp_domain::model::SlotPart;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use pb::export_audit_response::Part;
+use serde_json::{Map, Value, json};
+
+use super::{check, prove, retention, story};
+use crate::client::pager::Pager;
+use crate::client::session::Session;
+use crate::parse::{past_time, time_text};
+use only1mcp_proofs::exported::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
+use only1mcp_proofs::hex;
+
+/// The deadline of streams: far longer than any command runs.
+const STREAM: Duration = Duration::from_secs(3_600 * 24 * 30);
+/// The deadline of requests that read all records. The server allows two minutes.
+pub(crate) const WALK: Duration = Duration::from_secs(110);
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Lists events that match a filter, the newest first.
+    Query(Box<QueryArgs>),
+    /// Shows the events related to a call, an approval or another event, or one hour of a person's activity.
+    Story(story::StoryArgs),
+    /// Checks whether arguments or a result are those of a call.
+    Check(check::CheckArgs),
+    /// Verifies the hash chain on the connected node.
+    Verify {
+        /// First event; 0: from the beginning.
+        #[arg(long, default_value_t = 0)]
+        from_index: u64,
+        /// Last event; 0: up to the head.
+        #[arg(long, default_value_t = 0)]
+        to_index: u64,
+    },
+    /// Writes a file that `only1mcp audit verify` can check without any server.
+    Export {
+        #[arg(long)]
+        file: PathBuf,
+        #[command(flatten)]
+        trail: Trail,
+        /// First event; 0: from the beginning. With --all-tenants the file may begin earlier, at the start of a segment
+        /// from which payloads were dropped.
+        #[arg(long, default_value_t = 0)]
+        from_index: u64,
+        /// Last event; 0: up to the newest.
+        #[arg(long, default_value_t = 0)]
+        to_index: u64,
+    },
+    /// Prints events as they happen, until stopped.
+    Watch {
+        #[command(flatten)]
+        trail: Trail,
+        /// First event; 0: only new events.
+        #[arg(long, default_value_t = 0)]
+        from_index: u64,
+        #[command(flatten)]
+        about: AuditTarget,
+    },
+    /// How long payloads of events are kept.
+    #[command(subcommand)]
+    Retention(retention::Command),
+    /// Prints the head of the chain, as INDEX:HASH.
+    Head,
+    /// Writes the public keys that sign checkpoints. Every later check relies on this file, so keep it where nobody
+    /// with access to the cluster can change it.
+    Keys {
+        #[arg(long)]
+        file: Option<PathBuf>,
+    },
+    /// Writes the newest checkpoint, signed by a majority of the voters.
+    Checkpoint {
+        #[arg(long)]
+        file: Option<PathBuf>,
+        /// An older checkpoint. The file then holds both, and the proof that the new one continues the old one.
+        #[arg(long, value_name = "FILE")]
+        since: Option<PathBuf>,
+        /// Wait for a checkpoint of at least this many events.
+        #[arg(long, default_value_t = 0)]
+        size_min: u64,
+    },
+    /// Writes the proof that an event is in the chain. `only1mcp audit verify --proof` checks it without any server.
+    Prove {
+        /// A file with the receipt, or with an answer that contains it.
+        receipt: Option<PathBuf>,
+        /// Index of the event, in place of a receipt.
+        #[arg(long, conflicts_with = "receipt")]
+        index: Option<u64>,
+        #[arg(long)]
+        file: Option<PathBuf>,
+    },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct Trail {
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// The events of all tenants. For operators only.
+    #[arg(long, conflicts_with = "tenant")]
+    all_tenants: bool,
+}
+
+impl Trail {
+    pub(crate) fn name(self) -> String {
+        if self.all_tenants { "*".to_owned() } else { self.tenant }
+    }
+}
+
+// The filter on the content of events. This is not a doc comment, because clap would show one in place of each
+// command's own description.
+#[derive(Args, Debug)]
+pub(crate) struct AuditTarget {
+    /// The principal that acted, by id or email address. With --outcome or --kind, the results of its calls match, too.
+    #[arg(long, default_value = "")]
+    principal: String,
+    /// Kind of event, as AccessDenied or ConfigurationChange.
+    #[arg(long, default_value = "")]
+    kind: String,
+    /// Outcome: success, failure, denied or unknown.
+    #[arg(long, default_value = "")]
+    outcome: String,
+    /// The item that was acted on, as demo__echo or demo__*. With --outcome or --kind, the results of such calls match,
+    /// too.
+    #[arg(long, default_value = "")]
+    item: String,
+    /// Any field, as reason=budget_*, severity='warning|critical', actor='!ci-*' or details.upstream=github. May be
+    /// repeated for other fields.
+    #[arg(long = "where", value_name = "FIELD=PATTERN", value_parser = condition)]
+    fields: Vec<(String, String)>,
+    /// Words that must all occur in action, item, reason, details or the record's states.
+    #[arg(long, default_value = "")]
+    text: String,
+}
+
+fn condition(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=')
+        .map(|(field, pattern)| (field.to_owned(), pattern.to_owned()))
+        .ok_or("write FIELD=PATTERN")
+}
+
+impl AuditTarget {
+    fn filter(self) -> anyhow::Result<pb::AuditFilter> {
+        let Self { principal, kind, outcome, item, fields, text } = self;
+        let filter = pb::AuditFilter {
+            principal,
+            kind,
+            outcome,
+            item,
+            text,
+            fields: fields.iter().cloned().collect(),
+            ..Default::default()
+        };
+        anyhow::ensure!(
+            filter.fields.len() == fields.len(),
+            "--where names a field twice: part alternatives by |"
+        );
+        Ok(filter)
+    }
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct QueryArgs {
+    #[command(flatten)]
+    trail: Trail,
+    #[command(flatten)]
+    about: AuditTarget,
+    /// Earliest time, as 2026-12-31 or 2026-12-31T09:00Z, or as a duration before now, as 2h.
+    #[arg(long, value_parser = past_time, default_value = "0")]
+    from: u64,
+    /// Latest time (exclusive), in the same formats.
+    #[arg(long, value_parser = past_time, default_value = "0")]
+    to: u64,
+    #[arg(long, default_value_t = 0)]
+    from_index: u64,
+    #[arg(long, default_value_t = 0)]
+    to_index: u64,
+    #[arg(long)]
+    oldest_first: bool,
+    /// The maximum number of events to list; 0: all.
+    #[arg(long, default_value_t = 50)]
+    limit: usize,
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Query(args) => query(session, *args).await,
+        Command::Story(args) => Box::pin(story::run(session, args)).await,
+        Command::Check(args) => check::run(session, args).await,
+        Command::Verify { from_index, to_index } => verify(session, from_index, to_index).await,
+        Command::Export { file, trail, from_index, to_index } => {
+            let request = pb::ExportAuditRequest { tenant: trail.name(), from_index, to_index };
+            export(session, request, &file).await
+        }
+        Command::Watch { trail, from_index, about } => {
+            let mut filter = pb::AuditFilter { tenant: trail.name(), ..about.filter()? };
+            strip_tenant(&mut filter);
+            if !filter.principal.is_empty()
+                && session.is_unknown(&filter.tenant, &filter.principal).await == Some(true)
+            {
+                eprintln!("warning: there is no principal {:?} yet", filter.principal);
+            }
+            let tenant = std::mem::take(&mut filter.tenant);
+            watch(session, pb::WatchAuditRequest { tenant, from_index, filter: Some(filter) }).await
+        }
+        Command::Retention(command) => retention::run(session, command).await,
+        Command::Keys { file } => prove::keys(session, file).await,
+        Command::Checkpoint { file, since, size_min } => {
+            prove::checkpoint(session, file, since, size_min).await
+        }
+        Command::Prove { receipt, index, file } => prove::prove(session, receipt, index, file).await,
+        Command::Head => {
+            let request = pb::GetAuditHeadRequest { consistency: session.consistency() };
+            let answer = session.audit().get_audit_head(request).await?.into_inner();
+            let hash = hex(&answer.hash);
+            session
+                .printer
+                .done(&format!("{}:{hash}", answer.index), &json!({"index": answer.index, "hash": hash}))
+        }
+    }
+}
+
+/// Tables show an actor as `TENANT/ID`, and filters take the id alone.
+fn strip_tenant(filter: &mut pb::AuditFilter) {
+    let prefixes = [format!("{}/", filter.tenant), "system/".to_owned()];
+    for name in filter.fields.get_mut("actor").into_iter().chain([&mut filter.principal]) {
+        if let Some(id) = prefixes.iter().find_map(|prefix| name.strip_prefix(prefix)) {
+            *name = id.to_owned();
+        }
+    }
+}
+
+/// Sets the deadline of a stream, because `--timeout` is meant for single answers.
+pub(crate) fn without_deadline<T>(request: &mut tonic::Request<T>) {
+    request.set_timeout(STREAM);
+}
+
+/// Reads page after page, until `limit` events are found.
+pub(crate) async fn find(
+    session: &Session,
+    filter: pb::AuditFilter,
+    oldest_first: bool,
+    limit: usize,
+) -> anyhow::Result<Vec<Value>> {
+    let mut records = Vec::new();
+    let mut pager = Pager::new();
+    while let Some(page_token) = pager.next_token() {
+        let request = pb::QueryAuditRequest {
+            consistency: session.consistency(),
+            filter: Some(filter.clone()),
+            oldest_first,
+            page_size: u32::try_from((limit - records.len()).min(500))?,
+            page_token,
+        };
+        let page = pager.advance(session.audit().query_audit(request).await?);
+        let is_filtered = page.knows_fields || (filter.fields.is_empty() && filter.text.is_empty());
+        anyhow::ensure!(
+            is_filtered,
+            "this node is too old to search by fields or words: ask an upgraded one"
+        );
+        for record in &page.records {
+            records.push(to_json(record)?);
+        }
+        if records.len() >= limit {
+            break;
+        }
+    }
+    Ok(records)
+}
+
+async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
+    let mut filter = pb::AuditFilter {
+        tenant: args.trail.name(),
+        from_ms: args.from,
+        to_ms: args.to,
+        from_index: args.from_index,
+        to_index: args.to_index,
+        ..args.about.filter()?
+    };
+    strip_tenant(&mut filter);
+    let limit = if args.limit == 0 { usize::MAX } else { args.limit };
+    let records = find(session, filter.clone(), args.oldest_first, limit).await?;
+    if records.is_empty() {
+        require_actor(session, &filter).await?;
+    }
+    let columns = [
+        ("INDEX", "index"),
+        ("TIME", "time"),
+        ("TENANT", "tenant"),
+        ("KIND", "kind"),
+        ("ACTOR", "actor"),
+        ("ACTION", "action"),
+        ("RESOURCE", "resource"),
+        ("OUTCOME", "outcome"),
+        ("REASON", "reason"),
+        ("IMPERSONATOR", "impersonator"),
+    ];
+    let has_one = records.iter().any(|record| record.get("impersonator").is_some_and(Value::is_string));
+    let columns: Vec<_> =
+        columns.into_iter().filter(|(_, field)| has_one || *field != "impersonator").collect();
+    session.list_with_names(&filter.tenant, &columns, records).await
+}
+
+/// Fails if the filter names a person who does not exist, and of whom the trail has no event.
+pub(crate) async fn require_actor(session: &Session, filter: &pb::AuditFilter) -> anyhow::Result<()> {
+    let exact = |field: &str| filter.fields.get(field).filter(|pattern| !pattern.contains(['*', '|', '!']));
+    for (field, name) in
+        [("actor", Some(&filter.principal)), ("actor", exact("actor")), ("email", exact("email"))]
+    {
+        let Some(name) = name.filter(|name| !name.is_empty()) else { continue };
+        if filter.tenant != "*" && session.is_unknown(&filter.tenant, name).await != Some(true) {
+            continue;
+        }
+        // It may have been deleted, or be a node or an operator.
+        let fields = [(field.to_owned(), name.clone())].into();
+        let any = pb::AuditFilter { tenant: filter.tenant.clone(), fields, ..Default::default() };
+        if find(session, any, false, 1).await?.is_empty() {
+            return Err(crate::names::unknown(name));
+        }
+    }
+    Ok(())
+}
+
+async fn verify(session: &Session, from_index: u64, to_index: u64) -> anyhow::Result<()> {
+    let mut request = tonic::Request::new(pb::VerifyAuditRequest { from_index, to_index });
+    request.set_timeout(session.timeout.max(WALK));
+    let answer = session.audit().verify_audit(request).await?.into_inner();
+    let record = json!({
+        "valid": answer.valid, "events": answer.events, "from_index": answer.from_index, "to_index": answer.to_index,
+        "hash": hex(&answer.hash), "fault": answer.fault, "fault_index": answer.fault_index,
+        "node": answer.read.map(|read| read.node),
+    });
+    if !answer.valid {
+        if !session.printer.is_table() {
+            session.printer.record(&record)?;
+        }
+        bail!("the chain is not valid at event {}: {}", answer.fault_index, answer.fault);
+    }
+    let sentence = format!(
+        "valid: events {} to {} ({} in all); the last hash is {}",
+        answer.from_index,
+        answer.to_index,
+        answer.events,
+        hex(&answer.hash)
+    );
+    session.printer.done(&sentence, &record)
+}
+
+async fn export(session: &Session, request: pb::ExportAuditRequest, file: &Path) -> anyhow::Result<()> {
+    let mut request = tonic::Request::new(request);
+    without_deadline(&mut request);
+    let mut parts = session.audit().export_audit(request).await?.into_inner();
+    let Some(Part::Header(header)) = parts.message().await?.and_then(|part| part.part) else {
+        bail!("the export begins without a header");
+    };
+    // The file takes its name only when it is complete.
+    let partial = file.with_extension("partial");
+    let created = std::fs::File::create(&partial);
+    let created = created.with_context(|| format!("cannot write {}", partial.display()))?;
+    let mut out = std::io::BufWriter::new(created);
+    let start = ChainHead { index: AuditIndex(header.start_index), hash: digest(&header.start_hash)? };
+    let first = Header {
+        format: FORMAT.to_owned(),
+        cluster_id: hex(&header.cluster_id),
+        tenant: header.tenant.clone(),
+        start: Head::of(start),
+        end_index: header.end_index,
+        log_time_ms: header.log_time_ms,
+        epoch: header.epoch,
+        frontier: header.frontier.iter().map(|hash| hex(hash)).collect(),
+    };
+    writeln!(out, "{}", serde_json::to_string(&first)?)?;
+    let (mut events, mut whole, mut last) = (0_u64, 0_u64, start.index.0);
+    while let Some(part) = parts.message().await? {
+        let record = match part.part {
+            Some(Part::Record(record)) => record,
+            Some(Part::Signature(signature)) => {
+                let signed = ExportSigned {
+                    node: signature.node,
+                    key: hex(&signature.key),
+                    signature: hex(&signature.signature),
+                };
+                let checkpoint = (!signature.checkpoint.is_empty()).then_some(signature.checkpoint);
+                writeln!(out, "{}", serde_json::to_string(&Trailer { signed, checkpoint })?)?;
+                continue;
+            }
+            Some(Part::Header(_)) | None => bail!("the export has a second header"),
+        };
+        let sealed = sealed(&record)?;
+        let event = if sealed.bytes.is_empty() { None } else { audit::decode(&sealed.bytes).ok() };
+        let line = Line {
+            index: sealed.index.0,
+            digest: sealed.digest.to_string(),
+            hash: sealed.hash.to_string(),
+            bytes: (!sealed.bytes.is_empty()).then(|| hex(&sealed.bytes)),
+            expired: record
+                .expired
+                .as_ref()
+                .map(|expired| Expired { record: expired.record, class: expired.class.clone() }),
+            event: event.as_ref().map(readable),
+            personal: personal(&record),
+        };
+        writeln!(out, "{}", serde_json::to_string(&line)?)?;
+        events += 1;
+        whole += u64::from(event.is_some());
+        last = sealed.index.0;
+    }
+    if last != header.end_index {
+        bail!("the export ended at event {last} instead of {}", header.end_index);
+    }
+    out.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
+    std::fs::rename(&partial, file).with_context(|| format!("cannot write {}", file.display()))?;
+    let record =
+        json!({"file": file.display().to_string(), "events": events, "whole": whole, "end_index": last});
+    session
+        .printer
+        .done(&format!("{events} events, {whole} whole, up to index {last}, in {}", file.display()), &record)
+}
+
+async fn watch(session: &Session, request: pb::WatchAuditRequest) -> anyhow::Result<()> {
+    let mut request = tonic::Request::new(request);
+    without_deadline(&mut request);
+    let mut records = session.audit().watch_audit(request).await?.into_inner();
+    while let Some(event) = records.message().await? {
+        let record = to_json(&event.record.context("the server's answer is incomplete")?)?;
+        let field = |name: &str| {
+            record.get(name).map(|value| value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+        };
+        let text = || {
+            let names =
+                ["index", "time", "tenant", "kind", "actor", "action", "resource", "outcome", "reason"];
+            names
+                .iter()
+                .filter_map(|name| field(name))
+                .filter(|text| !text.is_empty())
+                .collect::<Vec<_>>()
+                .join("  ")
+        };
+        session.printer.event(text, &record)?;
+    }
+    Ok(())
+}
+
+fn digest(bytes: &[u8]) -> anyhow::Result<Digest> {
+    Ok(Digest(bytes.try_into().context("the server's answer holds a hash that is none")?))
+}
+
+fn sealed(record: &pb::AuditRecord) -> anyhow::Result<SealedEvent> {
+    let sealed = record.sealed.as_ref().context("the server's answer is incomplete")?;
+    Ok(SealedEvent {
+        index: AuditIndex(sealed.index),
+        bytes: sealed.canonical.to_vec(),
+        digest: digest(&sealed.digest)?,
+        hash: digest(&sealed.hash)?,
+    })
+}
+
+/// Decodes an event from its canonical bytes, and adds a few fields for tables.
+pub(crate) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
+    let sealed = sealed(record)?;
+    let event =
+        audit::decode(&sealed.bytes).with_context(|| format!("event {} cannot be read", sealed.index))?;
+    let resource = match (event.resource.kind.as_str(), event.resource.id.as_str()) {
+        ("", id) => id.to_owned(),
+        (kind, "") => kind.to_owned(),
+        (kind, id) => format!("{kind} {id}"),
+    };
+    let mut out = json!({
+        "index": sealed.index.0,
+        "time": time_text(event.log_time.0),
+        "tenant": event.tenant.as_str(),
+        "kind": event.kind.name(),
+        "actor": format!("{}/{}", event.actor.tenant, event.actor.id),
+        "impersonator": event.impersonator.as_ref().map(|by| format!("{}/{}", by.tenant, by.id)),
+        "action": event.action,
+        "resource": resource,
+        "outcome": "",
+        "reason": event.reason,
+        "digest": sealed.digest.to_string(),
+        "hash": sealed.hash.to_string(),
+        "event": readable(&event),
+    });
+    let outcome = out.pointer("/event/outcome").cloned().unwrap_or_default();
+    if let Some(field) = out.get_mut("outcome") {
+        *field = outcome;
+    }
+    if let (Some(personal), Some(out)) = (personal(record), out.as_object_mut()) {
+        out.insert("personal".to_owned(), personal);
+    }
+    Ok(out)
+}
+
+/// Returns the personal data that the server decrypted for this event; `None` if the event has none.
+fn personal(record: &pb::AuditRecord) -> Option<Value> {
+    let sealed = &record.event.as_ref()?.personal;
+    let part = |part: &m::SealedPart| {
+        let number = u8::try_from(part.part).ok().and_then(SlotPart::from_number);
+        let mut out = Map::new();
+        out.insert("of".to_owned(), json!(number.map_or("unknown", SlotPart::name)));
+        out.insert("status".to_owned(), json!(part.status));
+        let inside = part.inside.iter().filter(|field| !field.value.is_empty());
+        out.extend(inside.map(|field| (field.name.clone(), json!(field.value))));
+        Value::Object(out)
+    };
+    (!sealed.is_empty()).then(|| Value::Array(sealed.iter().map(part).collect()))
+}

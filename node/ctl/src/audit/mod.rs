@@ -1,0 +1,10 @@
+//! `ctl audit`, and the offline verifier behind `only1mcp audit verify`.
+
+mod check;
+mod command;
+mod prove;
+mod retention;
+mod story;
+pub mod verify;
+
+pub(crate) use command::{Command, WALK, run, to_json, without_deadline};

@@ -1,0 +1,270 @@
+//! `only1mcp audit verify`: checks exported files, proofs and checkpoints without a server.
+
+use std::fs::File;
+use std::io::BufReader;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::Context as _;
+use clap::{Args, Subcommand};
+use only1mcp_proofs::exported::{Asked, Fault as ExportFault, Head, Report, readable, verify};
+use only1mcp_proofs::{
+    Bundle, Consistency, Origin, Pinned, Proven, Receipt, Signed, SignerHistory, VerifierKey,
+};
+use serde_json::{Value, json};
+
+use super::prove::read_receipt;
+
+/// Exported audit files.
+#[derive(Args, Debug)]
+pub struct AuditArgs {
+    #[command(subcommand)]
+    command: AuditCommand,
+}
+
+#[derive(Subcommand, Debug)]
+enum AuditCommand {
+    /// Checks an exported file, a proof, or that one checkpoint continues another. Needs no server.
+    Verify(Box<VerifyArgs>),
+}
+
+#[derive(Args, Debug)]
+struct VerifyArgs {
+    /// The file, as `only1mcp ctl audit export` writes it.
+    #[arg(long, required_unless_present_any = ["proof", "consistency"])]
+    file: Option<PathBuf>,
+    /// A proof, as `only1mcp ctl audit prove` writes it.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["file", "consistency"], requires = "keys")]
+    proof: Option<PathBuf>,
+    /// Two checkpoints, as `only1mcp ctl audit checkpoint --since` writes them.
+    #[arg(long, value_name = "FILE", conflicts_with = "file", requires = "keys")]
+    consistency: Option<PathBuf>,
+    /// The keys whose signatures count, as `only1mcp ctl audit keys` wrote them.
+    #[arg(long, value_name = "FILE")]
+    keys: Option<PathBuf>,
+    /// An exported file of all tenants that links --keys to the present signers. Needed after a restore or a recovery,
+    /// or if voters or their keys have changed.
+    #[arg(long, value_name = "FILE", requires = "keys", conflicts_with = "file")]
+    since: Option<PathBuf>,
+    /// A receipt, or an answer that contains one. May be repeated for an exported file.
+    #[arg(long, value_name = "FILE")]
+    receipt: Vec<PathBuf>,
+    /// A checkpoint that must agree with the exported file. May be repeated.
+    #[arg(long, value_name = "FILE", requires = "keys", requires = "file")]
+    checkpoint: Vec<PathBuf>,
+    /// A witness that must have signed, as NAME+HASH+KEY. May be repeated.
+    #[arg(long, value_name = "KEY", requires = "keys")]
+    witness: Vec<VerifierKey>,
+    /// An event that the chain must contain, from `ctl audit head`, or by audit index and event hash of a receipt. May
+    /// be repeated.
+    #[arg(long, value_name = "INDEX:HASH", requires = "file")]
+    head: Vec<Head>,
+    /// The event after which the file must start. Without it, the start of a file that begins within the chain is not
+    /// checked.
+    #[arg(long, value_name = "INDEX:HASH", requires = "file")]
+    start: Option<Head>,
+    /// Print the report as JSON.
+    #[arg(long)]
+    json: bool,
+}
+
+/// A verification failure, or an error that prevented verification.
+enum Failure {
+    Fault { code: &'static str, detail: String },
+    Other(anyhow::Error),
+}
+
+impl From<anyhow::Error> for Failure {
+    fn from(error: anyhow::Error) -> Self {
+        Self::Other(error)
+    }
+}
+
+impl From<only1mcp_proofs::Fault> for Failure {
+    fn from(fault: only1mcp_proofs::Fault) -> Self {
+        Self::Fault { code: fault.code, detail: fault.detail }
+    }
+}
+
+/// Runs the check, and returns success only if verification passed.
+pub fn run(args: AuditArgs) -> ExitCode {
+    let AuditCommand::Verify(args) = args.command;
+    let json = args.json;
+    match check(*args) {
+        Ok((record, words)) => {
+            println!("{}", if json { record.to_string() } else { words });
+            ExitCode::SUCCESS
+        }
+        Err(Failure::Fault { code, detail }) => {
+            if json {
+                println!("{}", json!({"valid": false, "code": code, "fault": detail}));
+            }
+            eprintln!("not valid: {detail} ({code})");
+            ExitCode::FAILURE
+        }
+        Err(Failure::Other(error)) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn text(path: &Path) -> anyhow::Result<String> {
+    Ok(only1mcp_text::read_large_file(path)?.to_string())
+}
+
+fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
+    let keys = match &args.keys {
+        Some(path) => Some(Pinned::parse(&text(path)?)?),
+        None => None,
+    };
+    let receipts = args.receipt.iter().map(|path| read_receipt(path));
+    let receipts = receipts.collect::<anyhow::Result<Vec<Receipt>>>()?;
+    let followed = match (&keys, &args.since) {
+        (Some(keys), None) => Some(SignerHistory::new(keys.clone())),
+        (Some(_), Some(export)) => {
+            exported(export, &Asked { keys: keys.clone(), ..Asked::default() })?.followed
+        }
+        (None, _) => None,
+    };
+    if let (Some(path), Some(followed)) = (&args.proof, &followed) {
+        let proven = Bundle::parse(&text(path)?)?.verify(followed, &args.witness, receipts.first())?;
+        return Ok(describe_proof(&proven));
+    }
+    if let (Some(path), Some(followed)) = (&args.consistency, &followed) {
+        let (old, new) = Consistency::parse(&text(path)?)?.verify(followed, &args.witness)?;
+        let (before, after) = (old.checkpoint.tree.size, new.checkpoint.tree.size);
+        let record = json!({"valid": true, "old_size": before, "size": after, "signers": signers(&new)});
+        return Ok((record, format!("valid: {before} events are the beginning of {after}\n{}", by(&new))));
+    }
+    let Some(path) = args.file else {
+        return Err(anyhow::anyhow!("name a file, a proof, or two checkpoints").into());
+    };
+    let checkpoints = args.checkpoint.iter().map(|path| text(path)).collect::<anyhow::Result<_>>()?;
+    let asked =
+        Asked { start: args.start, heads: args.head, receipts, keys, checkpoints, witnesses: args.witness };
+    let report = exported(&path, &asked)?;
+    Ok((as_json(&report), in_words(&report, asked.keys.is_some())))
+}
+
+fn exported(path: &Path, asked: &Asked) -> Result<Report, Failure> {
+    let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let verified = verify(BufReader::new(file), asked);
+    verified.map_err(|fault| match fault {
+        ExportFault::Proof(fault) => fault.into(),
+        fault => Failure::Fault { code: fault.code(), detail: fault.to_string() },
+    })
+}
+
+fn signers(signed: &Signed) -> Vec<u64> {
+    signed.by.iter().map(|node| node.0).collect()
+}
+
+fn by(signed: &Signed) -> String {
+    let nodes: Vec<String> = signed.by.iter().map(ToString::to_string).collect();
+    format!(
+        "signed by nodes {} of {} signers, in epoch {}",
+        nodes.join(", "),
+        signed.of,
+        signed.checkpoint.origin.epoch
+    )
+}
+
+fn describe_proof(proven: &Proven) -> (Value, String) {
+    let Proven { index, digest, event, signed, witnessed } = proven;
+    let size = signed.checkpoint.tree.size;
+    let record = json!({
+        "valid": true, "index": index, "digest": digest.to_string(), "size": size, "signers": signers(signed),
+        "witnessed_at": witnessed, "event": event.as_ref().map(readable),
+    });
+    let mut words = format!("valid: event {index} stands in the chain of {size} events\n{}", by(signed));
+    if let Some(event) = event {
+        let actor = &event.actor;
+        words.push_str(&format!(
+            "\n{} of {}/{}: {} {}",
+            event.kind.name(),
+            actor.tenant,
+            actor.id,
+            event.action,
+            event.resource.id
+        ));
+    }
+    (record, words)
+}
+
+fn as_json(report: &Report) -> Value {
+    let Report { events, places, start, end, tenant, cluster_id, epoch, heads, .. } = report;
+    let begun = epochs(report).into_iter().map(|(index, origin)| {
+        json!({"index": index, "epoch": origin.epoch, "cluster_id": origin.cluster.to_string()})
+    });
+    let epochs: Vec<Value> = begun.collect();
+    json!({
+        "valid": true, "events": events, "places": places, "start": start, "end": end, "tenant": tenant,
+        "cluster_id": cluster_id, "epoch": epoch, "heads_found": heads, "checkpoints": report.checkpoints,
+        "signed_events": report.signed_events, "unsigned_events": report.unsigned_events, "missing_signatures": report.missing_signatures, "epochs": epochs, "expired": report.expired, "exported_by": report.exported_by,
+    })
+}
+
+/// Returns the epochs that began after the pinned keys, each with its first event.
+fn epochs(report: &Report) -> Vec<(u64, Origin)> {
+    report.followed.iter().flat_map(SignerHistory::epochs).collect()
+}
+
+fn in_words(report: &Report, keyed: bool) -> String {
+    let whole = report.events - report.places;
+    let mut text = format!("valid: {} events, {whole} whole", report.events);
+    if report.expired > 0 {
+        text.push_str(&format!(", {} whose payload was dropped, as is recorded among them", report.expired));
+    }
+    let others = report.places.saturating_sub(report.expired);
+    if others > 0 {
+        text.push_str(&format!(", {others} as places in the chain only (other tenants')"));
+    }
+    if report.start.index > 0 {
+        text.push_str(&format!("\nstarts after {}", report.start));
+    }
+    text.push_str(&format!("\nends at {}", report.end));
+    if report.epoch > 1 {
+        let epoch = report.epoch;
+        text.push_str(&format!(
+            "\nepoch {epoch}: the cluster was restored or recovered; its events say when"
+        ));
+    }
+    for (index, origin) in epochs(report) {
+        text.push_str(&format!(
+            "\nepoch {} began with event {index}, on its own word: hold it against what the operators know of",
+            origin.epoch
+        ));
+    }
+    if let Some(node) = report.exported_by {
+        let (signed, missing) = (report.signed_events, report.missing_signatures);
+        text.push_str(&format!(
+            "\nexported and signed by node {node}; {signed} events have their proposer's signature"
+        ));
+        if let early @ 1.. = report.unsigned_events - missing {
+            text.push_str(&format!(", {early} are from before the cluster had a key to sign them"));
+        }
+        if missing > 0 {
+            text.push_str(&format!(
+                "\n{missing} critical or administrative events lack a signature: their node had no key yet, or it was \
+                 removed, which a checkpoint shows"
+            ));
+        }
+    }
+    match report.checkpoints.as_slice() {
+        [] if keyed => text.push_str("\nno checkpoint is in it, and none was given"),
+        [] => text.push_str("\nno --keys were given: signatures were not looked at"),
+        sizes => {
+            let sizes: Vec<String> = sizes.iter().map(ToString::to_string).collect();
+            text.push_str(&format!("\nholds the signed checkpoint of {} events", sizes.join(", ")));
+        }
+    }
+    match report.heads {
+        0 if report.checkpoints.is_empty() => {
+            text.push_str("\nno --head was given: events missing after the end would not be noticed");
+        }
+        0 => {}
+        heads => text.push_str(&format!("\nholds all {heads} promised places")),
+    }
+    text
+}

@@ -1,0 +1,129 @@
+//! A directory that holds backups. Only its owner can read the files.
+
+use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
+use std::io::{ErrorKind, Read as _, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context as _, bail, ensure};
+use only1mcp_storage::{FileSegments, Segments, free_bytes};
+use tempfile::{NamedTempFile, PersistError};
+
+use super::place::{Part, Place, WriteOutcome};
+
+#[derive(Debug)]
+pub(super) struct Directory {
+    root: PathBuf,
+    location: String,
+    /// The lock of a directory that was opened for writing.
+    lock: Option<File>,
+}
+
+impl Directory {
+    /// Opens a directory for writing. Creates it if needed, and locks it against other backups.
+    pub(super) fn create(at: &str) -> anyhow::Result<Self> {
+        let root = Path::new(at);
+        for part in Part::ALL {
+            let folder = root.join(part.name());
+            let made = DirBuilder::new().recursive(true).mode(0o700).create(&folder);
+            made.with_context(|| format!("cannot make {}", folder.display()))?;
+        }
+        let path = root.join("lock");
+        let lock = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&path);
+        let lock = lock.with_context(|| format!("cannot open {}", path.display()))?;
+        match lock.try_lock() {
+            Ok(()) => {}
+            Err(TryLockError::WouldBlock) => bail!("another backup into {at} is under way"),
+            Err(TryLockError::Error(error)) => return Err(error).context("the directory cannot be locked"),
+        }
+        Ok(Self { root: root.to_owned(), location: at.to_owned(), lock: Some(lock) })
+    }
+
+    pub(super) fn existing(at: &str) -> anyhow::Result<Self> {
+        let root = Path::new(at);
+        let found = root.join(Part::Manifests.name()).is_dir();
+        ensure!(found, "{at} holds no backups: there is no directory `manifests`");
+        Ok(Self { root: root.to_owned(), location: at.to_owned(), lock: None })
+    }
+}
+
+impl Place for Directory {
+    fn location(&self) -> &str {
+        &self.location
+    }
+
+    fn files(&self, part: Part) -> Arc<dyn Segments> {
+        Arc::new(FileSegments::existing(self.root.join(part.name())))
+    }
+
+    fn names(&self, part: Part) -> anyhow::Result<Vec<String>> {
+        let folder = self.root.join(part.name());
+        let mut out = Vec::new();
+        if !folder.is_dir() {
+            return Ok(out);
+        }
+        for entry in std::fs::read_dir(&folder).with_context(|| format!("reading {}", folder.display()))? {
+            out.extend(entry?.file_name().to_str().map(str::to_owned));
+        }
+        out.sort_unstable();
+        Ok(out)
+    }
+
+    fn read(&self, name: &str, max: u64) -> anyhow::Result<Option<Vec<u8>>> {
+        let path = self.root.join(name);
+        let file = match File::open(&path) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+            other => other?,
+        };
+        ensure!(file.metadata()?.len() <= max, "it is too large");
+        let mut bytes = Vec::new();
+        file.take(max).read_to_end(&mut bytes)?;
+        Ok(Some(bytes))
+    }
+
+    fn write(&self, name: &str, content: &[u8]) -> anyhow::Result<()> {
+        let path = self.root.join(name);
+        let part = path.with_file_name("part");
+        let failed = || format!("cannot write {}", path.display());
+        let file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&part);
+        let mut file = file.with_context(failed)?;
+        file.write_all(content).and_then(|()| file.sync_all()).with_context(failed)?;
+        std::fs::rename(&part, &path).with_context(failed)?;
+        // Without this, the new name could be lost in a crash.
+        path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())?;
+        Ok(())
+    }
+
+    /// Does not rely on the lock, which may not reach other machines that have the directory mounted.
+    fn write_new(&self, name: &str, content: &[u8]) -> anyhow::Result<WriteOutcome> {
+        let path = self.root.join(name);
+        let failed = || format!("cannot write {}", path.display());
+        let mut file = NamedTempFile::new_in(&self.root).with_context(failed)?;
+        file.write_all(content).and_then(|()| file.as_file().sync_all()).with_context(failed)?;
+        match file.persist_noclobber(&path) {
+            Ok(_) => {}
+            Err(PersistError { error, .. }) if error.kind() == ErrorKind::AlreadyExists => {
+                return Ok(WriteOutcome::AlreadyExists);
+            }
+            Err(PersistError { error, .. }) => return Err(error).with_context(failed),
+        }
+        File::open(&self.root)?.sync_all()?;
+        Ok(WriteOutcome::New)
+    }
+
+    fn sweep(&self, names: &[String]) -> anyhow::Result<()> {
+        if self.lock.is_some() {
+            names.iter().try_for_each(|name| std::fs::remove_file(self.root.join(name)))?;
+        }
+        Ok(())
+    }
+
+    fn free_bytes(&self) -> anyhow::Result<Option<u64>> {
+        Ok(Some(free_bytes(&self.root)?))
+    }
+
+    fn is_remote(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,188 @@
+//! Failover between the nodes that `--endpoint` names. A request goes to the node that answered last, and to the next
+//! one if that node cannot be reached. Sending a request twice is safe: reads change nothing, and a write keeps its
+//! `command_id`.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll};
+
+use http::{Request, Response};
+use http_body_util::{BodyExt as _, Full};
+use tokio::sync::Mutex;
+use tonic::body::Body;
+use tonic::codegen::{Service, StdError};
+use tonic::transport::Channel;
+use tower::ServiceExt as _;
+
+use super::session::Connection;
+
+#[derive(Clone)]
+pub struct Nodes(Arc<FailoverState>);
+
+struct FailoverState {
+    nodes: Vec<Node>,
+    /// The position of the node that answered last.
+    current: AtomicUsize,
+}
+
+struct Node {
+    /// The arguments of the command, with this node as the only endpoint.
+    connection: Connection,
+    channel: Mutex<Option<Channel>>,
+}
+
+impl Node {
+    async fn channel(&self) -> anyhow::Result<Channel> {
+        let mut cached = self.channel.lock().await;
+        if let Some(channel) = &*cached {
+            return Ok(channel.clone());
+        }
+        let opened = self.connection.channel().await?;
+        *cached = Some(opened.clone());
+        Ok(opened)
+    }
+
+    fn endpoint(&self) -> String {
+        self.connection.endpoints().concat()
+    }
+}
+
+impl Nodes {
+    /// Connects to the first node that can be reached. Errors: no node can be reached.
+    pub(crate) async fn connect(connection: &Connection) -> anyhow::Result<Self> {
+        let node = |endpoint: String| Node {
+            connection: Connection { endpoint: vec![endpoint], ..connection.clone() },
+            channel: Mutex::default(),
+        };
+        let nodes: Vec<Node> = connection.endpoints().into_iter().map(node).collect();
+        let shared = FailoverState { nodes, current: AtomicUsize::new(0) };
+        let mut failed: Option<anyhow::Error> = None;
+        for (position, node) in shared.nodes.iter().enumerate() {
+            if let Some(failure) = failed.take() {
+                eprintln!("warning: {failure:#}; {} is asked", node.endpoint());
+            }
+            shared.current.store(position, Ordering::Relaxed);
+            failed = node.channel().await.err();
+            if failed.is_none() {
+                break;
+            }
+        }
+        match failed {
+            Some(failure) => Err(failure),
+            None => Ok(Self(Arc::new(shared))),
+        }
+    }
+
+    async fn send(&self, request: Request<Body>) -> Result<Response<Body>, StdError> {
+        let FailoverState { nodes, current } = &*self.0;
+        let (parts, body) = request.into_parts();
+        let body = body.collect().await?.to_bytes();
+        let first = current.load(Ordering::Relaxed);
+        let mut first_failure: Option<StdError> = None;
+        for step in 0..nodes.len() {
+            let position = (first + step) % nodes.len();
+            let Some(node) = nodes.get(position) else { continue };
+            let request = Request::from_parts(parts.clone(), Body::new(Full::new(body.clone())));
+            let answered = match node.channel().await {
+                Ok(channel) => channel.oneshot(request).await.map_err(StdError::from),
+                Err(failure) => Err(failure.into()),
+            };
+            match answered {
+                Ok(response) => {
+                    current.store(position, Ordering::Relaxed);
+                    return Ok(response);
+                }
+                Err(failure) => {
+                    let last = step + 1 == nodes.len();
+                    if let Some(next) = nodes.get((position + 1) % nodes.len()).filter(|_| !last) {
+                        let (dead, why) = (node.endpoint(), text_with_causes(&*failure));
+                        eprintln!("warning: {dead} does not answer ({why}); {} is asked", next.endpoint());
+                    }
+                    first_failure = first_failure.or(Some(failure));
+                }
+            }
+        }
+        Err(first_failure.unwrap_or_else(|| "no endpoint is named".into()))
+    }
+}
+
+/// Returns the text of an error and its causes.
+fn text_with_causes(error: &(dyn std::error::Error + 'static)) -> String {
+    let causes = std::iter::successors(Some(error), |error| error.source());
+    causes.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}
+
+impl Service<Request<Body>> for Nodes {
+    type Response = Response<Body>;
+    type Error = StdError;
+    type Future = Pin<Box<dyn Future<Output = Result<Response<Body>, StdError>> + Send>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), StdError>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: Request<Body>) -> Self::Future {
+        let nodes = self.clone();
+        Box::pin(async move {
+            let path = request.uri().path().to_owned();
+            crate::client::long_operation::with_progress(&path, Box::pin(nodes.send(request))).await
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use only1mcp_proto::admin::WhoAmIRequest;
+    use only1mcp_proto::admin::principals_client::PrincipalsClient;
+    use tokio::runtime::Runtime;
+    use tonic::Code;
+    use tonic::service::Routes;
+    use tonic::transport::Server;
+    use tonic::transport::server::TcpIncoming;
+
+    use super::*;
+
+    /// Starts a server without services, which answers every call with `Unimplemented`. Server and connections end with
+    /// the runtime.
+    async fn node() -> (String, Runtime) {
+        let runtime = Runtime::new().unwrap();
+        let incoming = TcpIncoming::bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let endpoint = format!("http://{}", incoming.local_addr().unwrap());
+        runtime.spawn(async move {
+            Server::builder().add_routes(Routes::default()).serve_with_incoming(incoming).await.unwrap();
+        });
+        (endpoint, runtime)
+    }
+
+    #[tokio::test]
+    async fn requests_go_past_a_dead_node() {
+        let (first, first_runtime) = node().await;
+        let (second, second_runtime) = node().await;
+        let mut connection = Connection::with_key(&first, Path::new(""), "key");
+        connection.endpoint.push(second.clone());
+        let nodes = Nodes::connect(&connection).await.unwrap();
+        let mut client = PrincipalsClient::new(nodes.clone());
+        assert_eq!(client.who_am_i(WhoAmIRequest::default()).await.unwrap_err().code(), Code::Unimplemented);
+        assert_eq!(nodes.0.current.load(Ordering::Relaxed), 0);
+
+        // The first node dies after the client has connected to it.
+        first_runtime.shutdown_background();
+        for _ in 0..2 {
+            assert_eq!(
+                client.who_am_i(WhoAmIRequest::default()).await.unwrap_err().code(),
+                Code::Unimplemented
+            );
+            assert_eq!(nodes.0.current.load(Ordering::Relaxed), 1);
+        }
+        // The first node is dead before the client connects.
+        let nodes = Nodes::connect(&connection).await.unwrap();
+        assert_eq!(nodes.0.current.load(Ordering::Relaxed), 1);
+
+        second_runtime.shutdown_background();
+        assert_ne!(client.who_am_i(WhoAmIRequest::default()).await.unwrap_err().code(), Code::Unimplemented);
+        assert!(Nodes::connect(&connection).await.is_err());
+    }
+}

@@ -1,0 +1,48 @@
+//! Requests whose time grows with the size of a file or a tenant. They get a longer default timeout, and show progress.
+
+use std::io::IsTerminal as _;
+
+use tokio::time::{Duration, Instant, interval_at};
+
+/// Each method, with what the user waits for.
+const METHODS: [(&str, &str); 12] = [
+    ("Apply", "comparing and applying records"),
+    ("TestPolicy", "deciding the cases"),
+    ("LintPolicy", "checking the policy"),
+    ("CheckMany", "deciding the questions"),
+    ("WhoCan", "deciding for every principal"),
+    ("WhatCan", "deciding for every tool"),
+    ("QueryAudit", "searching the audit trail"),
+    ("VerifyAudit", "verifying the audit trail"),
+    ("ReportCosts", "adding up costs"),
+    ("PlanRetention", "finding expired events"),
+    ("RunRetention", "dropping expired events"),
+    ("ReconcileSink", "comparing with the receiver"),
+];
+
+pub(crate) fn is_long(method: &str) -> bool {
+    METHODS.iter().any(|(name, _)| *name == method)
+}
+
+/// Awaits the request to `path`. If it is a long one, the time goes to standard error: each second on a terminal, and
+/// otherwise every ten.
+pub(crate) async fn with_progress<T>(path: &str, request: impl Future<Output = T>) -> T {
+    let method = path.rsplit('/').next().unwrap_or_default();
+    let Some((_, activity)) = METHODS.iter().find(|(name, _)| *name == method) else { return request.await };
+    let (is_terminal, began) = (std::io::stderr().is_terminal(), Instant::now());
+    let period = Duration::from_secs(if is_terminal { 1 } else { 10 });
+    let (mut ticks, mut request) = (interval_at(began + period, period), std::pin::pin!(request));
+    let response = loop {
+        tokio::select! {
+            response = &mut request => break response,
+            _ = ticks.tick() => {
+                eprint!("{activity} … {} s{}", began.elapsed().as_secs(), if is_terminal { '\r' } else { '\n' });
+            }
+        }
+    };
+    if is_terminal && began.elapsed() >= period {
+        // Clears the line.
+        eprint!("\u{1b}[K");
+    }
+    response
+}

@@ -1,0 +1,373 @@
+//! The connection to the server: endpoint, credentials, and how fresh the state behind an answer must be.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, bail};
+use clap::{Args, ValueEnum};
+use hyper_util::rt::TokioIo;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::admin::approvals_client::ApprovalsClient;
+use only1mcp_proto::admin::audit_client::AuditClient;
+use only1mcp_proto::admin::backups_client::BackupsClient;
+use only1mcp_proto::admin::budgets_client::BudgetsClient;
+use only1mcp_proto::admin::cluster_client::ClusterClient;
+use only1mcp_proto::admin::costs_client::CostsClient;
+use only1mcp_proto::admin::decisions_client::DecisionsClient;
+use only1mcp_proto::admin::policy_client::PolicyClient;
+use only1mcp_proto::admin::prices_client::PricesClient;
+use only1mcp_proto::admin::principals_client::PrincipalsClient;
+use only1mcp_proto::admin::records_client::RecordsClient;
+use only1mcp_proto::admin::roles_client::RolesClient;
+use only1mcp_proto::admin::sinks_client::SinksClient;
+use only1mcp_proto::admin::subjects_client::SubjectsClient;
+use only1mcp_proto::admin::tenants_client::TenantsClient;
+use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
+use only1mcp_proto::admin::webhooks_client::WebhooksClient;
+use rustls::pki_types::ServerName;
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use tonic::metadata::{Ascii, MetadataValue};
+use tonic::service::Interceptor;
+use tonic::service::interceptor::InterceptedService;
+use tonic::transport::{Channel, Endpoint, Uri};
+use tonic::{Request, Status};
+
+use super::failover::Nodes;
+use super::long_operation;
+use crate::audit::WALK;
+use crate::output::{Output, Printer};
+use crate::parse;
+use crate::variable::variable;
+
+const ENDPOINT: &str = "https://127.0.0.1:7402";
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
+const CONNECT: Duration = Duration::from_secs(5);
+/// An answer larger than this is refused; pages stay far below.
+const ANSWER_BYTES_MAX: usize = 32 << 20;
+
+#[derive(Args, Debug, Clone)]
+#[command(next_help_heading = "Connection")]
+pub struct Connection {
+    /// The admin address of any node, as https://HOST:PORT (http:// on loopback). May be repeated or separated by
+    /// commas: if a node does not answer, the next one is tried.
+    #[arg(
+        long,
+        global = true,
+        value_delimiter = ',',
+        env = variable("ONLY1MCP_ENDPOINT"),
+        default_value = ENDPOINT
+    )]
+    pub endpoint: Vec<String>,
+    /// Certificates of the authority that signed the nodes' certificates.
+    #[arg(long, global = true, value_name = "FILE", env = variable("ONLY1MCP_CA"))]
+    pub ca: Option<PathBuf>,
+    /// API key. The environment or a file is safer: every process on the host can read arguments.
+    #[arg(long, global = true, env = variable("ONLY1MCP_KEY"), hide_env_values = true)]
+    pub key: Option<String>,
+    /// A file that holds the API key.
+    #[arg(long, global = true, value_name = "FILE", conflicts_with = "key")]
+    pub key_file: Option<PathBuf>,
+    /// Client certificate, instead of a key.
+    #[arg(long, global = true, value_name = "FILE", requires = "cert_key", env = variable("ONLY1MCP_CERT"))]
+    pub cert: Option<PathBuf>,
+    /// The client certificate's private key.
+    #[arg(long, global = true, value_name = "FILE", env = variable("ONLY1MCP_CERT_KEY"))]
+    pub cert_key: Option<PathBuf>,
+    /// How long one request may take, as 500ms, 10s or 2m. Default: 10s, and 110s for long operations such as apply.
+    #[arg(long, global = true, value_parser = parse::duration_or_seconds)]
+    pub timeout: Option<u64>,
+    /// The consistency level of reads.
+    #[arg(long, global = true, value_enum, default_value_t)]
+    pub consistency: Level,
+    /// With `--consistency local`: the maximum staleness of the state, as 500ms or 10s.
+    #[arg(long, global = true, value_parser = parse::duration_or_seconds)]
+    pub staleness_max: Option<u64>,
+    /// With `--consistency local`: the log index the state must have reached.
+    #[arg(long, global = true)]
+    pub revision_min: Option<u64>,
+}
+
+#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Level {
+    #[default]
+    Linearizable,
+    Lease,
+    Local,
+}
+
+/// Adds credentials and deadline to each request.
+#[derive(Clone)]
+pub struct Credentials {
+    bearer: Option<MetadataValue<Ascii>>,
+    /// `None` unless the user gave one.
+    timeout: Option<Duration>,
+}
+
+impl Interceptor for Credentials {
+    fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
+        if let Some(bearer) = &self.bearer {
+            request.metadata_mut().insert("authorization", bearer.clone());
+        }
+        // Some streams set a longer deadline of their own.
+        if request.metadata().get("grpc-timeout").is_none() {
+            let method = request.extensions().get::<tonic::GrpcMethod<'static>>();
+            let is_long = method.is_some_and(|method| long_operation::is_long(method.method()));
+            request.set_timeout(self.timeout.unwrap_or(if is_long { WALK } else { TIMEOUT_DEFAULT }));
+        }
+        Ok(request)
+    }
+}
+
+pub type Api = InterceptedService<Nodes, Credentials>;
+
+/// An open connection, and the printer for its answers.
+pub struct Session {
+    api: Api,
+    pub(crate) printer: Printer,
+    pub(crate) timeout: Duration,
+    pub(crate) given_timeout_ms: Option<u64>,
+    consistency: pb::Consistency,
+}
+
+macro_rules! clients {
+    ($($name:ident $client:ident;)*) => {
+        impl Session {
+            $(pub(crate) fn $name(&self) -> $client<Api> {
+                $client::new(self.api.clone()).max_decoding_message_size(ANSWER_BYTES_MAX)
+            })*
+        }
+    };
+}
+
+clients! {
+    cluster ClusterClient;
+    tenants TenantsClient;
+    principals PrincipalsClient;
+    roles RolesClient;
+    records RecordsClient;
+    decisions DecisionsClient;
+    approvals ApprovalsClient;
+    policy PolicyClient;
+    upstreams UpstreamsClient;
+    budgets BudgetsClient;
+    webhooks WebhooksClient;
+    sinks SinksClient;
+    subjects SubjectsClient;
+    prices PricesClient;
+    costs CostsClient;
+    audit AuditClient;
+    backups BackupsClient;
+}
+
+impl Session {
+    pub(crate) async fn open(connection: &Connection, output: Output) -> anyhow::Result<Self> {
+        Ok(Self {
+            api: connection.api().await?,
+            printer: Printer::new(output),
+            timeout: connection.request_timeout(),
+            given_timeout_ms: connection.timeout,
+            consistency: connection.read_consistency()?,
+        })
+    }
+
+    pub(crate) fn consistency(&self) -> Option<pb::Consistency> {
+        Some(self.consistency)
+    }
+}
+
+impl Connection {
+    /// Returns the connection that `--endpoint`, `--ca` and `--key` describe.
+    pub fn with_key(endpoint: &str, ca: &Path, key: &str) -> Self {
+        Self {
+            endpoint: vec![endpoint.to_owned()],
+            ca: Some(ca.to_owned()),
+            key: Some(key.to_owned()),
+            key_file: None,
+            cert: None,
+            cert_key: None,
+            timeout: None,
+            consistency: Level::default(),
+            staleness_max: None,
+            revision_min: None,
+        }
+    }
+
+    /// Connects to the server.
+    /// Errors: a bad endpoint, unreadable files or a network failure; the message says which.
+    pub async fn api(&self) -> anyhow::Result<Api> {
+        let credentials =
+            Credentials { bearer: self.bearer().await?, timeout: self.timeout.map(Duration::from_millis) };
+        Ok(InterceptedService::new(Nodes::connect(self).await?, credentials))
+    }
+
+    pub(crate) fn request_timeout(&self) -> Duration {
+        self.timeout.map_or(TIMEOUT_DEFAULT, Duration::from_millis)
+    }
+
+    /// Returns the endpoints that were given, or else the default one.
+    pub(crate) fn endpoints(&self) -> Vec<String> {
+        let named =
+            self.endpoint.iter().map(|endpoint| endpoint.trim()).filter(|endpoint| !endpoint.is_empty());
+        let named: Vec<String> = named.map(str::to_owned).collect();
+        if named.is_empty() { vec![ENDPOINT.to_owned()] } else { named }
+    }
+
+    async fn bearer(&self) -> anyhow::Result<Option<MetadataValue<Ascii>>> {
+        let given = self.key.as_ref().filter(|key| !key.trim().is_empty());
+        let key = match (given, &self.key_file) {
+            (Some(key), _) => key.clone(),
+            (None, Some(file)) => read_key(file)?,
+            (None, None) => match crate::identity::login::token(self).await {
+                Ok(Some(token)) if self.cert.is_none() => token,
+                Ok(_) => return Ok(None),
+                Err(_) if self.cert.is_some() => return Ok(None),
+                Err(error) => return Err(error),
+            },
+        };
+        let mut value: MetadataValue<Ascii> = format!("Bearer {}", key.trim())
+            .parse()
+            .context("the API key holds characters that no key has")?;
+        value.set_sensitive(true);
+        Ok(Some(value))
+    }
+
+    fn read_consistency(&self) -> anyhow::Result<pb::Consistency> {
+        use pb::consistency::Level as Wire;
+        if self.consistency != Level::Local && (self.staleness_max.is_some() || self.revision_min.is_some()) {
+            bail!("--staleness-max and --revision-min go with --consistency local");
+        }
+        let level = match self.consistency {
+            Level::Linearizable => Wire::Linearizable,
+            Level::Lease => Wire::Lease,
+            Level::Local => Wire::Local,
+        };
+        Ok(pb::Consistency {
+            level: level.into(),
+            staleness_ms_max: self.staleness_max.unwrap_or_default(),
+            revision_min: self.revision_min.unwrap_or_default(),
+        })
+    }
+
+    /// Opens a gRPC channel to the first endpoint.
+    pub(crate) async fn channel(&self) -> anyhow::Result<Channel> {
+        let named = self.endpoints().into_iter().next().context("no endpoint is named")?;
+        let (host, port) = Self::host_and_port(&named)?;
+        let uri: Uri = named.parse()?;
+        let tls = match uri.scheme_str() {
+            Some("https") => Some(self.tls(&host, &["h2"])?),
+            Some("http") if is_loopback(&host) => None,
+            Some("http") => {
+                bail!("http:// is for loopback addresses only: the API key would be sent in the clear")
+            }
+            _ => bail!("{named} begins neither with https:// nor with http://"),
+        };
+        let endpoint = Endpoint::from(uri).connect_timeout(CONNECT);
+        let connector = tower::service_fn(move |_: Uri| {
+            let (host, tls) = (host.clone(), tls.clone());
+            async move { connect(&host, port, tls).await.map(TokioIo::new) }
+        });
+        let connecting = endpoint.connect_with_connector(connector).await;
+        connecting.with_context(|| format!("cannot connect to {named}"))
+    }
+
+    pub(crate) fn host_and_port(endpoint: &str) -> anyhow::Result<(String, u16)> {
+        let uri: Uri = endpoint.parse().with_context(|| format!("{endpoint} is no address"))?;
+        let host = uri.host().with_context(|| format!("{endpoint} names no host"))?;
+        let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
+        let usual = if uri.scheme_str() == Some("http") { 80 } else { 443 };
+        Ok((host, uri.port_u16().unwrap_or(usual)))
+    }
+
+    /// Opens a stream of bytes to an endpoint, for any protocol.
+    pub(crate) async fn stream(&self, endpoint: &str, secure: bool) -> anyhow::Result<Stream> {
+        let (host, port) = Self::host_and_port(endpoint)?;
+        let tls = if secure { Some(self.tls(&host, &[])?) } else { None };
+        Ok(connect(&host, port, tls).await?)
+    }
+
+    fn tls(&self, host: &str, protocols: &[&str]) -> anyhow::Result<(TlsConnector, ServerName<'static>)> {
+        let ca: &Path =
+            self.ca.as_deref().context("--ca (or ONLY1MCP_CA) is needed to know the server by")?;
+        let identity = self.cert.as_deref().zip(self.cert_key.as_deref());
+        let config = only1mcp_tls::tls::client_config(ca, identity, protocols)?;
+        let name =
+            ServerName::try_from(host.to_owned()).with_context(|| format!("{host} is no host name"))?;
+        Ok((TlsConnector::from(Arc::new(config)), name))
+    }
+}
+
+pub(crate) type Stream = Box<dyn Duplex>;
+
+/// A stream of bytes in both directions, plain or under TLS.
+pub(crate) trait Duplex: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + Unpin {}
+
+impl<T: tokio::io::AsyncRead + tokio::io::AsyncWrite + Send + Unpin> Duplex for T {}
+
+async fn connect(
+    host: &str,
+    port: u16,
+    tls: Option<(TlsConnector, ServerName<'static>)>,
+) -> std::io::Result<Stream> {
+    let stream = TcpStream::connect((host, port)).await?;
+    stream.set_nodelay(true)?;
+    Ok(match tls {
+        None => Box::new(stream),
+        Some((connector, name)) => Box::new(connector.connect(name, stream).await?),
+    })
+}
+
+fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback())
+}
+
+/// Reads the API key from a file that holds it as `ctl key create` prints it.
+fn read_key(file: &Path) -> anyhow::Result<String> {
+    let text = only1mcp_text::read(file)?;
+    let mut lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    let key = lines.next().with_context(|| format!("{} is empty", file.display()))?;
+    if lines.next().is_some() {
+        bail!("{} holds more than an API key, which is one line", file.display());
+    }
+    Ok(key.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser, Debug)]
+    struct Typed {
+        #[command(flatten)]
+        connection: Connection,
+    }
+
+    #[test]
+    fn endpoints_are_repeated_or_separated_by_commas() {
+        let typed =
+            |args: &[&str]| Typed::try_parse_from([&["ctl"], args].concat()).unwrap().connection.endpoints();
+        assert_eq!(
+            typed(&["--endpoint", "https://a:1", "--endpoint", "https://b:1"]),
+            ["https://a:1", "https://b:1"]
+        );
+        assert_eq!(typed(&["--endpoint", "https://a:1, https://b:1,"]), ["https://a:1", "https://b:1"]);
+        assert_eq!(typed(&["--endpoint", ""]), [ENDPOINT]);
+    }
+
+    #[test]
+    fn key_file_must_hold_one_line() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("key");
+        let read = |text: &str| {
+            std::fs::write(&file, text).unwrap();
+            read_key(&file).map_err(|error| error.to_string())
+        };
+        assert_eq!(read("o1_a_b\n").as_deref(), Ok("o1_a_b"));
+        assert_eq!(read("\u{feff}o1_a_b\r\n\r\n").as_deref(), Ok("o1_a_b"));
+        assert!(read(" \n").unwrap_err().contains("is empty"));
+        assert!(read("key k1 is made\no1_a_b\n").unwrap_err().contains("one line"));
+    }
+}

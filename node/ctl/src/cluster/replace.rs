@@ -1,0 +1,53 @@
+//! `ctl cluster replace`: removes a dead node, and creates the join token for its replacement.
+
+use anyhow::Context as _;
+use only1mcp_proto::admin as pb;
+use serde_json::json;
+
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::parse::{lifetime_ms, time_text};
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct Args {
+    /// The dead node.
+    node: u64,
+    /// How long the replacement's join token is valid, or the time at which it expires.
+    #[arg(long, value_parser = lifetime_ms, default_value = "1h")]
+    ttl: u64,
+    /// Replace the node even if it answers. A working node should leave by `only1mcp leave` instead: then nothing is
+    /// lost.
+    #[arg(long)]
+    although_it_answers: bool,
+}
+
+/// Removes the dead node before its replacement joins. To add the replacement first would gain nothing: four voters
+/// with one dead survive no more losses than three with one dead. Three live voters survive one.
+pub(crate) async fn run(session: &Session, args: Args) -> anyhow::Result<()> {
+    let status = session.cluster().status(pb::StatusRequest {}).await?.into_inner();
+    let member = status.members.iter().find(|member| member.id == args.node && member.role != "removed");
+    let member = member.with_context(|| format!("node {} is no member", args.node))?;
+    anyhow::ensure!(
+        member.reachable != Some(true) || args.although_it_answers,
+        "node {} answers: let it leave (`only1mcp leave` on its host), or say --although-it-answers",
+        args.node
+    );
+    let write = WriteArgs::default();
+    let request = pb::CreateJoinTokenRequest { options: write.options(), ttl_ms: args.ttl };
+    let send = || async { session.cluster().create_join_token(request.clone()).await };
+    let token = session.send(send).await?;
+    let write = WriteArgs::default();
+    let request = pb::RemoveNodeRequest { options: write.options(), node: args.node, lose_journal: true };
+    let send = || async { session.cluster().remove_node(request.clone()).await };
+    let removed = session.send(send).await?;
+    let until = time_text(token.expires_at_ms);
+    let text = format!(
+        "node {} is removed, and its name is barred; its successor joins under a new name with this token, good until \
+         {until} and shown this once\n{}",
+        args.node, token.token
+    );
+    let record = json!({
+        "node": args.node, "token_id": token.token_id, "token": token.token, "expires_at": until,
+    });
+    session.report_write(&text, removed.result, record)
+}

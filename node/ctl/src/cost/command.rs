@@ -1,0 +1,77 @@
+//! The subcommands of `ctl cost`, and cost corrections.
+
+use clap::{ArgGroup, Args, Subcommand};
+use only1mcp_proto::admin as pb;
+use pb::correct_cost_request::Refund;
+use serde_json::json;
+
+use super::export::{self, ExportArgs};
+use super::report::{self, ReportArgs};
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::price::text::decimal;
+
+const CORRECT_EXAMPLE: &str = "Examples:
+  A call that failed at the provider and was charged all the same (`cost export` names the records):
+    only1mcp ctl cost correct 1796047413083-97 --full --reason 'provider refunded it, case 4711'
+  A part of it:
+    only1mcp ctl cost correct 1796047413083-97 --refund 0.02 --reason 'cached input'
+
+The record stays as it is; the correction stands beside it, and every account that was charged gets its part back. A
+record is corrected once.";
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Summarizes the costs of a period by principal, project, tool and so on.
+    #[command(after_help = report::EXAMPLE)]
+    Report(ReportArgs),
+    /// Writes every cost record of a period, as lines of JSON or CSV.
+    #[command(after_help = export::EXAMPLE)]
+    Export(ExportArgs),
+    /// Refunds the charge of one record, or a part of it.
+    #[command(after_help = CORRECT_EXAMPLE)]
+    Correct(CorrectArgs),
+}
+
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("how_much").required(true).args(["refund", "full"]))]
+pub(crate) struct CorrectArgs {
+    /// The record's id.
+    record: String,
+    /// The amount to refund in USD, as 0.02.
+    #[arg(long, value_name = "USD", value_parser = decimal)]
+    refund: Option<String>,
+    /// Refund everything that is left of the charge.
+    #[arg(long)]
+    full: bool,
+    /// The reason, for the audit trail.
+    #[arg(long)]
+    reason: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: WriteArgs,
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Report(args) => report::run(session, args).await,
+        Command::Export(args) => export::run(session, args).await,
+        Command::Correct(args) => correct(session, args).await,
+    }
+}
+
+async fn correct(session: &Session, args: CorrectArgs) -> anyhow::Result<()> {
+    let record = args.record.clone();
+    let request = pb::CorrectCostRequest {
+        options: args.write.options(),
+        tenant: args.tenant,
+        record: args.record,
+        refund: Some(args.refund.map_or(Refund::Full(true), Refund::Amount)),
+        reason: args.reason,
+    };
+    let send = || async { session.costs().correct_cost(request.clone()).await };
+    let result = session.send(send).await?.result;
+    session.report_write(&format!("record {record} is corrected"), result, json!({"record": record}))
+}

@@ -1,0 +1,8 @@
+//! `ctl decide`.
+
+mod command;
+mod many;
+mod question;
+mod survey;
+
+pub(crate) use command::{Command, run};

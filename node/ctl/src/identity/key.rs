@@ -1,0 +1,265 @@
+//! `ctl key`.
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::TokenRule;
+use serde_json::{Value, json};
+
+use crate::client::pager::PAGE_SIZE;
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::parse::{lifetime_ms, time_text};
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Creates an API key. It is shown only once.
+    Create {
+        /// The principal that uses the key.
+        #[arg(long)]
+        principal: String,
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        /// The purpose of the key.
+        #[arg(long, default_value = "")]
+        label: String,
+        /// How long the key is valid, as 90d, or the time at which it expires, as 2026-12-31; it never expires by
+        /// default.
+        #[arg(long, value_parser = lifetime_ms)]
+        ttl: Option<u64>,
+        /// Limit the key to this project. May be repeated.
+        #[arg(long)]
+        project: Vec<String>,
+        /// Limit the key to tools that match this pattern. Such a key cannot administer anything. May be repeated.
+        #[arg(long)]
+        tool: Vec<String>,
+        #[command(flatten)]
+        token: TokenArgs,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
+    /// Lists API keys, without their secrets.
+    List {
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        /// Only this principal's keys; everybody's by default.
+        #[arg(long, default_value = "")]
+        principal: String,
+    },
+    /// Replaces a key. The new one is shown only once.
+    Rotate {
+        /// The id of the old key, or the whole key.
+        #[arg(value_parser = key_id)]
+        id: String,
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        /// How long the old key stays valid, as 1h, or the time at which it expires.
+        #[arg(long, value_parser = lifetime_ms, default_value = "0s")]
+        overlap: u64,
+        /// How long the new key is valid, or the time at which it expires; by default, the lifetime that the old key
+        /// was created with.
+        #[arg(long, value_parser = lifetime_ms)]
+        ttl: Option<u64>,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
+    /// Revokes a key immediately.
+    Revoke {
+        /// The id of the key, or the whole key.
+        #[arg(value_parser = key_id)]
+        id: String,
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
+}
+
+/// Takes the id out of a whole key, so that its secret is neither sent nor printed. It never fails, because clap would
+/// repeat the value.
+fn key_id(text: &str) -> Result<String, std::convert::Infallible> {
+    Ok(only1mcp_domain::secret::without_secret(text).to_owned())
+}
+
+/// Creates a key that is authenticated by signed tokens instead of a secret.
+#[derive(Args, Debug)]
+pub(crate) struct TokenArgs {
+    /// Create a key without a secret, authenticated by JWTs of this issuer: the `iss` of the tokens, such as
+    /// https://token.actions.githubusercontent.com.
+    #[arg(long, value_name = "URL", requires_all = ["token_audience", "token_claim"])]
+    token_issuer: Option<String>,
+    /// The audience (`aud`) that the tokens must have.
+    #[arg(long, value_name = "TEXT", requires = "token_issuer")]
+    token_audience: Option<String>,
+    /// A claim that the tokens must have, as sub=system:serviceaccount:tools:runner. `*` stands for any characters. May
+    /// be repeated; all must match.
+    #[arg(long, value_name = "NAME=PATTERN", requires = "token_issuer")]
+    token_claim: Vec<String>,
+    /// A file with the issuer's public keys, a JWK set, for an issuer that the nodes cannot reach.
+    #[arg(long, value_name = "FILE", requires = "token_issuer")]
+    token_keys: Option<PathBuf>,
+}
+
+impl TokenArgs {
+    fn rule(self) -> anyhow::Result<Option<TokenRule>> {
+        let (Some(issuer), Some(audience)) = (self.token_issuer, self.token_audience) else {
+            return Ok(None);
+        };
+        let jwks = match &self.token_keys {
+            Some(file) => only1mcp_text::read(file)?.to_string(),
+            None => String::new(),
+        };
+        let claim = |text: &String| match text.split_once('=') {
+            Some((name, pattern)) if !name.is_empty() => Ok((name.to_owned(), pattern.to_owned())),
+            _ => Err(anyhow::anyhow!("--token-claim {text:?} is not NAME=PATTERN")),
+        };
+        let claims = self.token_claim.iter().map(claim).collect::<anyhow::Result<_>>()?;
+        Ok(Some(TokenRule { issuer, audience, claims, jwks }))
+    }
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Create { principal, tenant, label, ttl, project, tool, token, write } => {
+            let request = pb::CreateKeyRequest {
+                options: write.options(),
+                tenant,
+                principal,
+                label,
+                ttl_ms: ttl.unwrap_or_default(),
+                projects: project,
+                tools: tool,
+                token: token.rule()?,
+            };
+            let send = || async { session.principals().create_key(request.clone()).await };
+            let answer = session.send(send).await?;
+            let record = json!({"id": answer.key_id, "key": answer.key, "expires_at": answer.expires_at_ms.map(time_text)});
+            let sentence = match request.token {
+                None => format!("key {} is made and shown this once\n{}", answer.key_id, answer.key),
+                Some(rule) => format!("tokens of {} prove key {}", rule.issuer, answer.key_id),
+            };
+            session.report_write(&sentence, answer.result, record)
+        }
+        Command::List { tenant, principal } => list(session, tenant, principal).await,
+        Command::Rotate { id, tenant, overlap, ttl, write } => {
+            let request = pb::RotateKeyRequest {
+                options: write.options(),
+                tenant,
+                key_id: id,
+                overlap_ms: overlap,
+                ttl_ms: ttl.unwrap_or_default(),
+            };
+            let send = || async { session.principals().rotate_key(request.clone()).await };
+            let answer = session.send(send).await?;
+            let until = time_text(answer.old_valid_until_ms);
+            let record = json!({
+                "id": answer.key_id, "key": answer.key, "old_valid_until": until,
+                "expires_at": answer.expires_at_ms.map(time_text),
+            });
+            let sentence = format!(
+                "key {} is made and shown this once; the old one expires at {until}\n{}",
+                answer.key_id, answer.key
+            );
+            session.report_write(&sentence, answer.result, record)
+        }
+        Command::Revoke { id, tenant, write } => {
+            let request = pb::RevokeKeyRequest { options: write.options(), tenant, key_id: id.clone() };
+            let send = || async { session.principals().revoke_key(request.clone()).await };
+            session.report_write(
+                &format!("key {id} is revoked"),
+                session.send(send).await?.result,
+                json!({"id": id}),
+            )
+        }
+    }
+}
+
+/// Revokes a person's login sessions.
+pub(crate) async fn end_logins(
+    session: &Session,
+    tenant: String,
+    principal: String,
+    write: WriteArgs,
+) -> anyhow::Result<()> {
+    let keys = all(session, &tenant, &principal).await?;
+    session.require_match(&keys, &tenant, &principal).await?;
+    let keys = keys.into_iter();
+    let logins = keys
+        .filter(|record| ["active", "waiting"].contains(&&*record.status))
+        .filter_map(|record| record.key);
+    let logins: Vec<String> = logins.filter(|key| key.login.is_some()).map(|key| key.id).collect();
+    for (position, key_id) in logins.iter().enumerate() {
+        let write = if position == 0 { write } else { write.with_new_command_id() };
+        let request =
+            pb::RevokeKeyRequest { options: write.options(), tenant: tenant.clone(), key_id: key_id.clone() };
+        session.send(|| async { session.principals().revoke_key(request.clone()).await }).await?;
+    }
+    let sentence = format!("{} logins of {principal} are ended", logins.len());
+    session.printer.done(&sentence, &json!({"principal": principal, "ended": logins}))
+}
+
+async fn list(session: &Session, tenant: String, principal: String) -> anyhow::Result<()> {
+    let records: Vec<Value> = all(session, &tenant, &principal).await?.iter().map(to_json).collect();
+    let columns = [
+        ("ID", "id"),
+        ("PRINCIPAL", "principal"),
+        ("LABEL", "label"),
+        ("STATUS", "status"),
+        ("EXPIRES", "expires_at"),
+        ("LAST USED", "last_used_at"),
+        ("PROJECTS", "projects"),
+        ("TOOLS", "tools"),
+        ("PROVEN BY TOKENS OF", "token_issuer"),
+        ("LOGIN BY", "provider"),
+    ];
+    session.require_match(&records, &tenant, &principal).await?;
+    session.list_with_names(&tenant, &columns, records).await
+}
+
+async fn all(session: &Session, tenant: &str, principal: &str) -> anyhow::Result<Vec<pb::KeyRecord>> {
+    let pages = session.pages(|page_token| async {
+        let request = pb::ListKeysRequest {
+            consistency: session.consistency(),
+            tenant: tenant.to_owned(),
+            principal: principal.to_owned(),
+            page_size: PAGE_SIZE,
+            page_token,
+        };
+        session.principals().list_keys(request).await
+    });
+    let records = pages.await?;
+    Ok(records)
+}
+
+fn to_json(record: &pb::KeyRecord) -> Value {
+    let Some(key) = &record.key else { return Value::Null };
+    json!({
+        "id": key.id,
+        "tenant": key.tenant,
+        "principal": key.principal,
+        "label": key.label,
+        "status": record.status,
+        "created_at": time_text(key.created_at_ms),
+        "expires_at": key.expires_at_ms.map(time_text),
+        "revoked_at": key.revoked_at_ms.map(time_text),
+        "last_used_at": key.last_used_at_ms.map(time_text),
+        "projects": key.projects,
+        "tools": key.tools,
+        "rotated_from": key.rotated_from,
+        "token_issuer": key.token.as_ref().map(|rule| &rule.issuer),
+        "token_audience": key.token.as_ref().map(|rule| &rule.audience),
+        "token_claims": key.token.as_ref().map(|rule| &rule.claims),
+        "provider": key.login.as_ref().map(|login| &login.provider),
+        "client": key.login.as_ref().map(|login| &login.client),
+        "second_factor": key.login.as_ref().map(|login| login.second_factor),
+        "renewed_at": key.login.as_ref().map(|login| time_text(login.renewed_at_ms)),
+        "impersonator": key.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
+        "reason": key.run_as.as_ref().map(|by| &by.reason),
+        "revision": record.revision,
+    })
+}

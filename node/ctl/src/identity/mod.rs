@@ -1,0 +1,9 @@
+//! Principals and their credentials: `ctl principal`, `key`, `provider`, `login`, `whoami` and `subject`.
+
+mod account_access;
+pub(crate) mod key;
+pub(crate) mod login;
+pub(crate) mod principal;
+pub(crate) mod provider;
+pub(crate) mod subject;
+pub(crate) mod whoami;

@@ -1,0 +1,245 @@
+//! `ctl principal`.
+
+use anyhow::Context as _;
+use clap::{Args, Subcommand, ValueEnum};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use serde_json::{Value, json};
+
+use super::{account_access, key};
+use crate::client::pager::PAGE_SIZE;
+use crate::client::session::Session;
+use crate::client::write::{ConditionalArgs, WriteArgs};
+use crate::parse::{pair, set_pairs, time_text};
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Creates a person or a service account, which can do nothing until it has a key and a role.
+    Create {
+        #[command(flatten)]
+        who: PrincipalRef,
+        #[arg(long, value_enum, default_value_t)]
+        kind: Kind,
+        #[command(flatten)]
+        fields: PrincipalFields,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
+    /// Lists the tenant's principals.
+    List {
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+    },
+    /// Shows one principal.
+    Show(PrincipalRef),
+    /// Changes the fields that are given, and keeps the others.
+    Update {
+        #[command(flatten)]
+        who: PrincipalRef,
+        #[command(flatten)]
+        fields: PrincipalFields,
+        #[command(flatten)]
+        write: ConditionalArgs,
+    },
+    /// Enables a disabled principal.
+    Enable {
+        #[command(flatten)]
+        who: PrincipalRef,
+        #[command(flatten)]
+        write: ConditionalArgs,
+    },
+    /// Disables the principal on all nodes.
+    Disable {
+        #[command(flatten)]
+        who: PrincipalRef,
+        #[command(flatten)]
+        write: ConditionalArgs,
+    },
+    /// Revokes all login sessions of a person; their API keys remain valid.
+    Logout {
+        #[command(flatten)]
+        who: PrincipalRef,
+        #[command(flatten)]
+        write: WriteArgs,
+    },
+    #[command(flatten)]
+    Person(account_access::Command),
+    /// Deletes a principal with its keys and grants.
+    Delete {
+        #[command(flatten)]
+        who: PrincipalRef,
+        #[command(flatten)]
+        write: ConditionalArgs,
+    },
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct PrincipalRef {
+    /// The id, or a person's email address.
+    pub(crate) id: String,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    pub(crate) tenant: String,
+}
+
+#[derive(ValueEnum, Clone, Copy, Debug, Default)]
+pub(crate) enum Kind {
+    #[default]
+    Person,
+    Service,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct PrincipalFields {
+    #[arg(long)]
+    display_name: Option<String>,
+    #[arg(long)]
+    email: Option<String>,
+    /// Project in which it may act. May be repeated.
+    #[arg(long)]
+    project: Vec<String>,
+    /// Attribute NAME=VALUE; an empty value removes it. May be repeated.
+    #[arg(long, value_parser = pair)]
+    attribute: Vec<(String, String)>,
+}
+
+impl PrincipalFields {
+    fn set(self, principal: &mut m::Principal) {
+        if let Some(name) = self.display_name {
+            principal.display_name = name;
+        }
+        if let Some(email) = self.email {
+            principal.email = email;
+        }
+        if !self.project.is_empty() {
+            principal.projects = self.project;
+        }
+        set_pairs(&mut principal.attributes, self.attribute);
+    }
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Create { who, kind, fields, write } => create(session, who, kind, fields, write).await,
+        Command::List { tenant } => list(session, tenant).await,
+        Command::Show(who) => session.printer.record(&to_json(&get(session, &who).await?)),
+        Command::Update { who, fields, write } => update(session, who, write, |p| fields.set(p)).await,
+        Command::Enable { who, write } => update(session, who, write, |p| p.enabled = true).await,
+        Command::Disable { who, write } => update(session, who, write, |p| p.enabled = false).await,
+        Command::Logout { who, write } => key::end_logins(session, who.tenant, who.id, write).await,
+        Command::Person(command) => account_access::run(session, command).await,
+        Command::Delete { who, write } => delete(session, who, write).await,
+    }
+}
+
+async fn create(
+    session: &Session,
+    who: PrincipalRef,
+    kind: Kind,
+    fields: PrincipalFields,
+    write: WriteArgs,
+) -> anyhow::Result<()> {
+    let kind = match kind {
+        Kind::Person => m::PrincipalKind::Person,
+        Kind::Service => m::PrincipalKind::Service,
+    };
+    let mut principal = m::Principal {
+        tenant: who.tenant,
+        id: who.id.clone(),
+        kind: kind.into(),
+        display_name: who.id.clone(),
+        ..Default::default()
+    };
+    fields.set(&mut principal);
+    let request = pb::CreatePrincipalRequest { options: write.options(), principal: Some(principal) };
+    let send = || async { session.principals().create_principal(request.clone()).await };
+    let created = session.send(send).await?;
+    // Older nodes do not return the id.
+    let id = Some(created.principal).filter(|id| !id.is_empty()).unwrap_or_else(|| who.id.clone());
+    let sentence = if id == who.id {
+        format!("principal {id} is created")
+    } else {
+        format!("principal {id} is created for {}", who.id)
+    };
+    session.report_write(&sentence, created.result, json!({"principal": id}))
+}
+
+async fn get(session: &Session, who: &PrincipalRef) -> anyhow::Result<pb::PrincipalRecord> {
+    let (tenant, principal) = (who.tenant.clone(), who.id.clone());
+    let request = pb::GetPrincipalRequest { consistency: session.consistency(), tenant, principal };
+    let answer = session.principals().get_principal(request).await?.into_inner();
+    answer.record.context("the server's answer is incomplete")
+}
+
+async fn update(
+    session: &Session,
+    who: PrincipalRef,
+    write: ConditionalArgs,
+    change: impl FnOnce(&mut m::Principal),
+) -> anyhow::Result<()> {
+    let present = get(session, &who).await?;
+    let mut principal = present.principal.context("the server's answer is incomplete")?;
+    change(&mut principal);
+    let options = write.options_or(present.revision);
+    let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
+    let send = || async { session.principals().update_principal(request.clone()).await };
+    let result = session.send(send).await?.result;
+    session.report_write(&format!("principal {} is changed", who.id), result, json!({"principal": who.id}))
+}
+
+async fn delete(session: &Session, who: PrincipalRef, write: ConditionalArgs) -> anyhow::Result<()> {
+    // Afterwards the address names nobody, so the id is printed.
+    let id = session.id_of(&who.tenant, &who.id).await?;
+    let request =
+        pb::DeletePrincipalRequest { options: write.options(), tenant: who.tenant, principal: who.id };
+    let send = || async { session.principals().delete_principal(request.clone()).await };
+    let result = session.send(send).await?.result;
+    session.report_write(&format!("principal {id} is deleted"), result, json!({"principal": id}))
+}
+
+async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
+    let pages = session.pages(|page_token| async {
+        let consistency = session.consistency();
+        let request = pb::ListPrincipalsRequest {
+            consistency,
+            tenant: tenant.clone(),
+            page_size: PAGE_SIZE,
+            page_token,
+        };
+        session.principals().list_principals(request).await
+    });
+    let records: Vec<_> = pages.await?.iter().map(to_json).collect();
+    let columns = [
+        ("ID", "id"),
+        ("KIND", "kind"),
+        ("NAME", "display_name"),
+        ("EMAIL", "email"),
+        ("PROJECTS", "projects"),
+        ("ENABLED", "enabled"),
+        ("CREATED", "created_at"),
+    ];
+    session.printer.list(&columns, records)
+}
+
+pub(crate) fn to_json(record: &pb::PrincipalRecord) -> Value {
+    let Some(principal) = &record.principal else { return Value::Null };
+    let kind = match principal.kind() {
+        m::PrincipalKind::Unspecified => "unspecified",
+        m::PrincipalKind::Person => "person",
+        m::PrincipalKind::Service => "service",
+    };
+    json!({
+        "tenant": principal.tenant,
+        "id": principal.id,
+        "kind": kind,
+        "display_name": principal.display_name,
+        "email": principal.email,
+        "projects": principal.projects,
+        "attributes": principal.attributes,
+        "enabled": principal.enabled,
+        "created_at": time_text(principal.created_at_ms),
+        "updated_at": time_text(principal.updated_at_ms),
+        "revision": record.revision,
+    })
+}

@@ -1,0 +1,80 @@
+//! `ctl alert`.
+
+use clap::Subcommand;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::plain_record::Kind;
+use serde_json::json;
+
+use crate::client::session::Session;
+use crate::parse::time_text;
+
+const EXAMPLE: &str = "An alert is a record, which `ctl apply -f FILE` makes:
+  alerts:
+    - {id: refusals, filter: {kind: AccessDenied}, threshold: 20, window: 5m, sinks: [on-call]}
+    - {id: waiting, watch: approval, sinks: [approvers]}
+
+It can watch: events, first_use, budget, sink_lag, node_lost, certificate, approval, break_glass";
+
+#[derive(Subcommand, Debug)]
+#[command(after_help = EXAMPLE)]
+pub(crate) enum Command {
+    /// Lists alerts, with the number of firing instances of each.
+    List {
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+    },
+    /// Lists the firing instances of an alert.
+    Show {
+        id: String,
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+    },
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    let (Command::List { tenant } | Command::Show { tenant, .. }) = &command;
+    let (mut alerts, mut matters) = (Vec::new(), Vec::new());
+    for kind in ["alert", "matter"] {
+        for stored in crate::records::list(session, kind, tenant).await? {
+            let Some(pb::record::Kind::Plain(plain)) = stored.record.and_then(|record| record.kind) else {
+                continue;
+            };
+            match plain.kind {
+                Some(Kind::Alert(alert)) => alerts.push(alert),
+                Some(Kind::Matter(matter)) => matters.push(matter),
+                _ => {}
+            }
+        }
+    }
+    let Command::Show { id, .. } = &command else {
+        let rows = alerts.iter().map(|alert| {
+            let watch = if alert.watch.is_empty() { "events" } else { &alert.watch };
+            let open = matters.iter().filter(|matter| matter.alert == alert.id).count();
+            json!({"id": alert.id, "watch": watch, "enabled": alert.enabled, "sinks": alert.sinks, "open": open})
+        });
+        return session.printer.list(
+            &[("ID", "id"), ("WATCH", "watch"), ("ENABLED", "enabled"), ("SINKS", "sinks"), ("OPEN", "open")],
+            rows.collect(),
+        );
+    };
+    anyhow::ensure!(alerts.iter().any(|alert| alert.id == *id), "there is no alert {id} in this tenant");
+    matters.sort_by_key(|matter| matter.opened_at_ms);
+    let rows = matters.iter().filter(|matter| matter.alert == *id).map(|matter| {
+        json!({
+            "subject": matter.subject, "count": matter.count, "since": time_text(matter.opened_at_ms),
+            "last": time_text(matter.last_at_ms), "notices": matter.notices,
+        })
+    });
+    session.printer.list(
+        &[
+            ("SUBJECT", "subject"),
+            ("COUNT", "count"),
+            ("SINCE", "since"),
+            ("LAST", "last"),
+            ("NOTICES", "notices"),
+        ],
+        rows.collect(),
+    )
+}

@@ -1,0 +1,227 @@
+//! Reads the prices of models from a price map in LiteLLM's format, exactly as they are written: no number passes
+//! through a float.
+//!
+//! [`parse`] is a pure function. What it does not understand it reports and never guesses. If one price of a model is
+//! left out, calls may cost more than the entry says, so the caller must show what was skipped.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use only1mcp_domain::ids::{PriceId, TenantId};
+use only1mcp_domain::money::ExactError;
+use only1mcp_domain::price::{Currency, Fault, PriceEntry, PriceLine, PriceSubject, model_of};
+use only1mcp_domain::time::TimestampMs;
+use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
+use serde_json::value::RawValue;
+
+use super::map_model::{Skip, lines, provider, text};
+
+/// The error of a file that is not a price map.
+#[derive(Debug, thiserror::Error)]
+#[error("the file is no JSON object of models")]
+pub struct PriceMapError(#[from] serde_json::Error);
+
+/// The content of a price map.
+#[derive(Debug, Default)]
+pub struct PriceMap {
+    /// The valid prices, in the order of the file.
+    pub entries: Vec<Imported>,
+    /// The ids of all entries of the file, even if the caller removes some from `entries`.
+    pub ids: BTreeSet<PriceId>,
+    pub skipped: Vec<Skipped>,
+}
+
+/// The price of one model.
+#[derive(Debug)]
+pub struct Imported {
+    pub name: FileName,
+    pub entry: PriceEntry,
+}
+
+/// A model's name and provider as the file gives them.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct FileName {
+    pub provider: Option<String>,
+    pub model: String,
+}
+
+impl FileName {
+    /// Returns the name with the provider in front, even if the name begins with the provider already.
+    pub fn full(&self) -> String {
+        self.provider
+            .as_ref()
+            .map_or_else(|| self.model.clone(), |provider| format!("{provider}/{}", self.model))
+    }
+}
+
+/// A model that was left out, or one price of a model that was imported.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Skipped {
+    pub name: FileName,
+    pub field: Option<String>,
+    pub reason: SkipReason,
+}
+
+impl fmt::Display for Skipped {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.field {
+            Some(field) => write!(f, "{}, {field}: {}", self.name.model, self.reason),
+            None => write!(f, "{}: {}", self.name.model, self.reason),
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum SkipReason {
+    #[error("is no JSON object")]
+    NotAnObject,
+    #[error("stands in the file before with the same provider")]
+    Again,
+    #[error("has another price under {full}, which is taken")]
+    OtherName { full: String },
+    #[error("stands for {target}, which the file does not have")]
+    NoTarget { target: String },
+    #[error("stands twice in the model")]
+    TwiceInModel,
+    #[error("is not paid for by tokens (mode {mode:?})")]
+    Mode { mode: String },
+    #[error("names no provider")]
+    NoProvider,
+    #[error("has no price that is understood")]
+    NoPrice,
+    #[error("is no number")]
+    NotANumber,
+    #[error("is null, which says no price: not taken")]
+    Null,
+    #[error("{0}")]
+    BadNumber(ExactError),
+    #[error("is zero: declare the meter free by hand if it is")]
+    ZeroPrice,
+    #[error("is a price by the size of the context, which is no tier of monthly volume: not taken")]
+    ContextSize,
+    #[error("is a price for certain hours, and prices here hold at all hours: not taken")]
+    OffPeak,
+    #[error("makes some calls dearer or cheaper by a factor: not taken")]
+    Factor,
+    #[error("is a price of a kind that is not counted: not taken")]
+    UnknownPrice,
+    #[error("cannot be an entry: {0}")]
+    Invalid(Fault),
+    #[error("cannot be an id: {0}")]
+    BadName(only1mcp_domain::ids::IdError),
+}
+
+/// Reads a whole map, as prices of `tenant` in USD that apply from `valid_from` on, each for one unit. An entry's id is
+/// its provider and model as a metering names them, without the provider that the file may put in front of a model's
+/// name.
+/// Errors: the text is not a JSON object. Errors in single models are in `skipped`.
+pub fn parse(text: &str, tenant: &TenantId, valid_from: TimestampMs) -> Result<PriceMap, PriceMapError> {
+    let models: Members<'_> = serde_json::from_str(text)?;
+    let by_name: BTreeMap<&str, &RawValue> =
+        models.0.iter().rev().map(|(name, raw)| (name.as_str(), *raw)).collect();
+    let mut map = PriceMap::default();
+    let mut places: BTreeMap<PriceId, usize> = BTreeMap::new();
+    for (model, raw) in &models.0 {
+        let mut name = FileName { provider: None, model: model.clone() };
+        let mut fields = Vec::new();
+        let read = read_model(&mut name, raw, &by_name, &mut fields)
+            .and_then(|lines| entry(tenant, valid_from, &name, lines));
+        let skipped = |(field, reason)| Skipped { name: name.clone(), field, reason };
+        map.skipped.extend(fields.into_iter().map(skipped));
+        match read {
+            Ok(entry) => match places.get(&entry.id).and_then(|place| map.entries.get_mut(*place)) {
+                None => {
+                    places.insert(entry.id.clone(), map.entries.len());
+                    map.entries.push(Imported { name, entry });
+                }
+                Some(known) => map.skipped.extend(one_of_two(known, Imported { name, entry })),
+            },
+            Err(skip) => map.skipped.push(skipped(skip)),
+        }
+    }
+    map.ids = places.into_keys().collect();
+    Ok(map)
+}
+
+/// Keeps one of two prices of the same model: the one whose name has the provider in front, which is more precise.
+/// Returns the other one if it differs.
+fn one_of_two(known: &mut Imported, other: Imported) -> Option<Skipped> {
+    if known.name.model == other.name.model {
+        // A file may name a model twice.
+        return Some(Skipped { name: other.name, field: None, reason: SkipReason::Again });
+    }
+    let same = known.entry.lines == other.entry.lines;
+    let less =
+        if other.name.model.len() > known.name.model.len() { std::mem::replace(known, other) } else { other };
+    let reason = SkipReason::OtherName { full: known.name.model.clone() };
+    (!same).then_some(Skipped { name: less.name, field: None, reason })
+}
+
+/// Reads the lines of one model, or of the model that it is an alias of, and sets the provider in `name`.
+fn read_model(
+    name: &mut FileName,
+    raw: &RawValue,
+    by_name: &BTreeMap<&str, &RawValue>,
+    skipped: &mut Vec<Skip>,
+) -> Result<Vec<PriceLine>, Skip> {
+    let fields: Members<'_> = serde_json::from_str(raw.get()).map_err(|_| (None, SkipReason::NotAnObject))?;
+    let fields = match text(&fields, "alias_of") {
+        None => fields,
+        Some(target) => {
+            let found = by_name.get(target.as_str()).and_then(|raw| serde_json::from_str(raw.get()).ok());
+            found.ok_or((None, SkipReason::NoTarget { target }))?
+        }
+    };
+    name.provider = provider(&fields);
+    lines(&fields, skipped)
+}
+
+fn entry(
+    tenant: &TenantId,
+    valid_from: TimestampMs,
+    name: &FileName,
+    lines: Vec<PriceLine>,
+) -> Result<PriceEntry, Skip> {
+    let (provider, model) = model_of(name.provider.as_deref().unwrap_or_default(), &name.model);
+    let id =
+        PriceId::new(format!("{provider}/{model}")).map_err(|error| (None, SkipReason::BadName(error)))?;
+    let entry = PriceEntry {
+        id,
+        tenant: tenant.clone(),
+        subject: PriceSubject::Model { provider: provider.to_owned(), model: model.to_owned() },
+        currency: Currency::USD,
+        valid_from,
+        version: 0,
+        lines,
+        free: Vec::new(),
+    };
+    entry.validate(|_| false).map_err(|fault| (None, SkipReason::Invalid(fault)))?;
+    Ok(entry)
+}
+
+/// The members of a JSON object in their order. A name may occur more than once.
+pub(crate) struct Members<'t>(pub(crate) Vec<(String, &'t RawValue)>);
+
+impl<'t> Deserialize<'t> for Members<'t> {
+    fn deserialize<D: Deserializer<'t>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Reader;
+
+        impl<'t> Visitor<'t> for Reader {
+            type Value = Members<'t>;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a JSON object")
+            }
+
+            fn visit_map<A: MapAccess<'t>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+                let mut members = Vec::new();
+                while let Some(member) = map.next_entry()? {
+                    members.push(member);
+                }
+                Ok(Members(members))
+            }
+        }
+
+        deserializer.deserialize_map(Reader)
+    }
+}
