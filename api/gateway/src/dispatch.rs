@@ -10,21 +10,25 @@ use only1mcp_domain::model::{SessionMode, Upstream};
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
-use crate::call::{Call, Method, Running, Target, run};
-use crate::catalogue::{CALL_TOOL, FIND_TOOLS};
-use crate::config::ms;
-use crate::inner::Inner;
+use crate::call::{Admitter, Call, Running, Target, run};
+use crate::catalogue::{CALL_TOOL, Catalogue, FIND_TOOLS, LOG_IN};
+use crate::config::{Config, ms};
 use crate::json::{
     CANCELLED, Kind, Message, RawObject, RequestId, RpcError, code, response, string_of, tool_text,
 };
-use crate::ports::CallerInfo;
-use crate::protocol::ListKind;
-use crate::relay::server_request_number;
-use crate::session::{Bounds, EventLog, Flight, InUse, Reader, Session};
+use crate::lifecycle::Lifecycle;
+use crate::metrics::Metrics;
+use crate::placement::Placement;
+use crate::pool::{UpstreamPool, server_request_number};
+use crate::ports::{CallPolicy, CallerInfo, ClusterView, HomeNodes, SessionControl, UpstreamDirectory};
+use crate::protocol::{ListKind, Method};
+use crate::session::{Bounds, EventLog, Flight, InUse, Reader, Session, SessionStore};
+use crate::sessionless::ParkedCalls;
+use crate::shared::Shared;
 use crate::tasks::TaskRequest;
+use crate::trace::Tracer;
 use crate::upstream::Connection;
-use crate::upstream_login::LOG_IN;
-use crate::waiting::{Client, own_question};
+use crate::waiting::{Client, Questions, Results, Waiters, own_question};
 
 pub(crate) const LOG_LEVELS: [&str; 8] =
     ["debug", "info", "notice", "warning", "error", "critical", "alert", "emergency"];
@@ -58,7 +62,59 @@ pub(crate) struct Sender {
     pub(crate) client: Client,
 }
 
-impl Inner {
+/// Runs requests, and keeps the calls that wait for a client or an approval.
+pub(crate) struct Dispatcher {
+    pub(crate) parked: ParkedCalls,
+    pub(crate) waiters: Waiters,
+    pub(crate) questions: Questions,
+    pub(crate) results: Results,
+    pub(crate) config: Arc<Config>,
+    pub(crate) metrics: Arc<Metrics>,
+    pub(crate) lifecycle: Arc<Lifecycle>,
+    pub(crate) homes: Arc<dyn HomeNodes>,
+    pub(crate) admission: Arc<dyn Admitter>,
+    pub(crate) policy: Arc<dyn CallPolicy>,
+    pub(crate) session_control: Arc<dyn SessionControl>,
+    pub(crate) directory: Arc<dyn UpstreamDirectory>,
+    pub(crate) cluster: Arc<dyn ClusterView>,
+    pub(crate) placement: Arc<Placement>,
+    pub(crate) tracer: Arc<Tracer>,
+    pub(crate) store: Arc<SessionStore>,
+    pub(crate) pool: Arc<UpstreamPool>,
+    pub(crate) catalogue: Arc<Catalogue>,
+}
+
+impl Dispatcher {
+    pub(crate) fn new(
+        shared: &Shared,
+        placement: &Arc<Placement>,
+        tracer: &Arc<Tracer>,
+        store: &Arc<SessionStore>,
+        pool: &Arc<UpstreamPool>,
+        catalogue: &Arc<Catalogue>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            parked: ParkedCalls::default(),
+            waiters: Waiters::default(),
+            questions: Questions::default(),
+            results: Results::default(),
+            config: shared.config.clone(),
+            metrics: shared.metrics.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            homes: shared.homes.clone(),
+            admission: shared.admission.clone(),
+            policy: shared.policy.clone(),
+            session_control: shared.session_control.clone(),
+            directory: shared.directory.clone(),
+            cluster: shared.cluster.clone(),
+            placement: placement.clone(),
+            tracer: tracer.clone(),
+            store: store.clone(),
+            pool: pool.clone(),
+            catalogue: catalogue.clone(),
+        })
+    }
+
     /// Whether only the session's home can handle the message.
     pub(crate) fn needs_home(&self, caller: &CallerInfo, message: &Message) -> bool {
         match &message.kind {
@@ -77,8 +133,8 @@ impl Inner {
                 if concerns_task || matches!(method.as_str(), "logging/setLevel" | "subscriptions/listen") {
                     return true;
                 }
-                let searches =
-                    params.is_some_and(|params| self.is_own_tool(caller, method, params, FIND_TOOLS));
+                let searches = params
+                    .is_some_and(|params| self.catalogue.is_own_tool(caller, method, params, FIND_TOOLS));
                 if ListKind::of_method(method).is_some() || method == "server/discover" || searches {
                     return self.has_session_upstreams(caller);
                 }
@@ -86,7 +142,7 @@ impl Inner {
                     Target::read(method, message.params()?, caller.server.as_deref()).ok()
                 });
                 target.is_some_and(|target| {
-                    match target.upstream.and_then(|id| self.upstream(&caller.tenant, &id)) {
+                    match target.upstream.and_then(|id| self.directory.upstream(&caller.tenant, &id)) {
                         Some(upstream) => is_per_session(&upstream),
                         // It may be an alias, or a tool of an app, which only the lists show.
                         None => target.method == Method::CallTool && self.has_session_upstreams(caller),
@@ -97,7 +153,7 @@ impl Inner {
     }
 
     fn has_session_upstreams(&self, caller: &CallerInfo) -> bool {
-        self.enforcement.upstreams(&caller.tenant).iter().any(|upstream| is_per_session(upstream))
+        self.directory.upstreams(&caller.tenant).iter().any(|upstream| is_per_session(upstream))
     }
 
     pub(crate) async fn dispatch(self: &Arc<Self>, sender: &Sender, message: Message) -> Reply {
@@ -137,25 +193,27 @@ impl Inner {
             Err(error) => Reply::Now(error.to_response(Some(&id.raw))),
         };
         if let Some(kind) = ListKind::of_method(method) {
-            let _awaited_at_shutdown = self.calls.token();
-            return done(Box::pin(self.list(&sender.caller, sender.session.as_ref(), kind, &params)).await);
+            let _awaited_at_shutdown = self.lifecycle.calls.token();
+            return done(
+                Box::pin(self.catalogue.list(&sender.caller, sender.session.as_ref(), kind, &params)).await,
+            );
         }
         match method {
             "ping" => done(Ok(RawObject::default().to_raw())),
             "logging/setLevel" => done(Box::pin(self.set_level(sender, &params)).await),
             "tasks/get" | "tasks/result" | "tasks/update" | "tasks/cancel" | "tasks/list" => {
-                let (inner, method) = (self.clone(), method.to_owned());
+                let (dispatcher, method) = (self.clone(), method.to_owned());
                 self.start(sender, &id, |sink, flight| {
-                    inner.answer_about_task(
+                    dispatcher.answer_about_task(
                         TaskRequest { sender: sender.clone(), id: id.clone(), method, params, sink },
                         flight,
                     )
                 })
             }
-            _ if self.is_own_tool(&sender.caller, method, &params, FIND_TOOLS) => {
-                done(Ok(Box::pin(self.find_tools(sender, &params)).await))
+            _ if self.catalogue.is_own_tool(&sender.caller, method, &params, FIND_TOOLS) => {
+                done(Ok(Box::pin(self.catalogue.find_tools(sender, &params)).await))
             }
-            _ if self.is_own_tool(&sender.caller, method, &params, CALL_TOOL) => {
+            _ if self.catalogue.is_own_tool(&sender.caller, method, &params, CALL_TOOL) => {
                 done(Ok(tool_text("give the name of a tool that find_tools has found", true)))
             }
             "initialize" => fail(RpcError::new(code::INVALID_REQUEST, "the session is initialized already")),
@@ -163,11 +221,11 @@ impl Inner {
                 None => fail(RpcError::no_such_method(method)),
                 Some(method) => match Target::read(method, params, sender.caller.server.as_deref()) {
                     Ok(target) if target.own_name == LOG_IN && method == Method::CallTool => {
-                        done(Box::pin(self.log_in(sender, &target)).await)
+                        done(Box::pin(self.catalogue.log_in(sender, &target)).await)
                     }
                     Ok(mut target) => {
-                        if self.needs_resolving(&sender.caller, &target) {
-                            Box::pin(self.resolve_tool(sender, &mut target)).await;
+                        if self.catalogue.needs_resolving(&sender.caller, &target) {
+                            Box::pin(self.catalogue.resolve_tool(sender, &mut target)).await;
                         }
                         self.start_call(sender, id, target)
                     }
@@ -195,7 +253,7 @@ impl Inner {
         work: impl FnOnce(Arc<EventLog>, Flight) -> F,
     ) -> Reply {
         let max = self.config.requests_per_session_max;
-        let flight = match self.flights.enter(sender.id, id, &sender.caller, max) {
+        let flight = match self.store.flights.enter(sender.id, id, &sender.caller, max) {
             Ok(flight) => flight,
             Err(in_use) => {
                 let error = match in_use {
@@ -210,7 +268,7 @@ impl Inner {
             None => EventLog::new(0, Bounds::of_request(&self.config)),
         };
         let reader = sink.reader(None);
-        Reply::Later(reader, Running::new(Box::pin(self.calls.track_future(work(sink, flight)))))
+        Reply::Later(reader, Running::new(Box::pin(self.lifecycle.calls.track_future(work(sink, flight)))))
     }
 
     async fn handle_notification(self: &Arc<Self>, sender: &Sender, method: &str, message: Message) -> Reply {
@@ -218,7 +276,7 @@ impl Inner {
         match method {
             CANCELLED => {
                 if let Some(id) = params.get("requestId").and_then(RequestId::of) {
-                    self.flights.cancel(sender.id, &id, params.get("reason").map(ToOwned::to_owned));
+                    self.store.flights.cancel(sender.id, &id, params.get("reason").map(ToOwned::to_owned));
                 }
             }
             "notifications/progress" => {
@@ -271,7 +329,7 @@ impl Inner {
         let slots =
             session.slots().into_iter().filter(|slot| to_all || slot.has_admission_under(policy_version));
         let sends = slots.filter(|slot| slot.is_connected()).map(|slot| async move {
-            if let Err(error) = self.notify(&slot, session, object).await {
+            if let Err(error) = self.pool.notify(&slot, session, object).await {
                 tracing::debug!(upstream = %slot.state.upstream.id, %error, "an upstream did not take a notification");
             }
         });
@@ -302,7 +360,7 @@ impl Inner {
     /// Sends a message to an upstream in the background, so that the client does not wait for it.
     fn send_to_upstream(&self, connection: Option<Arc<Connection>>, object: RawObject) {
         let Some(connection) = connection else { return };
-        self.tasks.spawn(async move {
+        self.lifecycle.tasks.spawn(async move {
             if let Err(error) = connection.send(&object).await {
                 tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not take a message");
             }
@@ -320,7 +378,7 @@ impl Inner {
         let level = level.ok_or_else(|| RpcError::new(code::INVALID_PARAMS, "level is not a log level"))?;
         if let Some(session) = &sender.session {
             session.set_log_level(level.to_owned());
-            self.session_changed(session).await;
+            self.store.session_changed(session).await;
             let params = RawObject::default().with("level", level.to_owned()).to_raw();
             let open = session.slots().into_iter().filter_map(|slot| slot.open_connection());
             let requests = open.filter(|connection| connection.offers.logging).map(|connection| {

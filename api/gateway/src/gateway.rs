@@ -10,15 +10,22 @@ use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
-use crate::adoption::share_copies;
+use crate::adoption::{Adopter, share_copies};
+use crate::catalogue::Catalogue;
 use crate::config::Config;
-use crate::http::{OwnCluster, answer, handle_forwarded, named_in, router};
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
+use crate::http::{
+    Authenticator, Forwarder, Frontend, OwnCluster, answer, handle_forwarded, named_in, router,
+};
 use crate::metrics::{CallsByName, MetricsSnapshot};
-use crate::ports::{Enforcement, Forwarded, ForwardedAnswer, HomeNodes};
+use crate::placement::Placement;
+use crate::pool::UpstreamPool;
+use crate::ports::{Forwarded, ForwardedAnswer, HomeNodes, NodePorts};
 use crate::probe::{Probe, probe};
-use crate::revoke::{follow, reap};
-use crate::session::EndReason;
+use crate::reconciler::{Reconciler, follow, reap};
+use crate::session::{EndReason, SessionStore};
+use crate::shared::Shared;
+use crate::trace::Tracer;
 use crate::upstream::UpstreamHealth;
 
 /// A node that leaves passes requests on until none has come for `QUIET`, within `LINGER_MAX`. So a load
@@ -31,29 +38,59 @@ const LAST_ANSWERS: Duration = Duration::from_millis(500);
 /// One node's MCP gateway. Cheap to clone; runs until [`Gateway::shutdown`].
 #[derive(Clone)]
 pub struct Gateway {
-    inner: Arc<Inner>,
+    shared: Arc<Shared>,
+    store: Arc<SessionStore>,
+    pool: Arc<UpstreamPool>,
+    catalogue: Arc<Catalogue>,
+    frontend: Arc<Frontend>,
 }
 
 impl Gateway {
     /// Starts the tasks that follow changes of authority and reap sessions; needs a tokio runtime.
-    pub fn new(enforcement: Arc<dyn Enforcement>, homes: Arc<dyn HomeNodes>, config: Config) -> Self {
-        let inner = Inner::new(enforcement, homes, config);
+    pub fn new(node: Arc<impl NodePorts>, homes: Arc<dyn HomeNodes>, config: Config) -> Self {
+        Self::start(Shared::new(node, homes, config))
+    }
+
+    /// Each component depends only on those that are built before it.
+    fn start(shared: Shared) -> Self {
+        let placement = Placement::new(&shared);
+        let tracer = Tracer::new(&shared);
+        let authenticator = Authenticator::new(&shared);
+        let forwarder = Forwarder::new(&shared);
+        let store = SessionStore::new(&shared, &placement);
+        let pool = UpstreamPool::new(&shared, &placement, &store);
+        let catalogue = Catalogue::new(&shared, &pool);
+        let dispatcher = Dispatcher::new(&shared, &placement, &tracer, &store, &pool, &catalogue);
+        let adopter = Adopter::new(&shared, &store, &pool, &dispatcher);
+        let frontend = Frontend::new(
+            &shared,
+            &placement,
+            &authenticator,
+            &forwarder,
+            &store,
+            &catalogue,
+            &dispatcher,
+            &adopter,
+        );
+        let reconciler = Reconciler::new(&shared, &store, &pool, &catalogue, &dispatcher);
+
         // Subscribed before the task starts, so that nothing sent after `new` returns is missed.
-        let effects = inner.enforcement.effects();
-        inner.tasks.spawn(follow(inner.clone(), effects));
-        inner.tasks.spawn(reap(inner.clone()));
-        inner.tasks.spawn(share_copies(inner.clone()));
-        if let Some(collector) = inner.config.collector.clone() {
-            inner.tasks.spawn(crate::trace::export(inner.clone(), collector));
+        let effects = shared.cluster.effects();
+        let tasks = &shared.lifecycle.tasks;
+        tasks.spawn(follow(reconciler.clone(), effects));
+        tasks.spawn(reap(reconciler));
+        tasks.spawn(share_copies(store.clone()));
+        if let Some(collector) = shared.config.collector.clone() {
+            tasks.spawn(crate::trace::export(tracer, collector));
         }
-        Self { inner }
+        Self { shared: Arc::new(shared), store, pool, catalogue, frontend }
     }
 
     /// Serves `POST`, `GET` and `DELETE` on `[/t/{tenant}][/s/{server}]/mcp`, and the registry. Reads the
     /// peer's address from axum's `ConnectInfo<SocketAddr>` where the server provides it. The server sets the timeouts
     /// for reading headers.
     pub fn router(&self) -> axum::Router {
-        router(self.inner.clone())
+        router(self.frontend.clone())
     }
 
     /// Whether [`Gateway::answer`] takes requests for `path`.
@@ -63,34 +100,34 @@ impl Gateway {
 
     /// Answers an MCP request from `source` as the router would, without its layers.
     pub fn answer(&self, request: Request, source: IpAddr) -> BoxFuture<'static, Response> {
-        answer(self.inner.clone(), request, source)
+        answer(self.frontend.clone(), request, source)
     }
 
     /// Returns the cluster of the tenant that the request names, if that has one of its own.
     pub fn own_cluster_of(&self, request: &Request) -> Option<OwnCluster> {
-        self.inner.own_cluster_of(request)
+        self.frontend.own_cluster_of(request)
     }
 
     /// Has that cluster answer the request.
     pub fn lead_on(&self, cluster: OwnCluster, request: Request) -> BoxFuture<'static, Response> {
-        let answer = self.inner.clone().lead_on(cluster, request);
+        let answer = self.frontend.clone().lead_on(cluster, request);
         Box::pin(async move { answer.await.unwrap_or_else(|refusal| refusal) })
     }
 
     /// Answers a request that another node forwarded because this one is its session's home.
     pub fn handle_forwarded(&self, request: Forwarded) -> BoxFuture<'static, ForwardedAnswer> {
-        Box::pin(handle_forwarded(self.inner.clone(), request))
+        Box::pin(handle_forwarded(self.frontend.clone(), request))
     }
 
     /// Returns the last known health of every upstream that this node has used, ordered by owner and id.
     pub fn upstream_health(&self) -> Vec<UpstreamHealth> {
-        let now_ms = self.inner.enforcement.now_ms();
-        self.inner.upstream_states().iter().map(|state| state.report(now_ms)).collect()
+        let now_ms = self.shared.cluster.now_ms();
+        self.pool.upstream_states().iter().map(|state| state.report(now_ms)).collect()
     }
 
     /// Returns the exposed names in an upstream's last list of tools; `None` before the first list.
     pub fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>> {
-        let states = self.inner.upstream_states();
+        let states = self.pool.upstream_states();
         let found =
             states.iter().find(|state| state.upstream.tenant == *tenant && state.upstream.id == *upstream);
         found.and_then(|state| state.tools())
@@ -99,21 +136,21 @@ impl Gateway {
     /// Connects once to `upstream`, whose secrets must be filled in, and lists its tools. The result also counts
     /// towards the upstream's health.
     pub fn probe(&self, upstream: Upstream, until: Instant) -> BoxFuture<'_, Probe> {
-        Box::pin(probe(&self.inner, upstream, until))
+        Box::pin(probe(&self.catalogue, upstream, until))
     }
 
     /// Returns the counts of calls by tenant, upstream and tool.
     pub fn calls_by_name(&self) -> CallsByName {
-        self.inner.metrics.by_name().clone()
+        self.shared.metrics.by_name().clone()
     }
 
     pub fn metrics(&self) -> MetricsSnapshot {
-        self.inner.metrics.snapshot(self.inner.sessions.len(), self.inner.flights.count())
+        self.shared.metrics.snapshot(self.store.sessions.len(), self.store.flights.count())
     }
 
     /// Passes new sessions and calls on to other nodes, or refuses them if there are none. Running ones continue.
     pub fn drain(&self) {
-        self.inner.drain();
+        self.shared.lifecycle.drain();
     }
 
     /// Drains until `deadline`, then ends the calls that still run. Closes sessions, streams and connections, and
@@ -124,30 +161,30 @@ impl Gateway {
 
     /// Does the same as [`Gateway::shutdown`]. `close_port` is awaited once no endless stream is left that would hold it up.
     pub async fn leave(&self, deadline: Instant, close_port: impl Future<Output = ()>) {
-        let inner = &self.inner;
-        inner.drain();
-        if !inner.homes.others().is_empty() {
+        let lifecycle = &self.shared.lifecycle;
+        lifecycle.drain();
+        if !self.shared.homes.others().is_empty() {
             let _ = timeout_at(deadline, timeout(LINGER_MAX, self.linger())).await;
         }
-        inner.calls.close();
-        if timeout_at(deadline, inner.calls.wait()).await.is_err() {
-            inner.flights.end_all();
+        lifecycle.calls.close();
+        if timeout_at(deadline, lifecycle.calls.wait()).await.is_err() {
+            self.store.flights.end_all();
             // Lists end with their connections.
-            inner.stop.cancel();
-            inner.calls.wait().await;
+            lifecycle.stop.cancel();
+            lifecycle.calls.wait().await;
         }
-        for session in inner.sessions.all() {
-            inner.close_session(session.id, &EndReason::Shutdown);
+        for session in self.store.sessions.all() {
+            self.store.close_session(session.id, &EndReason::Shutdown);
         }
-        inner.stop.cancel();
+        lifecycle.stop.cancel();
         let _ = timeout_at(deadline.max(Instant::now() + LAST_ANSWERS), close_port).await;
-        inner.left.cancel();
-        inner.tasks.close();
-        inner.tasks.wait().await;
+        lifecycle.left.cancel();
+        lifecycle.tasks.close();
+        lifecycle.tasks.wait().await;
     }
 
     async fn linger(&self) {
-        self.inner.copies_shared().await;
+        self.store.copies_shared().await;
         loop {
             let before = self.metrics().forwarded;
             sleep(QUIET).await;

@@ -3,42 +3,37 @@
 //! Owns protocol, sessions, streams and upstream connections. It makes no policy decisions: who may do what, and when
 //! an answer may leave, comes through [`ports`]. It keeps no typed models of the messages that pass through, so unknown
 //! fields reach the other side unchanged.
+//! `gateway.rs` assembles the components, each of which owns its state.
 //! Start at `http/post.rs` for the path of a request, at `call/run.rs` for the path of a call.
 
 mod adoption;
 mod call;
-mod caller_headers;
 mod catalogue;
 mod config;
+mod crypto;
 mod dispatch;
 mod gateway;
 mod http;
-mod inner;
-mod instructions;
 mod json;
-mod listing;
-mod lists;
+mod lifecycle;
 mod mask;
 mod metrics;
 mod outbound;
-mod places;
+mod peer_rpc;
+mod placement;
+mod pool;
 pub mod ports;
 mod probe;
 mod protocol;
 mod reach;
-mod relay;
-mod revoke;
+mod reconciler;
 mod session;
 mod sessionless;
+mod shared;
 mod tasks;
-mod tool_names;
 mod trace;
-mod trial;
-mod unsolicited;
 mod upstream;
-mod upstream_login;
 mod waiting;
-mod warm;
 
 pub use self::http::OwnCluster;
 pub use config::{Collector, Config};

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use only1mcp_domain::model::{Transport, Upstream};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use crate::catalogue::Catalogue;
 use crate::config::ms;
-use crate::inner::Inner;
+use crate::pool::Slot;
 use crate::protocol::{ListKind, fetch};
-use crate::upstream::{Slot, UpstreamError};
+use crate::upstream::UpstreamError;
 
 /// The result of a trial.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -29,16 +30,16 @@ pub struct ProbeFailure {
 
 /// Tries an upstream and returns by `until`. A trial that takes longer continues in the background, and the upstream's
 /// health shows its result later. A launcher that was stopped half-way would have to download its server again.
-pub(crate) async fn probe(inner: &Arc<Inner>, upstream: Upstream, until: Instant) -> Probe {
+pub(crate) async fn probe(catalogue: &Arc<Catalogue>, upstream: Upstream, until: Instant) -> Probe {
     let upstream = Arc::new(upstream);
-    let slot = inner.trial_slot(&upstream);
-    let (task_inner, task_slot) = (inner.clone(), slot.clone());
-    let tools = inner.tasks.spawn(async move {
+    let slot = catalogue.pool.trial_slot(&upstream);
+    let (task_catalogue, task_slot) = (catalogue.clone(), slot.clone());
+    let tools = catalogue.lifecycle.tasks.spawn(async move {
         let tools = tokio::select! {
-            tools = tools(&task_inner, &task_slot) => tools,
-            () = task_inner.stop.cancelled() => Err(UpstreamError::Closed),
+            tools = tools(&task_catalogue, &task_slot) => tools,
+            () = task_catalogue.lifecycle.stop.cancelled() => Err(UpstreamError::Closed),
         };
-        task_inner.finish_trial(&task_slot, tools.is_ok());
+        task_catalogue.pool.finish_trial(&task_slot, tools.is_ok());
         tools
     });
     let tools = match timeout_at(until, tools).await {
@@ -54,20 +55,21 @@ pub(crate) async fn probe(inner: &Arc<Inner>, upstream: Upstream, until: Instant
     Probe { tools, left_out: slot.state.report(0).left_out }
 }
 
-async fn tools(inner: &Arc<Inner>, slot: &Arc<Slot>) -> Result<Vec<String>, UpstreamError> {
-    let connection = match inner.connect(slot, None).await {
+async fn tools(catalogue: &Arc<Catalogue>, slot: &Arc<Slot>) -> Result<Vec<String>, UpstreamError> {
+    let connection = match catalogue.pool.connect(slot, None).await {
         // An earlier connection attempt has just failed, which says nothing about this one.
         Err(UpstreamError::BackingOff { retry_ms, .. }) => {
             sleep(ms(retry_ms)).await;
-            inner.connect(slot, None).await?
+            catalogue.pool.connect(slot, None).await?
         }
         connected => connected?,
     };
     connection.drop_cached_list(ListKind::Tools);
-    let listed = timeout(ms(inner.config.list_ms_max), fetch(&connection, ListKind::Tools, &inner.config));
+    let listed =
+        timeout(ms(catalogue.config.list_ms_max), fetch(&connection, ListKind::Tools, &catalogue.config));
     let listed = listed.await.map_err(|_| UpstreamError::TimedOut)??;
-    if inner.enforcement.state().is_pinned(&slot.state.upstream) {
-        inner.look_at(&slot.state.upstream, Some(listed.clone())).await;
+    if catalogue.cluster.state().is_pinned(&slot.state.upstream) {
+        catalogue.look_at(&slot.state.upstream, Some(listed.clone())).await;
     }
     Ok(listed.items.iter().map(|tool| tool.own_name.clone()).collect())
 }

@@ -7,10 +7,10 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::Person;
 
-use crate::Inner;
 use crate::answer::{Answer, see_other};
 use crate::asked::Asked;
 use crate::authorize::with_providers;
+use crate::browser::BrowserFlow;
 use crate::cookies::COOKIE_BYTES_MAX;
 use crate::go_on::Guest;
 use crate::own::Stop;
@@ -26,11 +26,11 @@ const NOTED: &str = "only1mcp-noted";
 const NOTICE_S: u64 = 90 * 24 * 3_600;
 
 pub(crate) async fn begin(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &visit)?;
     let asked = Asked::new(&site)?;
     let page = site.page("Log in to your account").text("There you see your logins and second factors.");
     Ok(asked.keep(&site, with_providers(page, &site, &asked).done()))
@@ -113,16 +113,16 @@ impl Guest<'_> {
         if let Some(key) =
             self.other_logins().into_iter().find(|key| key.id.as_str() == self.visit.get("login"))
         {
-            self.inner.end(key, self.visit).await.map_err(|_| Stop::NotNow)?;
+            self.flow.store.end(key, self.visit).await.map_err(|_| Stop::NotNow)?;
         }
         Ok(self.again())
     }
 
     /// Ends all logins here, and then the one at the provider if it has an address for that.
     pub(crate) async fn log_out(&self) -> Result<Answer, Stop> {
-        let Self { inner, site, visit, .. } = self;
+        let Self { flow, site, visit, .. } = self;
         for key in self.other_logins().into_iter().chain([&self.key]) {
-            inner.end(key, visit).await.map_err(|_| Stop::NotNow)?;
+            flow.store.end(key, visit).await.map_err(|_| Stop::NotNow)?;
         }
         let id_token: Option<String> =
             visit.cookie(ID_TOKEN).and_then(|kept| site.sealer.open(Purpose::IdToken, kept));
@@ -130,7 +130,7 @@ impl Guest<'_> {
             only1mcp_identity::Token::parse(text)
                 .is_some_and(|token| *token.issuer() == self.provider.realm())
         };
-        let voucher = inner.providers.open(&self.provider).await.ok();
+        let voucher = flow.providers.open(&self.provider).await.ok();
         let answer =
             match voucher.and_then(|voucher| voucher.logout_address(id_token.as_deref().filter(is_its))) {
                 Some(address) => see_other(&address),

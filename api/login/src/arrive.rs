@@ -7,29 +7,29 @@ use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::secret;
 use only1mcp_identity::{ProviderError, reported, same_issuer};
 
-use crate::Inner;
 use crate::answer::Answer;
 use crate::asked::Asked;
+use crate::browser::BrowserFlow;
 use crate::page::Form;
 use crate::site::Site;
 use crate::visit::Visit;
 
 pub(crate) async fn with_code(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, provider)): Path<(String, String)>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &visit)?;
     let asked = site.asked(&visit, visit.get("state"))?;
-    Box::pin(inner.arrive(&site, &asked, (&provider, visit.get("code")), &visit)).await
+    Box::pin(flow.arrive(&site, &asked, (&provider, visit.get("code")), &visit)).await
 }
 
 pub(crate) async fn with_assertion(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, provider)): Path<(String, String)>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &visit)?;
     let (id, response) = (visit.get("RelayState"), visit.get("SAMLResponse"));
     // Browsers leave cookies out of a form that another site sends, so a page of this one sends it again.
     let without_request = site.provider(&provider).filter(|_| site.kept(&visit, id).is_none());
@@ -39,12 +39,12 @@ pub(crate) async fn with_assertion(
         return Ok(site.page("One moment").form(form).at_once().done());
     }
     if let Some(provider) = without_request.filter(|provider| provider.idp_initiated) {
-        return Box::pin(inner.arrive_unsolicited(&site, provider, response, &visit)).await;
+        return Box::pin(flow.arrive_unsolicited(&site, provider, response, &visit)).await;
     }
-    Box::pin(inner.arrive(&site, &site.asked(&visit, id)?, (&provider, response), &visit)).await
+    Box::pin(flow.arrive(&site, &site.asked(&visit, id)?, (&provider, response), &visit)).await
 }
 
-impl Inner {
+impl BrowserFlow {
     async fn arrive(
         &self,
         site: &Site,

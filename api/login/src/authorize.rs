@@ -8,9 +8,9 @@ use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_identity::{ADMINISTRATION, LoginRequest, ProviderError};
 use url::Url;
 
-use crate::Inner;
 use crate::answer::{Answer, see_other};
 use crate::asked::{Asked, short};
+use crate::browser::BrowserFlow;
 use crate::own::password;
 use crate::page::{Form, Page};
 use crate::register::{Client, is_on_loopback, is_private_scheme};
@@ -19,17 +19,17 @@ use crate::site::Site;
 use crate::visit::Visit;
 
 pub(crate) async fn ask(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &visit)?;
     let bad = |what: &str| site.problem(StatusCode::BAD_REQUEST, what);
     // Before client and address are known, the person must not be sent anywhere.
     let client_id = visit.get("client_id");
     let document = Url::parse(client_id).ok();
     let client: Client = if document.is_some() {
-        let found = inner.documents.client(&site, client_id).await;
+        let found = flow.documents.client(&site, client_id).await;
         found.map_err(|why| bad(&format!("The document that describes your program is of no use: {why}.")))?
     } else {
         let what =
@@ -109,11 +109,11 @@ pub(crate) fn with_providers<'s>(page: Page<'s>, site: &Site, asked: &Asked) -> 
 }
 
 pub(crate) async fn send_on(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &visit)?;
     let asked = site.asked(&visit, visit.get("request"))?;
     let Some(provider) = site.provider(visit.get("provider")) else {
         return Ok(asked
@@ -122,10 +122,10 @@ pub(crate) async fn send_on(
     if matches!(provider.protocol(), Protocol::Ldap | Protocol::Password) {
         return Ok(password::page(&site, &asked, provider, ""));
     }
-    inner.send_to_provider(&site, &asked, provider, &visit).await
+    flow.send_to_provider(&site, &asked, provider, &visit).await
 }
 
-impl Inner {
+impl BrowserFlow {
     pub(crate) async fn send_to_provider(
         &self,
         site: &Site,

@@ -2,14 +2,18 @@
 //! tokens with the same scopes share, so that later calls write nothing and MCP sessions outlive a token.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RoleId, TenantId};
-use only1mcp_identity::{Person, Token, TokenError};
+use only1mcp_identity::{Person, Recent, Token, TokenError, Tokens};
 
 use crate::let_in::{Arrival, NotLetIn, login_id};
+use crate::port::LoginPort;
+use crate::routes::Shared;
+use crate::store::LoginStore;
 use crate::visit::Visit;
-use crate::{Inner, Logins, people};
+use crate::{Logins, people};
 
 type Found = Result<(PrincipalId, ApiKeyId), TokenError>;
 
@@ -22,13 +26,13 @@ impl Logins {
         token: &Token<'_>,
         source: Option<IpAddr>,
     ) -> Found {
-        let (state, now) = self.0.port.state();
+        let (state, now) = self.foreign.port.state();
         let trusted: Vec<&Provider> =
             state.login_providers(tenant).filter(|one| one.protocol() == Protocol::Tokens).collect();
         let mut nearest = TokenError::Untrusted;
         for provider in trusted {
-            match self.0.tokens.bearer(provider, token, now).await {
-                Ok(person) => return self.0.let_in_bearer(provider, &person, source).await,
+            match self.foreign.tokens.bearer(provider, token, now).await {
+                Ok(person) => return self.foreign.let_in_bearer(provider, &person, source).await,
                 Err(why) => nearest = nearest.max(why),
             }
         }
@@ -36,7 +40,19 @@ impl Logins {
     }
 }
 
-impl Inner {
+/// Maps access tokens of trusted issuers to logins.
+pub(crate) struct ForeignTokens {
+    /// Recent rejections and their reasons, so that not every call asks the cluster again.
+    rejected: Recent<String>,
+    port: Arc<dyn LoginPort>,
+    store: Arc<LoginStore>,
+}
+
+impl ForeignTokens {
+    pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>) -> Arc<Self> {
+        Arc::new(Self { rejected: Recent::default(), port: shared.port.clone(), store: store.clone() })
+    }
+
     async fn let_in_bearer(&self, provider: &Provider, person: &Person, source: Option<IpAddr>) -> Found {
         let (state, _) = self.port.state();
         let roles: Vec<RoleId> = provider.roles_of(&state, &person.groups).into_iter().collect();
@@ -69,7 +85,7 @@ impl Inner {
             roles,
         };
         let rejection = async {
-            let Err(NotLetIn::Refused(why)) = self.log_in(&arrival, &Visit::from(source)).await else {
+            let Err(NotLetIn::Refused(why)) = self.store.log_in(&arrival, &Visit::from(source)).await else {
                 return Err(());
             };
             // Another call may have been faster.

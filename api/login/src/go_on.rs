@@ -9,8 +9,10 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, Login, Method, Step};
 use only1mcp_identity::Person;
 
+use crate::account;
 use crate::answer::{Answer, see_other};
 use crate::asked::Asked;
+use crate::browser::BrowserFlow;
 use crate::let_in::{Arrival, NotLetIn, login_id};
 use crate::own::{Holder, Stop};
 use crate::page::Form;
@@ -18,11 +20,10 @@ use crate::seal::Purpose;
 use crate::site::Site;
 use crate::token::{CODE_MS, Code};
 use crate::visit::Visit;
-use crate::{Inner, account};
 
 /// A request of a person who was recognised.
 pub(crate) struct Guest<'g> {
-    pub(crate) inner: &'g Inner,
+    pub(crate) flow: &'g BrowserFlow,
     pub(crate) visit: &'g Visit,
     pub(crate) site: Site,
     pub(crate) asked: Asked,
@@ -31,7 +32,7 @@ pub(crate) struct Guest<'g> {
     pub(crate) login: Login,
 }
 
-impl Inner {
+impl BrowserFlow {
     /// Begins the login of a person whose browser has shown who it is.
     pub(crate) async fn welcome(
         &self,
@@ -56,7 +57,7 @@ impl Inner {
             has_browser: true,
             roles: Vec::new(),
         };
-        self.log_in(&arrival, visit).await.map_err(|why| match why {
+        self.store.log_in(&arrival, visit).await.map_err(|why| match why {
             NotLetIn::Refused(why) => site.refused(&format!("You cannot log in here: {why}.")),
             NotLetIn::NotNow => site.not_now(),
         })?;
@@ -79,7 +80,7 @@ impl Inner {
         asked: Asked,
         visit: &'g Visit,
     ) -> Result<Guest<'g>, Answer> {
-        let site = self.site(tenant, visit)?;
+        let site = self.store.site(tenant, visit)?;
         // Once a client has the login, the browser has it no more.
         let found =
             asked.login.as_ref().and_then(|id| site.login(id)).filter(|(_, login)| login.renewals == 0);
@@ -87,11 +88,11 @@ impl Inner {
             Some((key.clone(), login.clone(), site.provider(login.provider.as_str())?.clone()))
         });
         let (key, login, provider) = found.ok_or_else(|| site.expired())?;
-        Ok(Guest { inner: self, visit, site, asked, provider, key, login })
+        Ok(Guest { flow: self, visit, site, asked, provider, key, login })
     }
 
     async fn returning<'g>(&'g self, tenant: &str, visit: &'g Visit) -> Result<Guest<'g>, Answer> {
-        let site = self.site(tenant, visit)?;
+        let site = self.store.site(tenant, visit)?;
         let asked = site.kept(visit, visit.get("request")).filter(|asked| asked.login.is_some());
         let asked = asked.ok_or_else(|| site.expired())?;
         // The step before may have been on another node. INVARIANT: P4
@@ -100,19 +101,19 @@ impl Inner {
 }
 
 pub(crate) async fn show(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    Box::pin(inner.returning(&tenant, &visit).await?.go_on()).await
+    Box::pin(flow.returning(&tenant, &visit).await?.go_on()).await
 }
 
 pub(crate) async fn act(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let guest = inner.returning(&tenant, &visit).await?;
+    let guest = flow.returning(&tenant, &visit).await?;
     match Box::pin(guest.act()).await {
         Ok(answer) => Ok(answer),
         Err(Stop::NotNow) => Err(guest.site.not_now()),
@@ -123,7 +124,7 @@ pub(crate) async fn act(
 
 impl Guest<'_> {
     pub(crate) fn holder(&self) -> Result<Holder<'_>, Stop> {
-        let holder = Holder::open(self.inner, (&self.site, &self.provider), &self.key.principal, self.visit)?;
+        let holder = Holder::open(self.flow, (&self.site, &self.provider), &self.key.principal, self.visit)?;
         Ok(Holder { login: Some(self.key.id.clone()), ..holder })
     }
 
@@ -169,12 +170,12 @@ impl Guest<'_> {
         let answer = match (self.notice(), &asked.redirect) {
             (Some(notice), _) => notice,
             (None, None) if asked.upstream.is_some() => {
-                Box::pin(self.inner.send_to_upstream(site, asked, &self.key.principal)).await?
+                Box::pin(self.flow.upstream_tokens.send_to_upstream(site, asked, &self.key.principal)).await?
             }
             (None, None) if let Some(id) = &asked.approval => self.to_approval(id),
             (None, None) => self.account_page("")?,
             (None, Some(redirect)) => {
-                let (state, now) = self.inner.port.state();
+                let (state, now) = self.flow.port.state();
                 let code = Code {
                     key: self.key.id.to_string(),
                     client_id: asked.client_id.clone(),

@@ -9,12 +9,14 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits, secret};
 use only1mcp_identity::Person;
 
+use crate::answer::{Answer, later};
 use crate::asked::random;
+use crate::people;
 use crate::port::NotProposed;
 use crate::provider_session::ProviderSession;
 use crate::seal::Sealer;
+use crate::store::LoginStore;
 use crate::visit::Visit;
-use crate::{Inner, people};
 
 /// A person who wants to be let in.
 pub(crate) struct Arrival<'a> {
@@ -44,7 +46,7 @@ pub(crate) fn login_id(state: &State, cause: &str) -> ApiKeyId {
     secret::key_id(people::hash(state, cause).first_chunk().copied().unwrap_or_default())
 }
 
-impl Inner {
+impl LoginStore {
     /// Has the login applied. Returns its log index.
     pub(crate) async fn log_in(&self, arrival: &Arrival<'_>, visit: &Visit) -> Result<u64, NotLetIn> {
         // Two logins of a new person at the same time: the second one finds what the first one made.
@@ -162,7 +164,17 @@ impl Inner {
         Ok((created.id.clone(), Some(created)))
     }
 
-    /// Like [`Inner::entry`], by the authority of a key.
+    /// Ends a login, in the person's name.
+    pub(crate) async fn end(&self, key: &ApiKey, visit: &Visit) -> Result<(), Answer> {
+        let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
+        match self.port.propose(self.entry_by(key, visit, revoke)).await {
+            // It had ended already.
+            Ok(_) | Err(NotProposed::Rejected(_)) => Ok(()),
+            Err(NotProposed::NotNow(why)) => Err(later(&why)),
+        }
+    }
+
+    /// Like [`LoginStore::entry`], by the authority of a key.
     pub(crate) fn entry_by(&self, key: &ApiKey, visit: &Visit, command: Command) -> Entry {
         let entry = self.entry(&key.tenant, &key.principal, visit, command);
         Entry { actor: Actor { key: Some(key.id.clone()), via: Via::ApiKey, ..entry.actor }, ..entry }

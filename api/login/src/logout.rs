@@ -8,29 +8,29 @@ use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::{LoggedOut, Token};
 use serde_json::json;
 
-use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
 use crate::people;
 use crate::provider_session::ProviderSession;
+use crate::token::TokenIssuer;
 use crate::visit::Visit;
 
 pub(crate) async fn logout(
-    State(inner): State<Arc<Inner>>,
+    State(token_issuer): State<Arc<TokenIssuer>>,
     Path((tenant, provider)): Path<(String, String)>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = token_issuer.store.site(&tenant, &visit)?;
     let provider = site.state.login_providers(&site.tenant.id).find(|known| known.id.as_str() == provider);
     let provider = provider.ok_or_else(|| refuse("invalid_request", "there is no such provider"))?;
     let token = Token::parse(visit.get("logout_token"));
     let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is none"))?;
-    let ended = inner.tokens.logged_out(provider, &token, site.now).await;
+    let ended = token_issuer.tokens.logged_out(provider, &token, site.now).await;
     let ended = ended.map_err(|why| refuse("invalid_request", &format!("the logout_token: {why}")))?;
     // Another node may have let the person in a moment ago.
-    if !inner.port.catch_up().await {
+    if !token_issuer.port.catch_up().await {
         return Err(later("no majority of the cluster answers"));
     }
-    let (state, now) = inner.port.state();
+    let (state, now) = token_issuer.port.state();
     let is_open = |key: &&ApiKey| {
         key.check(now).is_ok() && key.login.as_ref().is_some_and(|login| login.provider == provider.id)
     };
@@ -47,7 +47,7 @@ pub(crate) async fn logout(
         }
     };
     for key in open {
-        inner.end(key, &visit).await?;
+        token_issuer.store.end(key, &visit).await?;
     }
     Ok(ok(StatusCode::OK, &json!({})))
 }

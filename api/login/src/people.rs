@@ -7,8 +7,8 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits, secret};
 use only1mcp_identity::{Person, mapped_attributes};
 
-use crate::Inner;
 use crate::asked::random;
+use crate::store::LoginStore;
 
 /// A hash from which nobody learns the text. It stays the same when the cluster is restored.
 pub(crate) fn hash(state: &State, text: &str) -> [u8; 32] {
@@ -49,7 +49,7 @@ pub(crate) fn scim_named(
     state.lookup.named(&provider.tenant, &scim_name(state, provider, attribute, name))
 }
 
-impl Inner {
+impl LoginStore {
     pub(crate) fn person(&self, state: &State, tenant: &TenantId, id: &PrincipalId) -> Option<Principal> {
         self.port.open_person(state, &state.principals.get(&(tenant.clone(), id.clone()))?.value)
     }

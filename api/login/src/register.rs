@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use url::{Host, Url};
 
-use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
 use crate::seal::Purpose;
+use crate::store::LoginStore;
 use crate::visit::Visit;
 
 /// What a client's id may hold. It travels in addresses.
@@ -35,11 +35,11 @@ struct Wanted {
 }
 
 pub(crate) async fn register(
-    State(inner): State<Arc<Inner>>,
+    State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = store.site(&tenant, &visit)?;
     let client = Client::read(&visit.body).map_err(|(error, why)| refuse(error, &why))?;
     let id = site.sealer.seal(Purpose::Client, &client).ok_or_else(|| later("there is no randomness"))?;
     let told = json!({

@@ -1,17 +1,19 @@
 //! The addresses of every tenant's logins, and what their handlers share.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU32;
 
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
 use axum::routing::{any, get, post};
-use only1mcp_factors::Passwords;
-use only1mcp_identity::{Fetch, OwnTokens, Providers, Recent, Tokens};
+use only1mcp_identity::{Fetch, OwnTokens, Providers, Tokens};
 
-use crate::client_document::Documents;
+use crate::browser::BrowserFlow;
+use crate::foreign::ForeignTokens;
 use crate::own::{invitation, password};
 use crate::port::LoginPort;
+use crate::store::LoginStore;
+use crate::token::TokenIssuer;
+use crate::upstream::UpstreamTokens;
 use crate::{
     account, answer, approval, arrive, authorize, go_on, logout, register, scim, site, token, upstream,
 };
@@ -31,72 +33,85 @@ pub struct Ways {
     pub strangers: Arc<dyn Fetch>,
 }
 
-pub(crate) struct Inner {
+/// The dependencies from which components are built. A component keeps only those that it uses.
+pub(crate) struct Shared {
+    pub(crate) ways: Ways,
     pub(crate) port: Arc<dyn LoginPort>,
-    pub(crate) fetch: Arc<dyn Fetch>,
-    pub(crate) providers: Providers,
-    pub(crate) documents: Documents,
-    pub(crate) passwords: Passwords,
-    /// Why logins by foreign tokens were rejected, so that not every call asks the cluster again.
-    pub(crate) rejected: Recent<String>,
-    /// Wrong passwords that a directory was asked about, by name and source.
-    pub(crate) guesses: Recent<Arc<AtomicU32>>,
+    pub(crate) providers: Arc<Providers>,
     pub(crate) own: Arc<OwnTokens>,
     pub(crate) tokens: Arc<Tokens>,
-    pub(crate) upstreams: upstream::Upstreams,
 }
 
 /// The logins of all tenants on one node.
-pub struct Logins(pub(crate) Arc<Inner>);
+pub struct Logins {
+    store: Arc<LoginStore>,
+    flow: Arc<BrowserFlow>,
+    token_issuer: Arc<TokenIssuer>,
+    pub(crate) foreign: Arc<ForeignTokens>,
+    pub(crate) upstream_tokens: Arc<UpstreamTokens>,
+}
 
 impl Logins {
     /// `own` signs the tokens that clients get, `tokens` verifies those of providers.
     pub fn new(port: Arc<dyn LoginPort>, ways: Ways, (own, tokens): (Arc<OwnTokens>, Arc<Tokens>)) -> Self {
-        let (providers, documents) =
-            (Providers::new(ways.providers.clone()), Documents::new(ways.strangers.clone()));
-        Self(Arc::new(Inner {
-            port,
-            fetch: ways.providers,
-            providers,
-            documents,
-            upstreams: upstream::Upstreams::new(ways.upstreams, ways.strangers),
-            passwords: Passwords::default(),
-            rejected: Recent::default(),
-            guesses: Recent::default(),
-            own,
-            tokens,
-        }))
+        let providers = Arc::new(Providers::new(ways.providers.clone()));
+        let shared = Shared { port, ways, providers, own, tokens };
+        let store = LoginStore::new(&shared);
+        let upstream_tokens = UpstreamTokens::new(&shared, &store);
+        let token_issuer = TokenIssuer::new(&shared, &store);
+        let foreign = ForeignTokens::new(&shared, &store);
+        let flow = BrowserFlow::new(&shared, &store, &upstream_tokens);
+        Self { store, flow, token_issuer, foreign, upstream_tokens }
     }
 
     pub fn router(&self) -> Router {
-        let arrive =
-            get(arrive::with_code).post(arrive::with_assertion).layer(DefaultBodyLimit::max(SAML_BYTES_MAX));
-        // Clients that run in a browser ask first whether they may.
         Router::new()
-            .route(
-                "/.well-known/oauth-authorization-server/t/{tenant}",
-                get(site::metadata).options(answer::preflight).fallback(site::metadata),
-            )
-            .route("/t/{tenant}/jwks.json", get(site::keys).options(answer::preflight).fallback(site::keys))
-            .route("/t/{tenant}/saml/{provider}", get(site::saml_metadata))
-            .route("/t/{tenant}/register", post(register::register).options(answer::preflight))
-            .route("/t/{tenant}/authorize", get(authorize::ask))
-            .route("/t/{tenant}/account", get(account::begin))
-            .route("/t/{tenant}/approvals/{id}", get(approval::open).post(approval::take))
-            .route("/t/{tenant}/invitation", get(invitation::show).post(invitation::accept))
-            .route("/t/{tenant}/login", post(authorize::send_on))
-            .route("/t/{tenant}/login/{provider}", arrive)
-            .route("/t/{tenant}/password", post(password::check))
-            .route("/t/{tenant}/me", get(go_on::show).post(go_on::act))
-            .route("/t/{tenant}/logout/{provider}", post(logout::logout))
-            .route("/t/{tenant}/token", post(token::token).options(answer::preflight))
-            .route("/t/{tenant}/revoke", post(token::revoke).options(answer::preflight))
-            .route("/t/{tenant}/upstreams/{upstream}", get(upstream::begin).post(upstream::with_key))
-            .route("/t/{tenant}/upstreams/{upstream}/callback", get(upstream::come_back))
-            .route("/t/{tenant}/upstreams/{upstream}/client.json", get(upstream::client_document))
-            .route("/t/{tenant}/upstreams/{upstream}/jwks.json", get(upstream::keys))
-            .route("/t/{tenant}/scim/{provider}/{*path}", any(scim::serve))
+            .merge(store_routes().with_state(self.store.clone()))
+            .merge(browser_routes().with_state(self.flow.clone()))
+            .merge(token_routes().with_state(self.token_issuer.clone()))
+            .merge(upstream_routes().with_state(self.upstream_tokens.clone()))
             .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-            .with_state(self.0.clone())
     }
+}
+
+fn store_routes() -> Router<Arc<LoginStore>> {
+    // Browser-based clients send a CORS preflight first.
+    Router::new()
+        .route(
+            "/.well-known/oauth-authorization-server/t/{tenant}",
+            get(site::metadata).options(answer::preflight).fallback(site::metadata),
+        )
+        .route("/t/{tenant}/saml/{provider}", get(site::saml_metadata))
+        .route("/t/{tenant}/register", post(register::register).options(answer::preflight))
+        .route("/t/{tenant}/scim/{provider}/{*path}", any(scim::serve))
+}
+
+fn browser_routes() -> Router<Arc<BrowserFlow>> {
+    let callback =
+        get(arrive::with_code).post(arrive::with_assertion).layer(DefaultBodyLimit::max(SAML_BYTES_MAX));
+    Router::new()
+        .route("/t/{tenant}/authorize", get(authorize::ask))
+        .route("/t/{tenant}/account", get(account::begin))
+        .route("/t/{tenant}/approvals/{id}", get(approval::open).post(approval::take))
+        .route("/t/{tenant}/invitation", get(invitation::show).post(invitation::accept))
+        .route("/t/{tenant}/login", post(authorize::send_on))
+        .route("/t/{tenant}/login/{provider}", callback)
+        .route("/t/{tenant}/password", post(password::check))
+        .route("/t/{tenant}/me", get(go_on::show).post(go_on::act))
+}
+
+fn token_routes() -> Router<Arc<TokenIssuer>> {
+    Router::new()
+        .route("/t/{tenant}/jwks.json", get(token::keys).options(answer::preflight).fallback(token::keys))
+        .route("/t/{tenant}/logout/{provider}", post(logout::logout))
+        .route("/t/{tenant}/token", post(token::token).options(answer::preflight))
+        .route("/t/{tenant}/revoke", post(token::revoke).options(answer::preflight))
+}
+
+fn upstream_routes() -> Router<Arc<UpstreamTokens>> {
+    Router::new()
+        .route("/t/{tenant}/upstreams/{upstream}", get(upstream::begin).post(upstream::with_key))
+        .route("/t/{tenant}/upstreams/{upstream}/callback", get(upstream::come_back))
+        .route("/t/{tenant}/upstreams/{upstream}/client.json", get(upstream::client_document))
+        .route("/t/{tenant}/upstreams/{upstream}/jwks.json", get(upstream::keys))
 }

@@ -16,9 +16,9 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_identity::ADMINISTRATION;
 use serde_json::json;
 
-use crate::Inner;
-use crate::answer::{Answer, json_text, later, ok};
+use crate::answer::{Answer, later, ok};
 use crate::seal::Sealer;
+use crate::store::LoginStore;
 use crate::visit::Visit;
 use crate::vouched::VOUCHED;
 
@@ -35,7 +35,7 @@ pub(crate) struct Site {
     pub(crate) sealer: Sealer,
 }
 
-impl Inner {
+impl LoginStore {
     /// Errors: nobody logs in there.
     pub(crate) fn site(&self, tenant: &str, visit: &Visit) -> Result<Site, Answer> {
         let none = || {
@@ -133,11 +133,11 @@ impl Site {
 }
 
 pub(crate) async fn metadata(
-    State(inner): State<Arc<Inner>>,
+    State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let issuer = inner.site(&tenant, &visit)?.issuer;
+    let issuer = store.site(&tenant, &visit)?.issuer;
     let at = |path: &str| format!("{issuer}/{path}");
     let told = json!({
         "issuer": issuer,
@@ -161,24 +161,13 @@ pub(crate) async fn metadata(
     Ok(ok(StatusCode::OK, &told))
 }
 
-/// The keys that sign the tokens.
-pub(crate) async fn keys(
-    State(inner): State<Arc<Inner>>,
-    Path(tenant): Path<String>,
-    visit: Visit,
-) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
-    let keys = inner.own.listed(&site.state, &site.tenant.id, site.now);
-    keys.map(|keys| json_text(StatusCode::OK, keys)).ok_or_else(|| later("there is no key"))
-}
-
 /// What a SAML provider needs to know of the gateway.
 pub(crate) async fn saml_metadata(
-    State(inner): State<Arc<Inner>>,
+    State(store): State<Arc<LoginStore>>,
     Path((tenant, provider)): Path<(String, String)>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = store.site(&tenant, &visit)?;
     let provider = site.provider(&provider).filter(|provider| provider.protocol() == Protocol::Saml);
     let provider = provider
         .ok_or_else(|| ok(StatusCode::NOT_FOUND, &json!({"error": "there is no such SAML provider"})))?;

@@ -10,21 +10,22 @@ use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::FEATURE_LEVEL_PEOPLE;
 use only1mcp_domain::model::{ApiKey, Login, Renewal};
-use only1mcp_identity::{ADMINISTRATION, Access, ProviderError, Token};
+use only1mcp_identity::{ADMINISTRATION, Access, OwnTokens, ProviderError, Providers, Token, Tokens};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use url::Url;
 
-use crate::Inner;
-use crate::answer::{Answer, later, ok, refuse};
+use crate::answer::{Answer, json_text, later, ok, refuse};
 use crate::asked::short;
 use crate::let_in::named;
 use crate::people;
-use crate::port::NotProposed;
+use crate::port::{LoginPort, NotProposed};
 use crate::provider_session::ProviderSession;
+use crate::routes::Shared;
 use crate::seal::Purpose;
 use crate::site::Site;
+use crate::store::LoginStore;
 use crate::visit::Visit;
 use crate::vouched::VOUCHED;
 
@@ -62,19 +63,19 @@ fn invalid(why: &str) -> Answer {
 }
 
 pub(crate) async fn token(
-    State(inner): State<Arc<Inner>>,
+    State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = token_issuer.store.site(&tenant, &visit)?;
     let used = match visit.get("grant_type") {
         "authorization_code" => from_code(&site, &visit)?,
         "refresh_token" => {
             let used: Option<Refresh> = site.sealer.open(Purpose::Refresh, visit.get("refresh_token"));
             used.ok_or_else(|| invalid("the refresh token is none of this server: log in again"))?
         }
-        "client_credentials" => return inner.give_to_program(&site, &visit).await,
-        VOUCHED => return inner.let_in_vouched(&site, &visit).await,
+        "client_credentials" => return token_issuer.give_to_program(&site, &visit).await,
+        VOUCHED => return token_issuer.let_in_vouched(&site, &visit).await,
         _ => {
             return Err(refuse(
                 "unsupported_grant_type",
@@ -85,7 +86,7 @@ pub(crate) async fn token(
     if short(&visit.client_id()) != used.client_id {
         return Err(invalid("it was given to another client"));
     }
-    inner.renew(&tenant, &visit, used).await
+    token_issuer.renew(&tenant, &visit, used).await
 }
 
 /// Checks a client's code. It counts as the first refresh token.
@@ -105,12 +106,31 @@ fn from_code(site: &Site, visit: &Visit) -> Result<Refresh, Answer> {
     Ok(Refresh { key, client_id, resource, renewals: 0, index })
 }
 
-impl Inner {
+/// Issues, renews and revokes the tokens of clients.
+pub(crate) struct TokenIssuer {
+    pub(crate) port: Arc<dyn LoginPort>,
+    pub(crate) providers: Arc<Providers>,
+    pub(crate) own: Arc<OwnTokens>,
+    pub(crate) tokens: Arc<Tokens>,
+    pub(crate) store: Arc<LoginStore>,
+}
+
+impl TokenIssuer {
+    pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>) -> Arc<Self> {
+        Arc::new(Self {
+            port: shared.port.clone(),
+            providers: shared.providers.clone(),
+            own: shared.own.clone(),
+            tokens: shared.tokens.clone(),
+            store: store.clone(),
+        })
+    }
+
     async fn renew(&self, tenant: &str, visit: &Visit, used: Refresh) -> Result<Answer, Answer> {
         let ended = || invalid("the login has ended: log in again");
         // Another node may have committed the login a moment ago.
         self.port.wait(used.index).await;
-        let site = self.site(tenant, visit)?;
+        let site = self.store.site(tenant, visit)?;
         let (key, login) = site.login(&used.key).ok_or_else(ended)?;
         let provider =
             site.state.login_providers(&site.tenant.id).find(|provider| provider.id == login.provider);
@@ -123,7 +143,7 @@ impl Inner {
             Some(Ok(told)) => told,
             Some(Err(())) if site.state.feature_level() >= FEATURE_LEVEL_PEOPLE => (None, Vec::new()),
             Some(Err(())) => {
-                self.end(key, visit).await?;
+                self.store.end(key, visit).await?;
                 return Err(ended());
             }
             // The gateway's own people have no groups, so what `*` gives now is all there is to know.
@@ -135,13 +155,13 @@ impl Inner {
         let renewal =
             Renewal { tenant: tenant_id, key: id, renewals: used.renewals, groups, refused, provider_token };
         let command = Command::RenewLogin(Box::new(renewal));
-        let entry = self.entry(&site.tenant.id, &key.principal, visit, command);
+        let entry = self.store.entry(&site.tenant.id, &key.principal, visit, command);
         let index = self.port.propose(entry).await.map_err(|error| match error {
             NotProposed::Rejected(why) => invalid(&format!("the login cannot go on: {why}")),
             NotProposed::NotNow(why) => later(&why),
         })?;
         // The login ended if the token was an old one, or the provider refused.
-        let site = self.site(tenant, visit)?;
+        let site = self.store.site(tenant, visit)?;
         let (key, _) = site.login(&used.key).ok_or_else(ended)?;
         self.give(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
     }
@@ -243,37 +263,38 @@ impl Inner {
         let next = ProviderSession { refresh_token: Some(token), id: session.id }.seal(&site.sealer);
         Some(Ok((groups, next.unwrap_or_else(|| login.provider_token.clone()))))
     }
-
-    /// Ends a login, in the person's name.
-    pub(crate) async fn end(&self, key: &ApiKey, visit: &Visit) -> Result<(), Answer> {
-        let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
-        match self.port.propose(self.entry_by(key, visit, revoke)).await {
-            // It had ended already.
-            Ok(_) | Err(NotProposed::Rejected(_)) => Ok(()),
-            Err(NotProposed::NotNow(why)) => Err(later(&why)),
-        }
-    }
 }
 
 /// A client gives a token back, which ends its login. Source: RFC 7009.
 pub(crate) async fn revoke(
-    State(inner): State<Arc<Inner>>,
+    State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = token_issuer.store.site(&tenant, &visit)?;
     let given: Option<Refresh> = site.sealer.open(Purpose::Refresh, visit.get("token"));
-    let access = || inner.own.verify(&site.state, &Token::parse(visit.get("token"))?, site.now)?.ok();
+    let access = || token_issuer.own.verify(&site.state, &Token::parse(visit.get("token"))?, site.now)?.ok();
     let given = given
         .map(|given| (given.key, given.index))
         .or_else(|| access().map(|access| (access.sid, access.idx)));
     if let Some((key, index)) = given {
-        inner.port.wait(index).await;
-        let site = inner.site(&tenant, &visit)?;
+        token_issuer.port.wait(index).await;
+        let site = token_issuer.store.site(&tenant, &visit)?;
         if let Some((key, _)) = site.login(&key) {
-            inner.end(key, &visit).await?;
+            token_issuer.store.end(key, &visit).await?;
         }
     }
     // Whoever gives back a token that is none has reached what it wanted.
     Ok(ok(StatusCode::OK, &json!({})))
+}
+
+/// The keys that sign the tokens.
+pub(crate) async fn keys(
+    State(token_issuer): State<Arc<TokenIssuer>>,
+    Path(tenant): Path<String>,
+    visit: Visit,
+) -> Result<Answer, Answer> {
+    let site = token_issuer.store.site(&tenant, &visit)?;
+    let keys = token_issuer.own.listed(&site.state, &site.tenant.id, site.now);
+    keys.map(|keys| json_text(StatusCode::OK, keys)).ok_or_else(|| later("there is no key"))
 }

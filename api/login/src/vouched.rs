@@ -5,15 +5,15 @@ use http::StatusCode;
 use only1mcp_identity::{ADMINISTRATION, Token, same_issuer};
 use serde_json::json;
 
-use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
 use crate::let_in::{Arrival, NotLetIn, login_id};
 use crate::site::Site;
+use crate::token::TokenIssuer;
 use crate::visit::Visit;
 
 pub(crate) const VOUCHED: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
-impl Inner {
+impl TokenIssuer {
     /// Lets the person in for as long as one token is good. The provider is asked for the next one, so whoever has left the
     /// company is out by then.
     pub(crate) async fn let_in_vouched(&self, site: &Site, visit: &Visit) -> Result<Answer, Answer> {
@@ -40,7 +40,7 @@ impl Inner {
         let (person, client, lasts_ms) = (&vouched.person, &vouched.client_id, site.token_ms());
         let arrival =
             Arrival { provider, person, client, lasts_ms, id: &key, has_browser: false, roles: Vec::new() };
-        let index = self.log_in(&arrival, visit).await.map_err(|why| match why {
+        let index = self.store.log_in(&arrival, visit).await.map_err(|why| match why {
             NotLetIn::Refused(why) => invalid(&why),
             NotLetIn::NotNow => later("no majority of the cluster answers"),
         })?;

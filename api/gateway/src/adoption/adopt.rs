@@ -6,17 +6,56 @@ use only1mcp_domain::decide::Reason;
 use serde_json::value::RawValue;
 
 use super::copies::{CopyVersion, SessionCopy};
-use crate::inner::Inner;
+use crate::config::Config;
+use crate::dispatch::Dispatcher;
 use crate::json::{RpcError, string, string_of};
-use crate::ports::CallerInfo;
+use crate::lifecycle::Lifecycle;
+use crate::metrics::Metrics;
+use crate::pool::UpstreamPool;
+use crate::ports::{CallPolicy, CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
 use crate::protocol::{expose_name, expose_uri, split_uri};
-use crate::session::{Full, Session, TokenText};
+use crate::session::{Full, Session, SessionStore, TokenText};
 use crate::sessionless::Envelope;
+use crate::shared::Shared;
 
 /// The subscriptions of one copy. Further ones end with their home.
 const SUBSCRIPTIONS_BYTES_MAX: usize = 128 << 10;
 
-impl Inner {
+/// Takes over sessions whose home node is gone.
+pub(crate) struct Adopter {
+    config: Arc<Config>,
+    metrics: Arc<Metrics>,
+    lifecycle: Arc<Lifecycle>,
+    policy: Arc<dyn CallPolicy>,
+    session_control: Arc<dyn SessionControl>,
+    directory: Arc<dyn UpstreamDirectory>,
+    cluster: Arc<dyn ClusterView>,
+    store: Arc<SessionStore>,
+    pool: Arc<UpstreamPool>,
+    dispatcher: Arc<Dispatcher>,
+}
+
+impl Adopter {
+    pub(crate) fn new(
+        shared: &Shared,
+        store: &Arc<SessionStore>,
+        pool: &Arc<UpstreamPool>,
+        dispatcher: &Arc<Dispatcher>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            config: shared.config.clone(),
+            metrics: shared.metrics.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            policy: shared.policy.clone(),
+            session_control: shared.session_control.clone(),
+            directory: shared.directory.clone(),
+            cluster: shared.cluster.clone(),
+            store: store.clone(),
+            pool: pool.clone(),
+            dispatcher: dispatcher.clone(),
+        })
+    }
+
     /// Makes this node the session's home. The caller must check the session's authority again afterwards.
     /// Errors: temporary ones.
     pub(crate) async fn adopt(
@@ -26,20 +65,20 @@ impl Inner {
         implied: Option<&Envelope>,
     ) -> Result<Arc<Session>, RpcError> {
         // A node that is cut off finds no home either, and must not take the session from one that works.
-        if !self.enforcement.catch_up().await {
+        if !self.cluster.catch_up().await {
             return Err(RpcError::reason(Reason::Stale));
         }
-        let permit = match self.sessions.get(token.session) {
+        let permit = match self.store.sessions.get(token.session) {
             Some(adopted) => return Ok(adopted),
-            None => self.enforcement.acquire_session_permit(caller).await,
+            None => self.session_control.acquire_session_permit(caller).await,
         };
         let permit = match permit {
             Ok(permit) => permit,
             Err(refused) => {
-                return self.sessions.get(token.session).ok_or_else(|| RpcError::refused(&refused));
+                return self.store.sessions.get(token.session).ok_or_else(|| RpcError::refused(&refused));
             }
         };
-        let mut copy = self.copies.get(token.session).unwrap_or_default();
+        let mut copy = self.store.copies.get(token.session).unwrap_or_default();
         if let Some(envelope) = implied {
             // Its clients say everything with each request.
             let (capabilities, stateful) =
@@ -52,7 +91,7 @@ impl Inner {
             });
         }
         // The session's age puts this after adoptions of which no copy is left.
-        let age_s = self.enforcement.now_ms().saturating_sub(token.issued_at_ms) / 1_000;
+        let age_s = self.cluster.now_ms().saturating_sub(token.issued_at_ms) / 1_000;
         let generation = copy.version.generation.max(u32::try_from(age_s).unwrap_or(0)).saturating_add(1);
         let capabilities =
             RawValue::from_string(copy.capabilities.clone()).unwrap_or_else(|_| token.capabilities.stated());
@@ -61,18 +100,18 @@ impl Inner {
         if let Some(level) = &copy.log_level {
             made.set_log_level(string(level));
         }
-        let session = self.sessions.insert(made.clone(), &self.config);
+        let session = self.store.sessions.insert(made.clone(), &self.config);
         let session = session.map_err(|Full(max)| RpcError::overloaded("sessions", max))?;
         if Arc::ptr_eq(&session, &made) {
             if let Some(Envelope { client: [name, version], .. }) = implied {
                 self.metrics.session_opened();
-                self.enforcement.session_opened(caller, name, version, token.version.text());
+                self.session_control.session_opened(caller, name, version, token.version.text());
             }
-            self.remember_tasks(&session, &copy.tasks);
+            self.dispatcher.remember_tasks(&session, &copy.tasks);
             self.subscribe_again(&session, &copy.subscriptions);
             // Nobody watched the lists meanwhile.
             Self::announce_all_lists(&session);
-            self.copy_session(&session);
+            self.store.copy_session(&session);
             tracing::debug!(session = %session.id, "a session was adopted");
         }
         Ok(session)
@@ -81,19 +120,24 @@ impl Inner {
     fn subscribe_again(self: &Arc<Self>, session: &Arc<Session>, uris: &[String]) {
         for (id, uri) in uris.iter().filter_map(|uri| split_uri(uri)) {
             // INVARIANT: P4
-            if self.enforcement.may_call(&session.caller, &expose_name(&id, &uri))
-                && let Some(upstream) =
-                    self.upstream(&session.caller.tenant, &id).filter(|found| !found.handling.stateful)
-                && let Some(slot) = self.slot(&upstream, Some(session)).filter(|slot| slot.owner().is_some())
+            if self.policy.may_call(&session.caller, &expose_name(&id, &uri))
+                && let Some(upstream) = self
+                    .directory
+                    .upstream(&session.caller.tenant, &id)
+                    .filter(|found| !found.handling.stateful)
+                && let Some(slot) =
+                    self.pool.slot(&upstream, Some(session)).filter(|slot| slot.owner().is_some())
             {
                 slot.add_subscription(&uri);
             }
         }
         for slot in session.slots() {
-            self.tasks.spawn(self.reopen(slot, session.clone()));
+            self.lifecycle.tasks.spawn(self.pool.reopen(slot, session.clone()));
         }
     }
+}
 
+impl SessionStore {
     /// Notes the session as it is now, for the other nodes.
     pub(crate) fn copy_session(&self, session: &Session) {
         // Taken first, so that the copy with the highest number has every change.
@@ -108,7 +152,7 @@ impl Inner {
         };
         let copy = SessionCopy {
             session: session.id.0,
-            version: CopyVersion { generation: session.generation, home: self.enforcement.node().0, change },
+            version: CopyVersion { generation: session.generation, home: self.cluster.node().0, change },
             expires_at_ms: session.expires_at_ms,
             capabilities: session.capabilities.get().to_owned(),
             log_level: session.log_level().and_then(|level| string_of(&level)),

@@ -5,5 +5,6 @@ mod adopt;
 mod copies;
 mod peers;
 
+pub(crate) use adopt::Adopter;
 pub(crate) use copies::Copies;
 pub(crate) use peers::share_copies;

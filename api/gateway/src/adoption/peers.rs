@@ -4,8 +4,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use bytes::BytesMut;
-use futures_util::TryStreamExt as _;
 use futures_util::future::join_all;
 use only1mcp_domain::ids::{McpSessionId, NodeId, TenantId};
 use serde::de::DeserializeOwned;
@@ -14,9 +12,9 @@ use sha3::{Digest as _, Sha3_256};
 use tokio::time::{Duration, timeout};
 
 use super::copies::{CopyVersion, SessionCopy};
-use crate::inner::Inner;
+use crate::peer_rpc;
 use crate::ports::Forwarded;
-use crate::waiting::RESULTS;
+use crate::session::SessionStore;
 
 const KEEP: &str = "keep-sessions";
 const FIND: &str = "find-session";
@@ -44,24 +42,24 @@ struct Sent {
 }
 
 /// Sends copies to the other nodes of the region until the gateway stops.
-pub(crate) async fn share_copies(inner: Arc<Inner>) {
-    let (inner, own) = (&*inner, inner.enforcement.node());
+pub(crate) async fn share_copies(store: Arc<SessionStore>) {
+    let (store, own) = (&*store, store.cluster.node());
     let sharing = async {
         let mut sent = HashMap::new();
         loop {
-            let _ = timeout(SHARE_INTERVAL, inner.copies.changed.notified()).await;
-            let number = inner.copies.next_number();
-            let others = inner.homes.in_region_of(own).into_iter().filter(|node| *node != own);
+            let _ = timeout(SHARE_INTERVAL, store.copies.changed.notified()).await;
+            let number = store.copies.next_number();
+            let others = store.homes.in_region_of(own).into_iter().filter(|node| *node != own);
             let rounds =
-                others.map(|node| inner.send_copies(node, sent.get(&node).copied().unwrap_or_default()));
+                others.map(|node| store.send_copies(node, sent.get(&node).copied().unwrap_or_default()));
             sent = join_all(rounds).await.into_iter().collect();
-            inner.copies.shared.send_replace(number);
+            store.copies.shared.send_replace(number);
         }
     };
-    inner.stop.run_until_cancelled(sharing).await;
+    store.lifecycle.stop.run_until_cancelled(sharing).await;
 }
 
-impl Inner {
+impl SessionStore {
     async fn send_copies(&self, node: NodeId, mut sent: Sent) -> (NodeId, Sent) {
         let Some(newest) = self.copies.newest() else { return (node, sent) };
         loop {
@@ -94,7 +92,7 @@ impl Inner {
             Some((node, self.ask_node(node, FIND, &(session.0, tenant.as_str())).await?))
         };
         let mut found = join_all(self.homes.others().into_iter().map(ask)).await;
-        found.push(Some((self.enforcement.node(), self.standing(session, tenant))));
+        found.push(Some((self.cluster.node(), self.standing(session, tenant))));
         let near = self.homes.in_region_of(first_home);
         let willing = found.into_iter().flatten().filter(|(_, standing)| standing.is_willing);
         let best = willing.max_by_key(|(node, standing)| {
@@ -106,9 +104,11 @@ impl Inner {
 
     fn standing(&self, session: McpSessionId, tenant: &TenantId) -> Standing {
         let is_home = self.sessions.get(session).is_some();
-        let can_adopt = self.enforcement.serves(tenant) && self.sessions.len() < self.config.sessions_max;
+        let can_adopt = self.cluster.serves(tenant) && self.sessions.len() < self.config.sessions_max;
         Standing {
-            is_willing: !self.is_draining() && self.runs_here(tenant) && (is_home || can_adopt),
+            is_willing: !self.lifecycle.is_draining()
+                && self.placement.runs_here(tenant)
+                && (is_home || can_adopt),
             is_home,
             copy: self.copies.get(session).map(|copy| copy.version),
         }
@@ -120,21 +120,7 @@ impl Inner {
         method: &str,
         body: &impl Serialize,
     ) -> Option<T> {
-        self.ask_node_within(ANSWER_WITHIN, node, method, body).await
-    }
-
-    pub(crate) async fn ask_node_within<T: DeserializeOwned>(
-        &self,
-        within: Duration,
-        node: NodeId,
-        method: &str,
-        body: &impl Serialize,
-    ) -> Option<T> {
-        let (method, body) = (method.to_owned(), serde_json::to_vec(body).ok()?.into());
-        let request = Forwarded { method, headers: Vec::new(), body, source: None, tenant: None, copy: true };
-        let answer =
-            async { self.homes.forward(node, request).await.ok()?.body.try_collect::<BytesMut>().await.ok() };
-        serde_json::from_slice(&timeout(within, answer).await.ok()??).ok()
+        peer_rpc::ask(&*self.homes, ANSWER_WITHIN, node, method, body).await
     }
 
     /// Answers another node's own request. `None` for that of a client.
@@ -149,18 +135,17 @@ impl Inner {
                 copies.into_iter().for_each(|copy| self.keep_copy(copy));
                 serde_json::to_vec(&self.started_at_ms).ok()
             }
-            RESULTS => self.results.answer(&request.body),
             _ => None,
         }
     }
 
     fn keep_copy(&self, copy: SessionCopy) {
         let (id, CopyVersion { generation, home, .. }) = (McpSessionId(copy.session), copy.version);
-        if self.enforcement.is_session_closed(&id) || copy.expires_at_ms <= self.enforcement.now_ms() {
+        if self.session_control.is_session_closed(&id) || copy.expires_at_ms <= self.cluster.now_ms() {
             return;
         }
         self.copies.put(copy, self.config.session_copies_bytes_max);
-        let own = self.enforcement.node().0;
+        let own = self.cluster.node().0;
         if self.sessions.get(id).is_some_and(|session| (session.generation, own) < (generation, home)) {
             self.sessions.retire(id);
         }

@@ -12,14 +12,15 @@ use serde_json::value::RawValue;
 use tokio::time::timeout;
 
 use crate::call::run::{Call, End, Sent, refuse_unrecorded, upstream_failure, wait_until_sealed};
-use crate::call::target::{Method, digest_of};
 use crate::call::usage;
 use crate::config::ms;
-use crate::inner::Inner;
+use crate::crypto::digest_of;
+use crate::dispatch::Dispatcher;
 use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, raw, string};
 use crate::mask::{Masked, hides_data, mask_answer};
+use crate::pool::{expose_error, expose_result};
 use crate::ports::{AdmittedCall, Ending, Receipt, Refused, Used};
-use crate::relay::{expose_error, expose_result};
+use crate::protocol::Method;
 use crate::session::EndReason;
 use crate::upstream::{Connection, UpstreamError};
 
@@ -30,13 +31,13 @@ type Concluded = (Line, CallOutcome);
 impl Call {
     pub(super) async fn conclude(
         &self,
-        inner: &Arc<Inner>,
+        dispatcher: &Arc<Dispatcher>,
         admitted: &dyn AdmittedCall,
         end: End,
         sent: &Sent,
     ) -> Concluded {
         // A request that was never sent cost nothing. The cost of one that was sent and not answered is unknown.
-        let unsent = sent.lock().unwrap_or_else(PoisonError::into_inner).is_none();
+        let unsent = sent.lock().unwrap_or_else(PoisonError::into_dispatcher).is_none();
         let used = if unsent || matches!(end, End::Failed(UpstreamError::LoginRequired { .. })) {
             usage::zero()
         } else {
@@ -51,7 +52,7 @@ impl Call {
         };
         match end {
             End::Answered { message, connection, took } => {
-                self.conclude_answer(inner, admitted, message, &connection, took).await
+                self.conclude_answer(dispatcher, admitted, message, &connection, took).await
             }
             End::Failed(mut error) => {
                 if let UpstreamError::Refused { message, .. } = &mut error
@@ -64,7 +65,7 @@ impl Call {
                     _ => CallOutcome::UpstreamFailed,
                 };
                 self.conclude_failure(
-                    inner,
+                    dispatcher,
                     admitted,
                     ending(outcome, used),
                     &upstream_failure(&error, self.upstream(), self.session.as_deref()),
@@ -72,28 +73,29 @@ impl Call {
                 .await
             }
             End::TimedOut { limit, ms } => {
-                self.cancel_at_upstream(inner, sent, Some(string("the call took too long")));
+                self.cancel_at_upstream(dispatcher, sent, Some(string("the call took too long")));
                 let mut error =
                     upstream_failure(&UpstreamError::TimedOut, self.upstream(), self.session.as_deref());
                 error.message += &format!(" (its {limit} is {:?})", Duration::from_millis(ms));
                 if let Some(data) = error.data.as_mut().and_then(serde_json::Value::as_object_mut) {
                     data.extend([("limit".to_owned(), limit.into()), ("limit_ms".to_owned(), ms.into())]);
                 }
-                self.conclude_failure(inner, admitted, ending(CallOutcome::TimedOut, used), &error).await
+                self.conclude_failure(dispatcher, admitted, ending(CallOutcome::TimedOut, used), &error).await
             }
-            End::Stopped(ended) => self.conclude_stopped(inner, admitted, ended, sent, used).await,
+            End::Stopped(ended) => self.conclude_stopped(dispatcher, admitted, ended, sent, used).await,
             End::Withheld(refused) => {
-                self.cancel_at_upstream(inner, sent, None);
-                self.conclude_withheld(inner, admitted, ending(CallOutcome::Withheld, used), &refused).await
+                self.cancel_at_upstream(dispatcher, sent, None);
+                self.conclude_withheld(dispatcher, admitted, ending(CallOutcome::Withheld, used), &refused)
+                    .await
             }
             End::Overloaded => {
                 let error = RpcError::reason(Reason::Overloaded);
-                self.conclude_failure(inner, admitted, ending(CallOutcome::UpstreamFailed, used), &error)
+                self.conclude_failure(dispatcher, admitted, ending(CallOutcome::UpstreamFailed, used), &error)
                     .await
             }
             End::NotOffered { why } => {
                 let error = RpcError::new(code::METHOD_NOT_FOUND, why);
-                self.conclude_failure(inner, admitted, ending(CallOutcome::UpstreamFailed, used), &error)
+                self.conclude_failure(dispatcher, admitted, ending(CallOutcome::UpstreamFailed, used), &error)
                     .await
             }
         }
@@ -106,7 +108,7 @@ impl Call {
     /// INVARIANT: P2
     async fn conclude_answer(
         &self,
-        inner: &Arc<Inner>,
+        dispatcher: &Arc<Dispatcher>,
         admitted: &dyn AdmittedCall,
         mut message: Message,
         connection: &Connection,
@@ -126,7 +128,7 @@ impl Call {
                 let outcome = CallOutcome::UpstreamFailed;
                 let (result_digest, used) = (Digest::default(), Used::default());
                 let ending = Ending { outcome, result_digest, result_bytes: 0, used, taken_out: Vec::new() };
-                return self.conclude_failure(inner, admitted, ending, &error).await;
+                return self.conclude_failure(dispatcher, admitted, ending, &error).await;
             }
         };
         let result_digest = digest_of(body.as_bytes());
@@ -146,8 +148,15 @@ impl Call {
                 Masked::of_task()
             } else {
                 let (whole, is_success) = (message.object.clone(), outcome == CallOutcome::Success);
-                Box::pin(mask_answer(inner, self, &connection.upstream, admitted.masks(), whole, is_success))
-                    .await
+                Box::pin(mask_answer(
+                    dispatcher,
+                    self,
+                    &connection.upstream,
+                    admitted.masks(),
+                    whole,
+                    is_success,
+                ))
+                .await
             };
             ending.taken_out = taken_out;
             match answer {
@@ -155,16 +164,16 @@ impl Call {
                 Ok(None) => {}
                 Err(error) => {
                     ending.outcome = CallOutcome::Withheld;
-                    return self.conclude_failure(inner, admitted, ending, &error).await;
+                    return self.conclude_failure(dispatcher, admitted, ending, &error).await;
                 }
             }
         }
-        let receipt = match wait_until_sealed(inner, self, admitted).await {
+        let receipt = match wait_until_sealed(dispatcher, self, admitted).await {
             Ok(receipt) => receipt,
-            Err(refused) => return self.conclude_withheld(inner, admitted, ending, &refused).await,
+            Err(refused) => return self.conclude_withheld(dispatcher, admitted, ending, &refused).await,
         };
-        if let Err(refused) = self.complete(inner, admitted, ending).await {
-            return (self.refusal(inner, &refused), CallOutcome::Withheld);
+        if let Err(refused) = self.complete(dispatcher, admitted, ending).await {
+            return (self.refusal(dispatcher, &refused), CallOutcome::Withheld);
         }
         let mut object = message.object.with("id", self.id.raw.clone());
         let Some(mut result) = result else {
@@ -177,7 +186,7 @@ impl Call {
             expose_result(&connection.upstream.id, &self.target, &mut result);
         }
         if let Some(task) = task
-            && let Err(error) = inner.hand_out_task(self, connection, task, &mut result)
+            && let Err(error) = dispatcher.hand_out_task(self, connection, task, &mut result)
         {
             return (
                 upstream_failure(&error, self.upstream(), None).to_response(Some(&self.id.raw)).into(),
@@ -199,36 +208,37 @@ impl Call {
     /// the failure.
     async fn conclude_failure(
         &self,
-        inner: &Inner,
+        dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
         ending: Ending,
         error: &RpcError,
     ) -> Concluded {
-        if let Err(refused) = wait_until_sealed(inner, self, admitted).await {
-            return self.conclude_withheld(inner, admitted, ending, &refused).await;
+        if let Err(refused) = wait_until_sealed(dispatcher, self, admitted).await {
+            return self.conclude_withheld(dispatcher, admitted, ending, &refused).await;
         }
         let outcome = ending.outcome;
-        match self.complete(inner, admitted, ending).await {
+        match self.complete(dispatcher, admitted, ending).await {
             Ok(()) => (error.to_response(Some(&self.id.raw)).into(), outcome),
-            Err(refused) => (self.refusal(inner, &refused), CallOutcome::Withheld),
+            Err(refused) => (self.refusal(dispatcher, &refused), CallOutcome::Withheld),
         }
     }
 
     async fn conclude_withheld(
         &self,
-        inner: &Inner,
+        dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
         ending: Ending,
         refused: &Refused,
     ) -> Concluded {
         // The answer is a refusal even if this record fails.
-        let _ = self.complete(inner, admitted, Ending { outcome: CallOutcome::Withheld, ..ending }).await;
-        (self.refusal(inner, refused), CallOutcome::Withheld)
+        let _ =
+            self.complete(dispatcher, admitted, Ending { outcome: CallOutcome::Withheld, ..ending }).await;
+        (self.refusal(dispatcher, refused), CallOutcome::Withheld)
     }
 
     async fn conclude_stopped(
         &self,
-        inner: &Inner,
+        dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
         ended: EndReason,
         sent: &Sent,
@@ -240,7 +250,7 @@ impl Call {
             EndReason::SessionClosed | EndReason::Shutdown => (CallOutcome::Cancelled, None),
             EndReason::AuthorityLost => (CallOutcome::Withheld, None),
         };
-        self.cancel_at_upstream(inner, sent, reason);
+        self.cancel_at_upstream(dispatcher, sent, reason);
         let ending = Ending {
             outcome,
             result_digest: Digest::default(),
@@ -248,38 +258,38 @@ impl Call {
             used,
             taken_out: Vec::new(),
         };
-        let _ = self.complete(inner, admitted, ending).await;
+        let _ = self.complete(dispatcher, admitted, ending).await;
         (error.to_response(Some(&self.id.raw)).into(), outcome)
     }
 
     /// Records the outcome, and waits until it is committed if the seal mode requires that.
     async fn complete(
         &self,
-        inner: &Inner,
+        dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
         ending: Ending,
     ) -> Result<(), Refused> {
-        match timeout(ms(inner.config.seal_ms_max), admitted.complete(ending)).await {
+        match timeout(ms(dispatcher.config.seal_ms_max), admitted.complete(ending)).await {
             Ok(recorded) => recorded,
-            Err(_) => Err(refuse_unrecorded(inner, self).await),
+            Err(_) => Err(refuse_unrecorded(dispatcher, self).await),
         }
     }
 
-    fn refusal(&self, inner: &Inner, refused: &Refused) -> Line {
-        inner.metrics.refused();
+    fn refusal(&self, dispatcher: &Dispatcher, refused: &Refused) -> Line {
+        dispatcher.metrics.refused();
         RpcError::refused(refused).to_response(Some(&self.id.raw)).into()
     }
 
     /// Notifies the upstream in the background that the request was cancelled.
-    fn cancel_at_upstream(&self, inner: &Inner, sent: &Sent, reason: Option<Box<RawValue>>) {
-        let sent = sent.lock().unwrap_or_else(PoisonError::into_inner).take();
+    fn cancel_at_upstream(&self, dispatcher: &Dispatcher, sent: &Sent, reason: Option<Box<RawValue>>) {
+        let sent = sent.lock().unwrap_or_else(PoisonError::into_dispatcher).take();
         let Some((connection, id)) = sent else { return };
         let params = RawObject::default().with("requestId", number(id));
         let params = match reason {
             Some(reason) => params.with("reason", reason),
             None => params,
         };
-        inner.tasks.spawn(async move {
+        dispatcher.lifecycle.tasks.spawn(async move {
             let _ = connection.send(&notification(CANCELLED, Some(params.to_raw()))).await;
         });
     }

@@ -1,5 +1,6 @@
 //! Calls: requests that use a tool, a prompt or a resource, and so need an admission.
 
+mod admit;
 mod conclude;
 mod run;
 mod running;
@@ -7,7 +8,8 @@ mod silence;
 mod target;
 mod usage;
 
+pub(crate) use admit::Admitter;
 pub(crate) use run::{Answered, Attempt, Call, answer, attempt, run, upstream_failure};
 pub(crate) use running::Running;
 pub(crate) use silence::Silence;
-pub(crate) use target::{Method, TAGS, Target, WRAPPED, digest_of};
+pub(crate) use target::{TAGS, Target, WRAPPED};

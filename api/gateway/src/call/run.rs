@@ -9,16 +9,18 @@ use only1mcp_domain::decide::{Hints, Reason};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::call::Silence;
-use crate::call::target::{Method, Target};
+use crate::call::admit::Admitted;
+use crate::call::target::Target;
 use crate::config::ms;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{Kind, Line, Message, RawObject, RequestId, RpcError, code, request_line};
 use crate::mask::{hides_data, without_data};
 use crate::metrics::Names;
-use crate::ports::{AdmittedCall, CallRequest, CallerInfo, Receipt, Refused, Route};
-use crate::relay::{Outgoing, notification_out, reject_server_request, request_out};
+use crate::pool::{ActiveCall, Outgoing, Slot, notification_out, reject_server_request, request_out};
+use crate::ports::{AdmittedCall, CallerInfo, Receipt, Refused};
+use crate::protocol::Method;
 use crate::session::{EndReason, EventLog, Flight, Session};
-use crate::upstream::{ActiveCall, Connection, Inbound, Slot, UpstreamError};
+use crate::upstream::{Connection, Inbound, UpstreamError};
 use crate::waiting::{Client, with_approval};
 use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 
@@ -74,13 +76,13 @@ pub(super) enum End {
 /// The connection and id under which the request was sent. A cancellation must name them.
 pub(super) type Sent = Mutex<Option<(Arc<Connection>, u64)>>;
 
-pub(crate) async fn run(inner: Arc<Inner>, mut call: Call) {
-    let (answer, _) = answer(&inner, &mut call).await;
+pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: Call) {
+    let (answer, _) = answer(&dispatcher, &mut call).await;
     // The call is recorded and its place at the upstream is free.
     // INVARIANT: P4 (no answer leaves after its authority was revoked)
     let answer = tokio::select! {
         biased;
-        () = inner.enforcement.pace(&call.caller.tenant, answer.len() as u64) => answer,
+        () = dispatcher.policy.pace(&call.caller.tenant, answer.len() as u64) => answer,
         ended = call.flight.ended() => match ended {
             EndReason::AuthorityLost => RpcError::reason(Reason::RevokedInFlight).to_response(Some(&call.id.raw)).into(),
             EndReason::SessionClosed => RpcError::reason(Reason::SessionClosed).to_response(Some(&call.id.raw)).into(),
@@ -94,137 +96,51 @@ pub(crate) async fn run(inner: Arc<Inner>, mut call: Call) {
     }
 }
 
-pub(crate) async fn answer(inner: &Arc<Inner>, call: &mut Call) -> Answered {
-    let span = inner.begin_span(&mut call.target.params);
-    let first = if call.client.round().is_some() { None } else { Some(attempt(inner, call).await) };
+pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut Call) -> Answered {
+    let span = dispatcher.tracer.begin_span(&mut call.target.params);
+    let first = if call.client.round().is_some() { None } else { Some(attempt(dispatcher, call).await) };
     let answered = match first {
         Some(Attempt::Over(answered)) => answered,
-        first => Box::pin(with_approval(inner, call, first)).await,
+        first => Box::pin(with_approval(dispatcher, call, first)).await,
     };
     if let Some(span) = span {
-        inner.end_span(&span, call, answered.1);
+        dispatcher.tracer.end_span(&span, call, answered.1);
     }
     answered
 }
 
-pub(crate) async fn attempt(inner: &Arc<Inner>, call: &Call) -> Attempt {
+pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &Call) -> Attempt {
     let started = Instant::now();
-    let refuse = |refused: &Refused| {
-        inner.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
-        Attempt::Over((
-            RpcError::refused(refused).to_response(Some(&call.id.raw)).into(),
-            Err(refused.reason),
-        ))
-    };
+    let Admitted { admitted, upstream, policy_version, until } =
+        match dispatcher.admission.admit_call(dispatcher, call).await {
+            Ok(admitted) => admitted,
+            Err(attempt) => return attempt,
+        };
     let target = &call.target;
-    let route =
-        target.upstream.as_ref().and_then(|id| inner.enforcement.route(&call.caller, id, &target.item));
-    let own_reason = if call.is_leaving || inner.calls.is_closed() { Some(Reason::Draining) } else { None };
-    let (Some(Route { upstream, compiled }), None) = (route, own_reason) else {
-        let reason = own_reason.unwrap_or(Reason::UpstreamUnknown);
-        return refuse(&inner.enforcement.refuse(&call.caller, target.kind, &target.item, reason).await);
-    };
-    if target.method == Method::CallTool
-        && inner.enforcement.state().is_pinned(&upstream)
-        && Box::pin(inner.is_held_back(call, &upstream)).await
-    {
-        return refuse(
-            &inner.enforcement.refuse(&call.caller, target.kind, &target.item, Reason::ToolChanged).await,
-        );
-    }
-    let hints = match target.method {
-        Method::CallTool if inner.enforcement.asks_for_hints(&call.caller) => {
-            Box::pin(inner.hints_for_call(call, &upstream)).await
-        }
-        Method::CallTool => None,
-        _ => Some(Hints::READING),
-    };
-    // Read before the decision, so that this admission counts as outdated if the policy changes meanwhile.
-    let policy_version = call.session.as_ref().map_or(0, |session| session.policy_version());
-    let until = Instant::now() + ms(upstream.call_timeout_ms);
-    let admitted = inner.enforcement.admit(CallRequest {
-        caller: call.caller.clone(),
-        kind: target.kind,
-        item: target.item.clone(),
-        own_name: target.own_name.clone(),
-        upstream: upstream.id.clone(),
-        compiled,
-        argument_digest: target.argument_digest,
-        tags: target.tags.clone(),
-        input_bytes: target.argument_bytes,
-        arguments: target.arguments.clone(),
-        hints,
-        deadline: until,
-    });
-    // A call that is given up leaves the queue in which it waits.
-    let admitted = tokio::select! {
-        ended = wait_until_abandoned(call) => {
-            return Attempt::Over((refuse_abandoned(inner, call, &ended).await, Err(Reason::Withdrawn)));
-        }
-        admitted = admitted => admitted,
-    };
-    let admitted = match admitted {
-        Ok(admitted) => admitted,
-        Err(refused) if matches!(refused.reason, Reason::ApprovalRequired | Reason::ApprovalRefused) => {
-            inner.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
-            return Attempt::NeedsApproval(Box::new(refused), hints);
-        }
-        Err(refused) => return refuse(&refused),
-    };
     let sent = Sent::default();
     let end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
         biased;
         ended = call.flight.ended() => End::Stopped(ended),
-        end = timeout_at(until, dispatch(inner, call, &upstream, &admitted, policy_version, &sent)) => {
+        end = timeout_at(until, dispatch(dispatcher, call, &upstream, &admitted, policy_version, &sent)) => {
             end.unwrap_or(End::TimedOut { limit: "call_timeout", ms: upstream.call_timeout_ms })
         }
     };
     let is_overtaken = matches!(&end, End::Withheld(refused) if refused.reason == Reason::RevokedInFlight)
         && admitted.uses_approval()
-        && sent.lock().unwrap_or_else(PoisonError::into_inner).is_none();
-    let (answer, outcome) = call.conclude(inner, &*admitted, end, &sent).await;
+        && sent.lock().unwrap_or_else(PoisonError::into_dispatcher).is_none();
+    let (answer, outcome) = call.conclude(dispatcher, &*admitted, end, &sent).await;
     let tool = (target.method == Method::CallTool).then_some(target.own_name.as_str());
     let names = Names { tenant: call.caller.tenant.as_str(), upstream: upstream.id.as_str(), tool };
-    inner.metrics.ended(names, outcome, started.elapsed());
+    dispatcher.metrics.ended(names, outcome, started.elapsed());
     if (target.method, outcome) == (Method::CallTool, CallOutcome::Success) {
-        inner.uses.count(&call.caller.tenant, &target.item);
+        dispatcher.catalogue.uses.count(&call.caller.tenant, &target.item);
     }
     if is_overtaken { Attempt::Overtaken } else { Attempt::Over((answer, Ok(outcome))) }
 }
 
-/// Resolves when a call that is not admitted yet is no longer wanted, and returns the reason. A client that disconnects
-/// before its answer began cannot resume it, so the call need not wait for admission. An admitted call continues in any
-/// case.
-async fn wait_until_abandoned(call: &Call) -> EndReason {
-    tokio::select! {
-        ended = call.flight.ended() => ended,
-        () = call.sink.abandoned() => EndReason::ByClient { reason: None },
-    }
-}
-
-/// Records an abandoned call as a refusal, because it was requested and not admitted. INVARIANT: P3
-async fn refuse_abandoned(inner: &Inner, call: &Call, ended: &EndReason) -> Line {
-    let reason = match ended {
-        EndReason::ByClient { .. } => Reason::Withdrawn,
-        EndReason::SessionClosed => Reason::SessionClosed,
-        EndReason::AuthorityLost => Reason::RevokedInFlight,
-        EndReason::Shutdown => Reason::Draining,
-    };
-    let target = &call.target;
-    let refused = inner.enforcement.refuse(&call.caller, target.kind, &target.item, reason).await;
-    inner.metrics.refused();
-    let error = match ended {
-        EndReason::ByClient { .. } => RpcError::new(code::CANCELLED, "cancelled by the client"),
-        EndReason::SessionClosed | EndReason::AuthorityLost | EndReason::Shutdown => {
-            RpcError::refused(&refused)
-        }
-    };
-    error.to_response(Some(&call.id.raw)).into()
-}
-
 async fn dispatch(
-    inner: &Arc<Inner>,
+    dispatcher: &Arc<Dispatcher>,
     call: &Call,
     upstream: &Arc<Upstream>,
     admitted: &Arc<dyn AdmittedCall>,
@@ -239,15 +155,17 @@ async fn dispatch(
         return End::NotOffered { why: "a shared upstream does not support subscriptions" };
     }
     let session = call.session.as_ref().filter(|_| !shared);
-    let Some(slot) = inner.slot(upstream, session) else { return End::Failed(UpstreamError::NoSession) };
+    let Some(slot) = dispatcher.pool.slot(upstream, session) else {
+        return End::Failed(UpstreamError::NoSession);
+    };
     slot.record_admission(policy_version);
-    let Some(_permit) = slot.state.permit(ms(inner.config.permit_wait_ms_max)).await else {
+    let Some(_permit) = slot.state.permit(ms(dispatcher.config.permit_wait_ms_max)).await else {
         return End::Overloaded;
     };
-    match exchange(inner, call, session, &slot, admitted, sent).await {
+    match exchange(dispatcher, call, session, &slot, admitted, sent).await {
         // The upstream lost the session before it read the request, so the request is sent again in a new one.
         End::Failed(UpstreamError::SessionLost { .. }) => {
-            match exchange(inner, call, session, &slot, admitted, sent).await {
+            match exchange(dispatcher, call, session, &slot, admitted, sent).await {
                 End::Failed(error) => End::Failed(slot.state.retry_error(error)),
                 end => end,
             }
@@ -257,14 +175,14 @@ async fn dispatch(
 }
 
 async fn exchange(
-    inner: &Arc<Inner>,
+    dispatcher: &Arc<Dispatcher>,
     call: &Call,
     session: Option<&Arc<Session>>,
     slot: &Arc<Slot>,
     admitted: &Arc<dyn AdmittedCall>,
     sent: &Sent,
 ) -> End {
-    let connection = match inner.connect(slot, session).await {
+    let connection = match dispatcher.pool.connect(slot, session).await {
         Ok(connection) => connection,
         Err(error) => return End::Failed(error),
     };
@@ -289,7 +207,7 @@ async fn exchange(
     let Handling { stateful, silence_timeout_ms, .. } = connection.upstream.handling;
     if let Some(session) = session.filter(|_| stateful) {
         match session.stateful.bind(&connection) {
-            Ok(true) => inner.session_changed(session).await,
+            Ok(true) => dispatcher.store.session_changed(session).await,
             Ok(false) => {}
             Err(error) => {
                 // A client without a session cannot connect again, so it is told once.
@@ -322,16 +240,16 @@ async fn exchange(
         params.set("task", RawObject::default().to_raw());
     }
     let mut headers = crate::trace::headers(&call.target.params);
-    if let Err(error) = inner.add_caller_headers(&call.caller, &connection.upstream, &mut headers) {
+    if let Err(error) = dispatcher.pool.add_caller_headers(&call.caller, &connection.upstream, &mut headers) {
         return End::Failed(error);
     }
     let message = request_line(id, call.target.method.name(), &params);
-    inner.enforcement.pace(&call.caller.tenant, message.len() as u64).await;
-    *sent.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
+    dispatcher.policy.pace(&call.caller.tenant, message.len() as u64).await;
+    *sent.lock().unwrap_or_else(PoisonError::into_dispatcher) = Some((connection.clone(), id));
     let sent_at = Instant::now();
     let mut exchange = connection.exchange(id, message, headers).await;
     if call.is_sessionless && asks_for_task {
-        exchange = exchange.through_task(connection.clone(), inner.tasks.clone());
+        exchange = exchange.through_task(connection.clone(), dispatcher.lifecycle.tasks.clone());
     }
     loop {
         let inbound = tokio::select! {
@@ -344,7 +262,7 @@ async fn exchange(
         match inbound {
             Inbound::Interim(message) => {
                 if let Err(refused) =
-                    Box::pin(forward_interim(inner, call, session, &connection, admitted, message)).await
+                    Box::pin(forward_interim(dispatcher, call, session, &connection, admitted, message)).await
                 {
                     return End::Withheld(refused);
                 }
@@ -354,7 +272,7 @@ async fn exchange(
                 slot.record_answer(&**admitted);
                 record_subscription(call, slot, &message);
                 if let Some(session) = session.filter(|_| call.target.method.is_subscription()) {
-                    inner.session_changed(session).await;
+                    dispatcher.store.session_changed(session).await;
                 }
                 return End::Answered { message, connection, took: sent_at.elapsed() };
             }
@@ -369,7 +287,7 @@ async fn exchange(
 /// Forwards a message that the upstream sends before its answer.
 /// INVARIANT: P2 (nothing of it leaves before the admission is sealed).
 async fn forward_interim(
-    inner: &Arc<Inner>,
+    dispatcher: &Arc<Dispatcher>,
     call: &Call,
     session: Option<&Arc<Session>>,
     connection: &Arc<Connection>,
@@ -383,12 +301,14 @@ async fn forward_interim(
     let progress = call.target.progress.as_deref();
     let outgoing = match &message.kind {
         Kind::Request { .. } => request_out(session, connection, message, Some(call.sink.stream)).await,
-        Kind::Notification { .. } => notification_out(inner, session, connection, message, progress)
-            .map(|message| Outgoing { message, server_request: None }),
+        Kind::Notification { .. } => {
+            notification_out(&dispatcher.pool, session, connection, message, progress)
+                .map(|message| Outgoing { message, server_request: None })
+        }
         Kind::Response { .. } => None,
     };
     let Some(outgoing) = outgoing else { return Ok(()) };
-    inner.enforcement.pace(&call.caller.tenant, outgoing.message.len() as u64).await;
+    dispatcher.policy.pace(&call.caller.tenant, outgoing.message.len() as u64).await;
     if !call.sink.push(outgoing.message) {
         // The client's stream has ended. The call continues.
         if let (Some(number), Some(session)) = (outgoing.server_request, session) {
@@ -417,26 +337,26 @@ fn record_subscription(call: &Call, slot: &Slot, answer: &Message) {
 /// Waits until the answer may leave the node.
 /// Errors: it may not leave, or its admission was not committed in time.
 pub(super) async fn wait_until_sealed(
-    inner: &Inner,
+    dispatcher: &Dispatcher,
     call: &Call,
     admitted: &dyn AdmittedCall,
 ) -> Result<Receipt, Refused> {
-    match timeout(ms(inner.config.seal_ms_max), admitted.sealed()).await {
+    match timeout(ms(dispatcher.config.seal_ms_max), admitted.sealed()).await {
         Ok(sealed) => sealed,
-        Err(_) => Err(refuse_unrecorded(inner, call).await),
+        Err(_) => Err(refuse_unrecorded(dispatcher, call).await),
     }
 }
 
 /// Refuses the answer because the call could not be recorded (P5).
-pub(super) async fn refuse_unrecorded(inner: &Inner, call: &Call) -> Refused {
+pub(super) async fn refuse_unrecorded(dispatcher: &Dispatcher, call: &Call) -> Refused {
     let target = &call.target;
-    inner.enforcement.refuse(&call.caller, target.kind, &target.item, Reason::AuditUnavailable).await
+    dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::AuditUnavailable).await
 }
 
 pub(crate) fn upstream_failure(error: &UpstreamError, upstream: &str, session: Option<&Session>) -> RpcError {
     let (number, code) = match error {
         UpstreamError::LoginRequired { url } => {
-            return crate::upstream_login::ask_to_log_in(upstream, url, session);
+            return crate::catalogue::ask_to_log_in(upstream, url, session);
         }
         UpstreamError::TimedOut => (code::TIMED_OUT, "upstream_timeout"),
         UpstreamError::StateLost => (code::UPSTREAM, "upstream_state_lost"),

@@ -7,61 +7,16 @@ use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Tags, is_tag_key, is_tag_value};
 use serde_json::value::RawValue;
-use sha3::{Digest as _, Sha3_256};
 
+use crate::crypto::digest_of;
 use crate::json::{RawObject, RpcError, code, number, string};
-use crate::protocol::{expose_name, split_name, split_uri};
+use crate::protocol::{Method, expose_name, split_name, split_uri};
 
 /// The member of `_meta` that holds tags for the cost record, as an object of strings.
 pub(crate) const TAGS: &str = "only1mcp/tags";
 
 /// Marks the parameters of a call that was unwrapped from `call_tool`. It only restricts, so a client may set it too.
 pub(crate) const WRAPPED: &str = "only1mcp/wrapped";
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Method {
-    CallTool,
-    GetPrompt,
-    ReadResource,
-    Subscribe,
-    Unsubscribe,
-    Complete,
-}
-
-impl Method {
-    const ALL: [Self; 6] = [
-        Self::CallTool,
-        Self::GetPrompt,
-        Self::ReadResource,
-        Self::Subscribe,
-        Self::Unsubscribe,
-        Self::Complete,
-    ];
-
-    pub(crate) fn name(self) -> &'static str {
-        match self {
-            Self::CallTool => "tools/call",
-            Self::GetPrompt => "prompts/get",
-            Self::ReadResource => "resources/read",
-            Self::Subscribe => "resources/subscribe",
-            Self::Unsubscribe => "resources/unsubscribe",
-            Self::Complete => "completion/complete",
-        }
-    }
-
-    pub(crate) fn of(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|method| method.name() == name)
-    }
-
-    /// Whether the request changes subscriptions, which belong to one connection at the upstream.
-    pub(crate) fn is_subscription(self) -> bool {
-        matches!(self, Self::Subscribe | Self::Unsubscribe)
-    }
-}
-
-pub(crate) fn digest_of(bytes: &[u8]) -> Digest {
-    Digest(Sha3_256::digest(bytes).into())
-}
 
 #[derive(Clone)]
 pub(crate) struct Target {
@@ -137,8 +92,7 @@ impl Target {
             .map_or_else(|| requested_name.clone(), |upstream| expose_name(upstream, &own_name));
         let upstream = upstream.filter(|_| {
             server.is_none_or(|server| {
-                server.offers(&item)
-                    || (method == Method::CallTool && own_name == crate::upstream_login::LOG_IN)
+                server.offers(&item) || (method == Method::CallTool && own_name == crate::catalogue::LOG_IN)
             })
         });
         let arguments = match method {

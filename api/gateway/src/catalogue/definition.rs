@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::marks::marks;
-use crate::call::digest_of;
+use crate::crypto::digest_of;
 use crate::json::{RawObject, raw};
 use crate::protocol::Item;
 

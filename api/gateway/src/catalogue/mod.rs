@@ -1,11 +1,19 @@
-//! What a person puts in front of agents: virtual servers, a search in place of long lists, and pinned tools.
+//! The items that clients see: merged lists, virtual servers, tool search and pinned tools.
 
 mod definition;
+mod instructions;
+mod lists;
 mod marks;
 mod pins;
 mod search;
+mod state;
+mod tool_names;
+mod upstream_login;
 mod virtual_server;
 
 pub(crate) use definition::as_approved;
-pub(crate) use search::{CALL_TOOL, FIND_TOOLS, Uses};
+pub(crate) use lists::UNAVAILABLE;
+pub(crate) use search::{CALL_TOOL, FIND_TOOLS};
+pub(crate) use state::Catalogue;
+pub(crate) use upstream_login::{LOG_IN, ask_to_log_in};
 pub(crate) use virtual_server::as_offered;

@@ -11,8 +11,8 @@ use tokio::time::{Duration, sleep, timeout};
 
 use super::definition::{as_approved, seen};
 use crate::call::Call;
+use crate::catalogue::Catalogue;
 use crate::config::ms;
-use crate::inner::Inner;
 use crate::protocol::{ClientCapabilities, ListKind, Listed, fetch};
 use crate::upstream::{Connection, InitializeParams};
 
@@ -20,13 +20,13 @@ const TOOLS_PER_ENTRY: usize = limits::BATCH_BYTES_MAX / limits::TOOL_DEFINITION
 /// The pause after a report that the cluster did not take.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
 
-impl Inner {
+impl Catalogue {
     /// Whether the called tool waits for approval. Who may not call it learns that instead.
     pub(crate) async fn is_held_back(self: &Arc<Self>, call: &Call, upstream: &Arc<Upstream>) -> bool {
         let (item, name) = (&call.target.item, &call.target.own_name);
         let list = self.tools_for_call(&call.caller, call.session.as_ref(), upstream, item).await;
         list.iter().for_each(|list| self.review(upstream, list));
-        let state = self.enforcement.state();
+        let state = self.cluster.state();
         let waits = match list.iter().flat_map(|list| &list.items).find(|tool| tool.own_name == *name) {
             Some(tool) => as_approved(&state, upstream, tool).is_none(),
             None => {
@@ -37,7 +37,7 @@ impl Inner {
                 }
             }
         };
-        waits && self.enforcement.may_call(&call.caller, item)
+        waits && self.policy.may_call(&call.caller, item)
     }
 
     /// Reports in the background the tools that differ and are not known to. So each is one event until it is approved.
@@ -45,10 +45,10 @@ impl Inner {
         if list.is_reviewed.load(Ordering::Relaxed) {
             return;
         }
-        let Ok(alone) = self.upstream_state(upstream).reviewing.clone().try_lock_owned() else { return };
-        let (inner, upstream, list) = (self.clone(), upstream.clone(), list.clone());
-        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
-            let state = inner.enforcement.state();
+        let Ok(alone) = self.pool.upstream_state(upstream).reviewing.clone().try_lock_owned() else { return };
+        let (catalogue, upstream, list) = (self.clone(), upstream.clone(), list.clone());
+        self.lifecycle.tasks.spawn(self.lifecycle.stop.clone().run_until_cancelled_owned(async move {
+            let state = catalogue.cluster.state();
             let pin = |tool: &str| state.tool_pin(&upstream.tenant, &upstream.id, tool);
             let is_told = if pin("").is_some() {
                 let unknown = list
@@ -56,9 +56,9 @@ impl Inner {
                     .iter()
                     .map(seen)
                     .filter(|tool| pin(&tool.name).is_none_or(|pin| pin.seen.is_empty()));
-                inner.report(&upstream, Look::Later, unknown.collect()).await
+                catalogue.report(&upstream, Look::Later, unknown.collect()).await
             } else {
-                inner.look_at(&upstream, Some(list.clone())).await
+                catalogue.look_at(&upstream, Some(list.clone())).await
             };
             if is_told {
                 list.is_reviewed.store(true, Ordering::Relaxed)
@@ -71,13 +71,13 @@ impl Inner {
 
     /// Has a first look at the upstreams that an upgrade has pinned, one after the other.
     pub(crate) fn pin_what_is_there(self: &Arc<Self>) {
-        let inner = self.clone();
-        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(async move {
-            for upstream in inner.enforcement.upstreams(&only1mcp_domain::ids::TenantId::system()) {
-                let state = inner.enforcement.state();
+        let catalogue = self.clone();
+        self.lifecycle.tasks.spawn(self.lifecycle.stop.clone().run_until_cancelled_owned(async move {
+            for upstream in catalogue.directory.upstreams(&only1mcp_domain::ids::TenantId::system()) {
+                let state = catalogue.cluster.state();
                 if state.is_pinned(&upstream) && state.tool_pin(&upstream.tenant, &upstream.id, "").is_none()
                 {
-                    inner.look_at(&upstream, None).await;
+                    catalogue.look_at(&upstream, None).await;
                 }
             }
         }));
@@ -92,7 +92,7 @@ impl Inner {
         let Some(list) = list else { return false };
         let is_shared = upstream.session_mode == SessionMode::SharedStateless;
         let more = if is_shared { None } else { self.list_for(upstream, ClientCapabilities::ALL).await };
-        let is_first = self.enforcement.state().tool_pin(&upstream.tenant, &upstream.id, "").is_none();
+        let is_first = self.cluster.state().tool_pin(&upstream.tenant, &upstream.id, "").is_none();
         let tools = more.iter().chain([&list]).flat_map(|list| &list.items).map(seen).collect();
         self.report(upstream, if is_first { Look::First } else { Look::Later }, tools).await
     }
@@ -105,10 +105,10 @@ impl Inner {
         let initialize =
             InitializeParams { capabilities: capabilities.stated(), ..InitializeParams::plain(None) };
         let opened = Connection::open(
-            self.upstream_state(upstream),
-            &self.parts,
+            self.pool.upstream_state(upstream),
+            &self.pool.connector,
             &initialize,
-            self.stop.child_token(),
+            self.lifecycle.stop.child_token(),
         );
         let (connection, _unanswered) = opened.await.ok()?;
         timeout(ms(self.config.list_ms_max), fetch(&connection, ListKind::Tools, &self.config))
@@ -119,7 +119,7 @@ impl Inner {
 
     /// Returns whether the cluster has them. Of two tools with one name the later counts.
     async fn report(&self, upstream: &Upstream, look: Look, tools: Vec<&SeenTool>) -> bool {
-        let state = self.enforcement.state();
+        let state = self.cluster.state();
         let is_news = |tool: &&SeenTool| match state.tool_pin(&upstream.tenant, &upstream.id, &tool.name) {
             _ if tool.name.is_empty() => false,
             Some(pin) => tool.definition != *if pin.seen.is_empty() { &pin.approved } else { &pin.seen },
@@ -133,7 +133,7 @@ impl Inner {
             is_due = !rest.is_empty();
             let look = if look == Look::First && is_due { Look::Begun } else { look };
             if !self
-                .enforcement
+                .directory
                 .see_tools(Sighting {
                     tenant: upstream.tenant.clone(),
                     upstream: upstream.id.clone(),

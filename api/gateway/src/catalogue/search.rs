@@ -10,10 +10,10 @@ use only1mcp_domain::ids::TenantId;
 use serde_json::json;
 use serde_json::value::RawValue;
 
+use crate::catalogue::Catalogue;
+use crate::catalogue::lists::{Gathered, Shown};
 use crate::dispatch::Sender;
-use crate::inner::Inner;
 use crate::json::{Message, RawObject, raw, string, tool_text};
-use crate::lists::{Gathered, Shown};
 use crate::ports::CallerInfo;
 use crate::protocol::ListKind;
 
@@ -35,7 +35,7 @@ pub(crate) struct Uses(Mutex<HashMap<TenantId, HashMap<String, u64>>>);
 
 impl Uses {
     fn lock(&self) -> MutexGuard<'_, HashMap<TenantId, HashMap<String, u64>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_catalogue)
     }
 
     pub(crate) fn count(&self, tenant: &TenantId, item: &str) {
@@ -53,12 +53,11 @@ impl Uses {
     }
 }
 
-impl Inner {
+impl Catalogue {
     /// Returns `tools_max` and `most_used`, if there is a search at the caller's address.
     fn search_of(&self, caller: &CallerInfo) -> Option<(u32, u32)> {
         let own = caller.server.as_ref().map(|server| (server.tools_max, server.most_used));
-        let common =
-            self.enforcement.state().catalogue(&caller.tenant).map(|one| (one.tools_max, one.most_used));
+        let common = self.cluster.state().catalogue(&caller.tenant).map(|one| (one.tools_max, one.most_used));
         own.into_iter().chain(common).find(|(tools_max, _)| *tools_max > 0)
     }
 
@@ -147,7 +146,7 @@ impl Inner {
         };
         let limit = arguments.sorted("limit").as_u64().unwrap_or(FOUND_DEFAULT).clamp(1, FOUND_MAX);
         let gathered = self.gather(caller, sender.session.as_ref(), ListKind::Tools, None).await;
-        let may_use = |tool: &Shown<'_>| tool.item.is_none_or(|item| self.enforcement.may_call(caller, item));
+        let may_use = |tool: &Shown<'_>| tool.item.is_none_or(|item| self.policy.may_call(caller, item));
         let tools = self
             .shown(caller, ListKind::Tools, &gathered)
             .filter(|tool| tool.app_role().is_for_model && may_use(tool))

@@ -1,6 +1,7 @@
 //! Authenticates a request and determines its tenant and session, before anything else is read.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use http::StatusCode;
 use http::header::{HeaderName, ORIGIN, USER_AGENT};
@@ -8,17 +9,19 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{McpSessionId, ProjectId, TenantId};
 use only1mcp_domain::limits;
 
+use crate::http::Frontend;
 use crate::http::answer::{Answer, error, unauthenticated};
 use crate::http::headers::{
     PROJECT, SESSION, VERSION, audit_text, authority, credentials, presented_key, single,
 };
 use crate::http::incoming::Incoming;
 use crate::http::origin::{Allowed, host_of, is_loopback};
-use crate::inner::Inner;
 use crate::json::{RpcError, code, is_temporary};
-use crate::ports::{CallerInfo, Identity, Refused, TokenRefused};
+use crate::metrics::Metrics;
+use crate::ports::{Authentication, CallerInfo, ClusterView, Identity, Refused, TokenRefused};
 use crate::protocol::Version;
 use crate::session::{EndReason, TokenKey, TokenText};
+use crate::shared::Shared;
 
 const TENANT: HeaderName = HeaderName::from_static("x-only1mcp-tenant");
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -44,7 +47,22 @@ pub(crate) fn session_refused(refused: &Refused) -> Answer {
     error(status, &RpcError::refused(refused), None)
 }
 
-impl Inner {
+/// Determines the caller and the tenant of a request.
+pub(crate) struct Authenticator {
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) authentication: Arc<dyn Authentication>,
+    pub(super) cluster: Arc<dyn ClusterView>,
+}
+
+impl Authenticator {
+    pub(crate) fn new(shared: &Shared) -> Arc<Self> {
+        Arc::new(Self {
+            metrics: shared.metrics.clone(),
+            authentication: shared.authentication.clone(),
+            cluster: shared.cluster.clone(),
+        })
+    }
+
     /// Authenticates the request and determines its tenant.
     /// Errors: the HTTP answer to give.
     ///
@@ -63,7 +81,7 @@ impl Inner {
             return self.caller(incoming, authority.as_deref(), identity, tenant);
         }
         let key = key.ok_or(Reason::KeyUnknown);
-        let identity = key.and_then(|key| self.enforcement.authenticate(key, incoming.source));
+        let identity = key.and_then(|key| self.authentication.authenticate(key, incoming.source));
         let identity = identity.map_err(|reason| {
             self.metrics.unauthenticated();
             match reason {
@@ -96,7 +114,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
         headers: &http::HeaderMap,
         authority: Option<&str>,
     ) -> Result<Option<TenantId>, Answer> {
-        let by_host = || self.enforcement.tenant_by_domain(host_of(authority?));
+        let by_host = || self.authentication.tenant_by_domain(host_of(authority?));
         if in_path.is_none()
             && let Some(tenant) = by_host()
         {
@@ -115,7 +133,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
         source: Option<IpAddr>,
     ) -> Result<Identity, Answer> {
         let found = match tenant {
-            Some(tenant) => self.enforcement.authenticate_token(tenant, token, source).await,
+            Some(tenant) => self.authentication.authenticate_token(tenant, token, source).await,
             None => {
                 Err(TokenRefused::Invalid("send it to the address of its tenant, /t/TENANT/mcp".to_owned()))
             }
@@ -169,7 +187,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
         let find = |name: &String| {
             let unknown =
                 || RpcError::unknown("server_unknown", "there is no such virtual server: check the address");
-            self.enforcement
+            self.cluster
                 .state()
                 .virtual_server(&tenant, name)
                 .map(Into::into)
@@ -185,7 +203,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             ip: incoming.source.map(|ip| ip.to_canonical()),
             user_agent: audit_text(headers, &USER_AGENT),
             request_id: request_id(&audit_text(headers, &REQUEST_ID)),
-            headers: crate::caller_headers::forwardable(headers, &credentials(headers)),
+            headers: crate::pool::forwardable(headers, &credentials(headers)),
         })
     }
 
@@ -203,13 +221,15 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
         };
         let from_here = incoming.source.is_some_and(|ip| ip.to_canonical().is_loopback());
         Allowed {
-            origins: &self.enforcement.allowed_origins(tenant),
-            hosts: &self.enforcement.configured_hosts(tenant),
+            origins: &self.authentication.allowed_origins(tenant),
+            hosts: &self.authentication.configured_hosts(tenant),
             loopback: authority.filter(|authority| from_here && is_loopback(host_of(authority))),
         }
         .allows(origin)
     }
+}
 
+impl Frontend {
     /// Returns the token of the request's session, which must be open and belong to the caller. Sets `caller.session`.
     /// Errors: the HTTP answer to give.
     pub(crate) fn verify_session(
@@ -223,20 +243,20 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
             Err(_) => return Err(bad_request("Mcp-Session-Id is not one value")),
         };
         let key = self.token_key()?;
-        let token = key.open(text, self.enforcement.now_ms()).map_err(|_| session_not_found())?;
+        let token = key.open(text, self.cluster.now_ms()).map_err(|_| session_not_found())?;
         self.enter_session(&token, caller).map(|()| token)
     }
 
     /// Does the same for a token that was read already.
     pub(super) fn enter_session(&self, token: &TokenText, caller: &mut CallerInfo) -> Result<(), Answer> {
         let own = token.identity == caller.identity && token.tenant == caller.tenant;
-        if !own || self.enforcement.is_session_closed(&token.session) {
+        if !own || self.session_control.is_session_closed(&token.session) {
             return Err(session_not_found());
         }
         caller.session = Some(token.session);
-        if let Err(refused) = self.enforcement.check_session(caller) {
+        if let Err(refused) = self.session_control.check_session(caller) {
             if !is_temporary(refused.reason) {
-                self.close_session(token.session, &EndReason::AuthorityLost);
+                self.store.close_session(token.session, &EndReason::AuthorityLost);
             }
             return Err(session_refused(&refused));
         }
@@ -244,7 +264,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
     }
 
     pub(crate) fn token_key(&self) -> Result<TokenKey, Answer> {
-        let key = self.sealing_key();
+        let key = self.session_control.token_key();
         key.ok_or_else(|| error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::reason(Reason::Stale), None))
     }
 }
@@ -280,5 +300,5 @@ fn request_id(given: &str) -> String {
 
 /// Returns a random session id. `None` if the system provides no randomness.
 pub(crate) fn random_id() -> Option<McpSessionId> {
-    crate::session::random().map(McpSessionId)
+    crate::crypto::random().map(McpSessionId)
 }

@@ -8,12 +8,12 @@ use http::header::{
     ORIGIN, VARY,
 };
 
+use crate::http::Authenticator;
 use crate::http::answer::{Answer, empty};
 use crate::http::headers::authority;
 use crate::http::incoming::Incoming;
-use crate::inner::Inner;
 
-impl Inner {
+impl Authenticator {
     /// Returns the origin of the request's page, if it may read the answer.
     pub(super) fn reading_page(&self, incoming: &Incoming) -> Option<HeaderValue> {
         let origin = incoming.headers.get(ORIGIN)?;

@@ -16,6 +16,7 @@ use only1mcp_domain::model::TenantStatus;
 use only1mcp_domain::placement::Place;
 use tokio::time::{Duration, timeout};
 
+use crate::http::Frontend;
 use crate::http::access::session_refused;
 use crate::http::answer::{Answer, error};
 use crate::http::forward::HOP_BY_HOP;
@@ -23,9 +24,8 @@ use crate::http::headers::authority;
 use crate::http::home::{HOME, unavailable};
 use crate::http::incoming::Incoming;
 use crate::http::routes::read;
-use crate::inner::Inner;
 use crate::json::{RequestId, RpcError};
-use crate::places::LED_ON_MAX;
+use crate::placement::LED_ON_MAX;
 use crate::ports::CallerInfo;
 
 /// Marks a request that a cluster has led on, so that two clusters cannot send it in a circle.
@@ -50,7 +50,7 @@ fn tenant_in(path: &str) -> Option<&str> {
     after.split('/').next().filter(|_| before.is_empty() || before.starts_with("/.well-known/"))
 }
 
-impl Inner {
+impl Frontend {
     /// Has one of the tenant's nodes answer: for one key the same one, where its sessions then are.
     pub(super) async fn pass_to_own_node(
         &self,
@@ -59,8 +59,8 @@ impl Inner {
         body: Bytes,
         id: Option<&RequestId>,
     ) -> Result<Answer, Answer> {
-        self.enforcement.check_session(caller).map_err(|refused| session_refused(&refused))?;
-        let mut nodes = match self.places().get(&caller.tenant) {
+        self.session_control.check_session(caller).map_err(|refused| session_refused(&refused))?;
+        let mut nodes = match self.placement.places().get(&caller.tenant) {
             Some(Place::Nodes(nodes)) if !incoming.forwarded => nodes.clone(),
             Some(Place::Cluster(_)) => {
                 return Err(misdirected(
@@ -76,7 +76,7 @@ impl Inner {
         incoming.headers.remove(HOME);
         let mut last = unreachable("none of the nodes answers on which the tenant's calls run");
         for node in nodes {
-            match self.forward(node, incoming, body.clone(), id).await {
+            match self.forwarder.forward(node, incoming, body.clone(), id).await {
                 // A request that may have had an effect gets another status.
                 Some(busy) if busy.status() == StatusCode::SERVICE_UNAVAILABLE && id.is_some() => last = busy,
                 Some(answer) => return Ok(answer),
@@ -87,15 +87,17 @@ impl Inner {
     }
 
     pub(crate) fn own_cluster_of(&self, request: &Request) -> Option<OwnCluster> {
-        let (places, path) = (self.places(), request.uri().path());
+        let (places, path) = (self.placement.places(), request.uri().path());
         if places.is_empty() || path.starts_with("/health") || path == "/metrics" {
             return None;
         }
         let authority = authority(request.headers(), request.uri());
-        let tenant =
-            self.tenant_named_by(tenant_in(path), request.headers(), authority.as_deref()).ok()??;
+        let tenant = self
+            .authenticator
+            .tenant_named_by(tenant_in(path), request.headers(), authority.as_deref())
+            .ok()??;
         let Place::Cluster(url) = places.get(&tenant)? else { return None };
-        let is_active = self.enforcement.state().tenants.get(&tenant)?.value.status == TenantStatus::Active;
+        let is_active = self.cluster.state().tenants.get(&tenant)?.value.status == TenantStatus::Active;
         is_active.then(|| OwnCluster(tenant, url.clone()))
     }
 
@@ -113,7 +115,7 @@ impl Inner {
         }
         let full =
             || error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::overloaded("led_on", LED_ON_MAX), None);
-        let permit = self.places.permit_to_lead_on(tenant.clone()).ok_or_else(full)?;
+        let permit = self.proxy_permits.permit_to_lead_on(tenant.clone()).ok_or_else(full)?;
         let mut onward = http::Request::new(self.body(&mut incoming).await?.into());
         let Incoming { method, mut headers, uri, .. } = incoming;
         let host = authority(&headers, &uri).and_then(|host| HeaderValue::try_from(host).ok());
@@ -125,7 +127,7 @@ impl Inner {
         *onward.uri_mut() =
             target.parse().map_err(|_| unreachable("the address of the tenant's cluster is no URL"))?;
         (*onward.method_mut(), *onward.headers_mut()) = (method.clone(), headers);
-        let sent = timeout(ANSWER_TIMEOUT, self.parts.client.send(onward)).await;
+        let sent = timeout(ANSWER_TIMEOUT, self.client.send(onward)).await;
         let sent = sent.map_err(|late| late.to_string()).and_then(|sent| sent.map_err(|why| why.to_string()));
         let mut answer =
             sent.map_err(|why| unreachable(&format!("the cluster of {tenant} does not answer: {why}")))?;
@@ -133,7 +135,7 @@ impl Inner {
             answer.headers_mut().remove(name);
         }
         // Clients open the stream of a GET again; answers to calls are waited for.
-        let ends = if method == http::Method::GET { &self.stop } else { &self.left };
+        let ends = if method == http::Method::GET { &self.lifecycle.stop } else { &self.lifecycle.left };
         Ok(answer.map(|body| {
             let chunks = body.into_data_stream().take_until(ends.clone().cancelled_owned());
             Body::from_stream(chunks.inspect(move |_| {

@@ -13,21 +13,42 @@ use only1mcp_domain::ids::{NodeId, TenantId};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::config::ms;
+use crate::config::{Config, ms};
+use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error};
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::routes::handle;
 use crate::http::stream::Events;
-use crate::inner::Inner;
 use crate::json::{Message, RequestId, RpcError};
-use crate::ports::{ForwardError, Forwarded, ForwardedAnswer};
+use crate::lifecycle::Lifecycle;
+use crate::metrics::Metrics;
+use crate::ports::{ForwardError, Forwarded, ForwardedAnswer, HomeNodes};
+use crate::shared::Shared;
+use crate::waiting::RESULTS;
 
 /// Headers that apply to a single connection and are not forwarded.
 pub(super) const HOP_BY_HOP: [HeaderName; 4] = [CONNECTION, TRANSFER_ENCODING, CONTENT_LENGTH, UPGRADE];
 /// Carries the virtual server in the path between nodes. That of a client is dropped.
 const SERVER: HeaderName = HeaderName::from_static("x-only1mcp-server");
 
-impl Inner {
+/// Forwards client requests to other nodes.
+pub(crate) struct Forwarder {
+    config: Arc<Config>,
+    metrics: Arc<Metrics>,
+    lifecycle: Arc<Lifecycle>,
+    homes: Arc<dyn HomeNodes>,
+}
+
+impl Forwarder {
+    pub(crate) fn new(shared: &Shared) -> Arc<Self> {
+        Arc::new(Self {
+            config: shared.config.clone(),
+            metrics: shared.metrics.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            homes: shared.homes.clone(),
+        })
+    }
+
     /// Forwards a request, whose message has `id`. `None` if the node did not get it.
     pub(crate) async fn forward(
         &self,
@@ -40,7 +61,7 @@ impl Inner {
         // The SDKs fail one call for an error that names it, but their whole session for an HTTP status.
         let status = if id.is_some() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
         let failed = |problem| Some(error(status, &problem, id.map(|id| &*id.raw)));
-        let answer = match self.left.run_until_cancelled(self.homes.forward(node, request)).await {
+        let answer = match self.lifecycle.left.run_until_cancelled(self.homes.forward(node, request)).await {
             Some(Ok(answer)) => answer,
             Some(Err(ForwardError::Gone(_))) => return None,
             Some(Err(ForwardError::Lost(_))) if incoming.method == Method::GET => return None,
@@ -52,13 +73,13 @@ impl Inner {
         let listens =
             incoming.headers.get("mcp-method").is_some_and(|method| method == "subscriptions/listen");
         let body = match id.filter(|_| !listens) {
-            Some(id) if is_stream => ending_with_answer(answer.body, id.clone(), self.left.clone()),
+            Some(id) if is_stream => ending_with_answer(answer.body, id.clone(), self.lifecycle.left.clone()),
             None if is_stream && (listens || incoming.method == Method::GET) => {
                 // A stream that ends is opened again by its client.
                 answer
                     .body
                     .take_while(|chunk| ready(chunk.is_ok()))
-                    .take_until(self.stop.clone().cancelled_owned())
+                    .take_until(self.lifecycle.stop.clone().cancelled_owned())
                     .boxed()
             }
             Some(_) | None => answer.body,
@@ -138,8 +159,12 @@ fn ending_with_answer(events: Events, id: RequestId, left: CancellationToken) ->
     stream::unfold(Some((events, id, left)), next).boxed()
 }
 
-pub(crate) async fn handle_forwarded(inner: Arc<Inner>, request: Forwarded) -> ForwardedAnswer {
-    if let Some(answer) = inner.answer_node(&request) {
+pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded) -> ForwardedAnswer {
+    let peer_answer = match request.method.as_str() {
+        RESULTS => frontend.dispatcher.results.answer(&request.body),
+        _ => frontend.store.answer_node(&request),
+    };
+    if let Some(answer) = peer_answer {
         let body = stream::iter([Ok(answer.into())]).boxed();
         return ForwardedAnswer { status: StatusCode::OK.as_u16(), headers: Vec::new(), body };
     }
@@ -164,7 +189,7 @@ pub(crate) async fn handle_forwarded(inner: Arc<Inner>, request: Forwarded) -> F
                 forwarded: true,
                 copy: request.copy,
             };
-            handle(inner, incoming).await
+            handle(frontend, incoming).await
         }
         Err(_) => empty(StatusCode::METHOD_NOT_ALLOWED),
     };

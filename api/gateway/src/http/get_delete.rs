@@ -7,31 +7,31 @@ use http::StatusCode;
 use only1mcp_domain::decide::Reason;
 use tokio::time::{Duration, timeout};
 
+use crate::http::Frontend;
 use crate::http::access::{check_version, session_refused};
 use crate::http::answer::{Answer, empty, error};
 use crate::http::headers::{LAST_EVENT_ID, accepts, single};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::Incoming;
 use crate::http::stream::{StreamOptions, events, parse_event_id, streamed};
-use crate::inner::Inner;
 use crate::json::{RpcError, code};
 use crate::session::EndReason;
 
 const HOME_PATIENCE: Duration = Duration::from_secs(2);
 
-impl Inner {
+impl Frontend {
     pub(crate) async fn get(self: &Arc<Self>, mut incoming: Incoming) -> Result<Answer, Answer> {
         let bad = |status, why: &str| error(status, &RpcError::new(code::BAD_REQUEST, why), None);
-        let mut caller = self.authenticate(&mut incoming).await?;
+        let mut caller = self.authenticator.authenticate(&mut incoming).await?;
         if !accepts(&incoming.headers, &["text/event-stream"]) {
             return Err(bad(StatusCode::NOT_ACCEPTABLE, "Accept must name text/event-stream"));
         }
         check_version(&incoming)?;
-        if !self.runs_here(&caller.tenant) {
+        if !self.placement.runs_here(&caller.tenant) {
             return self.pass_to_own_node(&caller, &mut incoming, Bytes::new(), None).await;
         }
         let token = self.verify_session(&incoming, &mut caller)?;
-        let session = match self.sessions.get(token.session) {
+        let session = match self.store.sessions.get(token.session) {
             Some(session) => session,
             None => match self.reach_home(&token, &mut caller, &mut incoming, Bytes::new(), None).await? {
                 Home::Here(session) => session,
@@ -55,18 +55,19 @@ impl Inner {
     /// Ends a session. Any node can do it, because the replicated tombstone closes the session on all others, including
     /// its home. The home is asked first all the same, or the next request could reach it before the tombstone.
     pub(crate) async fn delete(self: &Arc<Self>, mut incoming: Incoming) -> Result<Answer, Answer> {
-        let mut caller = self.authenticate(&mut incoming).await?;
+        let mut caller = self.authenticator.authenticate(&mut incoming).await?;
         check_version(&incoming)?;
         let token = self.verify_session(&incoming, &mut caller)?;
-        let home = self.copies.home(token.session).unwrap_or(token.home);
-        if home != self.enforcement.node() && !incoming.forwarded {
-            let asked = timeout(HOME_PATIENCE, self.forward(home, &mut incoming, Bytes::new(), None)).await;
+        let home = self.store.copies.home(token.session).unwrap_or(token.home);
+        if home != self.cluster.node() && !incoming.forwarded {
+            let asked =
+                timeout(HOME_PATIENCE, self.forwarder.forward(home, &mut incoming, Bytes::new(), None)).await;
             if let Some(answer) = asked.ok().flatten().filter(|answer| answer.status().is_success()) {
                 return Ok(answer);
             }
         }
-        self.close_session(token.session, &EndReason::SessionClosed);
-        let closed = self.enforcement.close_session(caller, token.session).await;
+        self.store.close_session(token.session, &EndReason::SessionClosed);
+        let closed = self.session_control.close_session(caller, token.session).await;
         closed.map_err(|refused| session_refused(&refused))?;
         Ok(empty(StatusCode::NO_CONTENT))
     }

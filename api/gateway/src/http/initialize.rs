@@ -6,17 +6,17 @@ use http::StatusCode;
 use http::header::HeaderValue;
 use only1mcp_domain::decide::Reason;
 
+use crate::http::Frontend;
 use crate::http::access::{random_id, session_refused};
 use crate::http::answer::{Answer, error, json};
 use crate::http::headers::SESSION;
 use crate::http::incoming::Incoming;
-use crate::inner::Inner;
 use crate::json::{Message, RequestId, RpcError, code, response};
 use crate::ports::CallerInfo;
 use crate::protocol::{InitializeRequest, initialize_result};
 use crate::session::{Full, Session, TokenText};
 
-impl Inner {
+impl Frontend {
     pub(super) async fn initialize(
         self: &Arc<Self>,
         mut caller: CallerInfo,
@@ -26,11 +26,13 @@ impl Inner {
     ) -> Result<Answer, Answer> {
         let busy = |problem: &RpcError| error(StatusCode::SERVICE_UNAVAILABLE, problem, Some(&id.raw));
         let session = random_id().ok_or_else(|| busy(&RpcError::reason(Reason::Overloaded)))?;
-        if self.is_draining() {
+        if self.lifecycle.is_draining() {
             if !incoming.forwarded
-                && let Some(home) = self.find_home(session, &caller.tenant, self.enforcement.node()).await
-                && let Some(answer) =
-                    self.forward(home, &mut incoming, message.object.to_line().into_bytes(), Some(id)).await
+                && let Some(home) = self.store.find_home(session, &caller.tenant, self.cluster.node()).await
+                && let Some(answer) = self
+                    .forwarder
+                    .forward(home, &mut incoming, message.object.to_line().into_bytes(), Some(id))
+                    .await
             {
                 return Ok(answer);
             }
@@ -46,18 +48,19 @@ impl Inner {
             }
         };
         caller.session = Some(session);
-        let check = || self.enforcement.check_session(&caller).map_err(|refused| session_refused(&refused));
+        let check =
+            || self.session_control.check_session(&caller).map_err(|refused| session_refused(&refused));
         check()?;
-        let permit = self.enforcement.acquire_session_permit(&caller).await;
+        let permit = self.session_control.acquire_session_permit(&caller).await;
         let permit = permit.map_err(|refused| busy(&RpcError::refused(&refused)))?;
         // INVARIANT: P4 (a revocation during the wait could not end this session, which did not exist yet)
         check()?;
-        let issued_at_ms = self.enforcement.now_ms();
+        let issued_at_ms = self.cluster.now_ms();
         let token = TokenText {
             session,
             identity: caller.identity.clone(),
             tenant: caller.tenant.clone(),
-            home: self.enforcement.node(),
+            home: self.cluster.node(),
             version: asked.version,
             capabilities: asked.capabilities,
             issued_at_ms,
@@ -66,17 +69,18 @@ impl Inner {
         let text = self.token_key()?.seal(&token).map_err(|_| busy(&RpcError::reason(Reason::Overloaded)))?;
         let opened = Session::new(&token, caller.clone(), asked.stated, 0, permit, &self.config);
         let opened = self
+            .store
             .sessions
             .insert(opened, &self.config)
             .map_err(|Full(max)| busy(&RpcError::overloaded("sessions", max)))?;
-        self.copy_session(&opened);
+        self.store.copy_session(&opened);
         self.metrics.session_opened();
         let version = asked.version.text();
-        self.enforcement.session_opened(&caller, &asked.client_name, &asked.client_version, version);
+        self.session_control.session_opened(&caller, &asked.client_name, &asked.client_version, version);
         let result = initialize_result(
             asked.version,
-            &self.instructions(&caller, Some(&opened)).await,
-            self.has_both_eras(),
+            &self.catalogue.instructions(&caller, Some(&opened)).await,
+            self.cluster.supports_sessionless(),
         );
         let mut answer = json(StatusCode::OK, response(&id.raw, result));
         if let Ok(value) = HeaderValue::from_str(&text) {

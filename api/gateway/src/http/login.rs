@@ -15,7 +15,7 @@ use crate::http::answer::{Answer, json, no_such_method};
 use crate::http::headers::authority;
 use crate::http::incoming::Incoming;
 use crate::http::origin::host_of;
-use crate::inner::Inner;
+use crate::http::{Authenticator, Frontend};
 use crate::ports::Login;
 
 /// Where the metadata of an address is found: between its host and its path.
@@ -23,7 +23,7 @@ pub(crate) const METADATA: &str = "/.well-known/oauth-protected-resource";
 
 /// Answers requests for the metadata of `path`, an address of the gateway.
 pub(crate) async fn metadata(
-    State(inner): State<Arc<Inner>>,
+    State(frontend): State<Arc<Frontend>>,
     Path(path): Path<String>,
     request: Request,
 ) -> Answer {
@@ -33,12 +33,13 @@ pub(crate) async fn metadata(
     if request.method() != Method::GET {
         return no_such_method();
     }
+    let authenticator = &frontend.authenticator;
     let authority = authority(request.headers(), request.uri()).unwrap_or_default();
     let tenant = match super::named_in(&format!("/{path}")).and_then(|[tenant, _]| tenant) {
         Some(named) => TenantId::new(named).ok(),
-        None => inner.enforcement.tenant_by_domain(host_of(&authority)),
+        None => authenticator.authentication.tenant_by_domain(host_of(&authority)),
     };
-    let login = tenant.and_then(|tenant| inner.login(&tenant, &authority, &format!("/{path}")));
+    let login = tenant.and_then(|tenant| authenticator.login(&tenant, &authority, &format!("/{path}")));
     let mut answer = match login {
         Some(Login { resource, issuers }) => {
             let told = serde_json::json!({
@@ -77,9 +78,9 @@ pub(crate) async fn no_registration(method: Method) -> Answer {
     answer
 }
 
-impl Inner {
+impl Authenticator {
     fn login(&self, tenant: &TenantId, authority: &str, path: &str) -> Option<Login> {
-        self.enforcement.login(tenant, &format!("{authority}{}", path.trim_end_matches('/')))
+        self.authentication.login(tenant, &format!("{authority}{}", path.trim_end_matches('/')))
     }
 
     /// Adds to a refusal of missing or invalid credentials where the people of the tenant log in, if they do.

@@ -5,6 +5,7 @@ mod answer;
 mod cors;
 mod elsewhere;
 mod forward;
+mod frontend;
 mod get_delete;
 mod headers;
 mod home;
@@ -18,6 +19,8 @@ mod routes;
 mod sessionless;
 mod stream;
 
+pub(crate) use access::Authenticator;
 pub use elsewhere::OwnCluster;
-pub(crate) use forward::handle_forwarded;
+pub(crate) use forward::{Forwarder, handle_forwarded};
+pub(crate) use frontend::Frontend;
 pub(crate) use routes::{answer, named_in, router};

@@ -15,17 +15,17 @@ use tokio::time::{Duration, timeout};
 use crate::call::Running;
 use crate::config::ms;
 use crate::dispatch::{Reply, Sender};
+use crate::http::Frontend;
 use crate::http::access::{check_version, session_not_found, session_refused};
 use crate::http::answer::{Answer, empty, error, json};
 use crate::http::headers::{accepts, is_json};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::stream::{Events, StreamOptions, events, streamed};
-use crate::inner::Inner;
 use crate::json::{BadMessage, Kind, Line, Message, RequestId, RpcError, code, too_deep};
+use crate::pool::answered_number;
 use crate::ports::CallerInfo;
 use crate::protocol::ClientCapabilities;
-use crate::relay::answered_number;
 use crate::session::{Reader, TokenText};
 use crate::waiting::{Client, own_question};
 
@@ -43,10 +43,10 @@ enum Posted {
     Batch(Vec<Message>),
 }
 
-impl Inner {
+impl Frontend {
     /// Authenticates the request and checks its headers.
     async fn receive(&self, incoming: &mut Incoming) -> Result<CallerInfo, Answer> {
-        let caller = self.authenticate(incoming).await?;
+        let caller = self.authenticator.authenticate(incoming).await?;
         if !is_json(&incoming.headers) {
             let why = "Content-Type must be application/json";
             return Err(bad(StatusCode::UNSUPPORTED_MEDIA_TYPE, code::BAD_REQUEST, why));
@@ -72,7 +72,7 @@ impl Inner {
         };
         let body = self.body(&mut incoming).await?;
         let posted = self.parse(&body)?;
-        if !incoming.copy && !self.runs_here(&caller.tenant) {
+        if !incoming.copy && !self.placement.runs_here(&caller.tenant) {
             let id = if let Posted::One(message) = &posted { message.request_id() } else { None };
             return Box::pin(self.pass_to_own_node(&caller, &mut incoming, body, id)).await;
         }
@@ -99,15 +99,16 @@ impl Inner {
             }
         };
         for message in &mut messages {
-            self.unwrap_call(&caller, message);
+            self.catalogue.unwrap_call(&caller, message);
             crate::trace::take_headers(&incoming.headers, message);
         }
-        let asker = |number| self.sessions.retired(token.session).filter(|retired| retired.has_given(number));
+        let asker =
+            |number| self.store.sessions.retired(token.session).filter(|retired| retired.has_given(number));
         let answered = messages.first().filter(|_| !batch).and_then(answered_number);
-        let mut session = answered.and_then(asker).or_else(|| self.sessions.get(token.session));
-        let mut is_leaving = self.is_draining();
+        let mut session = answered.and_then(asker).or_else(|| self.store.sessions.get(token.session));
+        let mut is_leaving = self.lifecycle.is_draining();
         let request = messages.iter().find_map(Message::request_id);
-        let lacks_home = session.is_none() && messages.iter().any(|m| self.needs_home(&caller, m));
+        let lacks_home = session.is_none() && messages.iter().any(|m| self.dispatcher.needs_home(&caller, m));
         if !incoming.copy && (lacks_home || (is_leaving && request.is_some())) {
             let id = request.filter(|_| !batch);
             match Box::pin(self.reach_home(&token, &mut caller, &mut incoming, body, id)).await? {
@@ -120,12 +121,13 @@ impl Inner {
         if let Some(session) = &session {
             session.touch();
         }
-        let held = |named: &RequestId| self.flights.holds(token.session, named);
+        let held = |named: &RequestId| self.store.flights.holds(token.session, named);
         let asked = |number| session.as_ref().is_some_and(|session| session.has_given(number));
         let is_elsewhere = |m: &&Message| {
             m.cancels().is_some_and(|named| !held(&named))
                 || answered_number(m).is_some_and(|number| !asked(number))
-                || own_question(m).is_some_and(|number| !self.questions.holds(token.session, number))
+                || own_question(m)
+                    .is_some_and(|number| !self.dispatcher.questions.holds(token.session, number))
         };
         let elsewhere: Vec<&Message> = messages.iter().filter(is_elsewhere).collect();
         if incoming.copy && !elsewhere.is_empty() {
@@ -134,7 +136,7 @@ impl Inner {
             return Ok(empty(StatusCode::NO_CONTENT));
         }
         let broadcasts: Vec<_> =
-            elsewhere.into_iter().map(|message| self.broadcast(&incoming, message)).collect();
+            elsewhere.into_iter().map(|message| self.forwarder.broadcast(&incoming, message)).collect();
         join_all(broadcasts).await;
         let takes_streams = accepts(&incoming.headers, &["text/event-stream"]);
         // Without a stream only the session's home can put a question.
@@ -165,7 +167,7 @@ impl Inner {
         let options = StreamOptions { ids: sender.session.is_some(), primed: token.version.primes_streams() };
         let one = if batch { None } else { messages.pop() };
         if let Some(message) = one {
-            return match self.dispatch(sender, message).await {
+            return match self.dispatcher.dispatch(sender, message).await {
                 Reply::Accepted => Ok(empty(StatusCode::ACCEPTED)),
                 Reply::Now(answer) => Ok(json(StatusCode::OK, answer)),
                 Reply::Later(reader, call) if !takes_streams => {
@@ -178,7 +180,7 @@ impl Inner {
         }
         let (mut now, mut later) = (Vec::new(), Vec::new());
         for message in messages {
-            match self.dispatch(sender, message).await {
+            match self.dispatcher.dispatch(sender, message).await {
                 Reply::Accepted => {}
                 Reply::Now(answer) => now.push(answer),
                 Reply::Later(reader, _in_its_own_task) => later.push(reader),
@@ -215,7 +217,7 @@ impl Inner {
         let first = match call.until(timeout(ms(self.config.stream_after_ms), reader.next())).await {
             Ok(None) => {
                 // The session ended during the call. If its authority was withdrawn, the answer says so.
-                let lost = self.enforcement.check_session(&sender.caller).err();
+                let lost = self.session_control.check_session(&sender.caller).err();
                 return Err(lost.map_or_else(session_not_found, |refused| session_refused(&refused)));
             }
             Ok(Some(event)) if event.last => {

@@ -10,9 +10,9 @@ use http::{HeaderValue, Method, StatusCode};
 use only1mcp_domain::ids::TenantId;
 use serde_json::{Value, json};
 
+use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, json};
 use crate::http::headers::authority;
-use crate::inner::Inner;
 
 const SCHEMA: &str = "https://static.modelcontextprotocol.io/schemas/2025-12-11/server.schema.json";
 /// An entry is an address, which stays while the tools behind it change.
@@ -22,15 +22,17 @@ const TEXT_CHARS_MAX: usize = 100;
 const PAGE_MAX: usize = 100;
 
 pub(super) async fn serve(
-    State(inner): State<Arc<Inner>>,
+    State(frontend): State<Arc<Frontend>>,
     Path(mut named): Path<HashMap<String, String>>,
     request: Request,
 ) -> Answer {
     let incoming = super::routes::read(request, [named.remove("tenant"), None]);
     let found = || {
-        let tenant =
-            inner.named_tenant(&incoming, authority(&incoming.headers, &incoming.uri).as_deref()).ok()??;
-        select(inner.published(&tenant)?, named.get("path")?, incoming.uri.query().unwrap_or_default())
+        let tenant = frontend
+            .authenticator
+            .named_tenant(&incoming, authority(&incoming.headers, &incoming.uri).as_deref())
+            .ok()??;
+        select(frontend.published(&tenant)?, named.get("path")?, incoming.uri.query().unwrap_or_default())
     };
     let mut answer = match incoming.method {
         Method::OPTIONS => empty(StatusCode::NO_CONTENT),
@@ -76,10 +78,10 @@ fn select(mut entries: Vec<(String, Value)>, path: &str, query: &str) -> Option<
     )
 }
 
-impl Inner {
+impl Frontend {
     /// Returns the entries with their names.
     fn published(&self, tenant: &TenantId) -> Option<Vec<(String, Value)>> {
-        let state = self.enforcement.state();
+        let state = self.cluster.state();
         let catalogue = state
             .catalogue(tenant)
             .filter(|one| !one.published.is_empty() && state.is_active(tenant) == Some(true))?;

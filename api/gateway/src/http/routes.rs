@@ -10,15 +10,15 @@ use axum::routing::any;
 use futures_util::future::BoxFuture;
 use http::Method;
 
+use crate::http::Frontend;
 use crate::http::answer::{Answer, no_such_method};
 use crate::http::cors::{let_read, preflight};
 use crate::http::headers::accepts;
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::login::{METADATA, metadata, no_registration};
 use crate::http::stream::as_stream;
-use crate::inner::Inner;
 
-pub(crate) fn router(inner: Arc<Inner>) -> Router {
+pub(crate) fn router(frontend: Arc<Frontend>) -> Router {
     let mut router = Router::new()
         .route(&format!("{METADATA}/{{*path}}"), any(metadata))
         .route("/register", any(no_registration));
@@ -29,7 +29,7 @@ pub(crate) fn router(inner: Arc<Inner>) -> Router {
         }
         router = router.route(&format!("{tenant}/v0.1/{{*path}}"), any(super::registry::serve));
     }
-    router.with_state(inner)
+    router.with_state(frontend)
 }
 
 /// Returns the tenant and the virtual server in the path of an MCP request; nothing for a path that needs the router.
@@ -44,17 +44,21 @@ pub(crate) fn named_in(path: &str) -> Option<[Option<&str>; 2]> {
     (rest == "/mcp" && !path.contains('%')).then_some(named)
 }
 
-pub(crate) fn answer(inner: Arc<Inner>, request: Request, source: IpAddr) -> BoxFuture<'static, Answer> {
+pub(crate) fn answer(
+    frontend: Arc<Frontend>,
+    request: Request,
+    source: IpAddr,
+) -> BoxFuture<'static, Answer> {
     let named = named_in(request.uri().path()).unwrap_or_default().map(|name| name.map(str::to_owned));
-    Box::pin(handle(inner, Incoming { source: Some(source), ..read(request, named) }))
+    Box::pin(handle(frontend, Incoming { source: Some(source), ..read(request, named) }))
 }
 
 async fn routed(
-    State(inner): State<Arc<Inner>>,
+    State(frontend): State<Arc<Frontend>>,
     Path(mut named): Path<HashMap<String, String>>,
     request: Request,
 ) -> Answer {
-    Box::pin(handle(inner, read(request, ["tenant", "server"].map(|name| named.remove(name))))).await
+    Box::pin(handle(frontend, read(request, ["tenant", "server"].map(|name| named.remove(name))))).await
 }
 
 pub(super) fn read(request: Request, [path_tenant, path_server]: [Option<String>; 2]) -> Incoming {
@@ -74,15 +78,15 @@ pub(super) fn read(request: Request, [path_tenant, path_server]: [Option<String>
     }
 }
 
-pub(crate) async fn handle(inner: Arc<Inner>, incoming: Incoming) -> Answer {
-    let page = inner.reading_page(&incoming);
+pub(crate) async fn handle(frontend: Arc<Frontend>, incoming: Incoming) -> Answer {
+    let page = frontend.authenticator.reading_page(&incoming);
     let takes_json = accepts(&incoming.headers, &["application/json"]);
     let answered = match incoming.method {
         Method::OPTIONS if page.is_some() => Ok(preflight(&incoming)),
-        Method::POST => inner.post(incoming).await,
+        Method::POST => frontend.post(incoming).await,
         _ if super::sessionless::is_named_in(&incoming) => Err(no_such_method()),
-        Method::GET => Box::pin(inner.get(incoming)).await,
-        Method::DELETE => Box::pin(inner.delete(incoming)).await,
+        Method::GET => Box::pin(frontend.get(incoming)).await,
+        Method::DELETE => Box::pin(frontend.delete(incoming)).await,
         _ => Err(no_such_method()),
     };
     let mut answer = match answered {

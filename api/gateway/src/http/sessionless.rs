@@ -9,19 +9,19 @@ use http::StatusCode;
 use only1mcp_domain::decide::Reason;
 use tokio::time::timeout;
 
-use crate::call::{Method, Running, Target};
+use crate::call::{Running, Target};
 use crate::config::ms;
 use crate::dispatch::Sender;
+use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error, json};
 use crate::http::headers::{SESSION, VERSION, accepts};
 use crate::http::home::{Home, unavailable};
 use crate::http::incoming::Incoming;
 use crate::http::stream::{streamed, written};
-use crate::inner::Inner;
 use crate::json::Message;
 use crate::ports::CallerInfo;
-use crate::protocol::Version;
 use crate::protocol::modern::PROTOCOL_VERSION;
+use crate::protocol::{Method, Version};
 use crate::session::Event;
 use crate::sessionless::{Envelope, Steps, spent_state, status_of};
 use crate::waiting::{Client, Round};
@@ -30,7 +30,7 @@ pub(super) fn is_named_in(incoming: &Incoming) -> bool {
     incoming.headers.get(VERSION).is_some_and(|version| version == Version::SESSIONLESS.text())
 }
 
-impl Inner {
+impl Frontend {
     /// Where the version is not served, such a request is refused as earlier servers do, and clients fall back.
     pub(super) fn is_sessionless(&self, caller: &CallerInfo, incoming: &Incoming, message: &Message) -> bool {
         let stated = || message.object.inner("params")?.object("_meta")?.text(PROTOCOL_VERSION);
@@ -39,11 +39,11 @@ impl Inner {
                 && stated().is_some_and(|version| Version::parse(&version).is_none())
         };
         (is_named_in(incoming) || is_stated())
-            && self.has_both_eras()
+            && self.cluster.supports_sessionless()
             // Clients that can should not share what a stateful upstream holds.
-&& !(message.method() == "server/discover" && caller.upstreams(&*self.enforcement).iter().any(|upstream| upstream.handling.stateful))
+&& !(message.method() == "server/discover" && caller.upstreams(&*self.directory).iter().any(|upstream| upstream.handling.stateful))
             && !self
-                .enforcement
+                .cluster
                 .state()
                 .catalogue(&caller.tenant)
                 .is_some_and(|catalogue| catalogue.sessions_only)
@@ -61,10 +61,11 @@ impl Inner {
             error(status_of(problem.code).max(StatusCode::BAD_REQUEST), &problem, Some(&id.raw))
         })?);
         incoming.envelope = Some(envelope.clone());
-        let token = self.implied_session(&caller, &envelope).ok_or_else(|| unavailable(Reason::Stale))?;
+        let token =
+            self.dispatcher.implied_session(&caller, &envelope).ok_or_else(|| unavailable(Reason::Stale))?;
         self.enter_session(&token, &mut caller)?;
         let client = Client::Sessionless(envelope.clone(), Round::take(&mut message));
-        let is_wrapped = self.unwrap_call(&caller, &mut message);
+        let is_wrapped = self.catalogue.unwrap_call(&caller, &mut message);
         crate::trace::take_headers(&incoming.headers, &mut message);
         let takes_streams = accepts(&incoming.headers, &["text/event-stream"]);
         let target = Method::of(&envelope.method)
@@ -73,16 +74,17 @@ impl Inner {
         if let Some(target) = target.as_ref().filter(|target| !target.params.sorted("requestState").is_null())
         {
             let spent = || error(StatusCode::OK, &spent_state(), Some(&id.raw));
-            let (node, ticket) = self.open_state(&caller, target).ok_or_else(spent)?;
-            if node != self.enforcement.node() {
-                return self.forward(node, &mut incoming, body, Some(&id)).await.ok_or_else(spent);
+            let (node, ticket) = self.dispatcher.open_state(&caller, target).ok_or_else(spent)?;
+            if node != self.cluster.node() {
+                return self.forwarder.forward(node, &mut incoming, body, Some(&id)).await.ok_or_else(spent);
             }
-            let steps = self.go_on(&caller, envelope, target, ticket).await.ok_or_else(spent)?;
+            let steps = self.dispatcher.go_on(&caller, envelope, target, ticket).await.ok_or_else(spent)?;
             return self.answer_with(steps, Running::default(), takes_streams).await;
         }
 
-        let (mut session, mut is_leaving) = (self.sessions.get(token.session), self.is_draining());
-        let lacks_home = session.is_none() && self.needs_home(&caller, &message);
+        let (mut session, mut is_leaving) =
+            (self.store.sessions.get(token.session), self.lifecycle.is_draining());
+        let lacks_home = session.is_none() && self.dispatcher.needs_home(&caller, &message);
         if lacks_home || is_leaving {
             match Box::pin(self.reach_home(&token, &mut caller, &mut incoming, body, Some(&id))).await? {
                 Home::Here(adopted) => (session, is_leaving) = (Some(adopted), false),
@@ -101,7 +103,7 @@ impl Inner {
             client,
         };
         let headers = (!is_wrapped).then_some(incoming.headers);
-        let begun = Box::pin(self.begin(sender, envelope, message, target, headers)).await;
+        let begun = Box::pin(self.dispatcher.begin(sender, envelope, message, target, headers)).await;
         let (steps, call) =
             begun.map_err(|problem| error(status_of(problem.code), &problem, Some(&id.raw)))?;
         self.answer_with(steps, call, takes_streams).await

@@ -10,8 +10,8 @@ use http::{Response, StatusCode};
 use tokio::time::timeout;
 
 use crate::config::ms;
+use crate::http::Frontend;
 use crate::http::answer::Answer;
-use crate::inner::Inner;
 use crate::session::{Event, Reader};
 
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
@@ -26,7 +26,7 @@ pub(crate) struct StreamOptions {
 }
 
 /// Counts an open stream until it is dropped.
-struct OpenStreamGuard(Arc<Inner>);
+struct OpenStreamGuard(Arc<Frontend>);
 
 impl Drop for OpenStreamGuard {
     fn drop(&mut self) {
@@ -39,7 +39,7 @@ pub(crate) type Events = BoxStream<'static, Result<Bytes, std::io::Error>>;
 /// Returns the events of `reader` as they are written to the client. `ready` is an event that was already read and
 /// comes first.
 pub(crate) fn events(
-    inner: &Arc<Inner>,
+    frontend: &Arc<Frontend>,
     reader: Reader,
     ready: Option<Event>,
     options: &StreamOptions,
@@ -52,15 +52,19 @@ pub(crate) fn events(
     });
     let number = options.ids.then(|| reader.stream());
     let rest = stream::unfold(reader, |mut reader| async { Some((reader.next().await?, reader)) });
-    stream::iter(first).chain(written(inner, stream::iter(ready).chain(rest).boxed(), number)).boxed()
+    stream::iter(first).chain(written(frontend, stream::iter(ready).chain(rest).boxed(), number)).boxed()
 }
 
 /// Writes events up to the last one, and comments while there are none. `number` begins their ids.
-pub(super) fn written(inner: &Arc<Inner>, events: BoxStream<'static, Event>, number: Option<u64>) -> Events {
-    inner.metrics.stream_opened();
-    let keep_alive = ms(inner.config.keep_alive_ms);
+pub(super) fn written(
+    frontend: &Arc<Frontend>,
+    events: BoxStream<'static, Event>,
+    number: Option<u64>,
+) -> Events {
+    frontend.metrics.stream_opened();
+    let keep_alive = ms(frontend.config.keep_alive_ms);
     let pieces = stream::unfold(
-        (events, false, OpenStreamGuard(inner.clone())),
+        (events, false, OpenStreamGuard(frontend.clone())),
         move |(mut events, is_over, guard)| async move {
             if is_over {
                 return None;

@@ -11,11 +11,11 @@ use super::parts::Parts;
 use super::plan::Plan;
 use super::schema::{self, Verdict};
 use super::tree::Json;
-use crate::call::{Call, Method};
+use crate::call::Call;
 use crate::catalogue::as_approved;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, RpcError, code};
-use crate::protocol::ListKind;
+use crate::protocol::{ListKind, Method};
 
 const TAKEN_OUT: &str = "only1mcp/taken_out";
 /// Up to this size, masking takes less time than handing it to another thread.
@@ -56,7 +56,7 @@ impl Masked {
 
 /// `message` has a result that is an object, or an error.
 pub(crate) async fn mask_answer(
-    inner: &Arc<Inner>,
+    dispatcher: &Arc<Dispatcher>,
     call: &Call,
     upstream: &Arc<Upstream>,
     masks: &[Arc<Mask>],
@@ -65,7 +65,7 @@ pub(crate) async fn mask_answer(
 ) -> Masked {
     let (plan, method) = (Plan::of(masks), call.target.method);
     let schema = if plan.checks_schema && is_success && method == Method::CallTool {
-        let Some(tool) = definition(inner, call, upstream).await else {
+        let Some(tool) = definition(dispatcher, call, upstream).await else {
             return Masked::not_checked(
                 "the tool's output schema is not known, because its upstream gives no list",
             );
@@ -86,8 +86,12 @@ pub(crate) async fn mask_answer(
 }
 
 /// Returns what was approved of the called tool, or else what is listed. It is empty for a tool that is in no list.
-async fn definition(inner: &Arc<Inner>, call: &Call, upstream: &Arc<Upstream>) -> Option<RawObject> {
-    let (state, name) = (inner.enforcement.state(), &call.target.own_name);
+async fn definition(
+    dispatcher: &Arc<Dispatcher>,
+    call: &Call,
+    upstream: &Arc<Upstream>,
+) -> Option<RawObject> {
+    let (state, name) = (dispatcher.cluster.state(), &call.target.own_name);
     let is_pinned = state.is_pinned(upstream);
     let pin = state.tool_pin(&upstream.tenant, &upstream.id, name).filter(|_| is_pinned);
     let approved = pin.and_then(|pin| RawObject::parse(pin.approved.as_str()).ok());
@@ -95,7 +99,7 @@ async fn definition(inner: &Arc<Inner>, call: &Call, upstream: &Arc<Upstream>) -
     if approved.as_ref().is_some_and(|approved| approved.source("digest").is_none()) {
         return approved;
     }
-    let list = inner.items(upstream, call.session.as_ref(), ListKind::Tools).await.ok()?;
+    let list = dispatcher.pool.items(upstream, call.session.as_ref(), ListKind::Tools).await.ok()?;
     match list.items.iter().find(|tool| tool.own_name == *name) {
         Some(tool) if is_pinned => RawObject::of(&as_approved(&state, upstream, tool)?),
         Some(tool) => RawObject::of(&tool.raw),

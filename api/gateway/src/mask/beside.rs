@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 
 use super::answer::Masked;
 use super::plan::hides_data;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{CANCELLED, Message, RawObject, RpcError, code, notification};
 use crate::ports::CallerInfo;
 use crate::protocol::ListKind;
@@ -30,8 +30,8 @@ pub(crate) fn as_masked<'t>(masks: &[Arc<Mask>], listed: Cow<'t, RawValue>) -> C
 }
 
 /// Errors: the task began before its tool was masked for the caller, who would get its result past the masks.
-pub(crate) fn check_task(inner: &Inner, caller: &CallerInfo, item: &str) -> Result<(), RpcError> {
-    match inner.enforcement.may_view(caller, item, None) {
+pub(crate) fn check_task(dispatcher: &Dispatcher, caller: &CallerInfo, item: &str) -> Result<(), RpcError> {
+    match dispatcher.policy.may_view(caller, item, None) {
         Decision::Allow(evidence) if evidence.masks.is_empty() => Ok(()),
         Decision::Allow(_) | Decision::Deny(_) => Masked::of_task().answer.map(drop),
     }

@@ -6,8 +6,8 @@ use super::plan::Plan;
 use super::roots::{Copies, wrappers_of};
 use super::tree::Json;
 use super::walk::{MaskedCopies, ROWS, Tally, count, mask};
-use crate::call::Method;
 use crate::json::code;
+use crate::protocol::Method;
 
 const NOTE: &str =
     "[withheld: a mask applies to this answer, and this part is not JSON that it can be applied to]";

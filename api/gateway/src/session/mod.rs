@@ -5,10 +5,12 @@ mod log;
 mod registry;
 mod state;
 mod stateful;
+mod store;
 mod token;
 
 pub(crate) use flight::{EndReason, Flight, Flights, InUse};
 pub(crate) use log::{Bounds, Event, EventLog, Reader};
 pub(crate) use registry::{Full, Sessions};
 pub(crate) use state::{SERVER_REQUESTS_MAX, ServerRequest, Session};
-pub(crate) use token::{TokenKey, TokenText, random};
+pub(crate) use store::SessionStore;
+pub(crate) use token::{TokenKey, TokenText};

@@ -13,13 +13,14 @@ use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
 use crate::json::Line;
+use crate::pool::Slot;
 use crate::ports::{CallerInfo, SessionPermit};
 use crate::protocol::Version;
 use crate::session::stateful::Stateful;
 use crate::session::{Bounds, EventLog, Reader, TokenText};
 use crate::sessionless::Listeners;
 use crate::tasks::SessionTasks;
-use crate::upstream::{Connection, Slot, is_same_id};
+use crate::upstream::{Audience, Connection, is_same_id};
 
 /// The most unanswered requests of upstreams to one session's client.
 pub(crate) const SERVER_REQUESTS_MAX: usize = 64;
@@ -97,6 +98,10 @@ struct Notified {
 }
 
 impl Session {
+    pub(crate) fn audience(&self) -> Audience<'_> {
+        Audience { tenant: &self.caller.tenant, capabilities: self.capabilities.get() }
+    }
+
     pub(crate) fn new(
         token: &TokenText,
         caller: CallerInfo,

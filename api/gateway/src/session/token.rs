@@ -6,7 +6,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use only1mcp_domain::ids::{ApiKeyId, McpSessionId, NodeId, PrincipalId, TenantId};
 use zeroize::Zeroize;
 
-use crate::ports::Identity;
+use crate::crypto::random;
+use crate::ports::{Identity, SessionControl};
 use crate::protocol::{ClientCapabilities, Version};
 
 /// Version of the encrypted part's layout. The byte is authenticated as associated data.
@@ -95,10 +96,11 @@ impl TokenKey {
     }
 }
 
-/// `None` if the system provides no randomness.
-pub(crate) fn random<const N: usize>() -> Option<[u8; N]> {
-    let mut bytes = [0u8; N];
-    aws_lc_rs::rand::fill(&mut bytes).ok().map(|()| bytes)
+impl dyn SessionControl {
+    /// Returns the key that encrypts session tokens. `None` until the cluster is formed.
+    pub(crate) fn token_key(&self) -> Option<TokenKey> {
+        self.session_key().and_then(TokenKey::new)
+    }
 }
 
 impl TokenText {

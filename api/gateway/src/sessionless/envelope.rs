@@ -7,14 +7,12 @@ use only1mcp_domain::{limits, secret};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::call::Method;
-use crate::dispatch::LOG_LEVELS;
-use crate::inner::Inner;
+use crate::dispatch::{Dispatcher, LOG_LEVELS};
 use crate::json::{Message, RawObject, RequestId, RpcError, code};
 use crate::ports::{CallerInfo, Identity};
 use crate::protocol::headers::{Mirrored, mismatch};
 use crate::protocol::modern::{CAPABILITIES, CLIENT_INFO, LOG_LEVEL, PROTOCOL_VERSION, TASKS};
-use crate::protocol::{ClientCapabilities, ListKind, Version, client_of};
+use crate::protocol::{ClientCapabilities, ListKind, Method, Version, client_of};
 use crate::session::TokenText;
 
 pub(crate) struct Envelope {
@@ -105,7 +103,7 @@ impl Envelope {
     }
 }
 
-impl Inner {
+impl Dispatcher {
     /// Returns what a token would say of the request's session. Every node finds the same id.
     pub(crate) fn implied_session(&self, caller: &CallerInfo, envelope: &Envelope) -> Option<TokenText> {
         let Identity { tenant, principal, key } = &caller.identity;
@@ -119,15 +117,15 @@ impl Inner {
         );
         Some(TokenText {
             session: McpSessionId(
-                *secret::mac(&Secret32(self.enforcement.session_key()?), &whose).0.first_chunk()?,
+                *secret::mac(&Secret32(self.session_control.session_key()?), &whose).0.first_chunk()?,
             ),
             identity: caller.identity.clone(),
             tenant: caller.tenant.clone(),
-            home: self.enforcement.node(),
+            home: self.cluster.node(),
             version: Version::SESSIONLESS,
             capabilities: ClientCapabilities::default(),
             issued_at_ms: 0,
-            expires_at_ms: self.enforcement.now_ms().saturating_add(self.config.session_ms_max),
+            expires_at_ms: self.cluster.now_ms().saturating_add(self.config.session_ms_max),
         })
     }
 }

@@ -10,13 +10,12 @@ use tokio::time::timeout;
 
 use super::request::distinct_id;
 use super::{Envelope, Steps};
-use crate::call::{Method, Target};
+use crate::call::Target;
 use crate::config::ms;
-use crate::dispatch::{Reply, Sender};
-use crate::inner::Inner;
+use crate::dispatch::{Dispatcher, Reply, Sender};
 use crate::json::{Line, Message, RawObject, RpcError, code, notification, raw, string};
-use crate::protocol::ListKind;
 use crate::protocol::modern::{ACKNOWLEDGED, SUBSCRIPTION_ID};
+use crate::protocol::{ListKind, Method};
 use crate::session::{Bounds, EventLog, Session};
 use crate::upstream::SUBSCRIPTIONS_MAX;
 
@@ -40,7 +39,7 @@ fn tagged(method: &str, mut params: RawObject, id: &RawValue) -> Line {
 
 impl Listeners {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Listener>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -67,11 +66,11 @@ impl Listeners {
 }
 
 /// Ends the subscriptions that no other stream needs when it is dropped.
-struct Listening(Arc<Inner>, Arc<Session>, String);
+struct Listening(Arc<Dispatcher>, Arc<Session>, String);
 
 impl Drop for Listening {
     fn drop(&mut self) {
-        let Self(inner, session, key) = self;
+        let Self(dispatcher, session, key) = self;
         session.touch();
         let mut all = session.listeners.lock();
         let mut uris = all.remove(key).map(|listener| listener.uris).unwrap_or_default();
@@ -89,8 +88,8 @@ impl Drop for Listening {
             slot.remove_subscription(&target.own_name);
             if let Some(open) = open.filter(|_| tokio::runtime::Handle::try_current().is_ok()) {
                 let (within, params) =
-                    (ms(inner.config.list_ms_max), target.params_for_upstream(0, false).to_raw());
-                inner.tasks.spawn(async move {
+                    (ms(dispatcher.config.list_ms_max), target.params_for_upstream(0, false).to_raw());
+                dispatcher.lifecycle.tasks.spawn(async move {
                     timeout(within, open.ask(Method::Unsubscribe.name(), params)).await
                 });
             }
@@ -103,7 +102,7 @@ fn subscription(caller: &crate::ports::CallerInfo, uri: &str) -> Option<Target> 
         .ok()
 }
 
-impl Inner {
+impl Dispatcher {
     pub(super) async fn listen(
         self: &Arc<Self>,
         sender: &Sender,
@@ -145,7 +144,7 @@ impl Inner {
             // Upstreams tell of changes once they are connected.
             let _ = timeout(
                 ms(self.config.known_list_ms_max),
-                self.gather(&sender.caller, Some(&session), kind, None),
+                self.catalogue.gather(&sender.caller, Some(&session), kind, None),
             )
             .await;
         }

@@ -13,11 +13,11 @@ use super::result::{Step, input_required};
 use super::round::OpenCall;
 use super::{Envelope, Steps};
 use crate::call::Target;
-use crate::inner::Inner;
+use crate::crypto::random;
+use crate::dispatch::Dispatcher;
 use crate::json::{Message, RawObject, RpcError, string};
 use crate::ports::{CallerInfo, Identity};
 use crate::protocol::modern::ALL_QUESTIONS;
-use crate::session::random;
 
 /// How long the answer of a call that has ended meanwhile is kept for its client.
 const ENDED_KEPT: Duration = Duration::from_secs(60);
@@ -38,7 +38,7 @@ pub(crate) struct ParkedCalls(Mutex<HashMap<McpSessionId, HashMap<u64, Parked>>>
 
 impl ParkedCalls {
     fn lock(&self) -> MutexGuard<'_, HashMap<McpSessionId, HashMap<u64, Parked>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
     }
 
     pub(crate) fn remove_forsaken(&self) {
@@ -84,13 +84,14 @@ impl Message {
     }
 }
 
-impl Inner {
+impl Dispatcher {
     pub(super) fn park(&self, envelope: &Envelope, call: OpenCall, question: Message) -> Step {
         let (questions, max) = (question.as_input_requests(KEY), self.config.requests_per_session_max);
         let park = || {
             let ticket: Ticket = (call.sender.id.0, u64::from_le_bytes(random()?));
             let bound = bound_to(&call.sender.caller, call.target.as_ref()?);
-            let state = self.sealing_key()?.seal_value(&bound, &(self.enforcement.node().0, ticket))?;
+            let state =
+                self.session_control.token_key()?.seal_value(&bound, &(self.cluster.node().0, ticket))?;
             let mut all = self.parked.lock();
             let calls = Some(all.entry(call.sender.id).or_default()).filter(|calls| calls.len() < max)?;
             calls.insert(ticket.1, Parked { call, question, last_running: Instant::now() });
@@ -107,7 +108,8 @@ impl Inner {
     /// Returns where the request's call is parked. `None` if its state was not made for this caller, item and arguments.
     pub(crate) fn open_state(&self, caller: &CallerInfo, target: &Target) -> Option<(NodeId, Ticket)> {
         let (node, ticket) = self
-            .sealing_key()?
+            .session_control
+            .token_key()?
             .open_value(&bound_to(caller, target), &target.params.text("requestState")?)?;
         Some((NodeId(node), ticket))
     }
@@ -124,11 +126,11 @@ impl Inner {
             self.parked.lock().get_mut(&McpSessionId(session))?.remove(&number)?;
         let only = |step| Some(stream::iter([step]).boxed());
         let mut target = target.clone();
-        self.resolve_tool(&call.sender, &mut target).await;
+        self.catalogue.resolve_tool(&call.sender, &mut target).await;
         // INVARIANT: P4
-        if target.upstream.is_none() || !self.enforcement.may_call(caller, &target.item) {
+        if target.upstream.is_none() || !self.policy.may_call(caller, &target.item) {
             let refused =
-                self.enforcement.refuse(caller, target.kind, &target.item, Reason::RevokedInFlight).await;
+                self.policy.refuse(caller, target.kind, &target.item, Reason::RevokedInFlight).await;
             return only(self.last_step(&envelope, RpcError::refused(&refused).to_response(None)));
         }
         let responses = target.params.object("inputResponses");

@@ -12,11 +12,10 @@ use super::envelope::check_headers;
 use super::result::OPEN_URL;
 use super::round::OpenCall;
 use super::{Envelope, Steps};
-use crate::call::{Method, Running, Target};
-use crate::dispatch::{Reply, Sender};
-use crate::inner::Inner;
+use crate::call::{Running, Target};
+use crate::dispatch::{Dispatcher, Reply, Sender};
 use crate::json::{Kind, Message, RawObject, RequestId, RpcError, code, response, string};
-use crate::protocol::{Version, headers, initialize_result};
+use crate::protocol::{Method, Version, headers, initialize_result};
 
 /// How long a request waits for a login that its person has agreed to. Clients give up after a minute.
 const LOGIN_WAIT: Duration = Duration::from_secs(45);
@@ -28,7 +27,7 @@ pub(super) fn distinct_id(envelope: &Envelope) -> RequestId {
     RequestId { raw: envelope.id.clone(), key: NEXT.fetch_add(1, Ordering::Relaxed).to_string() }
 }
 
-impl Inner {
+impl Dispatcher {
     /// `headers`: those that repeat the arguments of `target`, if the client could know that they do.
     pub(crate) async fn begin(
         self: &Arc<Self>,
@@ -38,15 +37,15 @@ impl Inner {
         target: Option<Target>,
         headers: Option<HeaderMap>,
     ) -> Result<(Steps, Running), RpcError> {
-        let _awaited_at_shutdown = self.calls.token();
+        let _awaited_at_shutdown = self.lifecycle.calls.token();
         let (id, mut params) = (distinct_id(&envelope), message.params().unwrap_or_default());
         let mut resolved = target.clone();
         if let Some(target) = &mut resolved {
-            self.resolve_tool(&sender, target).await;
+            self.catalogue.resolve_tool(&sender, target).await;
         }
         if let Some(target) = &resolved
             && let Some(upstream) =
-                target.upstream.as_ref().and_then(|id| self.upstream(&sender.caller.tenant, id))
+                target.upstream.as_ref().and_then(|id| self.directory.upstream(&sender.caller.tenant, id))
         {
             self.wait_for_login(&sender, &upstream, &mut params).await?;
             if target.method == Method::CallTool
@@ -66,7 +65,7 @@ impl Inner {
                 return Ok((self.listen(&sender, &envelope, &params).await?, Running::default()));
             }
             "server/discover" => {
-                let instructions = self.instructions(&sender.caller, sender.session.as_ref()).await;
+                let instructions = self.catalogue.instructions(&sender.caller, sender.session.as_ref()).await;
                 Reply::Now(response(&id.raw, initialize_result(Version::SESSIONLESS, &instructions, true)))
             }
             method => {
@@ -81,7 +80,7 @@ impl Inner {
             }
             Reply::Later(reader, running) => {
                 let target = target.filter(|target| target.method != Method::Complete);
-                let call = OpenCall { flights: self.flights.clone(), sender, id, reader, target };
+                let call = OpenCall { flights: self.store.flights.clone(), sender, id, reader, target };
                 Ok((self.round(envelope, call), running))
             }
             Reply::Refused(_, problem) => Err(problem),
@@ -97,16 +96,18 @@ impl Inner {
         target: &Target,
         headers: Option<HeaderMap>,
     ) -> Result<bool, RpcError> {
-        let list = self.tools_for_call(&sender.caller, sender.session.as_ref(), upstream, &target.item).await;
+        let list = self
+            .catalogue
+            .tools_for_call(&sender.caller, sender.session.as_ref(), upstream, &target.item)
+            .await;
         let Some(tool) =
             list.iter().flat_map(|list| &list.items).find(|tool| tool.own_name == target.own_name)
         else {
             return Ok(false);
         };
         if let Some(headers) = headers
-            && let Some(marked) = headers::of_tool(&tool.raw).filter(|marked| {
-                !marked.is_empty() && self.enforcement.may_call(&sender.caller, &target.item)
-            })
+            && let Some(marked) = headers::of_tool(&tool.raw)
+                .filter(|marked| !marked.is_empty() && self.policy.may_call(&sender.caller, &target.item))
         {
             check_headers(&headers, target.method.name(), &target.params, &marked)?;
         }
@@ -135,13 +136,13 @@ impl Inner {
         params.remove("inputResponses");
         let who = &sender.caller.identity;
         let has_come = || {
-            self.enforcement
+            self.cluster
                 .state()
                 .upstream_login(&who.tenant, &who.principal, &upstream.id)
                 .is_some_and(|login| login.revision > index)
         };
         let waiting = async {
-            while upstream.is_personal() && !has_come() && !self.is_draining() {
+            while upstream.is_personal() && !has_come() && !self.lifecycle.is_draining() {
                 sleep(LOGIN_POLL).await;
             }
         };

@@ -4,9 +4,9 @@ use futures_util::stream::BoxStream;
 use http::StatusCode;
 
 use super::Envelope;
-use crate::inner::Inner;
+use crate::catalogue::UNAVAILABLE;
+use crate::dispatch::Dispatcher;
 use crate::json::{Line, Message, RawObject, code, number, raw, string};
-use crate::lists::UNAVAILABLE;
 use crate::protocol::ListKind;
 use crate::protocol::modern::SERVER_INFO;
 use crate::upstream::implementation;
@@ -64,7 +64,7 @@ impl Envelope {
     }
 }
 
-impl Inner {
+impl Dispatcher {
     /// Turns an answer of the earlier versions into the one for this request.
     pub(super) fn last_step(&self, envelope: &Envelope, answer: impl Into<Line>) -> Step {
         let answer = Message::of_line(answer.into()).map(|message| message.object).unwrap_or_default();
@@ -75,7 +75,7 @@ impl Inner {
         if number == code::URL_REQUIRED
             && let Some(asked) = error.object("data").and_then(|data| data.array("elicitations"))
         {
-            let (index, mut questions) = (self.enforcement.state().last_applied, RawObject::default());
+            let (index, mut questions) = (self.cluster.state().last_applied, RawObject::default());
             for (at, params) in asked.iter().take(only1mcp_domain::limits::LIST_MAX).enumerate() {
                 questions.set(
                     &format!("{OPEN_URL}{index}-{at}"),

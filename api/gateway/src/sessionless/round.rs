@@ -10,11 +10,10 @@ use super::envelope::{missing_capability, severity};
 use super::result::Step;
 use super::{Envelope, Steps};
 use crate::call::Target;
-use crate::dispatch::Sender;
-use crate::inner::Inner;
+use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{CANCELLED, Line, Message, RequestId, RpcError};
+use crate::pool::{reject_server_request, server_request_number};
 use crate::protocol::modern::{ALL_QUESTIONS, QUESTIONS};
-use crate::relay::{reject_server_request, server_request_number};
 use crate::session::{Flights, Reader};
 
 /// A longer answer is a result, which its call has completed already. It is not read again.
@@ -37,12 +36,12 @@ impl Drop for OpenCall {
     }
 }
 
-impl Inner {
+impl Dispatcher {
     pub(super) fn round(self: &Arc<Self>, envelope: Arc<Envelope>, call: OpenCall) -> Steps {
         let steps =
-            stream::unfold((self.clone(), envelope, Some(call)), |(inner, envelope, call)| async move {
-                let (step, call) = inner.next_step(&envelope, call?).await;
-                Some((step, (inner, envelope, call)))
+            stream::unfold((self.clone(), envelope, Some(call)), |(dispatcher, envelope, call)| async move {
+                let (step, call) = dispatcher.next_step(&envelope, call?).await;
+                Some((step, (dispatcher, envelope, call)))
             });
         steps.fuse().boxed()
     }
@@ -85,7 +84,7 @@ impl Inner {
             }
         }
         // The session has ended, or the client has read too slowly.
-        failed(match self.enforcement.judge_session(&call.sender.caller) {
+        failed(match self.session_control.judge_session(&call.sender.caller) {
             Err(reason) => RpcError::reason(reason),
             Ok(()) => RpcError::overloaded("unread_events", self.config.stream_unread_events_max),
         })

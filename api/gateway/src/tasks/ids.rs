@@ -7,11 +7,11 @@ use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use serde::{Deserialize, Serialize};
 
-use crate::call::{Call, Method};
-use crate::inner::Inner;
+use crate::call::Call;
+use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, string};
 use crate::ports::CallerInfo;
-use crate::protocol::split_name;
+use crate::protocol::{Method, split_name};
 use crate::session::Session;
 use crate::upstream::{Connection, UpstreamError, UpstreamSession};
 use crate::waiting::ParkedTask;
@@ -119,7 +119,7 @@ impl Call {
     }
 }
 
-impl Inner {
+impl Dispatcher {
     /// Puts the client's id into the result that has created a task.
     pub(crate) fn hand_out_task(
         &self,
@@ -148,16 +148,16 @@ impl Inner {
 
     /// Returns the client's id of a task that the call has made, and lists it in the session.
     pub(crate) fn show_task(&self, call: &Call, task: &Task) -> Option<String> {
-        let shown = self.sealing_key()?.seal_value(&owner(&call.caller), task)?;
+        let shown = self.session_control.token_key()?.seal_value(&owner(&call.caller), task)?;
         if let Some(session) = call.session.as_ref().filter(|_| !call.is_sessionless) {
             session.tasks.add(&shown, task);
-            self.copy_session(session);
+            self.store.copy_session(session);
         }
         Some(shown)
     }
 
     pub(super) fn open_task(&self, caller: &CallerInfo, shown: &str) -> Option<Task> {
-        self.sealing_key()?.open_value(&owner(caller), shown)
+        self.session_control.token_key()?.open_value(&owner(caller), shown)
     }
 
     pub(crate) fn remember_tasks(&self, session: &Session, ids: &[String]) {

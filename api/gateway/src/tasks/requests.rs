@@ -13,11 +13,10 @@ use tokio::time::timeout;
 use super::ids::Task;
 use crate::call::upstream_failure;
 use crate::config::ms;
-use crate::dispatch::Sender;
-use crate::inner::Inner;
+use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Kind, Message, RawObject, RequestId, RpcError, raw, string};
+use crate::pool::{expose_questions, notification_out, request_out};
 use crate::protocol::links::{expose_content, expose_meta};
-use crate::relay::{expose_questions, notification_out, request_out};
 use crate::session::{EventLog, Flight};
 use crate::upstream::{Connection, Inbound, InitializeParams, UpstreamError};
 
@@ -33,7 +32,7 @@ fn unknown() -> RpcError {
     RpcError::unknown("task_unknown", "you have no such task, or its upstream has forgotten it")
 }
 
-impl Inner {
+impl Dispatcher {
     pub(crate) async fn answer_about_task(self: Arc<Self>, request: TaskRequest, flight: Flight) {
         let TaskRequest { sender, id, method, params, sink } = &request;
         let work = async {
@@ -42,7 +41,7 @@ impl Inner {
                 return Err(RpcError::overloaded("task_requests_per_second", max as usize));
             }
             // INVARIANT: P4 (nothing is admitted here that would wait for fresh state)
-            if !self.enforcement.catch_up().await {
+            if !self.cluster.catch_up().await {
                 return Err(RpcError::reason(Reason::Stale));
             }
             let answer = if method == "tasks/list" {
@@ -51,7 +50,7 @@ impl Inner {
                 self.ask_for_task(&request, method, params.clone()).await?
             };
             let line = answer.with("id", id.raw.clone()).to_line();
-            self.enforcement.pace(&sender.caller.tenant, line.len() as u64).await;
+            self.policy.pace(&sender.caller.tenant, line.len() as u64).await;
             Ok(line)
         };
         let answer = tokio::select! {
@@ -84,16 +83,16 @@ impl Inner {
         let Sender { caller, session, is_sessionless, .. } = &request.sender;
         let shown = params.text("taskId").ok_or_else(unknown)?;
         let task = self.open_task(caller, &shown).ok_or_else(unknown)?;
-        let upstream = task.upstream().and_then(|id| self.upstream(&caller.tenant, &id));
+        let upstream = task.upstream().and_then(|id| self.directory.upstream(&caller.tenant, &id));
         let upstream = upstream.filter(|found| task.is_of(found)).ok_or_else(unknown)?;
         let check_right = || async {
-            if self.enforcement.may_call(caller, &task.item)
+            if self.policy.may_call(caller, &task.item)
                 && caller.server.as_ref().is_none_or(|server| server.offers(&task.item))
             {
                 return crate::mask::check_task(self, caller, &task.item);
             }
             Err(RpcError::refused(
-                &self.enforcement.refuse(caller, ItemKind::Tool, &task.item, Reason::NoPermission).await,
+                &self.policy.refuse(caller, ItemKind::Tool, &task.item, Reason::NoPermission).await,
             ))
         };
         check_right().await?;
@@ -134,17 +133,24 @@ impl Inner {
     ) -> Result<RawObject, UpstreamError> {
         let session =
             request.sender.session.as_ref().filter(|_| upstream.session_mode == SessionMode::PerSession);
-        let slot = self.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
+        let slot = self.pool.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
         let connection = if task.session.is_none()
             || task.session == slot.open_connection().and_then(|open| open.session())
         {
-            self.connect(&slot, session).await?
+            self.pool.connect(&slot, session).await?
         } else {
             let initialize = InitializeParams {
                 resumed: task.session.clone(),
-                ..InitializeParams::plain(self.token_holder(&request.sender.caller))
+                ..InitializeParams::plain(self.pool.token_holder(&request.sender.caller))
             };
-            Connection::open(slot.state.clone(), &self.parts, &initialize, self.stop.child_token()).await?.0
+            Connection::open(
+                slot.state.clone(),
+                &self.pool.connector,
+                &initialize,
+                self.lifecycle.stop.child_token(),
+            )
+            .await?
+            .0
         };
         if connection.instance != task.instance {
             return Err(UpstreamError::StateLost);
@@ -160,7 +166,9 @@ impl Inner {
                         .await
                         .map(|asked| asked.message)
                 }
-                Inbound::Interim(message) => notification_out(self, session, &connection, message, None),
+                Inbound::Interim(message) => {
+                    notification_out(&self.pool, session, &connection, message, None)
+                }
             };
             if let Some(message) = outgoing {
                 request.sink.push(message);

@@ -4,4 +4,4 @@ mod context;
 mod spans;
 
 pub(crate) use context::{headers, take_headers};
-pub(crate) use spans::{Spans, export};
+pub(crate) use spans::{Tracer, export};

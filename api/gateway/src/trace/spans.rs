@@ -13,11 +13,14 @@ use tokio::time::{Duration, Instant, timeout};
 
 use super::context::{PARENT, parse};
 use crate::call::Call;
-use crate::config::Collector;
-use crate::inner::Inner;
+use crate::config::{Collector, Config};
+use crate::crypto::random;
 use crate::json::{Line, RawObject, raw, string};
+use crate::lifecycle::Lifecycle;
 use crate::metrics::outcome_name;
-use crate::session::random;
+use crate::ports::ClusterView;
+use crate::shared::Shared;
+use crate::upstream::HttpClient;
 
 const WAITING_MAX: usize = 4_096;
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -25,10 +28,6 @@ const SEND_WITHIN: Duration = Duration::from_secs(2);
 const SAMPLED: u8 = 1;
 const KIND_SERVER: u8 = 2;
 const STATUS_ERROR: u8 = 2;
-
-/// Those that wait to be sent.
-#[derive(Default)]
-pub(crate) struct Spans(Mutex<Vec<Box<RawValue>>>);
 
 pub(crate) struct Span {
     trace: u128,
@@ -44,7 +43,27 @@ fn attributes<const N: usize>(all: [(&str, Option<&str>); N]) -> Value {
         .collect()
 }
 
-impl Inner {
+/// Records a span for each call.
+pub(crate) struct Tracer {
+    /// Finished spans that wait for export.
+    spans: Mutex<Vec<Box<RawValue>>>,
+    config: Arc<Config>,
+    lifecycle: Arc<Lifecycle>,
+    client: HttpClient,
+    cluster: Arc<dyn ClusterView>,
+}
+
+impl Tracer {
+    pub(crate) fn new(shared: &Shared) -> Arc<Self> {
+        Arc::new(Self {
+            spans: Mutex::default(),
+            config: shared.config.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            client: shared.client.clone(),
+            cluster: shared.cluster.clone(),
+        })
+    }
+
     /// Begins a span, and makes it the upstream's parent. `None` without a collector, or if the client does not sample.
     pub(crate) fn begin_span(&self, params: &mut RawObject) -> Option<Span> {
         self.config.collector.as_ref()?;
@@ -59,7 +78,7 @@ impl Inner {
             trace,
             parent,
             id,
-            since_epoch: Duration::from_millis(self.enforcement.now_ms()),
+            since_epoch: Duration::from_millis(self.cluster.now_ms()),
             began: Instant::now(),
         })
     }
@@ -89,7 +108,7 @@ impl Inner {
             "attributes": attributes,
             "status": {"code": error.map_or(0, |_| STATUS_ERROR)},
         }));
-        let mut waiting = self.spans.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = self.spans.lock().unwrap_or_else(PoisonError::into_tracer);
         if waiting.len() < WAITING_MAX {
             waiting.push(ended);
         }
@@ -97,13 +116,13 @@ impl Inner {
 }
 
 /// Sends spans until the gateway has stopped.
-pub(crate) async fn export(inner: Arc<Inner>, collector: Collector) {
-    let node = inner.enforcement.node().to_string();
+pub(crate) async fn export(tracer: Arc<Tracer>, collector: Collector) {
+    let node = tracer.cluster.node().to_string();
     let resource = json!({"attributes": attributes([("service.name", Some("only1mcp")), ("service.instance.id", Some(&node))])});
     let (mut has_stopped, mut worked) = (false, true);
     while !has_stopped {
-        has_stopped = timeout(INTERVAL, inner.left.cancelled()).await.is_ok();
-        let spans = std::mem::take(&mut *inner.spans.0.lock().unwrap_or_else(PoisonError::into_inner));
+        has_stopped = timeout(INTERVAL, tracer.lifecycle.left.cancelled()).await.is_ok();
+        let spans = std::mem::take(&mut *tracer.spans.lock().unwrap_or_else(PoisonError::into_tracer));
         if spans.is_empty() {
             continue;
         }
@@ -115,7 +134,7 @@ pub(crate) async fn export(inner: Arc<Inner>, collector: Collector) {
         (*request.method_mut(), *request.uri_mut()) = (Method::POST, collector.url.clone());
         *request.headers_mut() = collector.headers.clone();
         request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-        let answer = timeout(SEND_WITHIN, inner.parts.client.send(request))
+        let answer = timeout(SEND_WITHIN, tracer.client.send(request))
             .await
             .map(|sent| sent.map(|answer| answer.status()));
         let works = matches!(answer, Ok(Ok(status)) if status.is_success());

@@ -7,12 +7,12 @@ use http::{HeaderValue, Request, Response, StatusCode};
 use hyper::body::Incoming;
 
 use crate::json::Line;
-use crate::ports::{Challenge, Enforcement, NoToken, TokenRequest};
+use crate::ports::{Challenge, NoToken, TokenRequest, UpstreamAccess};
 use crate::upstream::{HttpClient, UpstreamError};
 
 #[derive(Clone)]
 pub(super) struct Bearer {
-    pub(super) enforcement: Arc<dyn Enforcement>,
+    pub(super) access: Arc<dyn UpstreamAccess>,
     pub(super) request: TokenRequest,
 }
 
@@ -48,7 +48,7 @@ impl Bearer {
     }
 
     async fn token(&self, challenge: Option<Challenge>) -> Result<Option<String>, UpstreamError> {
-        let found = self.enforcement.upstream_token(TokenRequest { challenge, ..self.request.clone() }).await;
+        let found = self.access.upstream_token(TokenRequest { challenge, ..self.request.clone() }).await;
         found.map_err(|none| match none {
             NoToken::LogIn(url) => UpstreamError::LoginRequired { url },
             NoToken::Failed(why) => UpstreamError::NoToken { why },

@@ -13,10 +13,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::config::{Config, ms};
+use crate::crypto::random;
 use crate::json::{Line, Message, RawObject, number, request};
-use crate::ports::Enforcement;
+use crate::ports::UpstreamAccess;
 use crate::protocol::{ListKind, Listed, headers};
-use crate::session::random;
 use crate::upstream::handshake::{Offers, result_of};
 use crate::upstream::known::Known;
 use crate::upstream::link::{Link, Ready, Started};
@@ -24,12 +24,15 @@ use crate::upstream::{
     Exchange, HttpClient, InitializeParams, UpstreamError, UpstreamSession, UpstreamState,
 };
 
+/// The most resources to which one session may subscribe at one upstream.
+pub(crate) const SUBSCRIPTIONS_MAX: usize = 256;
+
 /// The shared objects from which connections are made.
 #[derive(Clone)]
-pub(crate) struct Parts {
+pub(crate) struct Connector {
     pub(crate) client: HttpClient,
     pub(crate) config: Arc<Config>,
-    pub(crate) enforcement: Arc<dyn Enforcement>,
+    pub(crate) access: Arc<dyn UpstreamAccess>,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
 }
@@ -62,16 +65,16 @@ impl Connection {
     /// Errors: those of the upstream. Nothing is left running then.
     pub(crate) async fn open(
         state: Arc<UpstreamState>,
-        parts: &Parts,
+        connector: &Connector,
         initialize: &InitializeParams,
         closed: CancellationToken,
     ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
-        let started = match state.take_spare(parts) {
+        let started = match state.take_spare(connector) {
             Some(spare) => spare.ending_with(closed),
-            None => Started::new(&state, parts, initialize.caller.clone(), closed)?,
+            None => Started::new(&state, connector, initialize.caller.clone(), closed)?,
         };
         let Ready { link, mut offers, received, closed } =
-            Box::pin(started.handshake(parts, initialize)).await?;
+            Box::pin(started.handshake(connector, initialize)).await?;
         let (known, changes) = (initialize.known.clone(), AtomicU64::new(0));
         known.set_instructions(std::mem::take(&mut offers.instructions).trim());
         // Other connections may be in a session that is resumed.

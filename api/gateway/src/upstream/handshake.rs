@@ -5,9 +5,8 @@ use std::sync::Arc;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use serde_json::value::RawValue;
 
-use crate::call::Method;
 use crate::json::{Message, RawObject, raw, string};
-use crate::protocol::Version;
+use crate::protocol::{Method, Version};
 use crate::upstream::UpstreamError;
 use crate::upstream::known::Known;
 

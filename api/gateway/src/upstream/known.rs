@@ -7,11 +7,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use only1mcp_domain::ids::{Digest, TenantId};
 use tokio::time::Instant;
 
-use crate::call::digest_of;
+use crate::crypto::digest_of;
 use crate::protocol::{ListKind, Listed};
-use crate::session::Session;
 
 const AUDIENCES_MAX: usize = 64;
+
+/// Identifies the sessions that may share cached metadata.
+#[derive(Clone, Copy)]
+pub(crate) struct Audience<'a> {
+    pub(crate) tenant: &'a TenantId,
+    /// The client's capabilities, as JSON.
+    pub(crate) capabilities: &'a str,
+}
 
 #[derive(Default)]
 pub(crate) struct Audiences {
@@ -27,14 +34,14 @@ impl Audiences {
     }
 
     /// Returns what is known for the connections that `owner` has of its own.
-    pub(crate) fn of(&self, owner: Option<&Arc<Session>>) -> Arc<Known> {
+    pub(crate) fn of(&self, owner: Option<Audience<'_>>) -> Arc<Known> {
         if self.is_personal {
             return Arc::default();
         }
-        let Some(owner) = owner.filter(|owner| owner.capabilities.get() != "{}") else {
+        let Some(owner) = owner.filter(|owner| owner.capabilities != "{}") else {
             return self.everybody.clone();
         };
-        let key = (owner.caller.tenant.clone(), digest_of(owner.capabilities.get().as_bytes()));
+        let key = (owner.tenant.clone(), digest_of(owner.capabilities.as_bytes()));
         let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
         if others.len() >= AUDIENCES_MAX && !others.contains_key(&key) {
             others.clear();

@@ -24,7 +24,7 @@ use crate::upstream::openapi::ApiLink;
 use crate::upstream::sse_link::SseLink;
 use crate::upstream::stdio::{StdioLink, StdioOptions};
 use crate::upstream::wire::Wire;
-use crate::upstream::{Exchange, InitializeParams, Parts, UpstreamError, UpstreamState};
+use crate::upstream::{Connector, Exchange, InitializeParams, UpstreamError, UpstreamState};
 
 /// The most unsolicited messages that wait to be handled.
 const UNSOLICITED_MAX: usize = 256;
@@ -79,19 +79,19 @@ pub(super) struct Ready {
 impl Started {
     pub(super) fn new(
         state: &Arc<UpstreamState>,
-        parts: &Parts,
+        connector: &Connector,
         caller: Option<(TenantId, PrincipalId)>,
         closed: CancellationToken,
     ) -> Result<Self, UpstreamError> {
         let (unsolicited, received) = mpsc::channel(UNSOLICITED_MAX);
         let guard = closed.clone().drop_guard();
-        let around = Surroundings { tasks: parts.tasks.clone(), closed, unsolicited };
+        let around = Surroundings { tasks: connector.tasks.clone(), closed, unsolicited };
         let Surroundings { tasks, closed, unsolicited } = around.clone();
-        let (upstream, message_bytes_max) = (&state.upstream, parts.config.upstream_message_bytes_max);
+        let (upstream, message_bytes_max) = (&state.upstream, connector.config.upstream_message_bytes_max);
         let carrier = match &upstream.transport {
             Transport::Http { url } => {
                 let mut wire = Wire::new(
-                    parts.client.clone(),
+                    connector.client.clone(),
                     url,
                     &upstream.headers,
                     state.clone(),
@@ -102,12 +102,12 @@ impl Started {
                     .handling
                     .oauth
                     .is_some()
-                    .then(|| Bearer { enforcement: parts.enforcement.clone(), request });
+                    .then(|| Bearer { access: connector.access.clone(), request });
                 Carrier::Http(HttpLink::new(wire, tasks, closed))
             }
             Transport::Stdio { .. } => {
-                let exit = ms(parts.config.child_exit_ms);
-                let confined = parts.enforcement.confinement(&upstream.tenant);
+                let exit = ms(connector.config.child_exit_ms);
+                let confined = connector.access.confinement(&upstream.tenant);
                 let options = StdioOptions { message_bytes_max, exit, tasks, closed, unsolicited, confined };
                 Carrier::Stdio(StdioLink::start(upstream, options)?)
             }
@@ -131,12 +131,12 @@ impl Started {
     /// Errors: those of the upstream. Nothing is left running then.
     pub(super) async fn handshake(
         self,
-        parts: &Parts,
+        connector: &Connector,
         initialize: &InitializeParams,
     ) -> Result<Ready, UpstreamError> {
         let within = match &self.carrier {
-            Carrier::Http(_) => ms(parts.config.connect_ms_max),
-            Carrier::Stdio(_) => ms(parts.config.process_start_ms_max),
+            Carrier::Http(_) => ms(connector.config.connect_ms_max),
+            Carrier::Stdio(_) => ms(connector.config.process_start_ms_max),
         };
         let found = self.around.closed.run_until_cancelled(timeout(within, self.find_way(initialize))).await;
         let found =

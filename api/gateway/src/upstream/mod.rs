@@ -1,6 +1,7 @@
-//! MCP servers behind the gateway: connections that carry raw messages, and the slots that keep and reopen them.
+//! MCP servers behind the gateway: connections that carry raw messages.
+//!
+//! This module knows nothing about calls or client sessions. `pool` decides who uses which connection.
 
-mod backoff;
 mod bearer;
 mod client;
 mod connection;
@@ -22,7 +23,6 @@ mod post;
 mod program;
 mod redirect;
 mod session_check;
-mod slot;
 mod spare;
 mod sse;
 mod sse_link;
@@ -33,11 +33,11 @@ mod task;
 mod wire;
 
 pub(crate) use client::{HttpClient, tls};
-pub(crate) use connection::{Connection, Parts};
+pub(crate) use connection::{Connection, Connector, SUBSCRIPTIONS_MAX};
 pub(crate) use error::UpstreamError;
 pub(crate) use exchange::{Exchange, Inbound};
 pub(crate) use handshake::{InitializeParams, UpstreamSession, implementation};
 pub(crate) use ids::{is_same_id, number_of};
-pub(crate) use slot::{ActiveCall, SUBSCRIPTIONS_MAX, Slot};
+pub(crate) use known::Audience;
 pub(crate) use state::UpstreamState;
 pub use state::{Health, UpstreamHealth};

@@ -6,7 +6,7 @@ use only1mcp_domain::model::{SessionMode, Transport};
 use tokio::time::{Duration, Instant};
 
 use crate::upstream::link::Started;
-use crate::upstream::{Parts, UpstreamState};
+use crate::upstream::{Connector, UpstreamState};
 
 /// The time between two looks at a warm upstream, and so between the starts of one that keeps failing.
 const WARM_INTERVAL: Duration = Duration::from_secs(30);
@@ -44,19 +44,19 @@ impl UpstreamState {
     }
 
     /// Returns the spare process, and starts the next.
-    pub(super) fn take_spare(self: &Arc<Self>, parts: &Parts) -> Option<Started> {
+    pub(super) fn take_spare(self: &Arc<Self>, connector: &Connector) -> Option<Started> {
         let spare = self.kept().process.take().filter(Started::is_alive)?;
-        self.start_spare(parts);
+        self.start_spare(connector);
         Some(spare)
     }
 
-    fn start_spare(self: &Arc<Self>, parts: &Parts) {
+    fn start_spare(self: &Arc<Self>, connector: &Connector) {
         let mut kept = self.kept();
         if self.upstream.session_mode == SessionMode::PerSession
             && matches!(self.upstream.transport, Transport::Stdio { .. })
             && !kept.process.as_ref().is_some_and(Started::is_alive)
         {
-            kept.process = Started::new(self, parts, None, parts.stop.child_token()).ok();
+            kept.process = Started::new(self, connector, None, connector.stop.child_token()).ok();
         }
     }
 }
@@ -66,9 +66,9 @@ impl Warming {
         !self.0.kept().has_worked
     }
 
-    pub(crate) fn finish(self, parts: &Parts) {
+    pub(crate) fn finish(self, connector: &Connector) {
         self.0.kept().has_worked = true;
-        self.0.start_spare(parts);
+        self.0.start_spare(connector);
     }
 }
 

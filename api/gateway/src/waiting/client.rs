@@ -5,10 +5,10 @@ use std::sync::Arc;
 use only1mcp_domain::ids::RecordId;
 
 use super::Round;
-use crate::call::{Call, Method};
+use crate::call::Call;
 use crate::json::RawObject;
-use crate::protocol::ClientCapabilities;
 use crate::protocol::modern::TASKS;
+use crate::protocol::{ClientCapabilities, Method};
 use crate::sessionless::Envelope;
 
 #[derive(Clone)]

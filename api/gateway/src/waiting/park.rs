@@ -9,23 +9,28 @@ use super::client::Way;
 use super::rounds::first_round;
 use super::wait::Waited;
 use super::{Client, Parking, Pending, Verdict, words};
-use crate::call::{Answered, Attempt, Call, Method, attempt};
-use crate::inner::Inner;
+use crate::call::{Answered, Attempt, Call, attempt};
+use crate::dispatch::Dispatcher;
 use crate::json::{RpcError, response};
 use crate::ports::Refused;
+use crate::protocol::Method;
 
 /// Each rule that asks takes one attempt, and so does each decision that this node had not heard of.
 const ATTEMPTS_MAX: usize = 32;
 
 /// `first` is the end of the first attempt. `None` for a request that has come back to wait.
-pub(crate) async fn with_approval(inner: &Arc<Inner>, call: &Call, mut first: Option<Attempt>) -> Answered {
+pub(crate) async fn with_approval(
+    dispatcher: &Arc<Dispatcher>,
+    call: &Call,
+    mut first: Option<Attempt>,
+) -> Answered {
     let item = &call.target.item;
     let failed =
         |error: RpcError| (error.to_response(Some(&call.id.raw)).into(), Err(Reason::ApprovalRequired));
     let asked = |result| (response(&call.id.raw, result).into(), Err(Reason::ApprovalRequired));
     let mut may_wait = true;
     if let Some(round) = call.client.round() {
-        match inner.wait_a_round(call, round).await {
+        match dispatcher.wait_a_round(call, round).await {
             None => return asked(round.next()),
             Some(Waited::Decided) => {}
             Some(Waited::GaveUp) => may_wait = false,
@@ -36,21 +41,21 @@ pub(crate) async fn with_approval(inner: &Arc<Inner>, call: &Call, mut first: Op
     for _ in 0..ATTEMPTS_MAX {
         let last = match first.take() {
             Some(first) => first,
-            None => attempt(inner, call).await,
+            None => attempt(dispatcher, call).await,
         };
         let (refused, hints) = match last {
             Attempt::Over(answered) => return answered,
             Attempt::NeedsApproval(refused, hints) => (refused, hints),
-            Attempt::Overtaken if inner.enforcement.catch_up().await => continue,
+            Attempt::Overtaken if dispatcher.cluster.catch_up().await => continue,
             Attempt::Overtaken => return failed(RpcError::reason(Reason::Stale)),
         };
         // A task must not ask anew.
         if let Client::Task(id) = &call.client
-            && inner.pending_task(&call.caller, id).is_none()
+            && dispatcher.pending_task(&call.caller, id).is_none()
         {
             return failed(words::ended(item, id));
         }
-        let pending = match inner.park_call(call, &refused, hints).await {
+        let pending = match dispatcher.park_call(call, &refused, hints).await {
             Ok(Some(pending)) if pending.verdict == Verdict::Waiting => pending,
             Ok(Some(pending))
                 if (pending.verdict, refused.reason) == (Verdict::Refused, Reason::ApprovalRefused) =>
@@ -62,7 +67,7 @@ pub(crate) async fn with_approval(inner: &Arc<Inner>, call: &Call, mut first: Op
         };
         let required = || failed(pending.required(item, &refused));
         let way = match call.way_to_wait(pending.link.is_some()) {
-            Way::Task => return inner.hand_out_parked(call, &pending).map_or_else(required, asked),
+            Way::Task => return dispatcher.hand_out_parked(call, &pending).map_or_else(required, asked),
             Way::Error => return required(),
             Way::Page | Way::Form if !may_wait => return required(),
             way @ (Way::Page | Way::Form) => way,
@@ -70,7 +75,7 @@ pub(crate) async fn with_approval(inner: &Arc<Inner>, call: &Call, mut first: Op
         if call.is_sessionless {
             return asked(first_round(call, &pending, way));
         }
-        match inner.ask_and_wait(call, &pending, way).await {
+        match dispatcher.ask_and_wait(call, &pending, way).await {
             Waited::Decided => {}
             Waited::GaveUp => return required(),
             Waited::Gone => return failed(words::ended(item, &pending.id)),
@@ -80,7 +85,7 @@ pub(crate) async fn with_approval(inner: &Arc<Inner>, call: &Call, mut first: Op
     failed(RpcError::overloaded("approvals_of_one_call", ATTEMPTS_MAX))
 }
 
-impl Inner {
+impl Dispatcher {
     async fn park_call(
         &self,
         Call { caller, target, .. }: &Call,
@@ -88,7 +93,7 @@ impl Inner {
         hints: Option<Hints>,
     ) -> Result<Option<Pending>, RpcError> {
         // Completions come with each keystroke, and would ask for an approval each.
-        let approvals = self.enforcement.approvals().filter(|_| target.method != Method::Complete);
+        let approvals = self.policy.approvals().filter(|_| target.method != Method::Complete);
         let approvals = approvals.ok_or_else(|| RpcError::refused(refused))?;
         let (item, arguments, argument_digest) = (&*target.item, &target.arguments, target.argument_digest);
         let parked = approvals.park(Parking { caller, item, arguments, argument_digest, hints }).await;

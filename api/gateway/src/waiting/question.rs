@@ -12,9 +12,9 @@ use super::Pending;
 use super::client::Way;
 use super::wait::Waited;
 use crate::call::Call;
-use crate::inner::Inner;
+use crate::crypto::random;
+use crate::dispatch::Dispatcher;
 use crate::json::{CANCELLED, Kind, Message, notification, raw, request, string, string_of};
-use crate::session::random;
 
 /// Begins the id of such a question. A random number follows.
 const ID: &str = "only1mcp-approval-";
@@ -32,7 +32,7 @@ pub(crate) fn own_question(message: &Message) -> Option<u64> {
 
 impl Questions {
     fn lock(&self) -> MutexGuard<'_, Open> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
     }
 
     pub(crate) fn holds(&self, session: McpSessionId, number: u64) -> bool {
@@ -47,7 +47,7 @@ impl Questions {
     }
 }
 
-impl Inner {
+impl Dispatcher {
     /// The answer decides only whether this request stays open. The call goes on at an approval also without one.
     pub(super) async fn ask_and_wait(&self, call: &Call, pending: &Pending, way: Way) -> Waited {
         let place = self.waiters.enter(&call.caller.tenant);

@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::Message;
+use crate::peer_rpc;
 use crate::session::Session;
 
 /// The method of these requests between nodes.
@@ -66,7 +67,7 @@ pub(crate) struct Results(Mutex<HashMap<TenantId, VecDeque<Entry>>>);
 
 impl Results {
     fn lock(&self) -> MutexGuard<'_, HashMap<TenantId, VecDeque<Entry>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
     }
 
     fn with<T>(&self, tenant: &TenantId, id: &RecordId, work: impl FnOnce(&mut Entry) -> T) -> Option<T> {
@@ -156,7 +157,7 @@ impl Results {
     }
 }
 
-impl Inner {
+impl Dispatcher {
     /// Tells the other nodes of the tenant how a task has ended, or with `None` asks them. INVARIANT: P7
     pub(super) async fn exchange_stage(
         &self,
@@ -164,15 +165,15 @@ impl Inner {
         id: &RecordId,
         stage: Option<Stage>,
     ) -> Option<Stage> {
-        let own = self.enforcement.node();
+        let own = self.cluster.node();
         let nodes = match stage {
             Some(Stage::Answered { .. }) => self.homes.in_region_of(own),
             Some(Stage::Running | Stage::Cancelled) | None => self.homes.others(),
         };
         let told = Told { tenant: tenant.to_string(), approval: id.to_string(), stage };
-        let nodes = nodes.into_iter().filter(|node| *node != own && self.runs_on(tenant, *node));
-        let asked =
-            nodes.map(|node| self.ask_node_within::<Option<Stage>>(ANSWER_WITHIN, node, RESULTS, &told));
+        let nodes = nodes.into_iter().filter(|node| *node != own && self.placement.runs_on(tenant, *node));
+        let asked = nodes
+            .map(|node| peer_rpc::ask::<Option<Stage>>(&*self.homes, ANSWER_WITHIN, node, RESULTS, &told));
         join_all(asked).await.into_iter().flatten().flatten().max()
     }
 }

@@ -10,7 +10,7 @@ use super::Pending;
 use super::client::Way;
 use super::wait::Waited;
 use crate::call::Call;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{Message, raw};
 
 /// Begins `requestState`. The round's number and the approval's id follow, after a dot each, which no sealed state has.
@@ -66,12 +66,12 @@ pub(super) fn first_round(call: &Call, pending: &Pending, way: Way) -> Box<RawVa
     }))
 }
 
-impl Inner {
+impl Dispatcher {
     /// `None` if the client is to come back again.
     pub(super) async fn wait_a_round(&self, call: &Call, round: &Round) -> Option<Waited> {
         let place = self.waiters.enter(&call.caller.tenant).filter(|_| !round.is_declined);
         // Another node may have parked the call a moment ago.
-        if place.is_none() || !self.enforcement.catch_up().await {
+        if place.is_none() || !self.cluster.catch_up().await {
             return Some(Waited::GaveUp);
         }
         match timeout(ROUND, self.wait_for_decision(call, &round.approval)).await {

@@ -17,10 +17,10 @@ use super::wait::{LOOK_EVERY, WAITING_MAX};
 use super::words::{ended, time_text};
 use super::{Pending, Verdict};
 use crate::call::Call;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{Message, RawObject, RpcError, code, number, raw, string, string_of};
+use crate::pool::server_request_number;
 use crate::protocol::modern::ALL_QUESTIONS;
-use crate::relay::server_request_number;
 use crate::tasks::{RELATED, Task, TaskRequest};
 
 const POLL_MS: u64 = 1_000;
@@ -56,11 +56,11 @@ struct About<'a> {
     approval: RecordId,
 }
 
-impl Inner {
+impl Dispatcher {
     /// Returns the result that makes the call a task. `None` if its id cannot be made.
     pub(super) fn hand_out_parked(&self, call: &Call, pending: &Pending) -> Option<Box<RawValue>> {
-        let (target, created_at_ms) = (&call.target, self.enforcement.now_ms());
-        let upstream = self.upstream(&call.caller.tenant, target.upstream.as_ref()?)?;
+        let (target, created_at_ms) = (&call.target, self.cluster.now_ms());
+        let upstream = self.directory.upstream(&call.caller.tenant, target.upstream.as_ref()?)?;
         let parked = ParkedTask {
             name: target.requested_name.clone(),
             tags: target.tags.clone(),
@@ -114,7 +114,7 @@ impl Inner {
         };
         let failed = |error: RpcError| {
             let answer = Message::of_line(error.to_response(None).into()).map(|message| message.object);
-            Standing::Answered(self.enforcement.now_ms(), answer.unwrap_or_default())
+            Standing::Answered(self.cluster.now_ms(), answer.unwrap_or_default())
         };
         Ok(match (stage, pending) {
             (Some(Stage::Answered { at_ms, answer }), _) => {
@@ -169,7 +169,9 @@ impl Inner {
                     sink.push(question.object.to_line_with("params", &params));
                     asked = Some(question);
                 }
-                Standing::Waiting(_) if self.is_draining() => return Err(RpcError::reason(Reason::Draining)),
+                Standing::Waiting(_) if self.lifecycle.is_draining() => {
+                    return Err(RpcError::reason(Reason::Draining));
+                }
                 Standing::Waiting(_) | Standing::Running | Standing::Asking(_) => {}
             }
             if place.is_none() {
@@ -190,7 +192,7 @@ impl Inner {
             let over = RpcError::new(code::INVALID_PARAMS, "the task has ended already");
             return if is_modern { Ok(RawObject::default()) } else { Err(over) };
         }
-        if let Some(approvals) = self.enforcement.approvals() {
+        if let Some(approvals) = self.policy.approvals() {
             for pending in approvals.of_call(caller, id) {
                 if !approvals.withdraw(caller, &pending.id).await {
                     return Err(RpcError::reason(Reason::AuditUnavailable));

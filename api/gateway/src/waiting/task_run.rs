@@ -12,16 +12,16 @@ use tokio_util::sync::CancellationToken;
 
 use super::results::Stage;
 use super::{Client, ParkedTask};
-use crate::call::{Answered, Call, Method, TAGS, Target, answer};
-use crate::dispatch::Sender;
-use crate::inner::Inner;
+use crate::call::{Answered, Call, TAGS, Target, answer};
+use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Message, RawObject, RequestId, RpcError, raw, string};
+use crate::protocol::Method;
 use crate::session::{Bounds, EventLog, Reader};
 
 /// How long a result waits for other nodes to have it.
 const SHARED_WITHIN: Duration = Duration::from_secs(2);
 
-impl Inner {
+impl Dispatcher {
     /// Begins the call, unless this node has done so. What fails for the moment is tried again at the next request.
     pub(super) async fn run_parked(
         self: &Arc<Self>,
@@ -29,7 +29,7 @@ impl Inner {
         (item, task): (&str, &ParkedTask),
         id: &RecordId,
     ) -> Result<(), RpcError> {
-        let Some(arguments) = self.enforcement.approvals().and_then(|all| all.arguments(&sender.caller, id))
+        let Some(arguments) = self.policy.approvals().and_then(|all| all.arguments(&sender.caller, id))
         else {
             return Ok(());
         };
@@ -42,13 +42,13 @@ impl Inner {
         }
         let mut target = Target::read(Method::CallTool, params, sender.caller.server.as_deref()).ok();
         if let Some(target) = &mut target {
-            self.resolve_tool(sender, target).await;
+            self.catalogue.resolve_tool(sender, target).await;
         }
         let mut target = target.filter(|target| target.item == item).ok_or_else(|| {
             RpcError::unknown("task_unknown", "ask for this task at the address at which you called its tool")
         })?;
         if let Some(upstream) =
-            target.upstream.as_ref().and_then(|id| self.upstream(&sender.caller.tenant, id))
+            target.upstream.as_ref().and_then(|id| self.directory.upstream(&sender.caller.tenant, id))
             && self.check_tool(sender, &upstream, &target, None).await?
         {
             target.params.set("task", RawObject::default().to_raw());
@@ -57,7 +57,7 @@ impl Inner {
         let request = RequestId { raw: string(id.as_str()), key: format!("task {id}") };
         let Sender { caller, session, is_leaving, .. } = sender.clone();
         let max = self.config.requests_per_session_max;
-        let Ok(flight) = self.flights.enter(sender.id, &request, &caller, max) else { return Ok(()) };
+        let Ok(flight) = self.store.flights.enter(sender.id, &request, &caller, max) else { return Ok(()) };
         let Some(cancelled) = self.results.set(&caller.tenant, id, Stage::Running) else { return Ok(()) };
         let sink = match &session {
             Some(session) => session.open_stream(&self.config),
@@ -76,7 +76,7 @@ impl Inner {
             is_sessionless: true,
             client,
         };
-        self.calls.spawn(self.clone().finish_parked(call, id.clone(), reader, cancelled));
+        self.lifecycle.calls.spawn(self.clone().finish_parked(call, id.clone(), reader, cancelled));
         Ok(())
     }
 
@@ -108,7 +108,7 @@ impl Inner {
             };
             cancelled.run_until_cancelled(questions).await;
             cancelled.cancelled().await;
-            of.map(|session| self.flights.cancel(session, &request, None));
+            of.map(|session| self.store.flights.cancel(session, &request, None));
             std::future::pending::<Answered>().await
         };
         let (line, outcome) = tokio::select! {
@@ -129,7 +129,7 @@ impl Inner {
             return;
         }
         // The others learn it first, so an end that a client has seen outlasts this node.
-        let ended = Stage::Answered { at_ms: self.enforcement.now_ms(), answer };
+        let ended = Stage::Answered { at_ms: self.cluster.now_ms(), answer };
         let mut shared = std::pin::pin!(self.exchange_stage(&tenant, &id, Some(ended.clone())));
         let is_late = timeout(SHARED_WITHIN, &mut shared).await.is_err();
         self.results.set(&tenant, &id, ended);

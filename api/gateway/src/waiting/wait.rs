@@ -10,7 +10,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::{Pending, Verdict};
 use crate::call::Call;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, notification, raw, string};
 use crate::ports::CallerInfo;
 use crate::session::EndReason;
@@ -28,7 +28,7 @@ pub(crate) struct Waiters(Mutex<HashMap<TenantId, Arc<Semaphore>>>);
 
 impl Waiters {
     pub(super) fn enter(&self, tenant: &TenantId) -> Option<OwnedSemaphorePermit> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_dispatcher);
         let places = all.entry(tenant.clone()).or_insert_with(|| Arc::new(Semaphore::new(WAITING_MAX)));
         places.clone().try_acquire_owned().ok()
     }
@@ -43,15 +43,15 @@ pub(super) enum Waited {
     Stopped(EndReason),
 }
 
-impl Inner {
+impl Dispatcher {
     /// Returns the approval that has the last word on the call that `id` is for.
     pub(super) fn pending(&self, caller: &CallerInfo, id: &RecordId) -> Option<Pending> {
-        self.enforcement.approvals()?.of_call(caller, id).into_iter().max_by_key(|one| one.verdict)
+        self.policy.approvals()?.of_call(caller, id).into_iter().max_by_key(|one| one.verdict)
     }
 
     /// The same for a task, which has one call also where its approval stands for more.
     pub(super) fn pending_task(&self, caller: &CallerInfo, id: &RecordId) -> Option<Pending> {
-        let all = self.enforcement.approvals()?.of_call(caller, id);
+        let all = self.policy.approvals()?.of_call(caller, id);
         all.iter().find(|one| one.id == *id && !one.is_used)?;
         all.into_iter().max_by_key(|one| one.verdict)
     }
@@ -65,7 +65,7 @@ impl Inner {
             if is_there {
                 last_seen = Instant::now();
             }
-            if self.is_draining() || last_seen.elapsed() > AWAY_MAX {
+            if self.lifecycle.is_draining() || last_seen.elapsed() > AWAY_MAX {
                 return Waited::GaveUp;
             }
             match self.pending(&call.caller, id) {

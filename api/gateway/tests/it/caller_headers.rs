@@ -11,7 +11,7 @@ use only1mcp_domain::ids::{Digest, PrincipalId};
 use only1mcp_domain::model::{ApiKey, RunAs, Upstream};
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_gateway::ports::{Enforcement as _, Identity};
+use only1mcp_gateway::ports::{Authentication as _, Identity};
 use serde_json::{Value, json};
 use tokio::sync::broadcast;
 

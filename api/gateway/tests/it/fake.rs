@@ -238,11 +238,7 @@ impl AdmittedCall for Admitted {
     }
 }
 
-impl Enforcement for Fake {
-    fn node(&self) -> NodeId {
-        self.node
-    }
-
+impl Authentication for Fake {
     fn authenticate(&self, key: &str, _: Option<IpAddr>) -> Result<Identity, Reason> {
         let (tenant, principal) = match key {
             "key-ann" | "key-ann-2" => ("acme", "ann"),
@@ -280,74 +276,45 @@ impl Enforcement for Fake {
         (host == "mcp.globex.example").then(|| TenantId::new("globex").unwrap())
     }
 
-    fn check_session(&self, caller: &CallerInfo) -> Result<(), Refused> {
-        self.judge_session(caller).map_err(refused)
+    fn allowed_origins(&self, _: &TenantId) -> Vec<String> {
+        self.origins.lock().unwrap().clone()
     }
 
-    fn judge_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
-        if let Some(reason) = *self.sessions_refused.lock().unwrap() {
-            return Err(reason);
+    fn configured_hosts(&self, _: &TenantId) -> Vec<String> {
+        self.hosts.lock().unwrap().clone()
+    }
+}
+
+impl Admission for Fake {
+    type Compiled = ();
+
+    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, _: &str) -> Option<Route<()>> {
+        Some(Route { upstream: self.upstream(&caller.tenant, upstream)?, compiled: () })
+    }
+
+    async fn admit(&self, (): (), request: CallRequest) -> Result<Arc<dyn AdmittedCall>, Refused> {
+        if self.denied.lock().unwrap().contains(&request.item) {
+            return Err(refused(Reason::NoPermission));
         }
-        match self.barred.lock().unwrap().contains(&caller.identity.principal) {
-            true => Err(Reason::PrincipalDisabled),
-            false => Ok(()),
-        }
+        let place = WaitingAdmission::enter(&self.waiting_admissions);
+        let _ = self.queued.subscribe().wait_for(|queued| !queued).await;
+        drop(place);
+        let admitted: Arc<dyn AdmittedCall> = Arc::new(Admitted {
+            item: request.item.clone(),
+            mode: *self.mode.lock().unwrap(),
+            seal: self.seal.subscribe(),
+            node: self.node,
+            metering: self.metering.lock().unwrap().clone(),
+            masks: self.masks.lock().unwrap().clone(),
+            completed: self.completed.clone(),
+            done: false.into(),
+        });
+        self.admitted.lock().unwrap().push(request);
+        Ok(admitted)
     }
+}
 
-    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, _: &str) -> Option<Route> {
-        Some(Route { upstream: self.upstream(&caller.tenant, upstream)?, compiled: Arc::new(()) })
-    }
-
-    fn admit(&self, request: CallRequest) -> BoxFuture<'_, Result<Arc<dyn AdmittedCall>, Refused>> {
-        Box::pin(async move {
-            if self.denied.lock().unwrap().contains(&request.item) {
-                return Err(refused(Reason::NoPermission));
-            }
-            let place = WaitingAdmission::enter(&self.waiting_admissions);
-            let _ = self.queued.subscribe().wait_for(|queued| !queued).await;
-            drop(place);
-            let admitted: Arc<dyn AdmittedCall> = Arc::new(Admitted {
-                item: request.item.clone(),
-                mode: *self.mode.lock().unwrap(),
-                seal: self.seal.subscribe(),
-                node: self.node,
-                metering: self.metering.lock().unwrap().clone(),
-                masks: self.masks.lock().unwrap().clone(),
-                completed: self.completed.clone(),
-                done: false.into(),
-            });
-            self.admitted.lock().unwrap().push(request);
-            Ok(admitted)
-        })
-    }
-
-    fn pace<'a>(&'a self, tenant: &'a TenantId, bytes: u64) -> BoxFuture<'a, ()> {
-        self.paced.lock().unwrap().push((tenant.clone(), bytes));
-        let held_back = bytes >= self.held_back_from.load(Ordering::SeqCst);
-        Box::pin(async move {
-            if held_back {
-                std::future::pending::<()>().await;
-            }
-        })
-    }
-
-    fn confinement(&self, _: &TenantId) -> Option<Confinement> {
-        None
-    }
-
-    fn refuse<'a>(
-        &'a self,
-        _: &'a CallerInfo,
-        _: ItemKind,
-        item: &'a str,
-        reason: Reason,
-    ) -> BoxFuture<'a, Refused> {
-        Box::pin(async move {
-            self.refused.lock().unwrap().push((item.to_owned(), reason));
-            refused(reason)
-        })
-    }
-
+impl CallPolicy for Fake {
     fn may_view(&self, _: &CallerInfo, item: &str, _: Option<only1mcp_domain::decide::Hints>) -> Decision {
         if self.denied.lock().unwrap().contains(item) {
             let reason = Reason::NoPermission;
@@ -371,42 +338,51 @@ impl Enforcement for Fake {
         })
     }
 
-    fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
-        self.upstreams(tenant).into_iter().find(|upstream| upstream.id == *id)
+    fn may_call(&self, _: &CallerInfo, item: &str) -> bool {
+        !self.denied.lock().unwrap().contains(item)
     }
 
-    fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
-        if tenant.as_str() == "acme" { self.upstreams.lock().unwrap().clone() } else { Vec::new() }
+    fn asks_for_hints(&self, _: &CallerInfo) -> bool {
+        false
     }
 
-    fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>> {
-        let denied = self.denied.lock().unwrap();
-        let visible = |upstream: &Arc<Upstream>| !denied.contains(&format!("{}__*", upstream.id));
-        self.upstreams(&caller.tenant).into_iter().filter(visible).collect()
+    fn refuse<'a>(
+        &'a self,
+        _: &'a CallerInfo,
+        _: ItemKind,
+        item: &'a str,
+        reason: Reason,
+    ) -> BoxFuture<'a, Refused> {
+        Box::pin(async move {
+            self.refused.lock().unwrap().push((item.to_owned(), reason));
+            refused(reason)
+        })
     }
 
-    fn state(&self) -> Arc<State> {
-        Arc::new(self.state.lock().unwrap().clone())
+    fn pace<'a>(&'a self, tenant: &'a TenantId, bytes: u64) -> BoxFuture<'a, ()> {
+        self.paced.lock().unwrap().push((tenant.clone(), bytes));
+        let held_back = bytes >= self.held_back_from.load(Ordering::SeqCst);
+        Box::pin(async move {
+            if held_back {
+                std::future::pending::<()>().await;
+            }
+        })
+    }
+}
+
+impl SessionControl for Fake {
+    fn check_session(&self, caller: &CallerInfo) -> Result<(), Refused> {
+        self.judge_session(caller).map_err(refused)
     }
 
-    fn see_tools(&self, _: Sighting) -> BoxFuture<'_, bool> {
-        Box::pin(async { false })
-    }
-
-    fn upstream_token(&self, _: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
-        panic!("the tests of nodes cover tokens")
-    }
-
-    fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {
-        Some(format!("token-of-{}", caller.identity.principal))
-    }
-
-    fn allowed_origins(&self, _: &TenantId) -> Vec<String> {
-        self.origins.lock().unwrap().clone()
-    }
-
-    fn configured_hosts(&self, _: &TenantId) -> Vec<String> {
-        self.hosts.lock().unwrap().clone()
+    fn judge_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
+        if let Some(reason) = *self.sessions_refused.lock().unwrap() {
+            return Err(reason);
+        }
+        match self.barred.lock().unwrap().contains(&caller.identity.principal) {
+            true => Err(Reason::PrincipalDisabled),
+            false => Ok(()),
+        }
     }
 
     fn is_session_closed(&self, session: &McpSessionId) -> bool {
@@ -434,28 +410,64 @@ impl Enforcement for Fake {
         self.opened.lock().unwrap().push((client.to_owned(), version.to_owned()));
     }
 
-    fn serves(&self, _: &TenantId) -> bool {
-        self.sessions_refused.lock().unwrap().is_none()
+    fn session_key(&self) -> Option<[u8; 32]> {
+        Some([5; 32])
+    }
+}
+
+impl UpstreamDirectory for Fake {
+    fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
+        if tenant.as_str() == "acme" { self.upstreams.lock().unwrap().clone() } else { Vec::new() }
     }
 
-    fn asks_for_hints(&self, _: &CallerInfo) -> bool {
-        false
-    }
-
-    fn may_call(&self, _: &CallerInfo, item: &str) -> bool {
-        !self.denied.lock().unwrap().contains(item)
-    }
-
-    fn catch_up(&self) -> BoxFuture<'_, bool> {
-        Box::pin(async { !*self.is_cut_off.lock().unwrap() })
+    fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
+        self.upstreams(tenant).into_iter().find(|upstream| upstream.id == *id)
     }
 
     fn warm_upstreams(&self) -> Vec<Arc<Upstream>> {
         self.upstreams.lock().unwrap().iter().filter(|upstream| upstream.handling.warm).cloned().collect()
     }
 
-    fn session_key(&self) -> Option<[u8; 32]> {
-        Some([5; 32])
+    fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>> {
+        let denied = self.denied.lock().unwrap();
+        let visible = |upstream: &Arc<Upstream>| !denied.contains(&format!("{}__*", upstream.id));
+        self.upstreams(&caller.tenant).into_iter().filter(visible).collect()
+    }
+
+    fn see_tools(&self, _: Sighting) -> BoxFuture<'_, bool> {
+        Box::pin(async { false })
+    }
+}
+
+impl UpstreamAccess for Fake {
+    fn upstream_token(&self, _: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
+        panic!("the tests of nodes cover tokens")
+    }
+
+    fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {
+        Some(format!("token-of-{}", caller.identity.principal))
+    }
+
+    fn confinement(&self, _: &TenantId) -> Option<Confinement> {
+        None
+    }
+}
+
+impl ClusterView for Fake {
+    fn node(&self) -> NodeId {
+        self.node
+    }
+
+    fn state(&self) -> Arc<State> {
+        Arc::new(self.state.lock().unwrap().clone())
+    }
+
+    fn serves(&self, _: &TenantId) -> bool {
+        self.sessions_refused.lock().unwrap().is_none()
+    }
+
+    fn catch_up(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async { !*self.is_cut_off.lock().unwrap() })
     }
 
     fn now_ms(&self) -> u64 {

@@ -29,6 +29,7 @@ mod homes;
 mod ids;
 mod invalid_items;
 mod kept_connections;
+mod layers;
 mod lifecycle;
 mod lost_sessions;
 mod mask_wrappers;

@@ -8,9 +8,9 @@ use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request, Unk
 use only1mcp_domain::ids::{ApiKeyId, DecisionId, PrincipalId, RecordId};
 use only1mcp_domain::model::{ApiKey, Approval, ApprovalChange, ApprovalStep, Approvers, Permission};
 
-use crate::Inner;
 use crate::asked::random;
 use crate::port::{NotProposed, PolicyView};
+use crate::store::LoginStore;
 use crate::visit::Visit;
 
 /// Somebody of the approval's tenant, and what is known of the circumstances.
@@ -23,7 +23,7 @@ pub(super) struct Comer<'c> {
 }
 
 pub(super) struct Case<'c> {
-    pub(super) inner: &'c Inner,
+    pub(super) store: &'c LoginStore,
     pub(super) view: PolicyView,
     pub(super) approval: Approval,
     pub(super) approvers: Approvers,
@@ -31,16 +31,16 @@ pub(super) struct Case<'c> {
 
 impl<'c> Case<'c> {
     /// Looks in the tenant of `key` alone. INVARIANT: P7
-    pub(super) fn find(inner: &'c Inner, key: &ApiKey, id: &str) -> Option<Self> {
-        let view = inner.port.policy();
+    pub(super) fn find(store: &'c LoginStore, key: &ApiKey, id: &str) -> Option<Self> {
+        let view = store.port.policy();
         let approval = view.state.approval(&key.tenant, &RecordId::new(id).ok()?)?.clone();
         let approvers = view.state.approvers_of(&approval).cloned().unwrap_or_default();
-        (view.now < approval.ends_at).then_some(Self { inner, view, approval, approvers })
+        (view.now < approval.ends_at).then_some(Self { store, view, approval, approvers })
     }
 
     fn ask(&self, comer: Comer<'_>, among: &Approvers, call: CallContext<'_>) -> Result<(), Reason> {
         let Comer { principal, key, ip, mfa } = comer;
-        let (tenant, zones) = (&self.approval.tenant, self.inner.port.zones());
+        let (tenant, zones) = (&self.approval.tenant, self.store.port.zones());
         let context = Context { now: self.view.now, ip, mfa, project: None, server: None, zones, call };
         let action = Action::Administer(&Permission::RoleAssign);
         let request = Request { tenant, caller_tenant: tenant, principal, key, action, context };
@@ -68,7 +68,7 @@ impl<'c> Case<'c> {
 
     /// Puts an attempt to decide on record. INVARIANT: P3
     pub(super) fn refused(&self, key: &ApiKey, visit: &Visit, reason: Reason) {
-        self.inner.port.refused(Refusal {
+        self.store.port.refused(Refusal {
             decision: DecisionId(random().unwrap_or_default()),
             caller: Caller {
                 tenant: key.tenant.clone(),
@@ -102,8 +102,8 @@ impl<'c> Case<'c> {
     ) -> Result<(), NotProposed> {
         let change =
             ApprovalChange { tenant: self.approval.tenant.clone(), id: self.approval.id.clone(), step };
-        let entry = self.inner.entry_by(key, visit, Command::Approval(Box::new(change)));
-        self.inner.port.propose(entry).await.map(drop)
+        let entry = self.store.entry_by(key, visit, Command::Approval(Box::new(change)));
+        self.store.port.propose(entry).await.map(drop)
     }
 }
 

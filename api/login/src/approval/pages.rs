@@ -10,10 +10,10 @@ use only1mcp_domain::model::ApprovalStep;
 
 use super::case::{Case, Comer, one_line};
 use super::relay;
-use crate::Inner;
 use crate::answer::{Answer, see_other};
 use crate::asked::Asked;
 use crate::authorize::with_providers;
+use crate::browser::BrowserFlow;
 use crate::go_on::Guest;
 use crate::port::NotProposed;
 use crate::site::Site;
@@ -39,7 +39,7 @@ fn unknown(site: &Site) -> Answer {
     page.text("It has been used or has ended, or you are not among those who decide it.").done()
 }
 
-impl Inner {
+impl BrowserFlow {
     /// Returns who has finished a login for approvals in this browser under the id `request`.
     async fn at_approvals<'g>(
         &'g self,
@@ -59,16 +59,15 @@ impl Inner {
 }
 
 pub(crate) async fn open(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, id)): Named,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
-    let Some(guest) = inner.at_approvals(&site, &visit, visit.cookie(LOGIN).unwrap_or_default()).await?
-    else {
+    let site = flow.store.site(&tenant, &visit)?;
+    let Some(guest) = flow.at_approvals(&site, &visit, visit.cookie(LOGIN).unwrap_or_default()).await? else {
         return log_in_first(&site, &id, "");
     };
-    let case = Case::find(&inner, &guest.key, &id).ok_or_else(|| unknown(&site))?;
+    let case = Case::find(&flow.store, &guest.key, &id).ok_or_else(|| unknown(&site))?;
     Ok(match guest.check(&case) {
         Ok(()) => guest.page_of_approver(&case, ""),
         Err(_) => guest.page_of_others(&case),
@@ -77,18 +76,18 @@ pub(crate) async fn open(
 
 /// A form counts only with the id of the login, which no other site knows: the cookie alone decides nothing.
 pub(crate) async fn take(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, id)): Named,
     visit: Visit,
 ) -> Result<Answer, Answer> {
     if visit.is_of_program() {
-        return relay::pass_on(&inner, (&tenant, &id), &visit).await;
+        return relay::pass_on(&flow.store, (&tenant, &id), &visit).await;
     }
-    let site = inner.site(&tenant, &visit)?;
-    let Some(guest) = inner.at_approvals(&site, &visit, visit.get("request")).await? else {
+    let site = flow.store.site(&tenant, &visit)?;
+    let Some(guest) = flow.at_approvals(&site, &visit, visit.get("request")).await? else {
         return log_in_first(&site, &id, "Nothing was decided: you are not logged in, or no longer.");
     };
-    let case = Case::find(&inner, &guest.key, &id).ok_or_else(|| unknown(&site))?;
+    let case = Case::find(&flow.store, &guest.key, &id).ok_or_else(|| unknown(&site))?;
     if let Err(reason) = guest.check(&case) {
         case.refused(&guest.key, &visit, reason);
         return Err(guest.page_of_others(&case));

@@ -10,9 +10,9 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::case::{Case, Comer, one_line};
-use crate::Inner;
 use crate::answer::{Answer, ok};
 use crate::port::NotProposed;
+use crate::store::LoginStore;
 use crate::visit::Visit;
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -49,8 +49,8 @@ fn unknown() -> Answer {
     refuse(StatusCode::NOT_FOUND, "NOT_FOUND", why)
 }
 
-async fn authenticate(inner: &Inner, tenant: &str, visit: &Visit) -> Result<ApiKey, Answer> {
-    let Some(id) = inner.port.authenticate(visit.bearer(), visit.source) else {
+async fn authenticate(store: &LoginStore, tenant: &str, visit: &Visit) -> Result<ApiKey, Answer> {
+    let Some(id) = store.port.authenticate(visit.bearer(), visit.source) else {
         let why = "send the API key of a relay as bearer token";
         let code = if visit.bearer().is_empty() { "NO_CREDENTIALS" } else { Reason::KeyUnknown.code() };
         let mut answer = refuse(StatusCode::UNAUTHORIZED, code, why);
@@ -58,24 +58,24 @@ async fn authenticate(inner: &Inner, tenant: &str, visit: &Visit) -> Result<ApiK
         return Err(answer);
     };
     // INVARIANT: P4
-    if !inner.port.catch_up().await {
+    if !store.port.catch_up().await {
         return Err(not_now());
     }
-    let key = inner.port.state().0.api_keys.get(&id).map(|record| record.value.clone());
+    let key = store.port.state().0.api_keys.get(&id).map(|record| record.value.clone());
     key.filter(|key| key.tenant.as_str() == tenant).ok_or_else(unknown)
 }
 
 pub(super) async fn pass_on(
-    inner: &Inner,
+    store: &LoginStore,
     (tenant, id): (&str, &str),
     visit: &Visit,
 ) -> Result<Answer, Answer> {
-    let key = authenticate(inner, tenant, visit).await?;
+    let key = authenticate(store, tenant, visit).await?;
     let told: Told = serde_json::from_slice(&visit.body).map_err(|why| {
         let form = r#"send {"decision": "approve" or "refuse", "approver": ID or MAIL, "reason": TEXT}"#;
         refuse(StatusCode::BAD_REQUEST, "INVALID", &format!("{:.200}: {form}", why.to_string()))
     })?;
-    let case = Case::find(inner, &key, id).ok_or_else(unknown)?;
+    let case = Case::find(store, &key, id).ok_or_else(unknown)?;
     let relay = Comer { principal: &key.principal, key: Some(&key.id), ip: visit.source, mfa: false };
     case.may_relay(relay).map_err(|reason| {
         case.refused(&key, visit, reason);
@@ -128,7 +128,7 @@ impl Case<'_> {
             .principals_of(tenant)
             .filter(|known| known.kind == PrincipalKind::Person && name.contains('@'))
             .filter(|known| known.id == self.approval.principal || may(&known.id).is_ok())
-            .filter_map(|known| self.inner.port.open_person(state, known))
+            .filter_map(|known| self.store.port.open_person(state, known))
             .filter(|known| known.email.eq_ignore_ascii_case(name));
         match (found.next(), found.next()) {
             (Some(one), None) => may(&one.id).map(|()| one.id),

@@ -35,7 +35,7 @@ impl Case<'_> {
     /// `None` if this node lacks their key, or they were erased.
     fn arguments(&self) -> Option<String> {
         let secrets = &self.approval.secrets;
-        self.inner
+        self.store
             .port
             .open(&self.view.state, secrets)
             .filter(|text| !text.is_empty() || secrets.slot.is_none())
@@ -47,7 +47,7 @@ impl Case<'_> {
 
     /// The id comes first, as people may choose their names.
     fn named(&self, id: &PrincipalId) -> String {
-        let person = self.inner.person(&self.view.state, &self.approval.tenant, id);
+        let person = self.store.person(&self.view.state, &self.approval.tenant, id);
         let more = person.into_iter().flat_map(|person| [person.display_name, person.email]);
         let all: Vec<_> =
             std::iter::once(id.to_string()).chain(more).filter(|text| !text.is_empty()).collect();

@@ -126,7 +126,7 @@ impl Holder<'_> {
         let text = format!("{code} is your code for {}. Tell it to nobody.", site.name());
         let sent = async {
             let request = Sms { url, account, token, from }.request(&phone, &text)?;
-            Sms::outcome(&self.inner.fetch.send(request).await.map_err(SendError::NotNow)?)
+            Sms::outcome(&self.flow.fetch.send(request).await.map_err(SendError::NotNow)?)
         };
         sent.await.map_err(|error| {
             tracing::warn!(code = "MESSAGE_NOT_SENT", tenant = %site.tenant.id, %error, "a code was not sent");

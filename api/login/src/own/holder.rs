@@ -9,10 +9,11 @@ use only1mcp_factors::{BackupCodes, FactorError, Passkey, Totp};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::Answer;
+use crate::browser::BrowserFlow;
+use crate::people;
 use crate::port::NotProposed;
 use crate::site::Site;
 use crate::visit::Visit;
-use crate::{Inner, people};
 
 const KNOWN_BROWSER: &str = "only1mcp-browser";
 const KNOWN_BROWSER_S: u64 = 365 * 24 * 3_600;
@@ -90,7 +91,7 @@ pub(crate) fn login_name(site: &Site, name: &str) -> String {
 }
 
 pub(crate) struct Holder<'h> {
-    pub(crate) inner: &'h Inner,
+    pub(crate) flow: &'h BrowserFlow,
     pub(crate) site: &'h Site,
     pub(crate) provider: &'h Provider,
     pub(crate) visit: &'h Visit,
@@ -104,17 +105,17 @@ pub(crate) struct Holder<'h> {
 
 impl<'h> Holder<'h> {
     pub(crate) fn open(
-        inner: &'h Inner,
+        flow: &'h BrowserFlow,
         (site, provider): (&'h Site, &'h Provider),
         id: &PrincipalId,
         visit: &'h Visit,
     ) -> Result<Self, Stop> {
         let stored =
             &site.state.principals.get(&(site.tenant.id.clone(), id.clone())).ok_or(Stop::NotNow)?.value;
-        let person = inner.port.open_person(&site.state, stored).unwrap_or_else(|| stored.clone());
+        let person = flow.port.open_person(&site.state, stored).unwrap_or_else(|| stored.clone());
         let credential = site.state.credential(&site.tenant.id, id);
         let mut secrets: Secrets =
-            match &*inner.port.open(&site.state, &credential.secrets).ok_or(Stop::NotNow)? {
+            match &*flow.port.open(&site.state, &credential.secrets).ok_or(Stop::NotNow)? {
                 "" => Secrets::default(),
                 text => serde_json::from_str(text).map_err(|_| Stop::NotNow)?,
             };
@@ -123,7 +124,7 @@ impl<'h> Holder<'h> {
             .iter()
             .filter(|method| !credential.has(**method))
             .for_each(|method| secrets.remove(*method));
-        Ok(Self { inner, site, provider, visit, person, credential, secrets, login: None })
+        Ok(Self { flow, site, provider, visit, person, credential, secrets, login: None })
     }
 
     /// What the person knows itself by.
@@ -183,10 +184,10 @@ impl<'h> Holder<'h> {
         method: Option<Method>,
         counter: Option<Counter>,
     ) -> Result<(), Stop> {
-        let Self { inner, site, provider, visit, person, credential, .. } = self;
+        let Self { flow, site, provider, visit, person, credential, .. } = self;
         // `apply` would refuse it too, with an event for each attempt.
         if !person.enabled || counter.is_some_and(|counter| credential.is_locked(counter, site.now)) {
-            inner.port.failed(Some(provider), visit.source, "the account is locked or disabled");
+            flow.port.failed(Some(provider), visit.source, "the account is locked or disabled");
             return Err(Stop::said(LOCKED));
         }
         let changes = match step {
@@ -205,9 +206,9 @@ impl<'h> Holder<'h> {
             login: self.login.clone(),
             kept: changes.then(|| self.kept(step)).transpose()?,
         };
-        match inner
+        match flow
             .port
-            .propose(inner.entry(&person.tenant, &person.id, visit, Command::Prove(Box::new(proof))))
+            .propose(flow.store.entry(&person.tenant, &person.id, visit, Command::Prove(Box::new(proof))))
             .await
         {
             Ok(_) => Ok(()),

@@ -12,12 +12,13 @@ use super::challenge::Challenge;
 use super::{Holder, Stop};
 use crate::answer::Answer;
 use crate::asked::Asked;
+use crate::browser::BrowserFlow;
 use crate::page::Input;
+use crate::people;
 use crate::site::Site;
 use crate::visit::Visit;
-use crate::{Inner, people};
 
-fn invited<'h>(inner: &'h Inner, site: &'h Site, visit: &'h Visit) -> Result<Holder<'h>, Answer> {
+fn invited<'h>(flow: &'h BrowserFlow, site: &'h Site, visit: &'h Visit) -> Result<Holder<'h>, Answer> {
     let provider = site.providers.iter().find(|provider| provider.protocol() == Protocol::Password);
     let shown = people::hex(people::hash(&site.state, visit.get("secret")));
     let person = PrincipalId::new(visit.get("person")).ok().filter(|person| {
@@ -25,12 +26,12 @@ fn invited<'h>(inner: &'h Inner, site: &'h Site, visit: &'h Visit) -> Result<Hol
         credential.is_invited(site.now) && credential.invitation == shown
     });
     let Some((provider, person)) = provider.zip(person) else {
-        inner.port.failed(provider, visit.source, "the invitation is used or has expired");
+        flow.port.failed(provider, visit.source, "the invitation is used or has expired");
         return Err(
             site.refused("This invitation was used, or has expired. Ask your administrator for another.")
         );
     };
-    Holder::open(inner, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
+    Holder::open(flow, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
 }
 
 fn page(holder: &Holder<'_>, asked: &Asked, alert: &str) -> Answer {
@@ -54,26 +55,26 @@ fn page(holder: &Holder<'_>, asked: &Asked, alert: &str) -> Answer {
 }
 
 pub(crate) async fn show(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &visit)?;
     let asked = Asked::new(&site)?;
-    Ok(asked.keep(&site, page(&invited(&inner, &site, &visit)?, &asked, "")))
+    Ok(asked.keep(&site, page(&invited(&flow, &site, &visit)?, &asked, "")))
 }
 
 pub(crate) async fn accept(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = flow.store.site(&tenant, &visit)?;
     let asked = site.asked(&visit, visit.get("request"))?;
-    let mut holder = invited(&inner, &site, &visit)?;
+    let mut holder = invited(&flow, &site, &visit)?;
     match choose(&mut holder, &asked).await {
         Ok(method) => {
-            Box::pin(inner.welcome(&site, &asked, (holder.provider, &holder.recognised_by(method)), &visit))
+            Box::pin(flow.welcome(&site, &asked, (holder.provider, &holder.recognised_by(method)), &visit))
                 .await
         }
         Err(Stop::Said(what)) => Err(page(&holder, &asked, &what)),
@@ -87,7 +88,7 @@ async fn choose(holder: &mut Holder<'_>, asked: &Asked) -> Result<Method, Stop> 
         holder.secrets.password = None;
         Method::WebAuthn
     } else {
-        holder.secrets.password = Some(holder.inner.passwords.hash(holder.visit.get("password")).await?);
+        holder.secrets.password = Some(holder.flow.passwords.hash(holder.visit.get("password")).await?);
         Method::Password
     };
     holder.tell(Step::Accepted, Some(method), None).await.map(|()| method)

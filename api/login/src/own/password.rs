@@ -19,10 +19,11 @@ use super::{Holder, Stop};
 use crate::answer::Answer;
 use crate::asked::Asked;
 use crate::authorize::title;
+use crate::browser::BrowserFlow;
 use crate::page::Input;
+use crate::people;
 use crate::site::Site;
 use crate::visit::Visit;
-use crate::{Inner, people};
 
 /// No refusal comes sooner, so that its time does not tell whether there was somebody to count it for.
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
@@ -45,20 +46,20 @@ pub(crate) fn page(site: &Site, asked: &Asked, provider: &Provider, alert: &str)
 }
 
 pub(crate) async fn check(
-    State(inner): State<Arc<Inner>>,
+    State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let (site, began) = (inner.site(&tenant, &visit)?, Instant::now());
+    let (site, began) = (flow.store.site(&tenant, &visit)?, Instant::now());
     let asked = site.asked(&visit, visit.get("request"))?;
     let provider = site.provider(visit.get("provider")).ok_or_else(|| site.expired())?;
     let found = match (provider.protocol(), Challenge::of(&site, &asked, &visit)) {
-        (Protocol::Ldap, _) => inner.by_directory(&site, &asked, provider, &visit).await?,
+        (Protocol::Ldap, _) => flow.by_directory(&site, &asked, provider, &visit).await?,
         (Protocol::Password, Some(Challenge::Passkey(state))) => {
-            inner.by_passkey(&site, provider, &state, &visit).await
+            flow.by_passkey(&site, provider, &state, &visit).await
         }
         (Protocol::Password, _) => {
-            inner.by_password(&site, provider, &visit).await.map_err(|stop| match stop {
+            flow.by_password(&site, provider, &visit).await.map_err(|stop| match stop {
                 Stop::Said(_) => Stop::Said(format!("{WRONG} {MAY_BE_LOCKED}")),
                 Stop::NotNow => Stop::NotNow,
             })
@@ -66,7 +67,7 @@ pub(crate) async fn check(
         _ => return Err(site.expired()),
     };
     match found {
-        Ok(person) => Box::pin(inner.welcome(&site, &asked, (provider, &person), &visit)).await,
+        Ok(person) => Box::pin(flow.welcome(&site, &asked, (provider, &person), &visit)).await,
         Err(Stop::NotNow) => Err(site.not_now()),
         Err(Stop::Said(what)) => {
             sleep_until(began + REFUSAL_TIME).await;
@@ -86,7 +87,7 @@ impl Holder<'_> {
     }
 }
 
-impl Inner {
+impl BrowserFlow {
     async fn by_directory(
         &self,
         site: &Site,
@@ -140,7 +141,7 @@ impl Inner {
         if ids.len() > 1 {
             // A person keeps its earlier address until it logs in again, unless somebody else has got it.
             let has_it = |person: Principal| login_name(site, &person.email) == hash;
-            ids.retain(|id| self.person(&site.state, &site.tenant.id, id).is_some_and(has_it));
+            ids.retain(|id| self.store.person(&site.state, &site.tenant.id, id).is_some_and(has_it));
         }
         let [id] = &*ids else { return Ok(None) };
         Holder::open(self, (site, provider), id, visit).map(Some)

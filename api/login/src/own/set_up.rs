@@ -141,7 +141,7 @@ impl Guest<'_> {
         let answer = match method {
             Method::BackupCode if holder.credential.has_second_factor() => self.new_codes(&mut holder)?,
             Method::Password if self.provider.protocol() == Protocol::Password => {
-                holder.secrets.password = Some(self.inner.passwords.hash(self.visit.get("password")).await?);
+                holder.secrets.password = Some(self.flow.passwords.hash(self.visit.get("password")).await?);
                 holder.remember_browser(
                     self.site
                         .page("Your password is changed")

@@ -15,12 +15,12 @@ use only1mcp_domain::standing::CallerId;
 use only1mcp_scim::{BODY_BYTES_MAX, refusal};
 
 use super::store::Cluster;
-use crate::Inner;
 use crate::answer::Answer;
+use crate::store::LoginStore;
 use crate::visit::{BODY_TIME, Visit};
 
 pub(crate) async fn serve(
-    State(inner): State<Arc<Inner>>,
+    State(store): State<Arc<LoginStore>>,
     Path((tenant, provider, path)): Path<(String, String, String)>,
     request: Request,
 ) -> Result<Answer, Answer> {
@@ -28,18 +28,18 @@ pub(crate) async fn serve(
     let (head, body) = request.into_parts();
     let source = head.extensions.get::<ConnectInfo<SocketAddr>>().map(|info| info.0.ip().to_canonical());
     let presented = head.headers.get(AUTHORIZATION).and_then(|value| secret::bearer(value.to_str().ok()?));
-    let key = inner.port.authenticate(presented.unwrap_or_default(), source);
+    let key = store.port.authenticate(presented.unwrap_or_default(), source);
     let key = key.ok_or_else(|| refuse(StatusCode::UNAUTHORIZED, "send an API key as bearer token"))?;
     let body = tokio::time::timeout(BODY_TIME, to_bytes(body, BODY_BYTES_MAX)).await;
     let body = body.map_err(|_| refuse(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time"))?;
     let body = body
         .map_err(|_| refuse(StatusCode::PAYLOAD_TOO_LARGE, "the body is broken off, or larger than 1 MiB"))?;
     // The provider reads here what it wrote to another node. INVARIANT: P4, P8
-    if !inner.port.catch_up().await {
+    if !store.port.catch_up().await {
         return Err(refuse(StatusCode::SERVICE_UNAVAILABLE, "no majority of the cluster answers"));
     }
-    let Some((provider, key)) = allowed(&inner, (&tenant, &provider), &key) else {
-        inner.port.failed(None, source, "");
+    let Some((provider, key)) = allowed(&store, (&tenant, &provider), &key) else {
+        store.port.failed(None, source, "");
         return Err(refuse(
             StatusCode::FORBIDDEN,
             "the key is not that of an enabled provider's scim_principal",
@@ -48,13 +48,17 @@ pub(crate) async fn serve(
     let base = &format!("{}/scim/{}", provider.own_issuer(), provider.id);
     let query = head.uri.query().unwrap_or_default();
     let request = only1mcp_scim::Request { method: &head.method, base, path: &path, query, body: &body };
-    let store = Cluster { inner: &inner, provider, key, visit: Visit::from(source) };
+    let store = Cluster { store: &store, provider, key, visit: Visit::from(source) };
     Ok(only1mcp_scim::serve(&store, request).await.map(Body::from))
 }
 
 /// INVARIANT: P7
-fn allowed(inner: &Inner, (tenant, provider): (&str, &str), id: &ApiKeyId) -> Option<(Provider, ApiKey)> {
-    let (state, now) = inner.port.state();
+fn allowed(
+    store: &LoginStore,
+    (tenant, provider): (&str, &str),
+    id: &ApiKeyId,
+) -> Option<(Provider, ApiKey)> {
+    let (state, now) = store.port.state();
     let key = &state.api_keys.get(id)?.value;
     state
         .check_caller(CallerId { tenant: &key.tenant, principal: &key.principal, key: Some(id) }, now)

@@ -13,14 +13,14 @@ use only1mcp_domain::{State, limits};
 use only1mcp_identity::{Person, mapped_attributes};
 use only1mcp_scim::{Group, Stamp, Store, StoreError, User};
 
-use crate::Inner;
 use crate::asked::random;
 use crate::people::{self, SCIM_NAMES, scim_name, scim_named};
 use crate::port::NotProposed;
+use crate::store::LoginStore;
 use crate::visit::Visit;
 
 pub(super) struct Cluster<'c> {
-    pub(super) inner: &'c Inner,
+    pub(super) store: &'c LoginStore,
     pub(super) provider: Provider,
     pub(super) key: ApiKey,
     pub(super) visit: Visit,
@@ -32,23 +32,23 @@ fn sealed() -> StoreError {
 
 impl Cluster<'_> {
     fn state(&self) -> Arc<State> {
-        self.inner.port.state().0
+        self.store.port.state().0
     }
 
     async fn propose(&self, id: &str, revision: u64, what: Provisioned) -> Result<(), StoreError> {
-        let Self { inner, provider, key, visit } = self;
+        let Self { store, provider, key, visit } = self;
         let id = RecordId::new(id).map_err(|_| StoreError::NotFound)?;
         let told =
             Provision { tenant: provider.tenant.clone(), provider: provider.id.clone(), id, revision, what };
         let why =
-            match inner.port.propose(inner.entry_by(key, visit, Command::Provision(Box::new(told)))).await {
+            match store.port.propose(store.entry_by(key, visit, Command::Provision(Box::new(told)))).await {
                 Ok(_) => return Ok(()),
                 Err(NotProposed::NotNow(why)) => return Err(StoreError::NotNow(why)),
                 Err(NotProposed::Rejected(why)) => why,
             };
         Err(match why {
             Rejection::RevisionMismatch { .. } => {
-                inner.port.catch_up().await;
+                store.port.catch_up().await;
                 StoreError::Changed
             }
             Rejection::AlreadyExists { .. } => StoreError::Taken(why.to_string()),
@@ -72,7 +72,7 @@ impl Cluster<'_> {
             return Ok(found);
         }
         // Another node may have created one a moment ago.
-        if !self.inner.port.catch_up().await {
+        if !self.store.port.catch_up().await {
             return Err(StoreError::NotNow("no majority of the cluster answers".to_owned()));
         }
         Ok(find())
@@ -98,14 +98,14 @@ impl Cluster<'_> {
             .into_iter()
             .find(is_deleted)
             .or_else(|| came.find(|id| is_free(id) || is_deleted(id)))
-            .or_else(|| self.inner.by_mail(state, provider, address, may_be))
+            .or_else(|| self.store.by_mail(state, provider, address, may_be))
     }
 
     /// The person's record, as the user describes it.
     fn record(&self, user: &User) -> Result<Principal, StoreError> {
-        let (provider, (state, now)) = (&self.provider, self.inner.port.state());
+        let (provider, (state, now)) = (&self.provider, self.store.port.state());
         let record = match PrincipalId::new(&user.id).ok().or_else(|| self.known(&state, user)) {
-            Some(id) => self.inner.person(&state, &provider.tenant, &id),
+            Some(id) => self.store.person(&state, &provider.tenant, &id),
             None => people::new_person(provider, now),
         };
         let attribute = |(ours, theirs): (&String, &String)| {
@@ -141,7 +141,7 @@ impl Store for Cluster<'_> {
             Some((user, &state.principals.get(&(provider.tenant.clone(), id))?.value))
         });
         let Some((user, person)) = found else { return Ok(None) };
-        let profile = self.inner.port.open(&state, &user.value.profile).ok_or_else(sealed)?;
+        let profile = self.store.port.open(&state, &user.value.profile).ok_or_else(sealed)?;
         let named = |id: &String| Some((id.clone(), state.scim_group(provider, id)?.value.name.clone()));
         Ok(Some(User {
             id: id.to_owned(),

@@ -4,8 +4,9 @@ use only1mcp_domain::ids::{Digest, PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{Transport, Upstream};
 use serde_json::json;
 
+use crate::Logins;
 use crate::asked::random;
-use crate::{Inner, Logins};
+use crate::upstream::UpstreamTokens;
 
 /// Units: seconds.
 const LIFETIME_S: u64 = 300;
@@ -17,7 +18,9 @@ impl Logins {
         (tenant, principal): (&TenantId, &PrincipalId),
         upstream: &Upstream,
     ) -> Option<String> {
-        let (Transport::Http { url }, (state, now)) = (&upstream.transport, self.0.port.state()) else {
+        let (Transport::Http { url }, (state, now)) =
+            (&upstream.transport, self.upstream_tokens.port.state())
+        else {
             return None;
         };
         let mut claims = json!({
@@ -30,16 +33,16 @@ impl Logins {
             "exp": now.0 / 1_000 + LIFETIME_S,
             "jti": Digest(random()?).to_string(),
         });
-        let person = self.0.person(&state, tenant, principal)?;
+        let person = self.upstream_tokens.store.person(&state, tenant, principal)?;
         let known = [("name", person.display_name), ("email", person.email)]
             .into_iter()
             .filter(|(_, value)| !value.is_empty());
         claims.as_object_mut()?.extend(known.map(|(name, value)| (name.to_owned(), value.into())));
-        self.0.own.vouch(&state, &upstream.tenant, &claims, now)
+        self.upstream_tokens.own.vouch(&state, &upstream.tenant, &claims, now)
     }
 }
 
-impl Inner {
+impl UpstreamTokens {
     /// Returns the JWK set for an upstream of this tenant that is given its callers' identity.
     pub(super) fn identity_keys(&self, tenant: &str, upstream: &str) -> Option<String> {
         let ((state, now), key) =

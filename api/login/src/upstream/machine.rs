@@ -8,12 +8,12 @@ use tokio::time::Instant;
 
 use super::client::Token;
 use super::tokens::Protected;
-use crate::Inner;
 use crate::asked::random;
+use crate::upstream::UpstreamTokens;
 
 const VOUCHED_S: u64 = 60;
 
-impl Inner {
+impl UpstreamTokens {
     pub(super) async fn machine_token(
         &self,
         protected: &Protected<'_>,

@@ -10,4 +10,4 @@ mod person;
 mod tokens;
 
 pub(crate) use pages::{Wish, begin, client_document, come_back, keys, with_key};
-pub(crate) use tokens::Upstreams;
+pub(crate) use tokens::UpstreamTokens;

@@ -17,7 +17,6 @@ use serde_json::json;
 use super::client::{Client, description, form};
 use super::person::Kept;
 use super::tokens::{Protected, safe_url};
-use crate::Inner;
 use crate::answer::{Answer, json_text, ok, see_other};
 use crate::asked::{Asked, short};
 use crate::authorize::with_providers;
@@ -25,6 +24,7 @@ use crate::cookies::COOKIE_BYTES_MAX;
 use crate::page::Input;
 use crate::seal::Purpose;
 use crate::site::Site;
+use crate::upstream::UpstreamTokens;
 use crate::visit::Visit;
 
 const OFFLINE: &str = "offline_access";
@@ -67,7 +67,7 @@ fn failed(site: &Site, upstream: &Upstream, why: &str) -> Answer {
     site.problem(StatusCode::BAD_GATEWAY, &format!("You cannot log in at {}: {why}.", upstream.id))
 }
 
-impl Inner {
+impl UpstreamTokens {
     fn site_of(&self, tenant: &str, upstream: &str, flow: Flow) -> Result<(Site, Upstream), Answer> {
         let found = || {
             let ((state, now), tenant) = (self.port.state(), TenantId::new(tenant).ok()?);
@@ -184,11 +184,11 @@ fn first_page(site: &Site, upstream: &Upstream, asked: &Asked, alert: &str) -> A
 }
 
 pub(crate) async fn begin(
-    State(inner): State<Arc<Inner>>,
+    State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): Named,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = inner.site_of(&tenant, &id, Flow::Login)?;
+    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
     let wish =
         site.sealer.open::<Wish>(Purpose::UpstreamLink, visit.get("for")).filter(|wish| wish.upstream == id);
     let asked = Asked {
@@ -200,13 +200,13 @@ pub(crate) async fn begin(
 }
 
 pub(crate) async fn with_key(
-    State(inner): State<Arc<Inner>>,
+    State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): Named,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = inner.site_of(&tenant, &id, Flow::Login)?;
+    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
     let asked = site.asked(&visit, visit.get("request"))?;
-    let key = inner
+    let key = upstream_tokens
         .port
         .authenticate(visit.get("key").trim(), visit.source)
         .and_then(|id| site.state.api_keys.get(&id));
@@ -214,7 +214,7 @@ pub(crate) async fn with_key(
         .map(|key| &key.value)
         .filter(|key| key.tenant == site.tenant.id && key.run_as.is_none() && key.tools.is_empty())
     {
-        Some(key) => Box::pin(inner.send_to_upstream(&site, &asked, &key.principal)).await,
+        Some(key) => Box::pin(upstream_tokens.send_to_upstream(&site, &asked, &key.principal)).await,
         None => Err(first_page(
             &site,
             &upstream,
@@ -225,13 +225,15 @@ pub(crate) async fn with_key(
 }
 
 pub(crate) async fn come_back(
-    State(inner): State<Arc<Inner>>,
+    State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): Named,
     visit: Visit,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = &inner.site_of(&tenant, &id, Flow::Login)?;
-    let (protected, pages) =
-        (inner.upstreams.protected(upstream).ok_or_else(|| site.not_now())?, pages_of(site, upstream));
+    let (site, upstream) = &upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
+    let (protected, pages) = (
+        upstream_tokens.upstreams.protected(upstream).ok_or_else(|| site.not_now())?,
+        pages_of(site, upstream),
+    );
     let away = visit
         .cookie(&cookie_of(upstream))
         .and_then(|kept| site.sealer.open::<Away>(Purpose::UpstreamRequest, kept));
@@ -263,7 +265,7 @@ pub(crate) async fn come_back(
         .map_err(|refusal| failed(site, upstream, &refusal.why))?;
     let person = (site.tenant.id.clone(), PrincipalId::new(&away.principal).map_err(|_| site.expired())?);
     let kept = Kept { binding: away.binding, client: away.client, scopes: away.scopes, token };
-    inner
+    upstream_tokens
         .keep(&protected, &person, (TokenStep::LoggedIn, 0), Some(&kept))
         .await
         .map_err(|why| failed(site, upstream, &why.to_string()))?;
@@ -274,10 +276,10 @@ pub(crate) async fn come_back(
 }
 
 pub(crate) async fn client_document(
-    State(inner): State<Arc<Inner>>,
+    State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): Named,
 ) -> Result<Answer, Answer> {
-    let (site, upstream) = inner.site_of(&tenant, &id, Flow::Login)?;
+    let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
     let pages = pages_of(&site, &upstream);
     let mut told = description(&pages, "none").as_object().cloned().unwrap_or_default();
     told.insert("client_id".to_owned(), format!("{pages}/client.json").into());
@@ -286,14 +288,14 @@ pub(crate) async fn client_document(
 
 /// The keys that verify a caller's identity: at an upstream, or at its authorization server in a token exchange.
 pub(crate) async fn keys(
-    State(inner): State<Arc<Inner>>,
+    State(upstream_tokens): State<Arc<UpstreamTokens>>,
     Path((tenant, id)): Named,
 ) -> Result<Answer, Answer> {
-    if let Some(keys) = inner.identity_keys(&tenant, &id) {
+    if let Some(keys) = upstream_tokens.identity_keys(&tenant, &id) {
         return Ok(json_text(StatusCode::OK, keys));
     }
-    let (site, _) = inner.site_of(&tenant, &id, Flow::TokenExchange)?;
-    inner
+    let (site, _) = upstream_tokens.site_of(&tenant, &id, Flow::TokenExchange)?;
+    upstream_tokens
         .own
         .listed(&site.state, &site.tenant.id, site.now)
         .map(|keys| json_text(StatusCode::OK, keys))

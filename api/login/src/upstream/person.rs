@@ -13,8 +13,9 @@ use super::client::{Client, Token};
 use super::discovery::parameter;
 use super::pages::Wish;
 use super::tokens::Protected;
+use crate::NotProposed;
+use crate::upstream::UpstreamTokens;
 use crate::visit::Visit;
-use crate::{Inner, NotProposed};
 
 const POLL: Duration = Duration::from_millis(50);
 const CLAIM: Duration = Duration::from_millis(limits::REFRESH_CLAIM_MS);
@@ -38,7 +39,7 @@ struct Stored {
     is_claimed: bool,
 }
 
-impl Inner {
+impl UpstreamTokens {
     fn stored(
         &self,
         protected: &Protected<'_>,
@@ -155,7 +156,12 @@ impl Inner {
             secrets,
         };
         self.port
-            .propose(self.entry(tenant, principal, &Visit::default(), Command::KeepTokens(Box::new(change))))
+            .propose(self.store.entry(
+                tenant,
+                principal,
+                &Visit::default(),
+                Command::KeepTokens(Box::new(change)),
+            ))
             .await
     }
 

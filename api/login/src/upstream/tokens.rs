@@ -7,7 +7,7 @@ use http::header::{ACCEPT, USER_AGENT};
 use http::request::Builder;
 use only1mcp_cluster::{NoToken, TokenRequest};
 use only1mcp_domain::model::{Flow, OAuth, Transport, Upstream};
-use only1mcp_identity::Fetch;
+use only1mcp_identity::{Fetch, OwnTokens};
 use serde_json::Value;
 use tokio::time::{Duration, Instant};
 use url::{Host, Url};
@@ -15,6 +15,9 @@ use url::{Host, Url};
 use super::client::Token;
 use crate::Logins;
 use crate::asked::short;
+use crate::port::LoginPort;
+use crate::routes::Shared;
+use crate::store::LoginStore;
 
 /// Beyond so many, those that nobody is using are forgotten.
 const PLACES_MAX: usize = 20_000;
@@ -96,7 +99,7 @@ impl Protected<'_> {
 
     pub(super) fn place(&self, request: &TokenRequest) -> Place {
         let caller = request.caller.as_ref().filter(|_| self.upstream.is_personal());
-        let mut places = self.all.places.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut places = self.all.places.lock().unwrap_or_else(PoisonError::into_upstream_tokens);
         if places.len() >= PLACES_MAX {
             places.retain(|_, place| Arc::strong_count(place) > 1);
         }
@@ -137,16 +140,17 @@ impl Protected<'_> {
 impl Logins {
     /// Returns the token for a request to an upstream; `None` if it is to go without one.
     pub async fn upstream_token(&self, request: TokenRequest) -> Result<Option<String>, NoToken> {
-        let inner = self.0.clone();
+        let upstream_tokens = self.upstream_tokens.clone();
         // A refresh that is given up half-way would lose the new refresh token.
         let work = tokio::spawn(async move {
-            let protected = inner.upstreams.protected(&request.upstream).ok_or("its URL is not valid")?;
+            let protected =
+                upstream_tokens.upstreams.protected(&request.upstream).ok_or("its URL is not valid")?;
             match (protected.oauth.flow, &request.caller) {
                 (Flow::Login, Some(person)) => {
-                    Box::pin(inner.token_of_person(&protected, person, &request)).await
+                    Box::pin(upstream_tokens.token_of_person(&protected, person, &request)).await
                 }
                 (Flow::TokenExchange, Some(_)) | (Flow::ClientCredentials, _) => {
-                    Box::pin(inner.machine_token(&protected, &request)).await.map(Some)
+                    Box::pin(upstream_tokens.machine_token(&protected, &request)).await.map(Some)
                 }
                 (Flow::Login | Flow::TokenExchange, None) => {
                     Err("only callers of the tenant have one, each its own".into())
@@ -154,5 +158,24 @@ impl Logins {
             }
         });
         work.await.unwrap_or_else(|_| Err("the node is stopping".into()))
+    }
+}
+
+/// Obtains and refreshes the OAuth tokens for upstreams.
+pub(crate) struct UpstreamTokens {
+    pub(super) upstreams: Upstreams,
+    pub(super) port: Arc<dyn LoginPort>,
+    pub(super) own: Arc<OwnTokens>,
+    pub(super) store: Arc<LoginStore>,
+}
+
+impl UpstreamTokens {
+    pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>) -> Arc<Self> {
+        Arc::new(Self {
+            upstreams: Upstreams::new(shared.ways.upstreams.clone(), shared.ways.strangers.clone()),
+            port: shared.port.clone(),
+            own: shared.own.clone(),
+            store: store.clone(),
+        })
     }
 }

@@ -11,7 +11,7 @@ use only1mcp_domain::model::{
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_enforcer::{CallFacts, View};
 use only1mcp_gateway::ports::{
-    Approvals, CallerInfo, Enforcement as _, NotParked, Parking, Pending, Verdict,
+    Approvals, CallerInfo, ClusterView as _, NotParked, Parking, Pending, Verdict,
 };
 use tokio::time::{Duration, Instant, sleep};
 

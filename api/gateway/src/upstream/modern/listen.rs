@@ -11,8 +11,7 @@ use super::ModernLink;
 use crate::json::{CANCELLED, Kind, RawObject, raw};
 use crate::protocol::modern::ACKNOWLEDGED;
 use crate::upstream::handshake::{Offers, result_of};
-use crate::upstream::slot::SUBSCRIPTIONS_MAX;
-use crate::upstream::{Inbound, UpstreamError};
+use crate::upstream::{Inbound, SUBSCRIPTIONS_MAX, UpstreamError};
 
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);

@@ -6,22 +6,22 @@ use std::sync::Arc;
 use only1mcp_domain::model::Upstream;
 use tokio::time::{Duration, sleep};
 
-use crate::inner::{Inner, is_same_upstream, upstream_key};
 use crate::json::RawObject;
+use crate::pool::connections::{is_same_upstream, upstream_key};
+use crate::pool::{Slot, UpstreamPool};
 use crate::session::Session;
-use crate::upstream::Slot;
 
 /// How long a connection is kept for a client after its trial.
 const KEEP_DURATION: Duration = Duration::from_secs(60);
 
-impl Inner {
+impl UpstreamPool {
     /// Returns the slot in which a trial connects to `upstream`. A shared upstream is tried on the connection that all
     /// its clients use.
     pub(crate) fn trial_slot(self: &Arc<Self>, upstream: &Arc<Upstream>) -> Arc<Slot> {
         if let Some(shared) = self.slot(upstream, None) {
             return shared;
         }
-        let slot = Slot::new(self.upstream_state(upstream), &self.stop);
+        let slot = Slot::new(self.upstream_state(upstream), &self.lifecycle.stop);
         if let Some(old) = self.lock().trials.insert(upstream_key(upstream), slot.clone()) {
             old.close();
         }
@@ -33,13 +33,13 @@ impl Inner {
         if !works {
             return self.close_trial_slot(slot);
         }
-        let (inner, slot) = (self.clone(), slot.clone());
-        self.tasks.spawn(async move {
+        let (pool, slot) = (self.clone(), slot.clone());
+        self.lifecycle.tasks.spawn(async move {
             tokio::select! {
                 () = sleep(KEEP_DURATION) => {}
-                () = inner.stop.cancelled() => {}
+                () = pool.lifecycle.stop.cancelled() => {}
             }
-            inner.close_trial_slot(&slot);
+            pool.close_trial_slot(&slot);
         });
     }
 

@@ -9,23 +9,23 @@ use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::config::ms;
-use crate::inner::Inner;
 use crate::json::{Kind, Message, RawObject, notification, string};
 use crate::mask::{hides_data, without_data};
+use crate::pool::relay::{Outgoing, notification_out, reject_server_request, request_out};
+use crate::pool::{ActiveCall, Slot, UpstreamPool};
 use crate::protocol::ListKind;
-use crate::relay::{Outgoing, notification_out, reject_server_request, request_out};
 use crate::session::Session;
-use crate::upstream::{ActiveCall, Connection, Slot, number_of};
+use crate::upstream::{Connection, number_of};
 use only1mcp_domain::model::{SessionMode, Upstream};
 
 /// Handles the unsolicited messages of one connection until it closes.
 pub(crate) async fn handle_unsolicited(
-    inner: Arc<Inner>,
+    pool: Arc<UpstreamPool>,
     slot: Weak<Slot>,
     connection: Weak<Connection>,
     mut unsolicited: mpsc::Receiver<Message>,
 ) {
-    restore_client_state(&inner, &slot, &connection).await;
+    restore_client_state(&pool, &slot, &connection).await;
     let Some(closed) = connection.upgrade().map(|connection| connection.closed()) else { return };
     let mut messages = pin!(poll_fn(|context| unsolicited.poll_recv(context)).take_until(closed));
     while let Some(message) = messages.next().await {
@@ -38,32 +38,36 @@ pub(crate) async fn handle_unsolicited(
             None => None,
         };
         tokio::select! {
-            () = handle_message(&inner, session.as_ref(), &slot, &connection, message) => {}
+            () = handle_message(&pool, session.as_ref(), &slot, &connection, message) => {}
             () = connection.closed() => break,
         }
     }
-    resume_subscriptions(&inner, &slot, &connection).await;
+    resume_subscriptions(&pool, &slot, &connection).await;
 }
 
 /// Reopens a lost upstream session so that the client's subscriptions continue. Needed if the session was lost while no
 /// call was running.
-async fn resume_subscriptions(inner: &Arc<Inner>, slot: &Weak<Slot>, connection: &Weak<Connection>) {
+async fn resume_subscriptions(pool: &Arc<UpstreamPool>, slot: &Weak<Slot>, connection: &Weak<Connection>) {
     let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
     let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };
     let is_lost = !connection.is_usable();
     // An upstream that loses every session immediately must not be reconnected to in a loop.
-    let has_lasted = connection.opened_at.elapsed() >= ms(inner.config.session_reopen_ms_min);
+    let has_lasted = connection.opened_at.elapsed() >= ms(pool.config.session_reopen_ms_min);
     drop(connection);
     if is_lost && has_lasted && !slot.subscriptions().is_empty() {
-        inner.reopen(slot, session).await;
+        pool.reopen(slot, session).await;
     }
 }
 
 /// Sends the session's log level and subscriptions over a new connection.
-pub(crate) async fn restore_client_state(inner: &Inner, slot: &Weak<Slot>, connection: &Weak<Connection>) {
+pub(crate) async fn restore_client_state(
+    pool: &UpstreamPool,
+    slot: &Weak<Slot>,
+    connection: &Weak<Connection>,
+) {
     let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
     let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };
-    let within = ms(inner.config.list_ms_max);
+    let within = ms(pool.config.list_ms_max);
     if let Some(level) = session.log_level().filter(|_| connection.offers.logging) {
         let params = RawObject::default().with("level", level);
         // An upstream that does not answer must not delay its other messages.
@@ -79,7 +83,7 @@ pub(crate) async fn restore_client_state(inner: &Inner, slot: &Weak<Slot>, conne
 }
 
 async fn handle_message(
-    inner: &Arc<Inner>,
+    pool: &Arc<UpstreamPool>,
     session: Option<&Arc<Session>>,
     slot: &Arc<Slot>,
     connection: &Arc<Connection>,
@@ -88,10 +92,10 @@ async fn handle_message(
     if let Some(call) = call_with_progress_token(slot, &message) {
         call.silence.interrupt();
         // INVARIANT: P2
-        if all_sealed(inner, std::slice::from_ref(&call)).await
+        if all_sealed(pool, std::slice::from_ref(&call)).await
             && let Some(message) = without_data(hides_data(call.admitted.masks()), connection, message).await
             && let Some(message) =
-                notification_out(inner, session, connection, message, call.progress.as_deref())
+                notification_out(pool, session, connection, message, call.progress.as_deref())
         {
             call.sink.push(message);
         }
@@ -105,12 +109,12 @@ async fn handle_message(
             let changed = ListKind::changed_by(method);
             changed.iter().for_each(|kind| connection.drop_cached_list(*kind));
             // INVARIANT: P2 (a call of any tenant may have changed the list).
-            if !changed.is_empty() && all_sealed(inner, &slot.active()).await {
-                inner.announce_shared_change(&connection.upstream, method);
+            if !changed.is_empty() && all_sealed(pool, &slot.active()).await {
+                pool.announce_shared_change(&connection.upstream, method);
             }
             None
         }
-        Kind::Notification { .. } => notification_out(inner, session, connection, message, None)
+        Kind::Notification { .. } => notification_out(pool, session, connection, message, None)
             .map(|message| Outgoing { message, server_request: None }),
         Kind::Response { .. } => None,
     };
@@ -118,7 +122,7 @@ async fn handle_message(
     let (Some(outgoing), Some(session)) = (outgoing, session) else { return };
     // INVARIANT: P2 (any call in flight here may have caused it: it waits for the admissions of all of them).
     let active = slot.active();
-    if !all_sealed(inner, &active).await {
+    if !all_sealed(pool, &active).await {
         if let Some(number) = outgoing.server_request {
             reject_server_request(session, number).await;
         }
@@ -151,9 +155,9 @@ fn call_with_progress_token(slot: &Slot, message: &Message) -> Option<ActiveCall
     slot.active().into_iter().find(|call| call.request == token)
 }
 
-async fn all_sealed(inner: &Inner, active: &[ActiveCall]) -> bool {
+async fn all_sealed(pool: &UpstreamPool, active: &[ActiveCall]) -> bool {
     for call in active {
-        match timeout(ms(inner.config.seal_ms_max), call.admitted.sealed()).await {
+        match timeout(ms(pool.config.seal_ms_max), call.admitted.sealed()).await {
             Ok(Ok(_)) => {}
             Ok(Err(_)) | Err(_) => return false,
         }
@@ -161,26 +165,20 @@ async fn all_sealed(inner: &Inner, active: &[ActiveCall]) -> bool {
     true
 }
 
-impl Inner {
+impl UpstreamPool {
     /// Announces changed lists of a shared upstream to every session that may use it. The notification is written by
     /// the gateway, because the upstream's own may contain data of one of its callers.
     /// INVARIANT: P7
     pub(crate) fn announce_shared_change(&self, upstream: &Upstream, method: &str) {
         let line = notification(method, None).to_line();
-        for session in self.sessions.all() {
-            let seen = self.upstream(&session.caller.tenant, &upstream.id);
+        for session in self.store.sessions.all() {
+            let seen = self.directory.upstream(&session.caller.tenant, &upstream.id);
             let same = seen.is_some_and(|seen| {
                 seen.tenant == upstream.tenant && seen.session_mode == SessionMode::SharedStateless
             });
             if same {
                 session.tell(line.clone());
             }
-        }
-    }
-
-    pub(crate) fn announce_all_lists(session: &Session) {
-        for kind in ListKind::ANNOUNCED {
-            session.tell(notification(&kind.changed_method(), None).to_line());
         }
     }
 }

@@ -13,15 +13,14 @@ use tokio_util::sync::CancellationToken;
 
 use crate::call::Silence;
 use crate::json::{Line, Message};
-use crate::listing::Listings;
 use crate::mask::hides_data;
+use crate::pool::backoff::Backoff;
+use crate::pool::listing::Listings;
 use crate::ports::AdmittedCall;
 use crate::session::{EventLog, Session};
-use crate::upstream::backoff::Backoff;
-use crate::upstream::{Connection, InitializeParams, Parts, UpstreamError, UpstreamState};
-
-/// The most resources to which one session may subscribe at one upstream.
-pub(crate) const SUBSCRIPTIONS_MAX: usize = 256;
+use crate::upstream::{
+    Connection, Connector, InitializeParams, SUBSCRIPTIONS_MAX, UpstreamError, UpstreamState,
+};
 
 /// A call that runs on the slot's connection. Messages that it causes are held back until its admission is sealed.
 #[derive(Clone)]
@@ -103,7 +102,7 @@ impl Slot {
     /// new connection and its unsolicited messages.
     pub(crate) async fn connection<F>(
         self: &Arc<Self>,
-        parts: &Parts,
+        connector: &Connector,
         initialize: &InitializeParams,
         opened: F,
     ) -> Result<Arc<Connection>, UpstreamError>
@@ -120,8 +119,8 @@ impl Slot {
                         return Err(UpstreamError::Closed);
                     }
                     lock(&self.backoff).check()?;
-                    let opening = self.open(parts.clone(), initialize.clone(), opened).boxed().shared();
-                    parts.tasks.spawn(opening.clone());
+                    let opening = self.open(connector.clone(), initialize.clone(), opened).boxed().shared();
+                    connector.tasks.spawn(opening.clone());
                     *connection_state = ConnectionState::Opening(opening.clone());
                     opening
                 }
@@ -133,7 +132,7 @@ impl Slot {
     /// Opens a connection. The future keeps no strong reference to the slot, so dropping the slot cancels it.
     fn open<F>(
         self: &Arc<Self>,
-        parts: Parts,
+        connector: Connector,
         initialize: InitializeParams,
         opened: F,
     ) -> impl Future<Output = Result<Arc<Connection>, UpstreamError>> + Send + use<F>
@@ -142,7 +141,7 @@ impl Slot {
     {
         let (slot, state, closed) = (Arc::downgrade(self), self.state.clone(), self.closed.clone());
         async move {
-            let made = Connection::open(state.clone(), &parts, &initialize, closed.child_token()).await;
+            let made = Connection::open(state.clone(), &connector, &initialize, closed.child_token()).await;
             match &made {
                 Ok(_) => state.succeeded(),
                 // The slot was closed during the handshake, which is not the upstream's failure.

@@ -13,17 +13,16 @@ use serde_json::json;
 use serde_json::value::RawValue;
 
 use crate::call::Call;
-use crate::catalogue::{as_approved, as_offered};
-use crate::inner::Inner;
+use crate::catalogue::tool_names::{alias_for, may_host_apps};
+use crate::catalogue::upstream_login::login_tool;
+use crate::catalogue::{Catalogue, as_approved, as_offered};
 use crate::json::{RawObject, RpcError, code, raw, string};
 use crate::mask::as_masked;
 use crate::ports::CallerInfo;
 use crate::protocol::apps::AppRole;
 use crate::protocol::{Cursor, Item, ListKind, Listed};
 use crate::session::Session;
-use crate::tool_names::{alias_for, may_host_apps};
 use crate::upstream::UpstreamError;
-use crate::upstream_login::login_tool;
 
 pub(crate) const UNAVAILABLE: &str = "only1mcp/unavailable";
 
@@ -49,7 +48,7 @@ impl Shown<'_> {
     }
 }
 
-impl Inner {
+impl Catalogue {
     /// Returns one page of a merged list as a JSON-RPC result. An upstream that fails hides only its own items, and the
     /// result names it.
     /// Errors: `INVALID_PARAMS` for a cursor that this gateway did not issue.
@@ -105,11 +104,12 @@ impl Inner {
         kind: ListKind,
         from: Option<&UpstreamId>,
     ) -> Gathered {
-        let mut upstreams = caller.upstreams(&*self.enforcement);
+        let mut upstreams = caller.upstreams(&*self.directory);
         upstreams.retain(|upstream| from.is_none_or(|from| upstream.id >= *from));
-        let fetched = join_all(upstreams.iter().map(|upstream| self.items(upstream, session, kind))).await;
+        let fetched =
+            join_all(upstreams.iter().map(|upstream| self.pool.items(upstream, session, kind))).await;
         let mut gathered =
-            Gathered { state: self.enforcement.state(), lists: Vec::new(), unavailable: Vec::new() };
+            Gathered { state: self.cluster.state(), lists: Vec::new(), unavailable: Vec::new() };
         for (upstream, fetched) in upstreams.into_iter().zip(fetched) {
             let list = match fetched {
                 Ok(list) => Some(list),
@@ -145,8 +145,7 @@ impl Inner {
             let listed =
                 (0u32..).zip(list.iter().flat_map(|list| &list.items)).filter_map(move |(ordinal, item)| {
                     let hints = if kind == ListKind::Tools { item.hints() } else { Hints::READING };
-                    let Decision::Allow(evidence) =
-                        self.enforcement.may_view(caller, &item.item, Some(hints))
+                    let Decision::Allow(evidence) = self.policy.may_view(caller, &item.item, Some(hints))
                     else {
                         return None;
                     };
@@ -191,7 +190,7 @@ impl Inner {
         let (caller, target) = (&call.caller, &call.target);
         let Some(list) = self.tools_for_call(caller, call.session.as_ref(), upstream, &target.item).await
         else {
-            return self.enforcement.state().pinned_hints(&caller.tenant, &target.item);
+            return self.cluster.state().pinned_hints(&caller.tenant, &target.item);
         };
         let tool = list.items.iter().find(|tool| tool.own_name == target.own_name);
         Some(tool.map_or(Hints::UNSTATED, |tool| tool.hints()))
@@ -205,9 +204,9 @@ impl Inner {
         upstream: &Arc<Upstream>,
         item: &str,
     ) -> Option<Arc<Listed>> {
-        let slot = self.slot(upstream, session)?;
+        let slot = self.pool.slot(upstream, session)?;
         match slot.open_connection().and_then(|open| open.cached_list(ListKind::Tools, &self.config)) {
-            None if self.enforcement.may_call(caller, item) => self.current_tools(&slot, session).await,
+            None if self.policy.may_call(caller, item) => self.pool.current_tools(&slot, session).await,
             cached => cached,
         }
     }

@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 use only1mcp_domain::model::Upstream;
 use tokio::time::{Instant, timeout_at};
 
+use crate::catalogue::Catalogue;
 use crate::config::ms;
-use crate::inner::Inner;
 use crate::ports::CallerInfo;
 use crate::protocol::{ListKind, expose_name};
 use crate::session::Session;
@@ -15,13 +15,13 @@ use crate::session::Session;
 /// They take room in a model's context. An upstream's that do not fit any more are left out whole.
 const BYTES_MAX: usize = 64 << 10;
 
-impl Inner {
+impl Catalogue {
     pub(crate) async fn instructions(
         self: &Arc<Self>,
         caller: &CallerInfo,
         session: Option<&Arc<Session>>,
     ) -> String {
-        let upstreams = caller.upstreams(&*self.enforcement);
+        let upstreams = caller.upstreams(&*self.directory);
         let parts =
             join_all(upstreams.iter().map(|upstream| self.instructions_of(upstream, caller, session))).await;
         let mut merged = String::new();
@@ -39,19 +39,21 @@ impl Inner {
         caller: &CallerInfo,
         session: Option<&Arc<Session>>,
     ) -> Option<String> {
-        let known = self.upstream_state(upstream).known.of(session);
+        let known = self.pool.upstream_state(upstream).known.of(session.map(|session| session.audience()));
         let until = known.needed_since() + ms(self.config.instructions_ms_max);
         // The session keeps the connection and the list, which it would ask for next.
         let tools = match known.list(ListKind::Tools) {
             Some(tools) => tools,
             None if until <= Instant::now() => return None,
-            None => timeout_at(until, self.items(upstream, session, ListKind::Tools)).await.ok()?.ok()?,
+            None => {
+                timeout_at(until, self.pool.items(upstream, session, ListKind::Tools)).await.ok()?.ok()?
+            }
         };
         tools
             .items
             .iter()
-            .find(|tool| self.enforcement.may_view(caller, &tool.item, Some(tool.hints())).is_allow())?;
-        let own = || Some(self.slot(upstream, session)?.open_connection()?.known.clone());
+            .find(|tool| self.policy.may_view(caller, &tool.item, Some(tool.hints())).is_allow())?;
+        let own = || Some(self.pool.slot(upstream, session)?.open_connection()?.known.clone());
         let known = if upstream.is_personal() { own()? } else { known };
         let text = known.instructions().filter(|text| !text.is_empty() && text.len() <= BYTES_MAX)?;
         if !caller.sees_prefixes() {

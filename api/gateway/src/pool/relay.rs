@@ -6,12 +6,12 @@ use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::ids::UpstreamId;
 use serde_json::value::RawValue;
 
-use crate::call::{Method, Target};
-use crate::inner::Inner;
+use crate::call::Target;
 use crate::json::{CANCELLED, Kind, Line, Message, RawObject, RequestId, RpcError, code, string};
+use crate::pool::UpstreamPool;
 use crate::protocol::links::{expose_content, expose_each, expose_member, expose_messages, expose_meta};
 use crate::protocol::modern::ALL_QUESTIONS;
-use crate::protocol::{ListKind, expose_uri};
+use crate::protocol::{ListKind, Method, expose_uri};
 use crate::session::{SERVER_REQUESTS_MAX, ServerRequest, Session};
 use crate::upstream::Connection;
 
@@ -44,7 +44,7 @@ pub(crate) fn answered_number(message: &Message) -> Option<u64> {
 /// Maps an upstream's notification for the client. `progress` is the client's progress token of the call to which the
 /// notification belongs. Returns `None` if the client gets nothing.
 pub(crate) fn notification_out(
-    inner: &Inner,
+    pool: &UpstreamPool,
     session: Option<&Arc<Session>>,
     connection: &Arc<Connection>,
     mut message: Message,
@@ -61,7 +61,7 @@ pub(crate) fn notification_out(
         }
         // INVARIANT: P4
         "notifications/resources/updated"
-            if session.is_some_and(|session| !may_follow(inner, session, connection, &message)) =>
+            if session.is_some_and(|session| !may_follow(pool, session, connection, &message)) =>
         {
             return None;
         }
@@ -89,7 +89,7 @@ pub(crate) fn notification_out(
         _ => {}
     }
     if session.is_none() && !ListKind::changed_by(method).is_empty() {
-        inner.announce_shared_change(&connection.upstream, method);
+        pool.announce_shared_change(&connection.upstream, method);
         return None;
     }
     if let Some(session) = session {
@@ -99,16 +99,15 @@ pub(crate) fn notification_out(
 }
 
 /// Whether the session's caller could still subscribe to the resource that has changed.
-fn may_follow(inner: &Inner, session: &Session, connection: &Connection, updated: &Message) -> bool {
+fn may_follow(pool: &UpstreamPool, session: &Session, connection: &Connection, updated: &Message) -> bool {
     let (caller, uri) =
         (&session.caller, updated.params().and_then(|params| params.text("uri")).unwrap_or_default());
     let item = crate::protocol::expose_name(&connection.upstream.id, &uri);
     let server = caller
         .server
         .as_ref()
-        .map(|known| inner.enforcement.state().virtual_server(&caller.tenant, known.id.as_str()));
-    inner.enforcement.may_call(caller, &item)
-        && server.is_none_or(|now| now.is_some_and(|now| now.offers(&item)))
+        .map(|known| pool.cluster.state().virtual_server(&caller.tenant, known.id.as_str()));
+    pool.policy.may_call(caller, &item) && server.is_none_or(|now| now.is_some_and(|now| now.offers(&item)))
 }
 
 /// Maps an upstream's request for the client, or answers it in the gateway. `call_stream` is the stream of the call to

@@ -7,13 +7,13 @@ use futures_util::future::join_all;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::Upstream;
 
-use crate::call::{Method, Target};
+use crate::call::Target;
+use crate::catalogue::Catalogue;
 use crate::dispatch::Sender;
-use crate::inner::Inner;
 use crate::json::RawObject;
 use crate::ports::CallerInfo;
 use crate::protocol::alias::{alias, may_be_alias};
-use crate::protocol::{Item, ListKind, Listed, apps, split_name};
+use crate::protocol::{Item, ListKind, Listed, Method, apps, split_name};
 use crate::session::Session;
 
 /// Returns the alias under which the caller sees a tool, if it needs one.
@@ -30,14 +30,14 @@ pub(crate) fn may_host_apps(session: Option<&Arc<Session>>) -> bool {
     })
 }
 
-impl Inner {
+impl Catalogue {
     /// Whether the name of a tool call belongs to no upstream, so that the lists of all must be searched.
     fn lacks_upstream(&self, caller: &CallerInfo, target: &Target) -> bool {
         target.method == Method::CallTool
-            && target.upstream.as_ref().and_then(|id| self.upstream(&caller.tenant, id)).is_none()
+            && target.upstream.as_ref().and_then(|id| self.directory.upstream(&caller.tenant, id)).is_none()
     }
 
-    /// Whether [`Inner::resolve_tool`] may change the target.
+    /// Whether [`Catalogue::resolve_tool`] may change the target.
     pub(crate) fn needs_resolving(&self, caller: &CallerInfo, target: &Target) -> bool {
         target.method == Method::CallTool
             && (target.is_wrapped
@@ -57,7 +57,7 @@ impl Inner {
         if named.is_none() && !by_app && !may_be_alias(name) {
             return;
         }
-        let mut upstreams = caller.upstreams(&*self.enforcement);
+        let mut upstreams = caller.upstreams(&*self.directory);
         upstreams.retain(|upstream| named.as_ref().is_none_or(|id| *id == upstream.id));
         let lists = upstreams.iter().map(|upstream| self.last_tools(upstream, session));
         let lists: Vec<Arc<Listed>> = join_all(lists).await.into_iter().flatten().collect();
@@ -92,9 +92,12 @@ impl Inner {
         upstream: &Arc<Upstream>,
         session: Option<&Arc<Session>>,
     ) -> Option<Arc<Listed>> {
-        self.items(upstream, session, ListKind::Tools).await.ok().or_else(|| {
-            let slot = self.slot(upstream, session)?;
-            slot.state.known.of(session.filter(|_| slot.owner().is_some())).list(ListKind::Tools)
+        self.pool.items(upstream, session, ListKind::Tools).await.ok().or_else(|| {
+            let slot = self.pool.slot(upstream, session)?;
+            slot.state
+                .known
+                .of(session.filter(|_| slot.owner().is_some()).map(|session| session.audience()))
+                .list(ListKind::Tools)
         })
     }
 }

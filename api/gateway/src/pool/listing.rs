@@ -10,11 +10,11 @@ use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, timeout, timeout_at};
 
 use crate::config::ms;
-use crate::inner::Inner;
 use crate::json::notification;
+use crate::pool::{Slot, UpstreamPool};
 use crate::protocol::{ListKind, Listed, fetch};
 use crate::session::Session;
-use crate::upstream::{Connection, Slot, UpstreamError};
+use crate::upstream::{Connection, UpstreamError};
 
 /// How long an upstream that is connected may take for a list.
 const FETCH_WITHIN: Duration = Duration::from_secs(30);
@@ -35,7 +35,7 @@ struct Listing {
     result: SetOnce<Fetched>,
 }
 
-impl Inner {
+impl UpstreamPool {
     pub(crate) async fn items(
         self: &Arc<Self>,
         upstream: &Arc<Upstream>,
@@ -63,7 +63,7 @@ impl Inner {
         })
     }
 
-    /// Waits longer than [`Inner::items`], and never returns a list that the upstream may have replaced.
+    /// Waits longer than [`UpstreamPool::items`], and never returns a list that the upstream may have replaced.
     pub(crate) async fn current_tools(
         self: &Arc<Self>,
         slot: &Arc<Slot>,
@@ -85,11 +85,11 @@ impl Inner {
         kind: ListKind,
     ) -> Arc<Listing> {
         let owner = session.filter(|_| slot.owner().is_some());
-        let mut listings = slot.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut listings = slot.listings.0.lock().unwrap_or_else(PoisonError::into_pool);
         let known = match listings.get(&kind).map(|last| (last, last.result.get())) {
             Some((running, None)) => return running.clone(),
             Some((_, Some(last))) => last.clone().ok(),
-            None => slot.state.known.of(owner).list(kind),
+            None => slot.state.known.of(owner.map(|session| session.audience())).list(kind),
         };
         // Only a session's home can tell it of the new list.
         let is_brief = (known.is_some() && session.is_some()) || slot.state.known.everybody.is_late(kind);
@@ -103,7 +103,12 @@ impl Inner {
             result: SetOnce::new(),
         });
         listings.insert(kind, listing.clone());
-        self.tasks.spawn(self.clone().run_listing(listing.clone(), slot.clone(), owner.cloned(), kind));
+        self.lifecycle.tasks.spawn(self.clone().run_listing(
+            listing.clone(),
+            slot.clone(),
+            owner.cloned(),
+            kind,
+        ));
         listing
     }
 

@@ -1,66 +1,32 @@
-//! State that all parts of one gateway share, and the look-up of upstream connections.
+//! Finds or opens the connection to an upstream.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::ids::{McpSessionId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{SessionMode, Upstream};
-use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
-use crate::adoption::Copies;
-use crate::catalogue::Uses;
-use crate::config::{Config, ms};
-use crate::json::{RawObject, is_temporary};
-use crate::metrics::Metrics;
-use crate::places::Places;
-use crate::ports::{CallerInfo, Enforcement, HomeNodes};
-use crate::session::{EndReason, Flights, Session, Sessions, TokenKey};
-use crate::sessionless::ParkedCalls;
-use crate::trace::Spans;
-use crate::unsolicited::{handle_unsolicited, restore_client_state};
-use crate::upstream::{Connection, HttpClient, InitializeParams, Parts, Slot, UpstreamError, UpstreamState};
-use crate::waiting::{Questions, Results, Waiters};
+use crate::config::Config;
+use crate::json::RawObject;
+use crate::lifecycle::Lifecycle;
+use crate::placement::Placement;
+use crate::pool::Slot;
+use crate::pool::unsolicited::{handle_unsolicited, restore_client_state};
+use crate::ports::{CallPolicy, CallerInfo, ClusterView, UpstreamAccess, UpstreamDirectory};
+use crate::session::{Session, SessionStore};
+use crate::shared::Shared;
+use crate::upstream::{Connection, Connector, InitializeParams, UpstreamError, UpstreamState};
 
 type UpstreamKey = (TenantId, UpstreamId);
 
 #[derive(Default)]
-pub(crate) struct Upstreams {
+pub(super) struct PoolTable {
     upstream_states: HashMap<UpstreamKey, Arc<UpstreamState>>,
     /// Slots of upstreams in `SharedStateless` mode: one connection per node.
     shared: HashMap<UpstreamKey, Arc<Slot>>,
     /// Connections left by trials, see `trial.rs`.
-    pub(crate) trials: HashMap<UpstreamKey, Arc<Slot>>,
-}
-
-pub(crate) struct Inner {
-    pub(crate) enforcement: Arc<dyn Enforcement>,
-    pub(crate) homes: Arc<dyn HomeNodes>,
-    pub(crate) config: Arc<Config>,
-    pub(crate) metrics: Metrics,
-    pub(crate) sessions: Sessions,
-    pub(crate) copies: Copies,
-    pub(crate) started_at_ms: u64,
-    pub(crate) flights: Flights,
-    pub(crate) parked: ParkedCalls,
-    pub(crate) waiters: Waiters,
-    pub(crate) questions: Questions,
-    pub(crate) results: Results,
-    pub(crate) uses: Uses,
-    pub(crate) spans: Spans,
-    pub(crate) places: Places,
-    upstreams: Mutex<Upstreams>,
-    pub(crate) parts: Parts,
-    /// Calls in progress. A drain waits for them.
-    pub(crate) calls: TaskTracker,
-    /// All other tasks.
-    pub(crate) tasks: TaskTracker,
-    pub(crate) stop: CancellationToken,
-    /// Cancelled last, when the node no longer waits for requests that it has forwarded.
-    pub(crate) left: CancellationToken,
-    draining: AtomicBool,
+    pub(super) trials: HashMap<UpstreamKey, Arc<Slot>>,
 }
 
 /// Whether `a` and `b` are the same upstream with the same definition.
@@ -72,65 +38,40 @@ pub(crate) fn upstream_key(upstream: &Upstream) -> UpstreamKey {
     (upstream.tenant.clone(), upstream.id.clone())
 }
 
-impl Inner {
-    pub(crate) fn new(
-        enforcement: Arc<dyn Enforcement>,
-        homes: Arc<dyn HomeNodes>,
-        config: Config,
-    ) -> Arc<Self> {
-        let (config, tasks, stop) = (Arc::new(config), TaskTracker::new(), CancellationToken::new());
-        let client = HttpClient::new(ms(config.connect_ms_max), &config.upstream_authorities);
+/// The connections to upstreams, and the health of each upstream.
+pub(crate) struct UpstreamPool {
+    table: Mutex<PoolTable>,
+    pub(crate) connector: Connector,
+    pub(super) config: Arc<Config>,
+    pub(super) lifecycle: Arc<Lifecycle>,
+    pub(super) policy: Arc<dyn CallPolicy>,
+    pub(super) directory: Arc<dyn UpstreamDirectory>,
+    pub(super) upstream_access: Arc<dyn UpstreamAccess>,
+    pub(super) cluster: Arc<dyn ClusterView>,
+    pub(super) placement: Arc<Placement>,
+    pub(super) store: Arc<SessionStore>,
+}
+
+impl UpstreamPool {
+    pub(crate) fn new(shared: &Shared, placement: &Arc<Placement>, store: &Arc<SessionStore>) -> Arc<Self> {
         Arc::new(Self {
-            homes,
-            metrics: Metrics::default(),
-            sessions: Sessions::default(),
-            copies: Copies::default(),
-            started_at_ms: enforcement.now_ms(),
-            flights: Flights::default(),
-            parked: ParkedCalls::default(),
-            waiters: Waiters::default(),
-            questions: Questions::default(),
-            results: Results::default(),
-            uses: Uses::default(),
-            spans: Spans::default(),
-            places: Places::default(),
-            upstreams: Mutex::default(),
-            parts: Parts {
-                client,
-                config: config.clone(),
-                enforcement: enforcement.clone(),
-                tasks: tasks.clone(),
-                stop: stop.clone(),
+            table: Mutex::default(),
+            connector: Connector {
+                client: shared.client.clone(),
+                config: shared.config.clone(),
+                access: shared.upstream_access.clone(),
+                tasks: shared.lifecycle.tasks.clone(),
+                stop: shared.lifecycle.stop.clone(),
             },
-            enforcement,
-            config,
-            calls: TaskTracker::new(),
-            tasks,
-            stop,
-            left: CancellationToken::new(),
-            draining: AtomicBool::new(false),
+            config: shared.config.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            policy: shared.policy.clone(),
+            directory: shared.directory.clone(),
+            upstream_access: shared.upstream_access.clone(),
+            cluster: shared.cluster.clone(),
+            placement: placement.clone(),
+            store: store.clone(),
         })
-    }
-
-    pub(crate) fn drain(&self) {
-        self.draining.store(true, Ordering::Release);
-    }
-
-    pub(crate) fn is_draining(&self) -> bool {
-        self.draining.load(Ordering::Acquire)
-    }
-
-    /// Whether every node can take tasks, and requests without a session.
-    pub(crate) fn has_both_eras(&self) -> bool {
-        self.enforcement.state().feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_CATALOGUE
-    }
-
-    pub(crate) fn sealing_key(&self) -> Option<TokenKey> {
-        self.enforcement.session_key().and_then(TokenKey::new)
-    }
-
-    pub(crate) fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
-        self.enforcement.upstream(tenant, id)
     }
 
     /// Returns the slot that keeps the connection to `upstream`. `None` if the upstream needs a connection per session
@@ -146,13 +87,14 @@ impl Inner {
                 let session = session?;
                 let make = || {
                     let trial = self.take_trial_slot(upstream, session);
-                    let slot = trial.unwrap_or_else(|| Slot::new(self.upstream_state(upstream), &self.stop));
+                    let slot = trial
+                        .unwrap_or_else(|| Slot::new(self.upstream_state(upstream), &self.lifecycle.stop));
                     slot.belong_to(session);
                     // The client may have set a log level before there was a connection.
                     if let Some(connection) = slot.open_connection() {
-                        let (inner, slot) = (self.clone(), Arc::downgrade(&slot));
-                        self.tasks.spawn(async move {
-                            restore_client_state(&inner, &slot, &Arc::downgrade(&connection)).await;
+                        let (pool, slot) = (self.clone(), Arc::downgrade(&slot));
+                        self.lifecycle.tasks.spawn(async move {
+                            restore_client_state(&pool, &slot, &Arc::downgrade(&connection)).await;
                         });
                     }
                     slot
@@ -160,7 +102,7 @@ impl Inner {
                 Some(session.slot(upstream_key(upstream), fits, make))
             }
             SessionMode::SharedStateless => {
-                let known = |all: &Upstreams| {
+                let known = |all: &PoolTable| {
                     all.shared.get(&upstream_key(upstream)).filter(|slot| fits(slot)).cloned()
                 };
                 if let Some(slot) = known(&self.lock()) {
@@ -171,7 +113,7 @@ impl Inner {
                 if let Some(slot) = known(&upstreams) {
                     return Some(slot);
                 }
-                let slot = Slot::new(state, &self.stop);
+                let slot = Slot::new(state, &self.lifecycle.stop);
                 if let Some(old) = upstreams.shared.insert(upstream_key(upstream), slot.clone()) {
                     old.close();
                 }
@@ -190,7 +132,7 @@ impl Inner {
             return Ok(connection);
         }
         let own = session.filter(|_| slot.state.upstream.session_mode == SessionMode::PerSession);
-        let known = slot.state.known.of(own);
+        let known = slot.state.known.of(own.map(|session| session.audience()));
         let mut initialize = InitializeParams {
             known,
             ..InitializeParams::plain(own.and_then(|own| self.token_holder(&own.caller)))
@@ -198,20 +140,20 @@ impl Inner {
         if let Some(session) = own {
             (initialize.version, initialize.capabilities) = (session.version, session.capabilities.clone());
         }
-        let (inner, of) = (self.clone(), Arc::downgrade(slot));
+        let (pool, of) = (self.clone(), Arc::downgrade(slot));
         let opened = move |connection: Arc<Connection>, unsolicited| {
-            let tasks = inner.tasks.clone();
-            tasks.spawn(handle_unsolicited(inner, of, Arc::downgrade(&connection), unsolicited));
+            let tasks = pool.lifecycle.tasks.clone();
+            tasks.spawn(handle_unsolicited(pool, of, Arc::downgrade(&connection), unsolicited));
         };
-        slot.connection(&self.parts, &initialize, opened).await
+        slot.connection(&self.connector, &initialize, opened).await
     }
 
     /// Opens a connection for which no request is waiting. The future is boxed because the task that serves a
     /// connection may open the next one.
     pub(crate) fn reopen(self: &Arc<Self>, slot: Arc<Slot>, session: Arc<Session>) -> BoxFuture<'static, ()> {
-        let inner = self.clone();
+        let pool = self.clone();
         Box::pin(async move {
-            if let Err(error) = inner.connect(&slot, Some(&session)).await {
+            if let Err(error) = pool.connect(&slot, Some(&session)).await {
                 let upstream = &slot.state.upstream.id;
                 tracing::debug!(%upstream, %error, "an upstream lost its session, and a new one cannot be opened yet");
             }
@@ -251,7 +193,7 @@ impl Inner {
 
     /// Closes the connections of `tenant`'s own upstreams that were changed or removed.
     pub(crate) fn close_changed_upstreams(&self, tenant: &TenantId) {
-        let current = self.enforcement.upstreams(tenant);
+        let current = self.directory.upstreams(tenant);
         let stays = |owner: &TenantId, upstream: &Arc<Upstream>| {
             owner != tenant || current.iter().any(|known| is_same_upstream(known, upstream))
         };
@@ -274,30 +216,19 @@ impl Inner {
         all
     }
 
-    /// Ends a session on this node: its requests, streams, connections and processes.
-    pub(crate) fn close_session(&self, session: McpSessionId, ended: &EndReason) {
-        self.flights.close_session(session, ended);
-        if let Some(session) = self.sessions.remove(session) {
-            if !matches!(ended, EndReason::Shutdown) {
-                session
-                    .slots()
-                    .iter()
-                    .filter_map(|slot| slot.open_connection())
-                    .for_each(|open| open.keep_session(false));
-            }
-            session.close();
-            if matches!(ended, EndReason::AuthorityLost) {
-                self.copy_session(&session);
-            }
-        }
+    /// Returns whose tokens upstreams get. None for an operator in another tenant, and for whoever acts as somebody else.
+    pub(crate) fn token_holder(&self, caller: &CallerInfo) -> Option<(TenantId, PrincipalId)> {
+        let is_own = self
+            .cluster
+            .state()
+            .api_keys
+            .get(&caller.identity.key)
+            .is_some_and(|key| key.value.run_as.is_none());
+        (is_own && caller.identity.tenant == caller.tenant)
+            .then(|| (caller.tenant.clone(), caller.identity.principal.clone()))
     }
 
-    /// Whether the caller has lost the right to use sessions at all. False while this node cannot decide.
-    pub(crate) fn has_lost_authority(&self, caller: &CallerInfo) -> bool {
-        self.enforcement.judge_session(caller).is_err_and(|reason| !is_temporary(reason))
-    }
-
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Upstreams> {
-        self.upstreams.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn lock(&self) -> MutexGuard<'_, PoolTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_pool)
     }
 }

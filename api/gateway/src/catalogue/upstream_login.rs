@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
+use only1mcp_domain::ids::UpstreamId;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::call::{Target, digest_of, upstream_failure};
+use crate::call::{Target, upstream_failure};
+use crate::catalogue::Catalogue;
+use crate::crypto::digest_of;
 use crate::dispatch::Sender;
-use crate::inner::Inner;
 use crate::json::{RawObject, RpcError, code, raw, tool_text};
 use crate::ports::CallerInfo;
 use crate::protocol::{ListKind, expose_name};
@@ -39,37 +40,22 @@ pub(crate) fn ask_to_log_in(upstream: &str, url: &str, session: Option<&Session>
         }))
 }
 
-impl Inner {
-    /// Returns whose tokens upstreams get. None for an operator in another tenant, and for whoever acts as somebody else.
-    pub(crate) fn token_holder(&self, caller: &CallerInfo) -> Option<(TenantId, PrincipalId)> {
-        let is_own = self
-            .enforcement
-            .state()
-            .api_keys
-            .get(&caller.identity.key)
-            .is_some_and(|key| key.value.run_as.is_none());
-        (is_own && caller.identity.tenant == caller.tenant)
-            .then(|| (caller.tenant.clone(), caller.identity.principal.clone()))
-    }
-
+impl Catalogue {
     /// Runs the tool. It does no more than a list does, so it needs no admission.
     pub(crate) async fn log_in(
         self: &Arc<Self>,
         sender: &Sender,
         target: &Target,
     ) -> Result<Box<RawValue>, RpcError> {
-        let mut upstreams = sender.caller.upstreams(&*self.enforcement).into_iter();
+        let mut upstreams = sender.caller.upstreams(&*self.directory).into_iter();
         let Some(upstream) =
             upstreams.find(|one| one.is_personal() && Some(&one.id) == target.upstream.as_ref())
         else {
             return Err(RpcError::refused(
-                &self
-                    .enforcement
-                    .refuse(&sender.caller, target.kind, &target.item, Reason::UpstreamUnknown)
-                    .await,
+                &self.policy.refuse(&sender.caller, target.kind, &target.item, Reason::UpstreamUnknown).await,
             ));
         };
-        match self.items(&upstream, sender.session.as_ref(), ListKind::Tools).await {
+        match self.pool.items(&upstream, sender.session.as_ref(), ListKind::Tools).await {
             Ok(_) => Ok(tool_text(
                 &format!("The user is logged in at {}. List the tools again.", upstream.id),
                 false,

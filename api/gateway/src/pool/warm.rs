@@ -6,14 +6,13 @@ use only1mcp_domain::model::SessionMode;
 use tokio::time::timeout;
 
 use crate::config::ms;
-use crate::inner::Inner;
+use crate::pool::{Slot, UpstreamPool};
 use crate::protocol::{ListKind, fetch};
-use crate::upstream::Slot;
 
-impl Inner {
+impl UpstreamPool {
     pub(crate) fn warm_upstreams(self: &Arc<Self>) {
-        let mut warm = self.enforcement.warm_upstreams();
-        warm.retain(|upstream| upstream.tenant.is_system() || self.runs_here(&upstream.tenant));
+        let mut warm = self.directory.warm_upstreams();
+        warm.retain(|upstream| upstream.tenant.is_system() || self.placement.runs_here(&upstream.tenant));
         for state in self
             .upstream_states()
             .iter()
@@ -21,22 +20,22 @@ impl Inner {
         {
             state.end_spare();
         }
-        for upstream in warm.iter().filter(|_| !self.is_draining()) {
+        for upstream in warm.iter().filter(|_| !self.lifecycle.is_draining()) {
             let state = self.upstream_state(upstream);
             let Some(warming) = state.begin_warming() else { continue };
-            let slot = self.slot(upstream, None).unwrap_or_else(|| Slot::new(state.clone(), &self.stop));
-            let inner = self.clone();
-            self.tasks.spawn(async move {
+            let slot =
+                self.slot(upstream, None).unwrap_or_else(|| Slot::new(state.clone(), &self.lifecycle.stop));
+            let pool = self.clone();
+            self.lifecycle.tasks.spawn(async move {
                 let is_shared = state.upstream.session_mode == SessionMode::SharedStateless;
                 if (is_shared || warming.is_first()) && slot.open_connection().is_none() {
-                    let Ok(connection) = inner.connect(&slot, None).await else { return };
+                    let Ok(connection) = pool.connect(&slot, None).await else { return };
                     for kind in ListKind::ALL {
-                        let _ =
-                            timeout(ms(inner.config.list_ms_max), fetch(&connection, kind, &inner.config))
-                                .await;
+                        let _ = timeout(ms(pool.config.list_ms_max), fetch(&connection, kind, &pool.config))
+                            .await;
                     }
                 }
-                warming.finish(&inner.parts);
+                warming.finish(&pool.connector);
             });
         }
     }

@@ -1,5 +1,7 @@
 //! The places of tenants, computed again when tenants or members change. INVARIANT: P7
 
+use crate::ports::ClusterView;
+use crate::shared::Shared;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -8,23 +10,17 @@ use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::placement::Place;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::inner::Inner;
-
 /// The requests of one tenant that a node leads on to its own cluster at a time.
 pub(crate) const LED_ON_MAX: usize = 1_024;
 
 type ByTenant = Arc<BTreeMap<TenantId, Place>>;
 
 #[derive(Default)]
-pub(crate) struct Places {
-    /// With the part of the state that they follow from.
-    known: RwLock<(State, ByTenant)>,
-    led_on: Mutex<BTreeMap<TenantId, Arc<Semaphore>>>,
-}
+pub(crate) struct ProxyPermits(Mutex<BTreeMap<TenantId, Arc<Semaphore>>>);
 
-impl Places {
+impl ProxyPermits {
     pub(crate) fn permit_to_lead_on(&self, tenant: TenantId) -> Option<OwnedSemaphorePermit> {
-        let mut led_on = self.led_on.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut led_on = self.0.lock().unwrap_or_else(PoisonError::into_placement);
         led_on
             .entry(tenant)
             .or_insert_with(|| Arc::new(Semaphore::new(LED_ON_MAX)))
@@ -34,11 +30,22 @@ impl Places {
     }
 }
 
-impl Inner {
+/// Knows which nodes serve each tenant.
+pub(crate) struct Placement {
+    /// The placements, with the part of the state that they were computed from.
+    cached: RwLock<(State, ByTenant)>,
+    cluster: Arc<dyn ClusterView>,
+}
+
+impl Placement {
+    pub(crate) fn new(shared: &Shared) -> Arc<Self> {
+        Arc::new(Self { cached: RwLock::default(), cluster: shared.cluster.clone() })
+    }
+
     pub(crate) fn places(&self) -> ByTenant {
-        let state = self.enforcement.state();
+        let state = self.cluster.state();
         {
-            let (of, places) = &*self.places.known.read().unwrap_or_else(PoisonError::into_inner);
+            let (of, places) = &*self.cached.read().unwrap_or_else(PoisonError::into_placement);
             if of.tenants.ptr_eq(&state.tenants)
                 && of.nodes.ptr_eq(&state.nodes)
                 && of.feature_level() == state.feature_level()
@@ -48,7 +55,7 @@ impl Inner {
         }
         let (tenants, nodes, cluster) = (state.tenants.clone(), state.nodes.clone(), state.cluster.clone());
         let places = Arc::new(state.places());
-        *self.places.known.write().unwrap_or_else(PoisonError::into_inner) =
+        *self.cached.write().unwrap_or_else(PoisonError::into_placement) =
             (State { cluster, tenants, nodes, ..State::default() }, places.clone());
         places
     }
@@ -58,7 +65,7 @@ impl Inner {
     }
 
     pub(crate) fn runs_here(&self, tenant: &TenantId) -> bool {
-        self.runs_on(tenant, self.enforcement.node())
+        self.runs_on(tenant, self.cluster.node())
     }
 }
 
@@ -68,7 +75,7 @@ mod tests {
 
     #[test]
     fn requests_that_are_led_on_are_bounded_for_each_tenant() {
-        let places = Places::default();
+        let places = ProxyPermits::default();
         let permit = |tenant| places.permit_to_lead_on(TenantId::new(tenant).unwrap());
         let _held: Vec<_> = (0..LED_ON_MAX).map(|_| permit("acme").unwrap()).collect();
         assert!(permit("acme").is_none() && permit("globex").is_some());

@@ -3,7 +3,7 @@
 use http::{HeaderMap, HeaderName, HeaderValue};
 use only1mcp_domain::model::{Handling, Upstream};
 
-use crate::inner::Inner;
+use crate::pool::UpstreamPool;
 use crate::ports::CallerInfo;
 use crate::upstream::UpstreamError;
 
@@ -25,7 +25,7 @@ pub(crate) fn forwardable(headers: &HeaderMap, credentials: &[&str]) -> Vec<(Hea
     kept.filter_map(copy).collect()
 }
 
-impl Inner {
+impl UpstreamPool {
     /// Errors: the upstream wants the caller's identity, and the caller impersonates someone or this node cannot sign it.
     pub(crate) fn add_caller_headers(
         &self,
@@ -44,13 +44,13 @@ impl Inner {
         }
         let Ok(name) = HeaderName::from_bytes(identity_header.as_bytes()) else { return Ok(()) };
         // As with a person's OAuth tokens, an impersonator's rights end at the gateway.
-        let state = self.enforcement.state();
+        let state = self.cluster.state();
         if state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_some()) {
             let why = "the caller's identity is not signed for a key that impersonates".to_owned();
             return Err(UpstreamError::NoToken { why });
         }
         let scheme = if name == http::header::AUTHORIZATION { "Bearer " } else { "" };
-        let token = self.enforcement.identity_token(caller, upstream);
+        let token = self.upstream_access.identity_token(caller, upstream);
         let mut value =
             token.and_then(|token| HeaderValue::from_str(&format!("{scheme}{token}")).ok()).ok_or_else(
                 || UpstreamError::NoToken { why: "this node cannot sign the caller's identity".to_owned() },

@@ -1,0 +1,35 @@
+//! The state of the catalogue.
+
+use std::sync::Arc;
+
+use crate::catalogue::search::Uses;
+use crate::config::Config;
+use crate::lifecycle::Lifecycle;
+use crate::pool::UpstreamPool;
+use crate::ports::{CallPolicy, ClusterView, UpstreamDirectory};
+use crate::shared::Shared;
+
+/// Builds the lists that a caller sees and resolves the names in them.
+pub(crate) struct Catalogue {
+    pub(crate) uses: Uses,
+    pub(crate) config: Arc<Config>,
+    pub(crate) lifecycle: Arc<Lifecycle>,
+    pub(crate) policy: Arc<dyn CallPolicy>,
+    pub(crate) directory: Arc<dyn UpstreamDirectory>,
+    pub(crate) cluster: Arc<dyn ClusterView>,
+    pub(crate) pool: Arc<UpstreamPool>,
+}
+
+impl Catalogue {
+    pub(crate) fn new(shared: &Shared, pool: &Arc<UpstreamPool>) -> Arc<Self> {
+        Arc::new(Self {
+            uses: Uses::default(),
+            config: shared.config.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            policy: shared.policy.clone(),
+            directory: shared.directory.clone(),
+            cluster: shared.cluster.clone(),
+            pool: pool.clone(),
+        })
+    }
+}

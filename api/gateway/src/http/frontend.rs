@@ -1,0 +1,66 @@
+//! The state of the HTTP handlers.
+
+use std::sync::Arc;
+
+use crate::adoption::Adopter;
+use crate::catalogue::Catalogue;
+use crate::config::Config;
+use crate::dispatch::Dispatcher;
+use crate::http::{Authenticator, Forwarder};
+use crate::lifecycle::Lifecycle;
+use crate::metrics::Metrics;
+use crate::placement::{Placement, ProxyPermits};
+use crate::ports::{ClusterView, SessionControl, UpstreamDirectory};
+use crate::session::SessionStore;
+use crate::shared::Shared;
+use crate::upstream::HttpClient;
+
+/// Serves the MCP endpoints: authenticates a request, finds its node, and dispatches it.
+pub(crate) struct Frontend {
+    pub(super) proxy_permits: ProxyPermits,
+    pub(super) config: Arc<Config>,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) lifecycle: Arc<Lifecycle>,
+    pub(super) client: HttpClient,
+    pub(super) session_control: Arc<dyn SessionControl>,
+    pub(super) directory: Arc<dyn UpstreamDirectory>,
+    pub(super) cluster: Arc<dyn ClusterView>,
+    pub(super) placement: Arc<Placement>,
+    pub(super) authenticator: Arc<Authenticator>,
+    pub(super) forwarder: Arc<Forwarder>,
+    pub(super) store: Arc<SessionStore>,
+    pub(super) catalogue: Arc<Catalogue>,
+    pub(super) dispatcher: Arc<Dispatcher>,
+    pub(super) adopter: Arc<Adopter>,
+}
+
+impl Frontend {
+    pub(crate) fn new(
+        shared: &Shared,
+        placement: &Arc<Placement>,
+        authenticator: &Arc<Authenticator>,
+        forwarder: &Arc<Forwarder>,
+        store: &Arc<SessionStore>,
+        catalogue: &Arc<Catalogue>,
+        dispatcher: &Arc<Dispatcher>,
+        adopter: &Arc<Adopter>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            proxy_permits: ProxyPermits::default(),
+            config: shared.config.clone(),
+            metrics: shared.metrics.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            client: shared.client.clone(),
+            session_control: shared.session_control.clone(),
+            directory: shared.directory.clone(),
+            cluster: shared.cluster.clone(),
+            placement: placement.clone(),
+            authenticator: authenticator.clone(),
+            forwarder: forwarder.clone(),
+            store: store.clone(),
+            catalogue: catalogue.clone(),
+            dispatcher: dispatcher.clone(),
+            adopter: adopter.clone(),
+        })
+    }
+}

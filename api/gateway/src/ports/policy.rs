@@ -1,0 +1,40 @@
+//! The port for policy decisions outside an admission.
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::decide::{Decision, Hints, Reason};
+use only1mcp_domain::ids::TenantId;
+
+use super::{Approvals, CallerInfo, Refused};
+
+/// Policy decisions outside an admission: visibility, refusals, approvals and bandwidth.
+pub trait CallPolicy: Send + Sync + 'static {
+    /// Decides for lists whether the caller may see an item, with the evaluator that guards the calls. It neither waits
+    /// nor records anything.
+    fn may_view(&self, caller: &CallerInfo, item: &str, hints: Option<Hints>) -> Decision;
+
+    /// Decides in the same way whether some call of the item could be allowed, with the right arguments and approvals. So
+    /// what an earlier call has begun may go on.
+    fn may_call(&self, caller: &CallerInfo, item: &str) -> bool;
+
+    /// Whether decisions on the caller can depend on a tool's annotations.
+    fn asks_for_hints(&self, caller: &CallerInfo) -> bool;
+
+    /// Records a refusal by the gateway itself (no such upstream, no room, node draining). Resolves once the record is
+    /// on this node's disk, if it can be written.
+    fn refuse<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+        kind: ItemKind,
+        item: &'a str,
+        reason: Reason,
+    ) -> BoxFuture<'a, Refused>;
+
+    /// Returns where calls that need an approval are parked. Without that they stay refused.
+    fn approvals(&self) -> Option<&dyn Approvals> {
+        None
+    }
+
+    /// Resolves when the tenant's bandwidth allows `bytes` more of a call. The future may be dropped at any time.
+    fn pace<'a>(&'a self, tenant: &'a TenantId, bytes: u64) -> BoxFuture<'a, ()>;
+}

@@ -1,0 +1,50 @@
+//! The port for upstream definitions and credentials.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::model::{Sighting, Upstream};
+
+use super::{CallerInfo, NoToken, TokenRequest};
+
+/// The resource bounds of one process, and the program that sets them. The process is started as `program confine
+/// [bounds] -- command args`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Confinement {
+    pub program: PathBuf,
+    pub memory_mib: Option<u64>,
+    /// The number of processors that it may run on.
+    pub cpus: Option<u64>,
+}
+
+/// Looks up upstreams and records their tools.
+pub trait UpstreamDirectory: Send + Sync + 'static {
+    /// Returns the enabled upstreams that the tenant can use, its own and the shared ones, ordered by id.
+    fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>>;
+
+    /// Returns the one of [`Self::upstreams`] with this id.
+    fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>>;
+
+    /// Returns the enabled upstreams of all tenants that are started ahead.
+    fn warm_upstreams(&self) -> Vec<Arc<Upstream>>;
+
+    /// Returns those of [`Self::upstreams`] of which the caller may see some item.
+    fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>>;
+
+    /// Has the cluster record what this node has seen. Returns whether [`super::ClusterView::state`] has it.
+    fn see_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool>;
+}
+
+/// Supplies the credentials and resource limits for connections to upstreams.
+pub trait UpstreamAccess: Send + Sync + 'static {
+    /// Returns the token for an upstream with OAuth; `None` if the request is to go without one.
+    fn upstream_token(&self, request: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>>;
+
+    /// Signs a JWT that identifies the caller to this upstream.
+    fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String>;
+
+    /// Returns the resource bounds for processes of the tenant's own upstreams.
+    fn confinement(&self, tenant: &TenantId) -> Option<Confinement>;
+}

@@ -1,0 +1,196 @@
+//! Ends sessions, streams and requests whose caller lost its authority (P4), and closes unused sessions.
+
+use std::sync::Arc;
+
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::outcome::Effect;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::time::{Duration, Instant};
+
+use crate::catalogue::Catalogue;
+use crate::config::{Config, ms};
+use crate::dispatch::Dispatcher;
+use crate::json::{is_temporary, notification};
+use crate::lifecycle::Lifecycle;
+use crate::pool::UpstreamPool;
+use crate::ports::{CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
+use crate::protocol::ListKind;
+use crate::session::{EndReason, Session, SessionStore};
+use crate::shared::Shared;
+
+/// The delay before changed lists are announced, so that many changes at once make clients list only once.
+const ANNOUNCE_AFTER: Duration = Duration::from_millis(250);
+
+/// Follows the effects of applied entries until the gateway stops.
+/// INVARIANT: P4
+pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Effect>) {
+    let mut announce_at = None;
+    loop {
+        let received = tokio::select! {
+            received = effects.recv() => received,
+            () = at(announce_at) => {
+                announce_at = None;
+                reconciler.announce_changed_lists();
+                continue;
+            }
+            () = reconciler.lifecycle.stop.cancelled() => return,
+        };
+        match received {
+            Ok(Effect::PolicyChanged { tenant }) => reconciler.recheck(tenant.as_ref()),
+            Ok(Effect::UpstreamsChanged { tenant }) => reconciler.upstreams_changed(&tenant),
+            Ok(Effect::SettingsChanged) => reconciler.catalogue.pin_what_is_there(),
+            Ok(Effect::SessionClosed { session }) => {
+                reconciler.store.close_session(session, &EndReason::SessionClosed);
+                reconciler.store.copies.remove(session);
+            }
+            Ok(
+                Effect::NodesChanged
+                | Effect::BudgetLevel { .. }
+                | Effect::Overrun { .. }
+                | Effect::LedgerBroken { .. },
+            ) => continue,
+            // The missed effects are not known, so everything is checked.
+            Err(RecvError::Lagged(_)) => reconciler.recheck_everything(),
+            Err(RecvError::Closed) => return,
+        }
+        announce_at = announce_at.or_else(|| Some(Instant::now() + ANNOUNCE_AFTER));
+    }
+}
+
+/// Closes expired sessions, gives up idle ones and starts warm upstreams, until the gateway stops.
+pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
+    loop {
+        tokio::select! {
+            () = tokio::time::sleep(ms(reconciler.config.reap_ms)) => {}
+            () = reconciler.lifecycle.stop.cancelled() => return,
+        }
+        let now_ms = reconciler.cluster.now_ms();
+        reconciler.store.copies.remove_expired(now_ms);
+        reconciler.store.sessions.forget_ended();
+        reconciler.pool.warm_upstreams();
+        reconciler.dispatcher.parked.remove_forsaken();
+        reconciler.dispatcher.results.remove_old(&reconciler.cluster.state());
+        for session in reconciler.store.sessions.all() {
+            let read = session.stream.has_reader()
+                || !session.listeners.is_empty()
+                || reconciler.store.flights.has_session(session.id);
+            let idle = !read && session.idle_for() >= ms(reconciler.config.session_idle_ms);
+            if now_ms >= session.expires_at_ms && !session.is_implied() {
+                reconciler.store.close_session(session.id, &EndReason::SessionClosed);
+            } else if idle {
+                reconciler.store.sessions.retire(session.id);
+            }
+        }
+    }
+}
+
+async fn at(instant: Option<Instant>) {
+    match instant {
+        Some(instant) => tokio::time::sleep_until(instant).await,
+        None => std::future::pending().await,
+    }
+}
+
+fn concerns(session: &Session, tenant: &TenantId) -> bool {
+    session.caller.tenant == *tenant || session.caller.identity.tenant == *tenant
+}
+
+/// Ends the sessions, requests and connections that have expired or lost their authority.
+pub(crate) struct Reconciler {
+    config: Arc<Config>,
+    lifecycle: Arc<Lifecycle>,
+    session_control: Arc<dyn SessionControl>,
+    directory: Arc<dyn UpstreamDirectory>,
+    cluster: Arc<dyn ClusterView>,
+    store: Arc<SessionStore>,
+    pool: Arc<UpstreamPool>,
+    catalogue: Arc<Catalogue>,
+    dispatcher: Arc<Dispatcher>,
+}
+
+impl Reconciler {
+    pub(crate) fn new(
+        shared: &Shared,
+        store: &Arc<SessionStore>,
+        pool: &Arc<UpstreamPool>,
+        catalogue: &Arc<Catalogue>,
+        dispatcher: &Arc<Dispatcher>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            config: shared.config.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            session_control: shared.session_control.clone(),
+            directory: shared.directory.clone(),
+            cluster: shared.cluster.clone(),
+            store: store.clone(),
+            pool: pool.clone(),
+            catalogue: catalogue.clone(),
+            dispatcher: dispatcher.clone(),
+        })
+    }
+
+    /// Whether the caller has lost the right to use sessions at all. False while this node cannot decide.
+    fn has_lost_authority(&self, caller: &CallerInfo) -> bool {
+        self.session_control.judge_session(caller).is_err_and(|reason| !is_temporary(reason))
+    }
+
+    fn announce_all_lists(session: &Session) {
+        for kind in ListKind::ANNOUNCED {
+            session.tell(notification(&kind.changed_method(), None).to_line());
+        }
+    }
+
+    fn recheck(&self, tenant: Option<&TenantId>) {
+        for session in self.store.sessions.all() {
+            if tenant.is_none_or(|tenant| concerns(&session, tenant)) {
+                session.policy_changed();
+                if self.has_lost_authority(&session.caller) {
+                    self.store.close_session(session.id, &EndReason::AuthorityLost);
+                }
+            }
+        }
+        // Requests of sessions whose home is another node.
+        self.store.flights.recheck(|caller| {
+            let concerned = |tenant: &TenantId| caller.tenant == *tenant || caller.identity.tenant == *tenant;
+            tenant.is_none_or(concerned) && self.has_lost_authority(caller)
+        });
+    }
+
+    fn upstreams_changed(&self, tenant: &TenantId) {
+        self.pool.close_changed_upstreams(tenant);
+        for session in [self.store.sessions.all(), self.store.sessions.all_retired()].concat() {
+            // Shared upstreams belong to the system tenant, and every tenant may see them.
+            if tenant.is_system() || session.caller.tenant == *tenant {
+                let current = self.directory.upstreams(&session.caller.tenant);
+                session.close_slots(|slot| current.iter().any(|known| **known == *slot.state.upstream));
+                session.policy_changed();
+            }
+        }
+    }
+
+    /// Announces changed lists to every session whose lists may differ after a change of policy or upstreams.
+    fn announce_changed_lists(&self) {
+        self.store
+            .sessions
+            .all()
+            .iter()
+            .filter(|session| session.take_lists_changed())
+            .for_each(|s| Self::announce_all_lists(s));
+    }
+
+    fn recheck_everything(&self) {
+        self.recheck(None);
+        let mut tenants: Vec<TenantId> =
+            self.pool.upstream_states().iter().map(|state| state.upstream.tenant.clone()).collect();
+        tenants.push(TenantId::system());
+        tenants.sort();
+        tenants.dedup();
+        tenants.iter().for_each(|tenant| self.upstreams_changed(tenant));
+        for session in self.store.sessions.all() {
+            if self.session_control.is_session_closed(&session.id) {
+                self.store.close_session(session.id, &EndReason::SessionClosed);
+            }
+        }
+    }
+}

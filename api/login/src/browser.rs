@@ -1,0 +1,46 @@
+//! The state of the pages on which people log in and manage their accounts.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+
+use only1mcp_factors::Passwords;
+use only1mcp_identity::{Fetch, Providers, Recent};
+
+use crate::client_document::Documents;
+use crate::port::LoginPort;
+use crate::routes::Shared;
+use crate::store::LoginStore;
+use crate::upstream::UpstreamTokens;
+
+/// Runs the interactive steps of a login.
+pub(crate) struct BrowserFlow {
+    /// Sends text messages.
+    pub(crate) fetch: Arc<dyn Fetch>,
+    pub(crate) documents: Documents,
+    pub(crate) passwords: Passwords,
+    /// Failed LDAP password attempts, by name and source address.
+    pub(crate) guesses: Recent<Arc<AtomicU32>>,
+    pub(crate) port: Arc<dyn LoginPort>,
+    pub(crate) providers: Arc<Providers>,
+    pub(crate) store: Arc<LoginStore>,
+    pub(crate) upstream_tokens: Arc<UpstreamTokens>,
+}
+
+impl BrowserFlow {
+    pub(crate) fn new(
+        shared: &Shared,
+        store: &Arc<LoginStore>,
+        upstream_tokens: &Arc<UpstreamTokens>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            fetch: shared.ways.providers.clone(),
+            documents: Documents::new(shared.ways.strangers.clone()),
+            passwords: Passwords::default(),
+            guesses: Recent::default(),
+            port: shared.port.clone(),
+            providers: shared.providers.clone(),
+            store: store.clone(),
+            upstream_tokens: upstream_tokens.clone(),
+        })
+    }
+}

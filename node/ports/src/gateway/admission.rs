@@ -1,0 +1,93 @@
+//! Implements the gateway's port for the admission of calls.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::apply::Mask;
+use only1mcp_domain::ids::{CallId, UpstreamId};
+use only1mcp_domain::price::Metering;
+use only1mcp_enforcer::{Admitted, CallFacts, RouteKey};
+use only1mcp_gateway::ports::{
+    Admission, AdmittedCall, CallRequest, CallerInfo, Ending, Identity, Receipt, Refused, Route,
+    UpstreamDirectory as _,
+};
+
+use super::{GatewayPort, facts};
+
+struct EnforcedCall(Admitted);
+
+impl AdmittedCall for EnforcedCall {
+    fn call(&self) -> CallId {
+        self.0.call()
+    }
+
+    fn may_dispatch(&self) -> BoxFuture<'_, Result<(), Refused>> {
+        Box::pin(self.0.may_dispatch())
+    }
+
+    fn sealed(&self) -> BoxFuture<'_, Result<Receipt, Refused>> {
+        Box::pin(self.0.sealed())
+    }
+
+    fn metering(&self) -> Option<&Metering> {
+        self.0.metering()
+    }
+
+    fn uses_approval(&self) -> bool {
+        self.0.uses_approval()
+    }
+
+    fn masks(&self) -> &[Arc<Mask>] {
+        self.0.masks()
+    }
+
+    fn complete(&self, ending: Ending) -> BoxFuture<'_, Result<(), Refused>> {
+        Box::pin(async move {
+            let Ending { outcome, result_digest, result_bytes, used, taken_out } = ending;
+            self.0.took_out(taken_out);
+            self.0.settle(outcome, result_digest, result_bytes, &used).await
+        })
+    }
+}
+
+impl Admission for GatewayPort {
+    type Compiled = Arc<only1mcp_enforcer::Route>;
+
+    fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route<Self::Compiled>> {
+        let Identity { tenant: caller_tenant, principal, key } = &caller.identity;
+        let (key, project, tenant) = (Some(key), caller.project.as_ref(), &caller.tenant);
+        let route = self.enforcer.view().route(RouteKey {
+            key,
+            caller_tenant,
+            principal,
+            project,
+            tenant,
+            upstream,
+            item,
+        });
+        if route.upstream.get().is_none() {
+            let _ = route.upstream.set(self.upstream(tenant, upstream)?);
+        }
+        Some(Route { upstream: route.upstream.get()?.clone(), compiled: route })
+    }
+
+    async fn admit(
+        &self,
+        route: Self::Compiled,
+        request: CallRequest,
+    ) -> Result<Arc<dyn AdmittedCall>, Refused> {
+        let facts = CallFacts {
+            tags: request.tags,
+            input_bytes: request.input_bytes,
+            arguments: Some(request.arguments),
+            hints: request.hints,
+            ..facts(&request.caller)
+        };
+        let admitted = self
+            .enforcer
+            .admit_on(&route, &facts, request.kind, request.argument_digest, request.deadline)
+            .await?;
+        let call: Arc<dyn AdmittedCall> = Arc::new(EnforcedCall(admitted));
+        Ok(call)
+    }
+}

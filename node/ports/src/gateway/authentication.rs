@@ -1,0 +1,166 @@
+//! Implements the gateway's port for authentication.
+
+use std::net::IpAddr;
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::apply::Protocol;
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{ApiKey, NodeRole, PrincipalKind, TokenRule};
+use only1mcp_gateway::ports::{Authentication, Identity, Login, TokenRefused};
+use only1mcp_identity::{Token, TokenError};
+use only1mcp_login::without_server;
+use tokio::time::{Duration, timeout};
+
+use super::GatewayPort;
+
+/// The longest wait for a login that another node let in.
+const LOGIN_WAIT: Duration = Duration::from_secs(5);
+
+impl GatewayPort {
+    async fn find_by_token(
+        &self,
+        tenant: &TenantId,
+        text: &str,
+        source: Option<IpAddr>,
+    ) -> Result<Identity, TokenError> {
+        let token = Token::parse(text).ok_or(TokenError::Untrusted)?;
+        if let Some(found) = self.find_login(tenant, &token).await {
+            return found;
+        }
+        let view = self.enforcer.view();
+        let why = match self.tokens.find_key(&view.state, tenant, &token, self.enforcer.now()).await {
+            Ok(key) => {
+                return Ok(Identity {
+                    tenant: tenant.clone(),
+                    principal: key.principal.clone(),
+                    key: key.id.clone(),
+                });
+            }
+            Err(why) => why,
+        };
+        let found = Box::pin(self.logins.by_foreign_token(tenant, &token, source)).await;
+        let (principal, key) = found.map_err(|other| other.max(why))?;
+        Ok(Identity { tenant: tenant.clone(), principal, key })
+    }
+
+    /// Finds a login by a token of this cluster; `None` for a token of another issuer.
+    async fn find_login(&self, tenant: &TenantId, token: &Token<'_>) -> Option<Result<Identity, TokenError>> {
+        let view = self.enforcer.view();
+        let access = match self.own.verify(&view.state, token, self.enforcer.now())? {
+            Ok(access) if access.administers() => return Some(Err(TokenError::Audience)),
+            Ok(access) => access,
+            Err(why) => return Some(Err(why)),
+        };
+        if view.applied < access.idx {
+            // The login was committed by another node, a moment ago.
+            let _ = timeout(LOGIN_WAIT, self.enforcer.wait_view(access.idx)).await;
+        }
+        let view = self.enforcer.view();
+        let key = access.key(&view.state, view.now()).filter(|key| key.tenant == *tenant);
+        let identity = |key: &ApiKey| Identity {
+            tenant: key.tenant.clone(),
+            principal: key.principal.clone(),
+            key: key.id.clone(),
+        };
+        Some(key.map(identity).ok_or(TokenError::Ended))
+    }
+}
+
+impl Authentication for GatewayPort {
+    fn authenticate(&self, presented_key: &str, source: Option<IpAddr>) -> Result<Identity, Reason> {
+        let (tenant, principal, key) = self.enforcer.authenticate(presented_key, source)?;
+        Ok(Identity { tenant, principal, key })
+    }
+
+    fn authenticate_token<'a>(
+        &'a self,
+        tenant: &'a TenantId,
+        token: &'a str,
+        source: Option<IpAddr>,
+    ) -> BoxFuture<'a, Result<Identity, TokenRefused>> {
+        Box::pin(async move {
+            self.find_by_token(tenant, token, source).await.map_err(|why| {
+                self.enforcer.unauthenticated(source);
+                match why {
+                    TokenError::Scope(scopes) => TokenRefused::LacksScope(scopes),
+                    TokenError::NotNow => TokenRefused::NotNow,
+                    why => TokenRefused::Invalid(why.to_string()),
+                }
+            })
+        })
+    }
+
+    fn login(&self, tenant: &TenantId, address: &str) -> Option<Login> {
+        let view = self.enforcer.view();
+        let (state, now) = (&view.state, view.now());
+        let is_here = |resource: &String| {
+            let named = resource.split_once("://").map(|(_, named)| named);
+            named.is_some_and(|named| named.eq_ignore_ascii_case(address))
+        };
+        for provider in state.browser_providers(tenant) {
+            let resources = state.tenants.get(tenant).map(|record| provider.resources(&record.value));
+            let base = without_server(address);
+            let scheme = resources
+                .iter()
+                .flatten()
+                .filter_map(|own| own.split_once("://"))
+                .find(|(_, own)| own.eq_ignore_ascii_case(&base));
+            if let Some(resource) = scheme
+                .map(|(scheme, own)| format!("{scheme}://{}", if base == address { own } else { address }))
+            {
+                return Some(Login { resource, issuers: vec![provider.own_issuer()] });
+            }
+        }
+        let mut trusted =
+            state.login_providers(tenant).filter(|provider| provider.protocol() == Protocol::Tokens);
+        if let Some(provider) = trusted.find(|provider| is_here(&provider.audience)) {
+            return Some(Login {
+                resource: provider.audience.clone(),
+                issuers: vec![provider.issuer.clone()],
+            });
+        }
+        let is_for_address = |rule: &TokenRule| {
+            let named = rule.audience.split_once("://").map(|(_, named)| named.trim_end_matches('/'));
+            named.is_some_and(|named| named.eq_ignore_ascii_case(address))
+        };
+        let is_of_person = |key: &ApiKey| {
+            let owner = state.principals.get(&(key.tenant.clone(), key.principal.clone()));
+            owner.is_some_and(|owner| owner.value.kind == PrincipalKind::Person)
+        };
+        let keys = state.lookup.token_keys(tenant).filter_map(|id| state.api_keys.get(id));
+        let mut login: Option<Login> = None;
+        for key in keys.map(|record| &record.value) {
+            // Anybody may ask, so the cheapest question comes first.
+            let Some(rule) = key.token.as_deref().filter(|rule| is_for_address(rule)) else { continue };
+            if key.check(now).is_err() || !is_of_person(key) {
+                continue;
+            }
+            let new = || Login { resource: rule.audience.clone(), issuers: Vec::new() };
+            let issuers = &mut login.get_or_insert_with(new).issuers;
+            // They come ordered by issuer.
+            if issuers.last() != Some(&rule.issuer) {
+                issuers.push(rule.issuer.clone());
+            }
+        }
+        login
+    }
+
+    fn tenant_by_domain(&self, host: &str) -> Option<TenantId> {
+        self.enforcer.view().policy.tenant_by_domain(host).map(|tenant| (*tenant).clone())
+    }
+
+    fn allowed_origins(&self, tenant: &TenantId) -> Vec<String> {
+        let view = self.enforcer.view();
+        let tenant = view.state.tenants.get(tenant);
+        tenant.map(|tenant| tenant.value.network_config.allowed_origins.clone()).unwrap_or_default()
+    }
+
+    fn configured_hosts(&self, tenant: &TenantId) -> Vec<String> {
+        let view = self.enforcer.view();
+        // The hosts of all members, because a request may have arrived at another one.
+        let members = view.state.nodes.values().filter(|node| node.value.role != NodeRole::Removed);
+        let domain = view.state.tenants.get(tenant).and_then(|tenant| tenant.value.custom_domain.clone());
+        members.map(|node| node.value.http_address.clone()).chain(domain).collect()
+    }
+}

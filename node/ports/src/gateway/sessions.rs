@@ -1,0 +1,103 @@
+//! Implements the gateway's port for the cluster-wide part of MCP sessions.
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::{CommandId, Digest, McpSessionId};
+use only1mcp_domain::limits;
+use only1mcp_domain::standing::{CallerId, check_tenant};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_gateway::ports::{CallerInfo, Identity, Refused, SessionControl, SessionPermit};
+use tokio::time::Instant;
+
+use super::{GatewayPort, PROPOSAL_DEADLINE, facts};
+
+impl SessionControl for GatewayPort {
+    fn check_session(&self, caller: &CallerInfo) -> Result<(), Refused> {
+        let refuse = |reason| self.enforcer.refuse(&facts(caller), ItemKind::Tool, "session", reason, None);
+        self.judge_session(caller).map_err(refuse)
+    }
+
+    /// A session stays open while its principal, key and tenant are valid. Each call in it is decided on its own.
+    fn judge_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
+        let view = self.enforcer.view();
+        let identity = &caller.identity;
+        let Identity { tenant, principal, key } = identity;
+        view.policy.check_caller(CallerId { tenant, principal, key: Some(key) }, view.now())?;
+        if *tenant != caller.tenant && !tenant.is_system() {
+            return Err(Reason::CrossTenant);
+        }
+        check_tenant(view.policy.is_active(&caller.tenant))?;
+        self.enforcer.serves(&caller.tenant)
+    }
+
+    fn is_session_closed(&self, session: &McpSessionId) -> bool {
+        self.enforcer.view().state.closed_sessions.contains_key(session)
+    }
+
+    fn close_session(&self, caller: CallerInfo, session: McpSessionId) -> BoxFuture<'_, Result<(), Refused>> {
+        Box::pin(async move {
+            let facts = facts(&caller);
+            let now = self.enforcer.now();
+            let mut entry = Entry {
+                actor: Actor {
+                    tenant: facts.caller_tenant.clone(),
+                    principal: facts.principal.clone(),
+                    key: facts.key.clone(),
+                    via: Via::ApiKey,
+                    ip: facts.ip,
+                    user_agent: facts.user_agent.clone(),
+                    personal: None,
+                    request_id: facts.request_id.clone(),
+                },
+                command_id: Some(CommandId(session.0)),
+                request_digest: Digest([2; 32]),
+                observed_at: now,
+                command: Command::CloseMcpSession {
+                    tenant: facts.caller_tenant.clone(),
+                    session,
+                    expires_at: TimestampMs(now.0.saturating_add(limits::TOMBSTONE_AGE_MS)),
+                },
+                signature: None,
+                origin: None,
+            };
+            let deadline = Instant::now() + PROPOSAL_DEADLINE;
+            if self.personal.seal_entry(&mut entry).await.is_err() {
+                (entry.actor.ip, entry.actor.user_agent) = (None, String::new());
+            }
+            match self.cluster.propose(entry, deadline).await {
+                Ok(Ok(_)) => Ok(()),
+                Ok(Err(_)) | Err(_) => {
+                    let reason = Reason::AuditUnavailable;
+                    Err(self.enforcer.refuse(&facts, ItemKind::Tool, "session", reason, None))
+                }
+            }
+        })
+    }
+
+    fn acquire_session_permit<'a>(
+        &'a self,
+        caller: &'a CallerInfo,
+    ) -> BoxFuture<'a, Result<SessionPermit, Refused>> {
+        Box::pin(async move {
+            let permit = self.enforcer.acquire_session_permit(&facts(caller)).await?;
+            let permit: SessionPermit = Box::new(permit);
+            Ok(permit)
+        })
+    }
+
+    fn session_opened(
+        &self,
+        caller: &CallerInfo,
+        client_name: &str,
+        client_version: &str,
+        protocol_version: &str,
+    ) {
+        self.enforcer.session_opened(&facts(caller), client_name, client_version, protocol_version);
+    }
+
+    fn session_key(&self) -> Option<[u8; 32]> {
+        self.enforcer.view().state.cluster.as_ref().map(|cluster| cluster.session_key.0)
+    }
+}

@@ -1,0 +1,97 @@
+//! Implements the gateway's port for upstream definitions and credentials.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use only1mcp_cluster::{NoToken, TokenRequest};
+use only1mcp_domain::apply::Holdings;
+use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::model::{Quota, Sighting, Upstream};
+use only1mcp_domain::outcome::Outcome;
+use only1mcp_domain::state::State;
+use only1mcp_gateway::ports::{CallerInfo, ClusterView as _, Confinement, UpstreamAccess, UpstreamDirectory};
+use tokio::time::{Instant, timeout};
+
+use super::{GatewayPort, PROPOSAL_DEADLINE};
+
+impl GatewayPort {
+    /// Returns an upstream with its secrets. `None` if this node has no key for them.
+    fn readable(&self, state: &State, upstream: &Arc<Upstream>) -> Option<Arc<Upstream>> {
+        match &upstream.secrets {
+            None => Some(upstream.clone()),
+            Some(_) => self.personal.upstream(state, upstream).map(Arc::new),
+        }
+    }
+}
+
+impl UpstreamDirectory for GatewayPort {
+    fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
+        let view = self.enforcer.view();
+        let offered = view.policy.upstreams(tenant).into_iter().filter(|upstream| upstream.enabled);
+        offered.filter_map(|upstream| self.readable(&view.state, upstream)).collect()
+    }
+
+    fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
+        let view = self.enforcer.view();
+        let found = view.policy.upstream(tenant, id).filter(|upstream| upstream.enabled)?;
+        self.readable(&view.state, found)
+    }
+
+    fn warm_upstreams(&self) -> Vec<Arc<Upstream>> {
+        let view = self.enforcer.view();
+        let warm = view
+            .state
+            .upstreams
+            .iter()
+            .filter(|((tenant, _), record)| record.value.handling.warm && self.serves(tenant));
+        warm.filter_map(|((tenant, id), _)| self.upstream(tenant, id)).collect()
+    }
+
+    fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>> {
+        let view = self.enforcer.view();
+        let (home, principal) = (&caller.identity.tenant, &caller.identity.principal);
+        let holdings = Holdings::of(&view.state, home, principal, view.now());
+        let elsewhere = *home != caller.tenant;
+        let upstreams = self.upstreams(&caller.tenant).into_iter();
+        upstreams.filter(|upstream| holdings.sees_some_item_of(&upstream.id, elsewhere)).collect()
+    }
+
+    fn see_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let entry = Entry::of_node(self.node(), self.enforcer.now(), Command::SeeTools(sighting));
+            let outcome = self.cluster.propose(entry, Instant::now() + PROPOSAL_DEADLINE).await;
+            let Ok(Ok(Outcome::Done { log_index })) = outcome else { return false };
+            timeout(PROPOSAL_DEADLINE, self.enforcer.wait_view(log_index)).await.is_ok()
+        })
+    }
+}
+
+impl UpstreamAccess for GatewayPort {
+    fn upstream_token(&self, request: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
+        Box::pin(self.logins.upstream_token(request))
+    }
+
+    fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String> {
+        self.logins.identity_token((&caller.identity.tenant, &caller.identity.principal), upstream)
+    }
+
+    fn confinement(&self, tenant: &TenantId) -> Option<Confinement> {
+        let view = self.enforcer.view();
+        let quotas = view
+            .state
+            .tenants
+            .get(tenant)
+            .filter(|_| !tenant.is_system())
+            .map(|tenant| &tenant.value.quotas)?;
+        let bound = |quota| match quota {
+            Quota::AtMost(max) => Some(max),
+            Quota::Unlimited => None,
+        };
+        let (memory_mib, cpu) = (bound(quotas.memory_mib), bound(quotas.cpu_millicores));
+        let cpus = cpu.map(|millicores| millicores.div_ceil(1_000).max(1));
+        // The running program, even if its file was replaced.
+        let program = "/proc/self/exe".into();
+        (memory_mib.is_some() || cpus.is_some()).then_some(Confinement { program, memory_mib, cpus })
+    }
+}
