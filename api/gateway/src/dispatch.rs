@@ -22,7 +22,7 @@ use crate::placement::Placement;
 use crate::pool::{UpstreamPool, server_request_number};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, HomeNodes, SessionControl, UpstreamDirectory};
 use crate::protocol::{ListKind, Method};
-use crate::session::{Bounds, EventLog, Flight, InUse, Reader, Session, SessionStore};
+use crate::session::{Bounds, EventLog, EventReader, Flight, InUse, Session, SessionStore};
 use crate::sessionless::ParkedCalls;
 use crate::shared::Shared;
 use crate::tasks::TaskRequest;
@@ -43,7 +43,7 @@ pub(crate) enum Reply {
     Now(Bytes),
     /// The answer of a running call, which writes it to this stream. If the reader is dropped early, the call may stop
     /// waiting for admission.
-    Later(Reader, Running),
+    Later(EventReader, Running),
     /// The message was refused. A message without an id is refused with an HTTP status.
     Refused(StatusCode, RpcError),
 }
@@ -330,7 +330,7 @@ impl Dispatcher {
             session.slots().into_iter().filter(|slot| to_all || slot.has_admission_under(policy_version));
         let sends = slots.filter(|slot| slot.is_connected()).map(|slot| async move {
             if let Err(error) = self.pool.notify(&slot, session, object).await {
-                tracing::debug!(upstream = %slot.state.upstream.id, %error, "an upstream did not take a notification");
+                tracing::debug!(upstream = %slot.state.upstream.id, %error, "an upstream did not accept a notification");
             }
         });
         // Awaited, so that notifications stay in order and arrive before the client's next request.
@@ -362,7 +362,7 @@ impl Dispatcher {
         let Some(connection) = connection else { return };
         self.lifecycle.tasks.spawn(async move {
             if let Err(error) = connection.send(&object).await {
-                tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not take a message");
+                tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not accept a message");
             }
         });
     }
@@ -387,7 +387,7 @@ impl Dispatcher {
                     let within = ms(self.config.list_ms_max);
                     let answer = timeout(within, connection.ask("logging/setLevel", params)).await;
                     if !matches!(answer, Ok(Ok(_))) {
-                        tracing::debug!(upstream = %connection.upstream.id, "an upstream did not take the log level");
+                        tracing::debug!(upstream = %connection.upstream.id, "an upstream did not accept the log level");
                     }
                 }
             });

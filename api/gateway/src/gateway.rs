@@ -14,9 +14,7 @@ use crate::adoption::{Adopter, share_copies};
 use crate::catalogue::Catalogue;
 use crate::config::Config;
 use crate::dispatch::Dispatcher;
-use crate::http::{
-    Authenticator, Forwarder, Frontend, OwnCluster, answer, handle_forwarded, named_in, router,
-};
+use crate::http::{Frontend, OwnCluster, answer, handle_forwarded, named_in, router};
 use crate::metrics::{CallsByName, MetricsSnapshot};
 use crate::placement::Placement;
 use crate::pool::UpstreamPool;
@@ -55,23 +53,12 @@ impl Gateway {
     fn start(shared: Shared) -> Self {
         let placement = Placement::new(&shared);
         let tracer = Tracer::new(&shared);
-        let authenticator = Authenticator::new(&shared);
-        let forwarder = Forwarder::new(&shared);
         let store = SessionStore::new(&shared, &placement);
         let pool = UpstreamPool::new(&shared, &placement, &store);
         let catalogue = Catalogue::new(&shared, &pool);
         let dispatcher = Dispatcher::new(&shared, &placement, &tracer, &store, &pool, &catalogue);
         let adopter = Adopter::new(&shared, &store, &pool, &dispatcher);
-        let frontend = Frontend::new(
-            &shared,
-            &placement,
-            &authenticator,
-            &forwarder,
-            &store,
-            &catalogue,
-            &dispatcher,
-            &adopter,
-        );
+        let frontend = Frontend::new(&shared, &placement, &store, &catalogue, &dispatcher, &adopter);
         let reconciler = Reconciler::new(&shared, &store, &pool, &catalogue, &dispatcher);
 
         // Subscribed before the task starts, so that nothing sent after `new` returns is missed.
@@ -108,9 +95,9 @@ impl Gateway {
         self.frontend.own_cluster_of(request)
     }
 
-    /// Has that cluster answer the request.
+    /// Proxies the request to that cluster.
     pub fn lead_on(&self, cluster: OwnCluster, request: Request) -> BoxFuture<'static, Response> {
-        let answer = self.frontend.clone().lead_on(cluster, request);
+        let answer = self.frontend.clone().proxy(cluster, request);
         Box::pin(async move { answer.await.unwrap_or_else(|refusal| refusal) })
     }
 

@@ -22,7 +22,7 @@ impl Outbound {
         Self(HttpClient::new(connect, authorities), Reach::Anywhere)
     }
 
-    /// Creates a client for addresses that strangers name. It connects to public hosts alone.
+    /// Creates a client for untrusted URLs. It connects to public hosts only.
     pub fn public(connect: Duration) -> Self {
         Self(HttpClient::reaching(Reach::Public, connect, &[]), Reach::Public)
     }

@@ -1,7 +1,5 @@
-//! The places of tenants, computed again when tenants or members change. INVARIANT: P7
+//! The placement of tenants, recomputed when tenants or members change. INVARIANT: P7
 
-use crate::ports::ClusterView;
-use crate::shared::Shared;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
@@ -10,8 +8,11 @@ use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::placement::Place;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The requests of one tenant that a node leads on to its own cluster at a time.
-pub(crate) const LED_ON_MAX: usize = 1_024;
+use crate::ports::ClusterView;
+use crate::shared::Shared;
+
+/// The most concurrent requests that a node proxies to one tenant's dedicated cluster.
+pub(crate) const PROXIED_MAX: usize = 1_024;
 
 type ByTenant = Arc<BTreeMap<TenantId, Place>>;
 
@@ -19,11 +20,11 @@ type ByTenant = Arc<BTreeMap<TenantId, Place>>;
 pub(crate) struct ProxyPermits(Mutex<BTreeMap<TenantId, Arc<Semaphore>>>);
 
 impl ProxyPermits {
-    pub(crate) fn permit_to_lead_on(&self, tenant: TenantId) -> Option<OwnedSemaphorePermit> {
-        let mut led_on = self.0.lock().unwrap_or_else(PoisonError::into_placement);
-        led_on
+    pub(crate) fn acquire(&self, tenant: TenantId) -> Option<OwnedSemaphorePermit> {
+        let mut permits = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        permits
             .entry(tenant)
-            .or_insert_with(|| Arc::new(Semaphore::new(LED_ON_MAX)))
+            .or_insert_with(|| Arc::new(Semaphore::new(PROXIED_MAX)))
             .clone()
             .try_acquire_owned()
             .ok()
@@ -45,7 +46,7 @@ impl Placement {
     pub(crate) fn places(&self) -> ByTenant {
         let state = self.cluster.state();
         {
-            let (of, places) = &*self.cached.read().unwrap_or_else(PoisonError::into_placement);
+            let (of, places) = &*self.cached.read().unwrap_or_else(PoisonError::into_inner);
             if of.tenants.ptr_eq(&state.tenants)
                 && of.nodes.ptr_eq(&state.nodes)
                 && of.feature_level() == state.feature_level()
@@ -55,7 +56,7 @@ impl Placement {
         }
         let (tenants, nodes, cluster) = (state.tenants.clone(), state.nodes.clone(), state.cluster.clone());
         let places = Arc::new(state.places());
-        *self.cached.write().unwrap_or_else(PoisonError::into_placement) =
+        *self.cached.write().unwrap_or_else(PoisonError::into_inner) =
             (State { cluster, tenants, nodes, ..State::default() }, places.clone());
         places
     }
@@ -74,10 +75,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_that_are_led_on_are_bounded_for_each_tenant() {
+    fn proxied_requests_are_bounded_per_tenant() {
         let places = ProxyPermits::default();
-        let permit = |tenant| places.permit_to_lead_on(TenantId::new(tenant).unwrap());
-        let _held: Vec<_> = (0..LED_ON_MAX).map(|_| permit("acme").unwrap()).collect();
+        let permit = |tenant| places.acquire(TenantId::new(tenant).unwrap());
+        let _held: Vec<_> = (0..PROXIED_MAX).map(|_| permit("acme").unwrap()).collect();
         assert!(permit("acme").is_none() && permit("globex").is_some());
     }
 }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use bytestring::ByteString;
 use futures_util::future::BoxFuture;
+
 pub use only1mcp_cluster::{Challenge, NoToken, Receipt, Refused, TokenRequest, Used};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::apply::{Mask, VirtualServer};
@@ -118,7 +119,7 @@ pub struct Ending {
     pub result_digest: Digest,
     pub result_bytes: u64,
     pub used: Used,
-    /// What masks took out, in the words of their rules, and how often.
+    /// What masks removed, named by their rules, with counts.
     pub taken_out: Vec<(String, u64)>,
 }
 

@@ -39,7 +39,7 @@ pub(crate) async fn follow(reconciler: Arc<Reconciler>, mut effects: Receiver<Ef
         match received {
             Ok(Effect::PolicyChanged { tenant }) => reconciler.recheck(tenant.as_ref()),
             Ok(Effect::UpstreamsChanged { tenant }) => reconciler.upstreams_changed(&tenant),
-            Ok(Effect::SettingsChanged) => reconciler.catalogue.pin_what_is_there(),
+            Ok(Effect::SettingsChanged) => reconciler.catalogue.pin_existing_upstreams(),
             Ok(Effect::SessionClosed { session }) => {
                 reconciler.store.close_session(session, &EndReason::SessionClosed);
                 reconciler.store.copies.remove(session);
@@ -69,7 +69,7 @@ pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
         reconciler.store.copies.remove_expired(now_ms);
         reconciler.store.sessions.forget_ended();
         reconciler.pool.warm_upstreams();
-        reconciler.dispatcher.parked.remove_forsaken();
+        reconciler.dispatcher.parked.remove_abandoned();
         reconciler.dispatcher.results.remove_old(&reconciler.cluster.state());
         for session in reconciler.store.sessions.all() {
             let read = session.stream.has_reader()
@@ -132,12 +132,12 @@ impl Reconciler {
 
     /// Whether the caller has lost the right to use sessions at all. False while this node cannot decide.
     fn has_lost_authority(&self, caller: &CallerInfo) -> bool {
-        self.session_control.judge_session(caller).is_err_and(|reason| !is_temporary(reason))
+        self.session_control.evaluate_session(caller).is_err_and(|reason| !is_temporary(reason))
     }
 
     fn announce_all_lists(session: &Session) {
         for kind in ListKind::ANNOUNCED {
-            session.tell(notification(&kind.changed_method(), None).to_line());
+            session.notify_client(notification(&kind.changed_method(), None).to_line());
         }
     }
 

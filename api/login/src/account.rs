@@ -1,4 +1,4 @@
-//! The page of a person who is logged in: its logins, its second factors, and who has acted in its name.
+//! The account page: a person's logins, second factors and impersonation history.
 
 use std::sync::Arc;
 
@@ -8,42 +8,42 @@ use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::Person;
 
 use crate::answer::{Answer, see_other};
-use crate::asked::Asked;
+use crate::auth_request::AuthRequest;
 use crate::authorize::with_providers;
 use crate::browser::BrowserFlow;
+use crate::cipher::Purpose;
+use crate::continue_login::PendingLogin;
 use crate::cookies::COOKIE_BYTES_MAX;
-use crate::go_on::Guest;
-use crate::own::Stop;
+use crate::http_request::HttpRequest;
+use crate::own::StepError;
 use crate::page::{Page, time_text};
-use crate::seal::Purpose;
 use crate::site::Site;
-use crate::visit::Visit;
 
 const ID_TOKEN: &str = "only1mcp-id-token";
-/// The cookie that names the last run-as key of which this browser has told.
+/// The cookie that names the last run-as key that was reported in this browser.
 const NOTED: &str = "only1mcp-noted";
-/// How long a login tells of it. Units: seconds.
+/// How long an impersonation is reported at login. Units: seconds.
 const NOTICE_S: u64 = 90 * 24 * 3_600;
 
 pub(crate) async fn begin(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
-    let asked = Asked::new(&site)?;
+    let asked = AuthRequest::new(&site)?;
     let page = site.page("Log in to your account").text("There you see your logins and second factors.");
     Ok(asked.keep(&site, with_providers(page, &site, &asked).done()))
 }
 
-/// Has the browser keep what the provider wants to see when the person logs out.
+/// Stores the ID token in a cookie, because the provider needs it at logout.
 pub(crate) fn keep_id_token(site: &Site, person: &Person, answer: Answer) -> Answer {
-    let sealed = person.id_token.as_ref().and_then(|token| site.sealer.seal(Purpose::IdToken, token));
+    let sealed = person.id_token.as_ref().and_then(|token| site.cipher.seal(Purpose::IdToken, token));
     let sealed = sealed.filter(|sealed| sealed.len() <= COOKIE_BYTES_MAX).unwrap_or_default();
     site.with_cookie(answer, (ID_TOKEN, &sealed), limits::LOGIN_STEPS_MS / 1_000)
 }
 
-impl Guest<'_> {
+impl PendingLogin<'_> {
     fn keys(&self) -> impl Iterator<Item = &ApiKey> {
         self.site.state.keys_of(&self.key.tenant, &self.key.principal)
     }
@@ -59,7 +59,7 @@ impl Guest<'_> {
         let holder = self.holder().map_err(|stop| stop.answer(site))?;
         let mut page = site.page("You are logged in").alert(alert);
         page = page
-            .text(&format!("You are {}. Connect your programs to:", holder.name()))
+            .text(&format!("You are {}. Connect your applications to:", holder.name()))
             .code(&format!("{}/mcp", site.issuer));
         page = page.heading("Logins");
         for other in self.other_logins() {
@@ -90,7 +90,7 @@ impl Guest<'_> {
         self.keys().filter(|key| key.run_as.is_some()).max_by_key(|key| key.created_at).filter(is_recent)
     }
 
-    /// Tells the person, once in each browser, that somebody has acted in its name.
+    /// Notifies the person of an impersonation, once per browser.
     pub(crate) fn notice(&self) -> Option<Answer> {
         self.latest_run_as().filter(|key| self.visit.cookie(NOTED) != Some(key.id.as_str()))?;
         let page = self.with_impersonators(self.site.page("Somebody has acted in your name"));
@@ -109,23 +109,23 @@ impl Guest<'_> {
         )
     }
 
-    pub(crate) async fn end_one(&self) -> Result<Answer, Stop> {
+    pub(crate) async fn end_one(&self) -> Result<Answer, StepError> {
         if let Some(key) =
             self.other_logins().into_iter().find(|key| key.id.as_str() == self.visit.get("login"))
         {
-            self.flow.store.end(key, self.visit).await.map_err(|_| Stop::NotNow)?;
+            self.flow.store.end(key, self.visit).await.map_err(|_| StepError::Unavailable)?;
         }
         Ok(self.again())
     }
 
     /// Ends all logins here, and then the one at the provider if it has an address for that.
-    pub(crate) async fn log_out(&self) -> Result<Answer, Stop> {
+    pub(crate) async fn log_out(&self) -> Result<Answer, StepError> {
         let Self { flow, site, visit, .. } = self;
         for key in self.other_logins().into_iter().chain([&self.key]) {
-            flow.store.end(key, visit).await.map_err(|_| Stop::NotNow)?;
+            flow.store.end(key, visit).await.map_err(|_| StepError::Unavailable)?;
         }
         let id_token: Option<String> =
-            visit.cookie(ID_TOKEN).and_then(|kept| site.sealer.open(Purpose::IdToken, kept));
+            visit.cookie(ID_TOKEN).and_then(|kept| site.cipher.open(Purpose::IdToken, kept));
         let is_its = |text: &&str| {
             only1mcp_identity::Token::parse(text)
                 .is_some_and(|token| *token.issuer() == self.provider.realm())

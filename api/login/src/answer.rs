@@ -28,14 +28,14 @@ pub(crate) fn ok(status: StatusCode, value: &Value) -> Answer {
 
 /// Refuses a client's request. `description` says what to do.
 pub(crate) fn refuse(error: &str, description: &str) -> Answer {
-    let told = json!({"error": error, "error_description": description});
-    ok(StatusCode::BAD_REQUEST, &told)
+    let body = json!({"error": error, "error_description": description});
+    ok(StatusCode::BAD_REQUEST, &body)
 }
 
 /// Nothing is wrong with the request, but it cannot be carried out at the moment.
 pub(crate) fn later(why: &str) -> Answer {
-    let told = json!({"error": "temporarily_unavailable", "error_description": why});
-    let mut answer = ok(StatusCode::SERVICE_UNAVAILABLE, &told);
+    let body = json!({"error": "temporarily_unavailable", "error_description": why});
+    let mut answer = ok(StatusCode::SERVICE_UNAVAILABLE, &body);
     answer.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
     answer
 }
@@ -49,10 +49,10 @@ pub(crate) async fn preflight() -> Answer {
     answer
 }
 
-/// Sends a browser on.
+/// Redirects the browser.
 pub(crate) fn see_other(address: &str) -> Answer {
     let Ok(address) = HeaderValue::from_str(address) else {
-        return refuse("invalid_request", "the address to go on to is none");
+        return refuse("invalid_request", "the redirect URL is invalid");
     };
     let mut answer = StatusCode::SEE_OTHER.into_response();
     answer.headers_mut().insert(LOCATION, address);

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU32;
 use only1mcp_factors::Passwords;
 use only1mcp_identity::{Fetch, Providers, Recent};
 
-use crate::client_document::Documents;
+use crate::client_document::ClientDocuments;
 use crate::port::LoginPort;
 use crate::routes::Shared;
 use crate::store::LoginStore;
@@ -16,7 +16,7 @@ use crate::upstream::UpstreamTokens;
 pub(crate) struct BrowserFlow {
     /// Sends text messages.
     pub(crate) fetch: Arc<dyn Fetch>,
-    pub(crate) documents: Documents,
+    pub(crate) documents: ClientDocuments,
     pub(crate) passwords: Passwords,
     /// Failed LDAP password attempts, by name and source address.
     pub(crate) guesses: Recent<Arc<AtomicU32>>,
@@ -34,7 +34,7 @@ impl BrowserFlow {
     ) -> Arc<Self> {
         Arc::new(Self {
             fetch: shared.ways.providers.clone(),
-            documents: Documents::new(shared.ways.strangers.clone()),
+            documents: ClientDocuments::new(shared.ways.strangers.clone()),
             passwords: Passwords::default(),
             guesses: Recent::default(),
             port: shared.port.clone(),

@@ -1,5 +1,5 @@
-//! A client whose id is the address of a document that describes it. Anybody can name such an address, so it is fetched
-//! from public hosts alone, a few at a time. Source: draft-ietf-oauth-client-id-metadata-document.
+//! Clients whose id is the URL of a metadata document. The URL is untrusted, so it is fetched only from public hosts
+//! and with bounded concurrency. Source: draft-ietf-oauth-client-id-metadata-document.
 
 use std::sync::Arc;
 
@@ -17,18 +17,18 @@ use crate::site::Site;
 const BYTES_MAX: usize = 5 << 10;
 const FETCHES_MAX: usize = 16;
 
-pub(crate) struct Documents {
+pub(crate) struct ClientDocuments {
     fetch: Arc<dyn Fetch>,
     fetches: Semaphore,
     known: Recent<Client>,
 }
 
-impl Documents {
+impl ClientDocuments {
     pub(crate) fn new(fetch: Arc<dyn Fetch>) -> Self {
         Self { fetch, fetches: Semaphore::new(FETCHES_MAX), known: Recent::default() }
     }
 
-    /// Errors: why there is none, in words that go on after a colon.
+    /// Errors: the reason, phrased to follow a colon.
     pub(crate) async fn client(&self, site: &Site, id: &str) -> Result<Client, String> {
         match site.state.login_policy(&site.tenant.id).and_then(|policy| policy.client_documents.get(id)) {
             Some(pinned) => read(id, pinned.as_bytes()),
@@ -65,8 +65,8 @@ fn read(id: &str, text: &[u8]) -> Result<Client, String> {
     if text.len() > BYTES_MAX {
         return Err("it is larger than 5 KiB".to_owned());
     }
-    let told: Value = serde_json::from_slice(text).map_err(|_| "it is no JSON")?;
-    if told.get("client_id").and_then(Value::as_str) != Some(id) {
+    let document: Value = serde_json::from_slice(text).map_err(|_| "it is not JSON")?;
+    if document.get("client_id").and_then(Value::as_str) != Some(id) {
         return Err("its client_id is not its own address".to_owned());
     }
     Client::read(text).map_err(|(_, why)| why)

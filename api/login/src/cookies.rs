@@ -4,8 +4,8 @@
 use http::header::{HeaderValue, SET_COOKIE};
 
 use crate::answer::Answer;
+use crate::http_request::HttpRequest;
 use crate::site::Site;
-use crate::visit::Visit;
 
 pub(crate) const COOKIE_BYTES_MAX: usize = 3_900;
 const PARTS_MAX: usize = 3;
@@ -18,7 +18,7 @@ fn part_name(name: &str, index: usize) -> String {
 }
 
 impl Site {
-    /// Has the browser keep a value, or (0 seconds) forget it.
+    /// Sets a cookie, or deletes it if `seconds` is 0.
     pub(crate) fn with_cookie(
         &self,
         mut answer: Answer,
@@ -58,7 +58,7 @@ impl Site {
     }
 }
 
-impl Visit {
+impl HttpRequest {
     pub(crate) fn long_cookie(&self, name: &str) -> Option<String> {
         let mut value = String::new();
         for index in 0..PARTS_MAX {

@@ -8,18 +8,18 @@ use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RoleId, TenantId};
 use only1mcp_identity::{Person, Recent, Token, TokenError, Tokens};
 
-use crate::let_in::{Arrival, NotLetIn, login_id};
+use crate::complete_login::{LoginAttempt, LoginError, login_id};
+use crate::http_request::HttpRequest;
 use crate::port::LoginPort;
 use crate::routes::Shared;
 use crate::store::LoginStore;
-use crate::visit::Visit;
 use crate::{Logins, people};
 
 type Found = Result<(PrincipalId, ApiKeyId), TokenError>;
 
 impl Logins {
     /// Returns the caller and its login.
-    /// Errors: what is wrong with the token for the provider that it comes nearest to.
+    /// Errors: the most specific error among the trusted providers.
     pub async fn by_foreign_token(
         &self,
         tenant: &TenantId,
@@ -32,7 +32,7 @@ impl Logins {
         let mut nearest = TokenError::Untrusted;
         for provider in trusted {
             match self.foreign.tokens.bearer(provider, token, now).await {
-                Ok(person) => return self.foreign.let_in_bearer(provider, &person, source).await,
+                Ok(person) => return self.foreign.log_in_with_bearer(provider, &person, source).await,
                 Err(why) => nearest = nearest.max(why),
             }
         }
@@ -45,15 +45,26 @@ pub(crate) struct ForeignTokens {
     /// Recent rejections and their reasons, so that not every call asks the cluster again.
     rejected: Recent<String>,
     port: Arc<dyn LoginPort>,
+    tokens: Arc<Tokens>,
     store: Arc<LoginStore>,
 }
 
 impl ForeignTokens {
     pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>) -> Arc<Self> {
-        Arc::new(Self { rejected: Recent::default(), port: shared.port.clone(), store: store.clone() })
+        Arc::new(Self {
+            rejected: Recent::default(),
+            port: shared.port.clone(),
+            tokens: shared.tokens.clone(),
+            store: store.clone(),
+        })
     }
 
-    async fn let_in_bearer(&self, provider: &Provider, person: &Person, source: Option<IpAddr>) -> Found {
+    async fn log_in_with_bearer(
+        &self,
+        provider: &Provider,
+        person: &Person,
+        source: Option<IpAddr>,
+    ) -> Found {
         let (state, _) = self.port.state();
         let roles: Vec<RoleId> = provider.roles_of(&state, &person.groups).into_iter().collect();
         if roles.is_empty() {
@@ -71,11 +82,11 @@ impl ForeignTokens {
             &state,
             &format!("bearer\n{tenant} {realm} {} {second_factor} {subject}", named.join(",")),
         );
-        if let Some(found) = self.running(provider, subject, &id) {
+        if let Some(found) = self.active_login(provider, subject, &id) {
             return found;
         }
         let lasts_ms = state.session_ms(provider);
-        let arrival = Arrival {
+        let attempt = LoginAttempt {
             provider,
             person,
             client: "access tokens",
@@ -85,7 +96,9 @@ impl ForeignTokens {
             roles,
         };
         let rejection = async {
-            let Err(NotLetIn::Refused(why)) = self.store.log_in(&arrival, &Visit::from(source)).await else {
+            let Err(LoginError::Refused(why)) =
+                self.store.complete_login(&attempt, &HttpRequest::from(source)).await
+            else {
                 return Err(());
             };
             // Another call may have been faster.
@@ -97,11 +110,11 @@ impl ForeignTokens {
             .get(id.as_str(), Box::pin(rejection))
             .await
             .map_or(TokenError::NotNow, TokenError::NotLetIn);
-        self.running(provider, subject, &id).unwrap_or(Err(why))
+        self.active_login(provider, subject, &id).unwrap_or(Err(why))
     }
 
     /// `None` if there is no such login, or it has expired. One that was revoked is refused until then.
-    fn running(&self, provider: &Provider, subject: &str, id: &ApiKeyId) -> Option<Found> {
+    fn active_login(&self, provider: &Provider, subject: &str, id: &ApiKeyId) -> Option<Found> {
         let (state, now) = self.port.state();
         let key = &state.api_keys.get(id)?.value;
         let is_own = key.tenant == provider.tenant

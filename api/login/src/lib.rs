@@ -1,28 +1,31 @@
-//! Lets people log in for MCP clients: an authorization server (OAuth 2.1) for each tenant, which asks the company's
-//! provider who somebody is, or knows passwords itself.
+//! An OAuth 2.1 authorization server for each tenant. It authenticates people through an identity provider or with
+//! built-in credentials.
 //!
-//! A login takes these steps, each on any node, because all that is between them is sealed and travels with the browser:
-//! `register.rs` or `client_document.rs` (the client makes itself known), `authorize.rs` (the person agrees, and chooses
-//! a provider), `arrive.rs` or `own/password.rs` (the person is recognised), `go_on.rs` (a second factor, then back to
-//! the client), `token.rs` (the client gets tokens, and renews them). Without a page, providers vouch for people
-//! (`vouched.rs`, `foreign.rs`), end logins (`logout.rs`), and tell who joins and leaves (`scim/`). The login itself is
-//! an API key without a secret, see `only1mcp_domain::model::Login`.
+//! Any node can serve any step of a login, because the state between steps is encrypted and held by the browser:
+//! `register.rs` or `client_document.rs` (client registration), `authorize.rs` (consent and choice of provider),
+//! `callback.rs` or `own/password.rs` (authentication), `continue_login.rs` (second factor, then the redirect to the
+//! client), `token.rs` (token issuance and renewal). Without a browser, providers assert identities (`jwt_bearer.rs`,
+//! `foreign.rs`), end logins (`logout.rs`), and provision users (`scim/`). A login is stored as an API key without a
+//! secret, see `only1mcp_domain::model::Login`.
 //!
-//! `upstream/` is the other side of OAuth: the gateway as a client, which gets tokens for upstreams. `approval/` is
-//! what people log in for beside their account: to decide on what others wait for.
+//! `upstream/` is the OAuth client that obtains tokens for upstreams. `approval/` serves the pages on which people
+//! decide approval requests. `routes.rs` assembles the components, each of which owns its state.
 
 mod account;
 mod answer;
 mod approval;
-mod arrive;
-mod asked;
+mod auth_request;
 mod authorize;
 mod browser;
+mod callback;
+mod cipher;
 mod client_document;
+mod complete_login;
+mod continue_login;
 mod cookies;
 mod foreign;
-mod go_on;
-mod let_in;
+mod http_request;
+mod jwt_bearer;
 mod logout;
 mod own;
 mod page;
@@ -32,13 +35,10 @@ mod provider_session;
 mod register;
 mod routes;
 mod scim;
-mod seal;
 mod site;
 mod store;
 mod token;
 mod upstream;
-mod visit;
-mod vouched;
 
 pub use self::port::{LoginPort, NotProposed, PolicyView};
 pub use self::routes::{Logins, Ways};

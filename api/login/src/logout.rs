@@ -1,4 +1,4 @@
-//! A provider tells that somebody has logged out there, or has left the company, which ends the logins here.
+//! Back-channel logout: a provider reports a logout or a deactivation, which ends the person's logins.
 
 use std::sync::Arc;
 
@@ -9,24 +9,24 @@ use only1mcp_identity::{LoggedOut, Token};
 use serde_json::json;
 
 use crate::answer::{Answer, later, ok, refuse};
+use crate::http_request::HttpRequest;
 use crate::people;
 use crate::provider_session::ProviderSession;
 use crate::token::TokenIssuer;
-use crate::visit::Visit;
 
 pub(crate) async fn logout(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = token_issuer.store.site(&tenant, &visit)?;
     let provider = site.state.login_providers(&site.tenant.id).find(|known| known.id.as_str() == provider);
     let provider = provider.ok_or_else(|| refuse("invalid_request", "there is no such provider"))?;
     let token = Token::parse(visit.get("logout_token"));
-    let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is none"))?;
+    let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is not a JWT"))?;
     let ended = token_issuer.tokens.logged_out(provider, &token, site.now).await;
     let ended = ended.map_err(|why| refuse("invalid_request", &format!("the logout_token: {why}")))?;
-    // Another node may have let the person in a moment ago.
+    // Another node may have just committed a login.
     if !token_issuer.port.catch_up().await {
         return Err(later("no majority of the cluster answers"));
     }
@@ -40,7 +40,7 @@ pub(crate) async fn logout(
             person.flat_map(|person| state.keys_of(&provider.tenant, person)).filter(is_open).collect()
         }
         LoggedOut::Session(id) => {
-            let session = |key: &ApiKey| ProviderSession::open(&site.sealer, key.login.as_deref()?).id;
+            let session = |key: &ApiKey| ProviderSession::open(&site.cipher, key.login.as_deref()?).id;
             let keys =
                 state.api_keys.values().map(|key| &key.value).filter(|key| key.tenant == provider.tenant);
             keys.filter(is_open).filter(|key| session(key).as_ref() == Some(id)).collect()

@@ -1,5 +1,5 @@
-//! Builds the pages that people see: small, in the tenant's colour, with nothing from elsewhere, and readable without
-//! styles. `maud` escapes every text. Only passkeys need a script.
+//! Builds the HTML pages: small, in the tenant's color, without external resources, and readable without styles.
+//! `maud` escapes all text. Only passkeys need a script.
 
 use std::fmt::Write as _;
 
@@ -21,8 +21,8 @@ use crate::site::Site;
 const STYLE: &str = include_str!("page.css");
 const COLOUR: &str = "#1f5fbf";
 
-/// Black or white, whichever is easier to read on the colour. Source: WCAG 2, "relative luminance".
-fn on_colour(colour: &str) -> &'static str {
+/// Black or white, whichever is easier to read on the color. Source: WCAG 2, "relative luminance".
+fn contrast_color(colour: &str) -> &'static str {
     let [_, red, green, blue] =
         u32::from_str_radix(colour.trim_start_matches('#'), 16).unwrap_or(0).to_be_bytes();
     let light = |part: u8| ((f64::from(part) / 255.0 + 0.055) / 1.055).powf(2.4);
@@ -112,12 +112,12 @@ impl Form {
         })
     }
 
-    /// A button for what few people want.
+    /// A secondary button.
     pub(crate) fn plain_button(self, text: &str) -> Self {
         self.add(html! { button.plain { (text) } })
     }
 
-    /// Has the browser `create` or `get` a passkey first, and send what it says as `answer`.
+    /// Makes the browser `create` or `get` a passkey first, and submit the result as `answer`.
     pub(crate) fn passkey(self, ceremony: &'static str, options: &str) -> Self {
         let form = Self { passkey: Some((ceremony, options.to_owned())), ..self };
         form.hidden("answer", "").add(html! { p role="alert" {} })
@@ -137,7 +137,7 @@ impl Site {
         Page { site: self, status: StatusCode::OK, title: title.to_owned(), body: Vec::new(), script: "" }
     }
 
-    /// Says why a login cannot go on, and what to do.
+    /// An error page that says why the login failed and what to do.
     pub(crate) fn problem(&self, status: StatusCode, what: &str) -> Answer {
         Page { status, ..self.page("You are not logged in") }.text(what).done()
     }
@@ -146,10 +146,10 @@ impl Site {
         self.problem(StatusCode::FORBIDDEN, what)
     }
 
-    pub(crate) fn not_now(&self) -> Answer {
+    pub(crate) fn unavailable(&self) -> Answer {
         self.problem(
             StatusCode::SERVICE_UNAVAILABLE,
-            "The gateway cannot let anybody in at the moment. Try again in a minute.",
+            "Login is temporarily unavailable. Try again in a minute.",
         )
     }
 }
@@ -207,7 +207,7 @@ impl Page<'_> {
         })
     }
 
-    /// Has the browser send the form without waiting for its button.
+    /// Submits the form automatically.
     pub(crate) fn at_once(self) -> Self {
         Self { script: "document.forms[0].submit()", ..self }
     }
@@ -228,7 +228,7 @@ impl Page<'_> {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width";
                 title { (title) }
-                style { ":root{--colour:" (colour) ";--on-colour:" (on_colour(colour)) "}" (PreEscaped(STYLE)) }
+                style { ":root{--colour:" (colour) ";--on-colour:" (contrast_color(colour)) "}" (PreEscaped(STYLE)) }
                 header { (site.name()) }
                 main { h1 { (title) } @for part in body { (part) } }
                 @if !script.is_empty() { script { (PreEscaped(script)) } }
@@ -258,7 +258,7 @@ mod tests {
     #[test]
     fn buttons_are_readable_in_any_colour() {
         assert_eq!(
-            ["#ffcc00", "#00ff00", COLOUR, "#000000"].map(on_colour),
+            ["#ffcc00", "#00ff00", COLOUR, "#000000"].map(contrast_color),
             ["#000", "#000", "#fff", "#fff"]
         );
     }

@@ -7,10 +7,10 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits, secret};
 use only1mcp_identity::{Person, mapped_attributes};
 
-use crate::asked::random;
+use crate::auth_request::random;
 use crate::store::LoginStore;
 
-/// A hash from which nobody learns the text. It stays the same when the cluster is restored.
+/// A keyed hash that stays the same when the cluster is restored.
 pub(crate) fn hash(state: &State, text: &str) -> [u8; 32] {
     state.cluster.as_ref().map(|cluster| secret::mac(&cluster.key_hash_key, text).0).unwrap_or_default()
 }
@@ -19,8 +19,8 @@ pub(crate) fn hex(bytes: impl IntoIterator<Item = u8>) -> String {
     bytes.into_iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Names a person's account at a provider. Issuer and subject mean one person for ever; names and addresses can be given
-/// to somebody else.
+/// Identifies a person's account at a provider. Issuer and subject are permanent, whereas names and email addresses
+/// can be reassigned.
 pub(crate) fn link(state: &State, provider: &Provider, subject: &str) -> Option<RecordId> {
     let account = hash(state, &format!("{} {} {subject}", provider.tenant, provider.realm()));
     RecordId::new(hex(account.into_iter().take(20))).ok()
@@ -39,7 +39,7 @@ pub(crate) fn scim_name(state: &State, provider: &Provider, attribute: &str, nam
     hex(hash(state, &name).into_iter().take(16))
 }
 
-/// The persons whom the provider has told of under that name, also those that it has deleted.
+/// The people whom the provider has provisioned under this name, including deleted ones.
 pub(crate) fn scim_named(
     state: &State,
     provider: &Provider,
@@ -86,13 +86,13 @@ pub(crate) fn provisioned(state: &State, provider: &Provider, person: &Person) -
     let by_alias = person.aliases.iter().flat_map(|alias| SCIM_NAMES.map(|attribute| (attribute, alias)));
     let address = person.email.iter().filter(|address| is_trusted(provider, address));
     let by_mail = address.flat_map(|address| [("userName", address), ("email", address)]);
-    let told =
+    let provisioned =
         by_alias.chain(by_mail).flat_map(|(attribute, name)| scim_named(state, provider, attribute, name));
     let is_deleted = |id: &PrincipalId| state.scim_user(provider, id).is_some_and(|user| user.value.deleted);
-    told.filter(|id| state.is_awaited_by(provider, id)).min_by_key(is_deleted)
+    provisioned.filter(|id| state.is_awaited_by(provider, id)).min_by_key(is_deleted)
 }
 
-/// Whether the provider gives out the addresses of that domain.
+/// Whether the provider is trusted for the domain of this email address.
 pub(crate) fn is_trusted(provider: &Provider, address: &str) -> bool {
     let domain = address.rsplit_once('@').map(|(_, domain)| domain);
     provider
@@ -101,13 +101,13 @@ pub(crate) fn is_trusted(provider: &Provider, address: &str) -> bool {
         .any(|trusted| domain.is_some_and(|domain| domain.eq_ignore_ascii_case(trusted)))
 }
 
-/// Whether the provider's subjects are names that it may also tell by SCIM.
+/// Whether the provider's subjects may also appear as SCIM names.
 pub(crate) fn has_own_subjects(provider: &Provider) -> bool {
     provider.protocol() != Protocol::OAuth && !provider.is_github()
 }
 
-/// The id names nobody, because it stays in the audit trail when the person is erased. It is random, as that of an erased
-/// person is not given again.
+/// The id contains no personal data, because it stays in the audit trail after erasure. It is random, because the id of
+/// an erased person is never reused.
 pub(crate) fn new_person(provider: &Provider, now: TimestampMs) -> Option<Principal> {
     let number = hex(random::<5>()?);
     Some(Principal {
@@ -127,7 +127,7 @@ pub(crate) fn new_person(provider: &Provider, now: TimestampMs) -> Option<Princi
     })
 }
 
-/// Returns the record with the name, address and attributes that the provider tells.
+/// Returns the record updated with the name, email address and attributes from the provider.
 pub(crate) fn described(mut record: Principal, provider: &Provider, person: &Person) -> Principal {
     let shorten = |text: &str| -> String {
         let mut text: String = text.chars().filter(|c| !c.is_control()).collect();
@@ -143,7 +143,7 @@ pub(crate) fn described(mut record: Principal, provider: &Provider, person: &Per
     for (name, _) in mapped_attributes(provider) {
         match person.attributes.get(name) {
             Some(value) => drop(record.attributes.insert(name.clone(), shorten(value))),
-            // With SCIM there are two who tell, and each may know only some.
+            // With SCIM there are two sources, and each may have only some attributes.
             None if provider.scim_principal.is_empty() => drop(record.attributes.remove(name)),
             None => {}
         }

@@ -19,7 +19,7 @@ use only1mcp_domain::time::{TimestampMs, Zones};
 pub enum NotProposed {
     #[error(transparent)]
     Rejected(#[from] Rejection),
-    /// The cluster has no majority, or personal data cannot be sealed.
+    /// The cluster has no quorum, or personal data cannot be encrypted.
     #[error("{0}")]
     NotNow(String),
 }
@@ -44,13 +44,13 @@ pub trait LoginPort: Send + Sync + 'static {
     /// Records what the evaluator has refused.
     fn refused(&self, refusal: Refusal);
 
-    /// Waits, not for long, until this node's state includes `index`.
+    /// Waits, with a timeout, until this node's state includes `index`.
     fn wait(&self, index: u64) -> BoxFuture<'_, ()>;
 
-    /// Seals the entry's personal data and has it applied. Returns its log index, which this node's state includes.
+    /// Encrypts the entry's personal data and commits it. Returns its log index, which this node's state includes.
     fn propose(&self, entry: Entry) -> BoxFuture<'_, Result<u64, NotProposed>>;
 
-    /// Waits, not for long, until this node's state includes all that was committed before. Returns whether it does.
+    /// Waits, with a timeout, until this node's state includes all earlier commits. Returns whether it does.
     fn catch_up(&self) -> BoxFuture<'_, bool>;
 
     /// Returns a person's record with name, address and attributes; `None` if this node cannot read them.
@@ -62,7 +62,7 @@ pub trait LoginPort: Send + Sync + 'static {
     /// Returns the upstream with its secrets; `None` if this node cannot read them.
     fn open_upstream(&self, state: &State, upstream: &Upstream) -> Option<Upstream>;
 
-    /// Returns the key that this text is, if it is a good one. Failures are counted.
+    /// Returns the id of the presented API key if it is valid. Failures are counted.
     fn authenticate(&self, presented: &str, source: Option<IpAddr>) -> Option<ApiKeyId>;
 
     /// Counts a failed login that has no event of its own. `cause` goes into the audit trail, and may be empty.

@@ -5,7 +5,7 @@ use only1mcp_domain::model::Login;
 use only1mcp_identity::Person;
 use serde::{Deserialize, Serialize};
 
-use crate::seal::{Purpose, Sealer};
+use crate::cipher::{Cipher, Purpose};
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct ProviderSession {
@@ -21,17 +21,17 @@ impl ProviderSession {
     }
 
     /// Shape: without an id, the refresh token alone as a JSON string, which older nodes read too.
-    pub(crate) fn seal(&self, sealer: &Sealer) -> Option<Vec<u8>> {
+    pub(crate) fn seal(&self, cipher: &Cipher) -> Option<Vec<u8>> {
         let sealed = match &self.id {
-            Some(_) => sealer.seal(Purpose::ProviderToken, self),
-            None => sealer.seal(Purpose::ProviderToken, self.refresh_token.as_ref()?),
+            Some(_) => cipher.seal(Purpose::ProviderToken, self),
+            None => cipher.seal(Purpose::ProviderToken, self.refresh_token.as_ref()?),
         };
         sealed.map(String::into_bytes)
     }
 
-    pub(crate) fn open(sealer: &Sealer, login: &Login) -> Self {
+    pub(crate) fn open(cipher: &Cipher, login: &Login) -> Self {
         let sealed = std::str::from_utf8(&login.provider_token).unwrap_or_default();
-        let token_alone = || Self { refresh_token: sealer.open(Purpose::ProviderToken, sealed), id: None };
-        sealer.open(Purpose::ProviderToken, sealed).unwrap_or_else(token_alone)
+        let token_alone = || Self { refresh_token: cipher.open(Purpose::ProviderToken, sealed), id: None };
+        cipher.open(Purpose::ProviderToken, sealed).unwrap_or_else(token_alone)
     }
 }

@@ -1,4 +1,4 @@
-//! Clients make themselves known (RFC 7591). Nothing is stored: the id that a client gets holds what it said.
+//! Dynamic client registration (RFC 7591). Nothing is stored: the client id contains the encrypted registration.
 
 use std::sync::Arc;
 
@@ -9,11 +9,11 @@ use serde_json::json;
 use url::{Host, Url};
 
 use crate::answer::{Answer, later, ok, refuse};
-use crate::seal::Purpose;
+use crate::cipher::Purpose;
+use crate::http_request::HttpRequest;
 use crate::store::LoginStore;
-use crate::visit::Visit;
 
-/// What a client's id may hold. It travels in addresses.
+/// The size limit of a registration, because client ids appear in URLs.
 const REDIRECTS_BYTES_MAX: usize = 1_500;
 const NAME_CHARS_MAX: usize = 60;
 
@@ -22,13 +22,13 @@ const NAME_CHARS_MAX: usize = 60;
 pub(crate) struct Client {
     #[serde(rename = "n")]
     pub(crate) name: String,
-    /// Where people are sent back to.
+    /// The redirect URIs.
     #[serde(rename = "r")]
     pub(crate) redirects: Vec<String>,
 }
 
 #[derive(Deserialize)]
-struct Wanted {
+struct Registration {
     #[serde(default)]
     client_name: Option<String>,
     redirect_uris: Vec<String>,
@@ -37,12 +37,12 @@ struct Wanted {
 pub(crate) async fn register(
     State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = store.site(&tenant, &visit)?;
     let client = Client::read(&visit.body).map_err(|(error, why)| refuse(error, &why))?;
-    let id = site.sealer.seal(Purpose::Client, &client).ok_or_else(|| later("there is no randomness"))?;
-    let told = json!({
+    let id = site.cipher.seal(Purpose::Client, &client).ok_or_else(|| later("there is no randomness"))?;
+    let response = json!({
         "client_id": id,
         "client_id_issued_at": site.now.0 / 1_000,
         "client_name": client.name,
@@ -51,7 +51,7 @@ pub(crate) async fn register(
         "response_types": ["code"],
         "token_endpoint_auth_method": "none",
     });
-    Ok(ok(StatusCode::CREATED, &told))
+    Ok(ok(StatusCode::CREATED, &response))
 }
 
 /// Whether nobody between the person and the client can read what is sent to the address.
@@ -87,9 +87,9 @@ pub(crate) fn is_on_loopback(url: &Url) -> bool {
 }
 
 impl Client {
-    /// Reads what a client says of itself. Errors: the code, and what is wrong.
+    /// Parses client metadata. Errors: the OAuth error code and its description.
     pub(crate) fn read(text: &[u8]) -> Result<Self, (&'static str, String)> {
-        let wanted: Wanted = serde_json::from_slice(text).map_err(|error| {
+        let wanted: Registration = serde_json::from_slice(text).map_err(|error| {
             ("invalid_client_metadata", format!("the registration cannot be read: {error}"))
         })?;
         // One unusable address does not fail a registration that has others.
@@ -114,8 +114,8 @@ impl Client {
         Ok(Self { name, redirects })
     }
 
-    /// Returns the address to send the person back to; `None` if the client did not register it. On the person's own
-    /// computer any port will do, because programs take one that is free (RFC 8252, 7.3).
+    /// Returns the redirect URI; `None` if the client did not register it. Any port is accepted on loopback, because native
+    /// applications choose a free one (RFC 8252, 7.3).
     pub(crate) fn redirect(&self, wanted: &str) -> Option<Url> {
         if wanted.is_empty() {
             let [only] = self.redirects.as_slice() else { return None };

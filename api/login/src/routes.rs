@@ -1,4 +1,4 @@
-//! The addresses of every tenant's logins, and what their handlers share.
+//! Assembles the login components and their routes.
 
 use std::sync::Arc;
 
@@ -15,7 +15,8 @@ use crate::store::LoginStore;
 use crate::token::TokenIssuer;
 use crate::upstream::UpstreamTokens;
 use crate::{
-    account, answer, approval, arrive, authorize, go_on, logout, register, scim, site, token, upstream,
+    account, answer, approval, authorize, callback, continue_login, logout, register, scim, site, token,
+    upstream,
 };
 
 /// The largest form or registration.
@@ -23,13 +24,13 @@ const BODY_BYTES_MAX: usize = 64 << 10;
 /// The largest form with a SAML response: 1 MiB of base64, of which some characters are percent-encoded.
 const SAML_BYTES_MAX: usize = 1_280 << 10;
 
-/// How requests leave the node.
+/// The HTTP clients for outbound requests.
 pub struct Ways {
-    /// To addresses that administrators gave.
+    /// For the configured URLs of providers.
     pub providers: Arc<dyn Fetch>,
-    /// To upstreams and the authorization servers that administrators gave for them.
+    /// For upstreams and their configured authorization servers.
     pub upstreams: Arc<dyn Fetch>,
-    /// To addresses that anybody may name. It must reach public hosts alone.
+    /// For untrusted URLs. It must reach public hosts only.
     pub strangers: Arc<dyn Fetch>,
 }
 
@@ -88,16 +89,16 @@ fn store_routes() -> Router<Arc<LoginStore>> {
 
 fn browser_routes() -> Router<Arc<BrowserFlow>> {
     let callback =
-        get(arrive::with_code).post(arrive::with_assertion).layer(DefaultBodyLimit::max(SAML_BYTES_MAX));
+        get(callback::with_code).post(callback::with_assertion).layer(DefaultBodyLimit::max(SAML_BYTES_MAX));
     Router::new()
         .route("/t/{tenant}/authorize", get(authorize::ask))
         .route("/t/{tenant}/account", get(account::begin))
         .route("/t/{tenant}/approvals/{id}", get(approval::open).post(approval::take))
         .route("/t/{tenant}/invitation", get(invitation::show).post(invitation::accept))
-        .route("/t/{tenant}/login", post(authorize::send_on))
+        .route("/t/{tenant}/login", post(authorize::submit_consent))
         .route("/t/{tenant}/login/{provider}", callback)
         .route("/t/{tenant}/password", post(password::check))
-        .route("/t/{tenant}/me", get(go_on::show).post(go_on::act))
+        .route("/t/{tenant}/me", get(continue_login::show).post(continue_login::act))
 }
 
 fn token_routes() -> Router<Arc<TokenIssuer>> {
@@ -111,7 +112,7 @@ fn token_routes() -> Router<Arc<TokenIssuer>> {
 fn upstream_routes() -> Router<Arc<UpstreamTokens>> {
     Router::new()
         .route("/t/{tenant}/upstreams/{upstream}", get(upstream::begin).post(upstream::with_key))
-        .route("/t/{tenant}/upstreams/{upstream}/callback", get(upstream::come_back))
+        .route("/t/{tenant}/upstreams/{upstream}/callback", get(upstream::callback))
         .route("/t/{tenant}/upstreams/{upstream}/client.json", get(upstream::client_document))
         .route("/t/{tenant}/upstreams/{upstream}/jwks.json", get(upstream::keys))
 }

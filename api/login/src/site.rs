@@ -17,27 +17,27 @@ use only1mcp_identity::ADMINISTRATION;
 use serde_json::json;
 
 use crate::answer::{Answer, later, ok};
-use crate::seal::Sealer;
+use crate::cipher::Cipher;
+use crate::http_request::HttpRequest;
+use crate::jwt_bearer::JWT_BEARER_GRANT;
 use crate::store::LoginStore;
-use crate::visit::Visit;
-use crate::vouched::VOUCHED;
 
-/// What a request concerns, on the state that this node had when it came.
+/// The tenant of a request, and the state at the time of its arrival.
 pub(crate) struct Site {
     pub(crate) state: Arc<state::State>,
     pub(crate) now: TimestampMs,
     pub(crate) tenant: Tenant,
-    /// Those that share one address: that of the request if there is such. On the pages of upstreams there may be none.
+    /// The providers at one address, preferably that of the request. May be empty on the pages of upstreams.
     pub(crate) providers: Vec<Provider>,
     /// The issuer of the tokens.
     pub(crate) issuer: String,
     pub(crate) secret: Secret32,
-    pub(crate) sealer: Sealer,
+    pub(crate) cipher: Cipher,
 }
 
 impl LoginStore {
-    /// Errors: nobody logs in there.
-    pub(crate) fn site(&self, tenant: &str, visit: &Visit) -> Result<Site, Answer> {
+    /// Errors: the tenant has no browser login.
+    pub(crate) fn site(&self, tenant: &str, visit: &HttpRequest) -> Result<Site, Answer> {
         let none = || {
             let why = json!({"error": "people do not log in here: use an API key"});
             ok(StatusCode::NOT_FOUND, &why)
@@ -83,8 +83,8 @@ impl Site {
             state.browser_providers(id).filter(|provider| provider.address == address).cloned().collect();
         let (secret, tenant) =
             (state.cluster.as_ref()?.session_key.clone(), state.tenants.get(id)?.value.clone());
-        let sealer = Sealer::new(&secret, id.as_str())?;
-        Some(Self { state, now, tenant, providers, issuer: format!("{address}/t/{id}"), secret, sealer })
+        let cipher = Cipher::new(&secret, id.as_str())?;
+        Some(Self { state, now, tenant, providers, issuer: format!("{address}/t/{id}"), secret, cipher })
     }
 
     pub(crate) fn provider(&self, id: &str) -> Option<&Provider> {
@@ -96,14 +96,14 @@ impl Site {
         format!("/t/{}/{page}", self.tenant.id)
     }
 
-    /// How long an access token is good.
+    /// The lifetime of an access token.
     pub(crate) fn token_ms(&self) -> u64 {
         self.state
             .login_setting(&self.tenant.id, |policy| policy.access_token_ms)
             .unwrap_or(limits::ACCESS_TOKEN_MS)
     }
 
-    /// Returns the key of a login that is still good.
+    /// Returns the key of a login that is still valid.
     pub(crate) fn login(&self, key: &str) -> Option<(&ApiKey, &Login)> {
         let key = &self.state.api_keys.get(&ApiKeyId::new(key).ok()?)?.value;
         let login =
@@ -125,7 +125,7 @@ impl Site {
         if wanted.is_empty() || is_general { own.next() } else { own.find(|own| canonical(own) == wanted) }
     }
 
-    /// The name that people know the tenant by.
+    /// The tenant's display name.
     pub(crate) fn name(&self) -> &str {
         let shown = self.tenant.branding.as_ref().map(|branding| branding.display_name.as_str());
         shown.filter(|shown| !shown.is_empty()).unwrap_or(&self.tenant.name)
@@ -135,11 +135,11 @@ impl Site {
 pub(crate) async fn metadata(
     State(store): State<Arc<LoginStore>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let issuer = store.site(&tenant, &visit)?.issuer;
     let at = |path: &str| format!("{issuer}/{path}");
-    let told = json!({
+    let body = json!({
         "issuer": issuer,
         "authorization_endpoint": at("authorize"),
         "token_endpoint": at("token"),
@@ -148,7 +148,7 @@ pub(crate) async fn metadata(
         "jwks_uri": at("jwks.json"),
         "response_types_supported": ["code"],
         "response_modes_supported": ["query"],
-        "grant_types_supported": ["authorization_code", "refresh_token", "client_credentials", VOUCHED],
+        "grant_types_supported": ["authorization_code", "refresh_token", "client_credentials", JWT_BEARER_GRANT],
         "authorization_grant_profiles_supported": ["urn:ietf:params:oauth:grant-profile:id-jag"],
         "scopes_supported": ["offline_access"],
         "code_challenge_methods_supported": ["S256"],
@@ -158,14 +158,14 @@ pub(crate) async fn metadata(
         "revocation_endpoint_auth_methods_supported": ["none"],
         "authorization_response_iss_parameter_supported": true,
     });
-    Ok(ok(StatusCode::OK, &told))
+    Ok(ok(StatusCode::OK, &body))
 }
 
-/// What a SAML provider needs to know of the gateway.
+/// Serves the SAML service provider metadata.
 pub(crate) async fn saml_metadata(
     State(store): State<Arc<LoginStore>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = store.site(&tenant, &visit)?;
     let provider = site.provider(&provider).filter(|provider| provider.protocol() == Protocol::Saml);

@@ -1,4 +1,4 @@
-//! A client exchanges its code for tokens, renews them, and gives them back.
+//! The token and revocation endpoints.
 
 use std::sync::Arc;
 
@@ -17,23 +17,23 @@ use sha2::{Digest as _, Sha256};
 use url::Url;
 
 use crate::answer::{Answer, json_text, later, ok, refuse};
-use crate::asked::short;
-use crate::let_in::named;
+use crate::auth_request::short;
+use crate::cipher::Purpose;
+use crate::complete_login::named;
+use crate::http_request::HttpRequest;
+use crate::jwt_bearer::JWT_BEARER_GRANT;
 use crate::people;
 use crate::port::{LoginPort, NotProposed};
 use crate::provider_session::ProviderSession;
 use crate::routes::Shared;
-use crate::seal::Purpose;
 use crate::site::Site;
 use crate::store::LoginStore;
-use crate::visit::Visit;
-use crate::vouched::VOUCHED;
 
 /// How long a client may take to exchange its code.
 /// Units: milliseconds.
 pub(crate) const CODE_MS: u64 = 60_000;
 
-/// What a client exchanges for tokens.
+/// The content of an authorization code.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Code {
     pub(crate) key: String,
@@ -46,7 +46,7 @@ pub(crate) struct Code {
     pub(crate) index: u64,
 }
 
-/// What a client renews its tokens with.
+/// The content of a refresh token.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Refresh {
     key: String,
@@ -54,7 +54,7 @@ struct Refresh {
     resource: String,
     /// The refresh tokens that were used up before this one.
     renewals: u64,
-    /// The log index from which on nodes know the login so.
+    /// The log index of the login's last change.
     index: u64,
 }
 
@@ -65,17 +65,17 @@ fn invalid(why: &str) -> Answer {
 pub(crate) async fn token(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = token_issuer.store.site(&tenant, &visit)?;
     let used = match visit.get("grant_type") {
         "authorization_code" => from_code(&site, &visit)?,
         "refresh_token" => {
-            let used: Option<Refresh> = site.sealer.open(Purpose::Refresh, visit.get("refresh_token"));
-            used.ok_or_else(|| invalid("the refresh token is none of this server: log in again"))?
+            let used: Option<Refresh> = site.cipher.open(Purpose::Refresh, visit.get("refresh_token"));
+            used.ok_or_else(|| invalid("the refresh token was not issued by this server: log in again"))?
         }
-        "client_credentials" => return token_issuer.give_to_program(&site, &visit).await,
-        VOUCHED => return token_issuer.let_in_vouched(&site, &visit).await,
+        "client_credentials" => return token_issuer.client_credentials_grant(&site, &visit).await,
+        JWT_BEARER_GRANT => return token_issuer.jwt_bearer_grant(&site, &visit).await,
         _ => {
             return Err(refuse(
                 "unsupported_grant_type",
@@ -84,23 +84,23 @@ pub(crate) async fn token(
         }
     };
     if short(&visit.client_id()) != used.client_id {
-        return Err(invalid("it was given to another client"));
+        return Err(invalid("it was issued to another client"));
     }
     token_issuer.renew(&tenant, &visit, used).await
 }
 
 /// Checks a client's code. It counts as the first refresh token.
-fn from_code(site: &Site, visit: &Visit) -> Result<Refresh, Answer> {
-    let code: Option<Code> = site.sealer.open(Purpose::Code, visit.get("code"));
+fn from_code(site: &Site, visit: &HttpRequest) -> Result<Refresh, Answer> {
+    let code: Option<Code> = site.cipher.open(Purpose::Code, visit.get("code"));
     let code = code.filter(|code| site.now.0 < code.until).ok_or_else(|| invalid("the code has expired"))?;
     let verifier = URL_SAFE_NO_PAD.encode(Sha256::digest(visit.get("code_verifier").as_bytes()));
     if verifier != code.challenge {
-        return Err(invalid("the code_verifier does not fit the code_challenge"));
+        return Err(invalid("the code_verifier does not match the code_challenge"));
     }
     // Addresses are compared, not their spellings: `https://app.example` is `https://app.example/`.
     let given = visit.get("redirect_uri");
     if !given.is_empty() && !Url::parse(given).is_ok_and(|url| url.as_str() == code.redirect) {
-        return Err(invalid("the redirect_uri is another one"));
+        return Err(invalid("the redirect_uri does not match"));
     }
     let Code { key, client_id, resource, index, .. } = code;
     Ok(Refresh { key, client_id, resource, renewals: 0, index })
@@ -126,7 +126,7 @@ impl TokenIssuer {
         })
     }
 
-    async fn renew(&self, tenant: &str, visit: &Visit, used: Refresh) -> Result<Answer, Answer> {
+    async fn renew(&self, tenant: &str, visit: &HttpRequest, used: Refresh) -> Result<Answer, Answer> {
         let ended = || invalid("the login has ended: log in again");
         // Another node may have committed the login a moment ago.
         self.port.wait(used.index).await;
@@ -135,12 +135,12 @@ impl TokenIssuer {
         let provider =
             site.state.login_providers(&site.tenant.id).find(|provider| provider.id == login.provider);
         let provider = provider.ok_or_else(ended)?;
-        // A code was given a moment ago, and whoever renews twice at once has the provider asked once.
+        // The provider is not asked for a fresh code, and only once for concurrent renewals.
         let is_next = used.renewals > 0 && used.renewals == login.renewals;
-        let asked = if is_next { self.ask_again(&site, provider, key, login).await } else { None };
+        let asked = if is_next { self.refresh_at_provider(&site, provider, key, login).await } else { None };
         let refused = matches!(asked, Some(Err(())));
         let (groups, provider_token) = match asked {
-            Some(Ok(told)) => told,
+            Some(Ok(response)) => response,
             Some(Err(())) if site.state.feature_level() >= FEATURE_LEVEL_PEOPLE => (None, Vec::new()),
             Some(Err(())) => {
                 self.store.end(key, visit).await?;
@@ -157,17 +157,21 @@ impl TokenIssuer {
         let command = Command::RenewLogin(Box::new(renewal));
         let entry = self.store.entry(&site.tenant.id, &key.principal, visit, command);
         let index = self.port.propose(entry).await.map_err(|error| match error {
-            NotProposed::Rejected(why) => invalid(&format!("the login cannot go on: {why}")),
+            NotProposed::Rejected(why) => invalid(&format!("the login cannot be renewed: {why}")),
             NotProposed::NotNow(why) => later(&why),
         })?;
         // The login ended if the token was an old one, or the provider refused.
         let site = self.store.site(tenant, visit)?;
         let (key, _) = site.login(&used.key).ok_or_else(ended)?;
-        self.give(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
+        self.issue_tokens(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
     }
 
-    /// Returns a program's API key: its client secret, or the one that its signed assertion proves (RFC 7523).
-    async fn program<'s>(&self, site: &'s Site, visit: &Visit) -> Result<&'s ApiKey, String> {
+    /// Returns a service's API key: its client secret, or the one that its signed assertion proves (RFC 7523).
+    async fn authenticate_client<'s>(
+        &self,
+        site: &'s Site,
+        visit: &HttpRequest,
+    ) -> Result<&'s ApiKey, String> {
         if let Some(assertion) = Token::parse(visit.get("client_assertion")) {
             return self.tokens.find_key(&site.state, &site.tenant.id, &assertion, site.now).await.map_err(
                 |why| {
@@ -179,15 +183,16 @@ impl TokenIssuer {
         let key = self.port.authenticate(&visit.client_secret(), visit.source);
         let key = key.and_then(|id| site.state.api_keys.get(&id)).map(|record| &record.value);
         key.filter(|key| key.tenant == site.tenant.id)
-            .ok_or_else(|| "the client_secret is no API key of this tenant".to_owned())
+            .ok_or_else(|| "the client_secret is not an API key of this tenant".to_owned())
     }
 
-    async fn give_to_program(&self, site: &Site, visit: &Visit) -> Result<Answer, Answer> {
-        let key = self.program(site, visit).await.map_err(|why| refuse("invalid_client", &why))?;
+    async fn client_credentials_grant(&self, site: &Site, visit: &HttpRequest) -> Result<Answer, Answer> {
+        let key =
+            self.authenticate_client(site, visit).await.map_err(|why| refuse("invalid_client", &why))?;
         let resource =
             site.resource(visit.get("resource")).filter(|resource| !resource.ends_with(ADMINISTRATION));
-        let resource =
-            resource.ok_or_else(|| refuse("invalid_target", "the resource is none of this server"))?;
+        let resource = resource
+            .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
         let (access, seconds) = self.sign(site, key, resource, 0)?;
         Ok(ok(
             StatusCode::OK,
@@ -195,7 +200,7 @@ impl TokenIssuer {
         ))
     }
 
-    /// Returns a token, and how many seconds it is good.
+    /// Returns an access token and its lifetime in seconds.
     pub(crate) fn sign(
         &self,
         site: &Site,
@@ -218,29 +223,29 @@ impl TokenIssuer {
         access.map(|access| (access, left / 1_000)).ok_or_else(|| later("no token can be signed"))
     }
 
-    fn give(&self, site: &Site, key: &ApiKey, next: Refresh) -> Result<Answer, Answer> {
+    fn issue_tokens(&self, site: &Site, key: &ApiKey, next: Refresh) -> Result<Answer, Answer> {
         let (access, seconds) = self.sign(site, key, next.resource.clone(), next.index)?;
-        let refresh = site.sealer.seal(Purpose::Refresh, &next);
+        let refresh = site.cipher.seal(Purpose::Refresh, &next);
         let refresh = refresh.ok_or_else(|| later("there is no randomness"))?;
-        let told = json!({
+        let response = json!({
             "access_token": access,
             "token_type": "Bearer",
             "expires_in": seconds,
             "refresh_token": refresh,
         });
-        Ok(ok(StatusCode::OK, &told))
+        Ok(ok(StatusCode::OK, &response))
     }
 
-    /// Asks the provider again who the person is, if it gave a token for that. Returns the groups and the provider's next
-    /// token, or that it lets the person in no more. No groups if it says nothing: the login goes on until it ends by itself.
-    async fn ask_again(
+    /// Refreshes the person's identity if the provider issued a refresh token. Returns the groups and the provider's next
+    /// token, or an error if it denies access. No groups if it is unreachable: the login then lasts until it expires.
+    async fn refresh_at_provider(
         &self,
         site: &Site,
         provider: &Provider,
         key: &ApiKey,
         login: &Login,
     ) -> Option<Result<(Option<Vec<String>>, Vec<u8>), ()>> {
-        let session = ProviderSession::open(&site.sealer, login);
+        let session = ProviderSession::open(&site.cipher, login);
         let mut token = session.refresh_token?;
         let groups = match self.providers.person_again(provider, &mut token, site.now).await {
             Ok(person) => {
@@ -256,23 +261,23 @@ impl TokenIssuer {
                 return Some(Err(()));
             }
             Err(error @ ProviderError::Unusable(_)) => {
-                tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, %error, "a login goes on unasked");
+                tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, %error, "renewing a login without the provider");
                 None
             }
         };
-        let next = ProviderSession { refresh_token: Some(token), id: session.id }.seal(&site.sealer);
+        let next = ProviderSession { refresh_token: Some(token), id: session.id }.seal(&site.cipher);
         Some(Ok((groups, next.unwrap_or_else(|| login.provider_token.clone()))))
     }
 }
 
-/// A client gives a token back, which ends its login. Source: RFC 7009.
+/// Revokes a token, which ends its login. Source: RFC 7009.
 pub(crate) async fn revoke(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = token_issuer.store.site(&tenant, &visit)?;
-    let given: Option<Refresh> = site.sealer.open(Purpose::Refresh, visit.get("token"));
+    let given: Option<Refresh> = site.cipher.open(Purpose::Refresh, visit.get("token"));
     let access = || token_issuer.own.verify(&site.state, &Token::parse(visit.get("token"))?, site.now)?.ok();
     let given = given
         .map(|given| (given.key, given.index))
@@ -284,7 +289,7 @@ pub(crate) async fn revoke(
             token_issuer.store.end(key, &visit).await?;
         }
     }
-    // Whoever gives back a token that is none has reached what it wanted.
+    // Revoking an invalid token succeeds (RFC 7009, 2.2).
     Ok(ok(StatusCode::OK, &json!({})))
 }
 
@@ -292,7 +297,7 @@ pub(crate) async fn revoke(
 pub(crate) async fn keys(
     State(token_issuer): State<Arc<TokenIssuer>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = token_issuer.store.site(&tenant, &visit)?;
     let keys = token_issuer.own.listed(&site.state, &site.tenant.id, site.now);

@@ -1,4 +1,4 @@
-//! The way of a request from a port to its handler, and on which threads that runs.
+//! The request path from a listener to its handler, and the threads on which it runs.
 
 use std::sync::{Arc, OnceLock};
 

@@ -19,7 +19,7 @@ impl JournalPort for JournalFile {
         match self.0.append(record, flushed) {
             Ok(JournalPosition(position)) => Some(position),
             Err(error) => {
-                tracing::error!(%error, "the journal takes no record");
+                tracing::error!(%error, "the journal rejected a record");
                 None
             }
         }

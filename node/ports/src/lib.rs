@@ -17,6 +17,6 @@ pub use journal::JournalFile;
 pub use login::LoginCluster;
 pub use threads::{Runtimes, Threads, run_on};
 
-/// The allocator of every program with a node in it. The system's took a fifth of a node's time.
+/// The allocator of every binary that contains a node. The system allocator took a fifth of a node's time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -52,7 +52,7 @@ impl LoginPort for LoginCluster {
 
     fn wait(&self, index: u64) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            // Whoever is still unknown then is refused.
+            // A login that is still unknown after the timeout is refused.
             let _ = timeout(DEADLINE, self.enforcer.wait_view(index)).await;
         })
     }

@@ -12,7 +12,7 @@ const END_WITHIN: Duration = Duration::from_secs(1);
 /// Where the tasks of a node run.
 #[derive(Clone)]
 pub struct Threads {
-    /// MCP clients and upstreams: a thread for each processor but one.
+    /// MCP clients and upstreams: one thread per CPU, minus one.
     pub calls: Handle,
     /// Batches, Raft, its connections and `apply`: one thread, which never waits for a disk.
     pub consensus: Handle,

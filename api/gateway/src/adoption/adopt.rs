@@ -1,4 +1,4 @@
-//! Makes a copy of a session, and a session of a copy. Without a copy its token is enough to go on.
+//! Copies sessions and restores them from copies. Without a copy, the token is enough to resume.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::metrics::Metrics;
 use crate::pool::UpstreamPool;
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
 use crate::protocol::{expose_name, expose_uri, split_uri};
-use crate::session::{Full, Session, SessionStore, TokenText};
+use crate::session::{Session, SessionLimitReached, SessionStore, TokenText};
 use crate::sessionless::Envelope;
 use crate::shared::Shared;
 
@@ -101,7 +101,7 @@ impl Adopter {
             made.set_log_level(string(level));
         }
         let session = self.store.sessions.insert(made.clone(), &self.config);
-        let session = session.map_err(|Full(max)| RpcError::overloaded("sessions", max))?;
+        let session = session.map_err(|SessionLimitReached(max)| RpcError::overloaded("sessions", max))?;
         if Arc::ptr_eq(&session, &made) {
             if let Some(Envelope { client: [name, version], .. }) = implied {
                 self.metrics.session_opened();

@@ -59,8 +59,8 @@ impl SessionCopy {
 }
 
 #[derive(Default)]
-pub(crate) struct Copies {
-    table: Mutex<Table>,
+pub(crate) struct SessionCopies {
+    table: Mutex<CopyTable>,
     /// Wakes the task that sends them.
     pub(super) changed: Notify,
     /// The number up to which they were offered to the other nodes.
@@ -68,7 +68,7 @@ pub(crate) struct Copies {
 }
 
 #[derive(Default)]
-struct Table {
+struct CopyTable {
     /// Numbered in the order of their arrival, so that another node is sent only what follows its last one.
     copies: BTreeMap<u64, Arc<SessionCopy>>,
     numbers: HashMap<McpSessionId, u64>,
@@ -79,7 +79,7 @@ struct Table {
     found: HashMap<McpSessionId, NodeId>,
 }
 
-impl Table {
+impl CopyTable {
     fn get(&self, id: McpSessionId) -> Option<&Arc<SessionCopy>> {
         self.copies.get(self.numbers.get(&id)?)
     }
@@ -93,8 +93,8 @@ impl Table {
     }
 }
 
-impl Copies {
-    fn lock(&self) -> MutexGuard<'_, Table> {
+impl SessionCopies {
+    fn lock(&self) -> MutexGuard<'_, CopyTable> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -188,13 +188,13 @@ mod tests {
         }
     }
 
-    fn kept(copies: &Copies) -> Vec<u8> {
+    fn kept(copies: &SessionCopies) -> Vec<u8> {
         copies.after(0, usize::MAX).0.iter().map(|copy| copy.session[0]).collect()
     }
 
     #[test]
     fn large_copies_give_way_first_then_old_ones() {
-        let copies = Copies::default();
+        let copies = SessionCopies::default();
         for (id, bytes) in [(1, 500), (2, 9_000), (3, 500)] {
             copies.put(copy(id, bytes), 10_000);
         }
@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn a_former_home_changes_no_copy() {
-        let copies = Copies::default();
+        let copies = SessionCopies::default();
         for (generation, home, change) in [(0, 3, 1), (1, 2, 1), (0, 3, 9), (1, 2, 1)] {
             copies
                 .put(SessionCopy { version: CopyVersion { generation, home, change }, ..copy(1, 500) }, 500);

@@ -27,7 +27,7 @@ const MESSAGE_BYTES: usize = 256 << 10;
 
 /// What one node has of a session.
 #[derive(Serialize, Deserialize)]
-struct Standing {
+struct SessionStatus {
     is_willing: bool,
     is_home: bool,
     copy: Option<CopyVersion>,
@@ -35,7 +35,7 @@ struct Standing {
 
 /// How far another node has this one's copies.
 #[derive(Clone, Copy, Default)]
-struct Sent {
+struct SyncProgress {
     /// Names its process.
     started_at_ms: u64,
     upto: u64,
@@ -60,13 +60,13 @@ pub(crate) async fn share_copies(store: Arc<SessionStore>) {
 }
 
 impl SessionStore {
-    async fn send_copies(&self, node: NodeId, mut sent: Sent) -> (NodeId, Sent) {
+    async fn send_copies(&self, node: NodeId, mut sent: SyncProgress) -> (NodeId, SyncProgress) {
         let Some(newest) = self.copies.newest() else { return (node, sent) };
         loop {
             let (copies, upto) = self.copies.after(sent.upto, MESSAGE_BYTES);
             let Some(started_at_ms) = self.ask_node(node, KEEP, &copies).await else { return (node, sent) };
             let has_restarted = sent.upto > 0 && started_at_ms != sent.started_at_ms;
-            sent = Sent { started_at_ms, upto: if has_restarted { 0 } else { upto } };
+            sent = SyncProgress { started_at_ms, upto: if has_restarted { 0 } else { upto } };
             if !has_restarted && (copies.is_empty() || upto >= newest) {
                 return (node, sent);
             }
@@ -92,20 +92,21 @@ impl SessionStore {
             Some((node, self.ask_node(node, FIND, &(session.0, tenant.as_str())).await?))
         };
         let mut found = join_all(self.homes.others().into_iter().map(ask)).await;
-        found.push(Some((self.cluster.node(), self.standing(session, tenant))));
+        found.push(Some((self.cluster.node(), self.session_status(session, tenant))));
         let near = self.homes.in_region_of(first_home);
-        let willing = found.into_iter().flatten().filter(|(_, standing)| standing.is_willing);
-        let best = willing.max_by_key(|(node, standing)| {
-            let lot: [u8; 32] = Sha3_256::digest([&session.0[..], &node.0.to_be_bytes()].concat()).into();
-            (standing.is_home, standing.copy, near.contains(node), lot)
+        let willing = found.into_iter().flatten().filter(|(_, session_status)| session_status.is_willing);
+        let best = willing.max_by_key(|(node, session_status)| {
+            let tiebreak: [u8; 32] =
+                Sha3_256::digest([&session.0[..], &node.0.to_be_bytes()].concat()).into();
+            (session_status.is_home, session_status.copy, near.contains(node), tiebreak)
         });
         best.map(|(node, _)| node)
     }
 
-    fn standing(&self, session: McpSessionId, tenant: &TenantId) -> Standing {
+    fn session_status(&self, session: McpSessionId, tenant: &TenantId) -> SessionStatus {
         let is_home = self.sessions.get(session).is_some();
         let can_adopt = self.cluster.serves(tenant) && self.sessions.len() < self.config.sessions_max;
-        Standing {
+        SessionStatus {
             is_willing: !self.lifecycle.is_draining()
                 && self.placement.runs_here(tenant)
                 && (is_home || can_adopt),
@@ -128,7 +129,8 @@ impl SessionStore {
         match request.method.as_str() {
             FIND => {
                 let (session, tenant): (_, &str) = serde_json::from_slice(&request.body).ok()?;
-                serde_json::to_vec(&self.standing(McpSessionId(session), &TenantId::new(tenant).ok()?)).ok()
+                serde_json::to_vec(&self.session_status(McpSessionId(session), &TenantId::new(tenant).ok()?))
+                    .ok()
             }
             KEEP => {
                 let copies: Vec<SessionCopy> = serde_json::from_slice(&request.body).ok()?;

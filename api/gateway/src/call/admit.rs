@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use crate::dispatch::Dispatcher;
-use crate::protocol::Method;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::model::Upstream;
@@ -11,8 +9,10 @@ use tokio::time::Instant;
 
 use crate::call::{Attempt, Call};
 use crate::config::ms;
+use crate::dispatch::Dispatcher;
 use crate::json::{Line, RpcError, code};
 use crate::ports::{Admission, AdmittedCall, CallRequest, Refused, Route};
+use crate::protocol::Method;
 use crate::session::EndReason;
 
 pub(crate) struct Admitted {
@@ -67,7 +67,7 @@ async fn admit<A: Admission>(
     };
     if target.method == Method::CallTool
         && dispatcher.cluster.state().is_pinned(&upstream)
-        && Box::pin(dispatcher.catalogue.is_held_back(call, &upstream)).await
+        && Box::pin(dispatcher.catalogue.awaits_pin_approval(call, &upstream)).await
     {
         return Err(refuse(
             &dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::ToolChanged).await,

@@ -11,7 +11,7 @@ use only1mcp_domain::model::SealMode;
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
-use crate::call::run::{Call, End, Sent, refuse_unrecorded, upstream_failure, wait_until_sealed};
+use crate::call::run::{Call, End, SentTo, refuse_unrecorded, upstream_failure, wait_until_sealed};
 use crate::call::usage;
 use crate::config::ms;
 use crate::crypto::digest_of;
@@ -34,10 +34,10 @@ impl Call {
         dispatcher: &Arc<Dispatcher>,
         admitted: &dyn AdmittedCall,
         end: End,
-        sent: &Sent,
+        sent: &SentTo,
     ) -> Concluded {
         // A request that was never sent cost nothing. The cost of one that was sent and not answered is unknown.
-        let unsent = sent.lock().unwrap_or_else(PoisonError::into_dispatcher).is_none();
+        let unsent = sent.lock().unwrap_or_else(PoisonError::into_inner).is_none();
         let used = if unsent || matches!(end, End::Failed(UpstreamError::LoginRequired { .. })) {
             usage::zero()
         } else {
@@ -241,7 +241,7 @@ impl Call {
         dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
         ended: EndReason,
-        sent: &Sent,
+        sent: &SentTo,
         used: Used,
     ) -> Concluded {
         let error = ended.error();
@@ -281,8 +281,8 @@ impl Call {
     }
 
     /// Notifies the upstream in the background that the request was cancelled.
-    fn cancel_at_upstream(&self, dispatcher: &Dispatcher, sent: &Sent, reason: Option<Box<RawValue>>) {
-        let sent = sent.lock().unwrap_or_else(PoisonError::into_dispatcher).take();
+    fn cancel_at_upstream(&self, dispatcher: &Dispatcher, sent: &SentTo, reason: Option<Box<RawValue>>) {
+        let sent = sent.lock().unwrap_or_else(PoisonError::into_inner).take();
         let Some((connection, id)) = sent else { return };
         let params = RawObject::default().with("requestId", number(id));
         let params = match reason {

@@ -2,14 +2,14 @@
 
 mod admit;
 mod conclude;
+mod idle_timeout;
 mod run;
 mod running;
-mod silence;
 mod target;
 mod usage;
 
 pub(crate) use admit::Admitter;
+pub(crate) use idle_timeout::IdleTimeout;
 pub(crate) use run::{Answered, Attempt, Call, answer, attempt, run, upstream_failure};
 pub(crate) use running::Running;
-pub(crate) use silence::Silence;
 pub(crate) use target::{TAGS, Target, WRAPPED};

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::decide::{Hints, Reason};
+use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::call::Silence;
+use crate::call::IdleTimeout;
 use crate::call::admit::Admitted;
 use crate::call::target::Target;
 use crate::config::ms;
@@ -22,7 +23,6 @@ use crate::protocol::Method;
 use crate::session::{EndReason, EventLog, Flight, Session};
 use crate::upstream::{Connection, Inbound, UpstreamError};
 use crate::waiting::{Client, with_approval};
-use only1mcp_domain::model::{Handling, SessionMode, Upstream};
 
 pub(crate) struct Call {
     pub(crate) caller: Arc<CallerInfo>,
@@ -74,11 +74,11 @@ pub(super) enum End {
 }
 
 /// The connection and id under which the request was sent. A cancellation must name them.
-pub(super) type Sent = Mutex<Option<(Arc<Connection>, u64)>>;
+pub(super) type SentTo = Mutex<Option<(Arc<Connection>, u64)>>;
 
 pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: Call) {
     let (answer, _) = answer(&dispatcher, &mut call).await;
-    // The call is recorded and its place at the upstream is free.
+    // The call is recorded and its upstream permit is released.
     // INVARIANT: P4 (no answer leaves after its authority was revoked)
     let answer = tokio::select! {
         biased;
@@ -117,7 +117,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &Call) -> Attemp
             Err(attempt) => return attempt,
         };
     let target = &call.target;
-    let sent = Sent::default();
+    let sent = SentTo::default();
     let end = tokio::select! {
         // Checked first: a closed session closes its connections too, which is not the upstream's failure.
         biased;
@@ -128,7 +128,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &Call) -> Attemp
     };
     let is_overtaken = matches!(&end, End::Withheld(refused) if refused.reason == Reason::RevokedInFlight)
         && admitted.uses_approval()
-        && sent.lock().unwrap_or_else(PoisonError::into_dispatcher).is_none();
+        && sent.lock().unwrap_or_else(PoisonError::into_inner).is_none();
     let (answer, outcome) = call.conclude(dispatcher, &*admitted, end, &sent).await;
     let tool = (target.method == Method::CallTool).then_some(target.own_name.as_str());
     let names = Names { tenant: call.caller.tenant.as_str(), upstream: upstream.id.as_str(), tool };
@@ -145,7 +145,7 @@ async fn dispatch(
     upstream: &Arc<Upstream>,
     admitted: &Arc<dyn AdmittedCall>,
     policy_version: u64,
-    sent: &Sent,
+    sent: &SentTo,
 ) -> End {
     if let Err(refused) = admitted.may_dispatch().await {
         return End::Withheld(refused);
@@ -180,7 +180,7 @@ async fn exchange(
     session: Option<&Arc<Session>>,
     slot: &Arc<Slot>,
     admitted: &Arc<dyn AdmittedCall>,
-    sent: &Sent,
+    sent: &SentTo,
 ) -> End {
     let connection = match dispatcher.pool.connect(slot, session).await {
         Ok(connection) => connection,
@@ -210,7 +210,7 @@ async fn exchange(
             Ok(true) => dispatcher.store.session_changed(session).await,
             Ok(false) => {}
             Err(error) => {
-                // A client without a session cannot connect again, so it is told once.
+                // A client without a session cannot reconnect, so it is notified once.
                 if session.is_implied() {
                     session.stateful.forget(&connection);
                 }
@@ -218,7 +218,7 @@ async fn exchange(
             }
         }
     }
-    let silence = Silence::new(silence_timeout_ms);
+    let silence = IdleTimeout::new(silence_timeout_ms);
     let has_open_question =
         || session.is_some_and(|session| session.has_open_question(&connection, call.sink.stream));
     let id = connection.next_id();
@@ -245,7 +245,7 @@ async fn exchange(
     }
     let message = request_line(id, call.target.method.name(), &params);
     dispatcher.policy.pace(&call.caller.tenant, message.len() as u64).await;
-    *sent.lock().unwrap_or_else(PoisonError::into_dispatcher) = Some((connection.clone(), id));
+    *sent.lock().unwrap_or_else(PoisonError::into_inner) = Some((connection.clone(), id));
     let sent_at = Instant::now();
     let mut exchange = connection.exchange(id, message, headers).await;
     if call.is_sessionless && asks_for_task {

@@ -52,7 +52,7 @@ pub(crate) fn as_approved<'i>(
     let (pin, seen) = (|tool| state.tool_pin(&upstream.tenant, &upstream.id, tool), seen(item));
     let approved = match pin(&item.own_name) {
         Some(pin) => &pin.approved,
-        // The first look is under way, and approves it.
+        // The first review is in progress and will approve it.
         None if pin("").is_none() => &seen.definition,
         None => return None,
     };

@@ -22,7 +22,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(30);
 
 impl Catalogue {
     /// Whether the called tool waits for approval. Who may not call it learns that instead.
-    pub(crate) async fn is_held_back(self: &Arc<Self>, call: &Call, upstream: &Arc<Upstream>) -> bool {
+    pub(crate) async fn awaits_pin_approval(self: &Arc<Self>, call: &Call, upstream: &Arc<Upstream>) -> bool {
         let (item, name) = (&call.target.item, &call.target.own_name);
         let list = self.tools_for_call(&call.caller, call.session.as_ref(), upstream, item).await;
         list.iter().for_each(|list| self.review(upstream, list));
@@ -32,7 +32,7 @@ impl Catalogue {
             None => {
                 match state.tool_pin(&upstream.tenant, &upstream.id, name) {
                     Some(pin) => !pin.seen.is_empty(),
-                    // What is in no list has no definition to approve. Without a list nobody knows that. INVARIANT: P5
+                    // An unlisted tool has no definition to approve, and without a list that is unknown. INVARIANT: P5
                     None => list.is_none() && state.tool_pin(&upstream.tenant, &upstream.id, "").is_some(),
                 }
             }
@@ -50,7 +50,7 @@ impl Catalogue {
         self.lifecycle.tasks.spawn(self.lifecycle.stop.clone().run_until_cancelled_owned(async move {
             let state = catalogue.cluster.state();
             let pin = |tool: &str| state.tool_pin(&upstream.tenant, &upstream.id, tool);
-            let is_told = if pin("").is_some() {
+            let is_reported = if pin("").is_some() {
                 let unknown = list
                     .items
                     .iter()
@@ -58,9 +58,9 @@ impl Catalogue {
                     .filter(|tool| pin(&tool.name).is_none_or(|pin| pin.seen.is_empty()));
                 catalogue.report(&upstream, Look::Later, unknown.collect()).await
             } else {
-                catalogue.look_at(&upstream, Some(list.clone())).await
+                catalogue.review_tools(&upstream, Some(list.clone())).await
             };
-            if is_told {
+            if is_reported {
                 list.is_reviewed.store(true, Ordering::Relaxed)
             } else {
                 sleep(RETRY_AFTER).await
@@ -69,22 +69,22 @@ impl Catalogue {
         }));
     }
 
-    /// Has a first look at the upstreams that an upgrade has pinned, one after the other.
-    pub(crate) fn pin_what_is_there(self: &Arc<Self>) {
+    /// Runs the first review of the upstreams that an upgrade has pinned, one at a time.
+    pub(crate) fn pin_existing_upstreams(self: &Arc<Self>) {
         let catalogue = self.clone();
         self.lifecycle.tasks.spawn(self.lifecycle.stop.clone().run_until_cancelled_owned(async move {
             for upstream in catalogue.directory.upstreams(&only1mcp_domain::ids::TenantId::system()) {
                 let state = catalogue.cluster.state();
                 if state.is_pinned(&upstream) && state.tool_pin(&upstream.tenant, &upstream.id, "").is_none()
                 {
-                    catalogue.look_at(&upstream, None).await;
+                    catalogue.review_tools(&upstream, None).await;
                 }
             }
         }));
     }
 
     /// Reports the tools of `list`, and those that only a client with all capabilities is offered.
-    pub(crate) async fn look_at(&self, upstream: &Arc<Upstream>, list: Option<Arc<Listed>>) -> bool {
+    pub(crate) async fn review_tools(&self, upstream: &Arc<Upstream>, list: Option<Arc<Listed>>) -> bool {
         let list = match list {
             None => self.list_for(upstream, ClientCapabilities::default()).await,
             list => list,
@@ -134,7 +134,7 @@ impl Catalogue {
             let look = if look == Look::First && is_due { Look::Begun } else { look };
             if !self
                 .directory
-                .see_tools(Sighting {
+                .record_tools(Sighting {
                     tenant: upstream.tenant.clone(),
                     upstream: upstream.id.clone(),
                     look,

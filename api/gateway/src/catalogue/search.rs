@@ -31,11 +31,11 @@ const COUNTED_PER_TENANT_MAX: usize = 4_096;
 
 /// The successful calls of each tool on this node.
 #[derive(Default)]
-pub(crate) struct Uses(Mutex<HashMap<TenantId, HashMap<String, u64>>>);
+pub(crate) struct ToolUsage(Mutex<HashMap<TenantId, HashMap<String, u64>>>);
 
-impl Uses {
+impl ToolUsage {
     fn lock(&self) -> MutexGuard<'_, HashMap<TenantId, HashMap<String, u64>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_catalogue)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn count(&self, tenant: &TenantId, item: &str) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::catalogue::search::Uses;
+use crate::catalogue::search::ToolUsage;
 use crate::config::Config;
 use crate::lifecycle::Lifecycle;
 use crate::pool::UpstreamPool;
@@ -11,7 +11,7 @@ use crate::shared::Shared;
 
 /// Builds the lists that a caller sees and resolves the names in them.
 pub(crate) struct Catalogue {
-    pub(crate) uses: Uses,
+    pub(crate) uses: ToolUsage,
     pub(crate) config: Arc<Config>,
     pub(crate) lifecycle: Arc<Lifecycle>,
     pub(crate) policy: Arc<dyn CallPolicy>,
@@ -23,7 +23,7 @@ pub(crate) struct Catalogue {
 impl Catalogue {
     pub(crate) fn new(shared: &Shared, pool: &Arc<UpstreamPool>) -> Arc<Self> {
         Arc::new(Self {
-            uses: Uses::default(),
+            uses: ToolUsage::default(),
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),
             policy: shared.policy.clone(),

@@ -1,4 +1,4 @@
-//! How a person learns that an upstream wants its login: by a tool in place of the upstream's, and by URL elicitation.
+//! Prompts a person to log in at an upstream: with a placeholder tool, and by URL elicitation.
 
 use std::sync::Arc;
 

@@ -55,12 +55,12 @@ pub(crate) struct Authenticator {
 }
 
 impl Authenticator {
-    pub(crate) fn new(shared: &Shared) -> Arc<Self> {
-        Arc::new(Self {
+    pub(crate) fn new(shared: &Shared) -> Self {
+        Self {
             metrics: shared.metrics.clone(),
             authentication: shared.authentication.clone(),
             cluster: shared.cluster.clone(),
-        })
+        }
     }
 
     /// Authenticates the request and determines its tenant.
@@ -154,7 +154,7 @@ unauthenticated(&RpcError { message, ..RpcError::reason(Reason::KeyUnknown) })
                         .extend(challenge.map(|value| (http::header::WWW_AUTHENTICATE, value)));
                     answer
                 }
-                TokenRefused::NotNow => {
+                TokenRefused::Unavailable => {
                     error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::reason(Reason::Stale), None)
                 }
             }

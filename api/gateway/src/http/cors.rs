@@ -8,14 +8,14 @@ use http::header::{
     ORIGIN, VARY,
 };
 
-use crate::http::Authenticator;
+use crate::http::access::Authenticator;
 use crate::http::answer::{Answer, empty};
 use crate::http::headers::authority;
 use crate::http::incoming::Incoming;
 
 impl Authenticator {
     /// Returns the origin of the request's page, if it may read the answer.
-    pub(super) fn reading_page(&self, incoming: &Incoming) -> Option<HeaderValue> {
+    pub(super) fn cors_origin(&self, incoming: &Incoming) -> Option<HeaderValue> {
         let origin = incoming.headers.get(ORIGIN)?;
         let authority = authority(&incoming.headers, &incoming.uri);
         let tenant = self.named_tenant(incoming, authority.as_deref()).ok()??;
@@ -33,7 +33,7 @@ pub(super) fn preflight(incoming: &Incoming) -> Answer {
     answer
 }
 
-pub(super) fn let_read(answer: &mut Answer, origin: HeaderValue) {
+pub(super) fn allow_origin(answer: &mut Answer, origin: HeaderValue) {
     let headers = answer.headers_mut();
     headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
     headers.insert(VARY, HeaderValue::from_static("Origin"));

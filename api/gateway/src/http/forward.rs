@@ -40,13 +40,13 @@ pub(crate) struct Forwarder {
 }
 
 impl Forwarder {
-    pub(crate) fn new(shared: &Shared) -> Arc<Self> {
-        Arc::new(Self {
+    pub(crate) fn new(shared: &Shared) -> Self {
+        Self {
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),
             lifecycle: shared.lifecycle.clone(),
             homes: shared.homes.clone(),
-        })
+        }
     }
 
     /// Forwards a request, whose message has `id`. `None` if the node did not get it.

@@ -6,7 +6,8 @@ use crate::adoption::Adopter;
 use crate::catalogue::Catalogue;
 use crate::config::Config;
 use crate::dispatch::Dispatcher;
-use crate::http::{Authenticator, Forwarder};
+use crate::http::access::Authenticator;
+use crate::http::forward::Forwarder;
 use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
 use crate::placement::{Placement, ProxyPermits};
@@ -18,6 +19,8 @@ use crate::upstream::HttpClient;
 /// Serves the MCP endpoints: authenticates a request, finds its node, and dispatches it.
 pub(crate) struct Frontend {
     pub(super) proxy_permits: ProxyPermits,
+    pub(super) authenticator: Authenticator,
+    pub(super) forwarder: Forwarder,
     pub(super) config: Arc<Config>,
     pub(super) metrics: Arc<Metrics>,
     pub(super) lifecycle: Arc<Lifecycle>,
@@ -26,8 +29,6 @@ pub(crate) struct Frontend {
     pub(super) directory: Arc<dyn UpstreamDirectory>,
     pub(super) cluster: Arc<dyn ClusterView>,
     pub(super) placement: Arc<Placement>,
-    pub(super) authenticator: Arc<Authenticator>,
-    pub(super) forwarder: Arc<Forwarder>,
     pub(super) store: Arc<SessionStore>,
     pub(super) catalogue: Arc<Catalogue>,
     pub(super) dispatcher: Arc<Dispatcher>,
@@ -38,8 +39,6 @@ impl Frontend {
     pub(crate) fn new(
         shared: &Shared,
         placement: &Arc<Placement>,
-        authenticator: &Arc<Authenticator>,
-        forwarder: &Arc<Forwarder>,
         store: &Arc<SessionStore>,
         catalogue: &Arc<Catalogue>,
         dispatcher: &Arc<Dispatcher>,
@@ -47,6 +46,8 @@ impl Frontend {
     ) -> Arc<Self> {
         Arc::new(Self {
             proxy_permits: ProxyPermits::default(),
+            authenticator: Authenticator::new(shared),
+            forwarder: Forwarder::new(shared),
             config: shared.config.clone(),
             metrics: shared.metrics.clone(),
             lifecycle: shared.lifecycle.clone(),
@@ -55,8 +56,6 @@ impl Frontend {
             directory: shared.directory.clone(),
             cluster: shared.cluster.clone(),
             placement: placement.clone(),
-            authenticator: authenticator.clone(),
-            forwarder: forwarder.clone(),
             store: store.clone(),
             catalogue: catalogue.clone(),
             dispatcher: dispatcher.clone(),

@@ -14,7 +14,7 @@ use crate::http::incoming::Incoming;
 use crate::json::{Message, RequestId, RpcError, code, response};
 use crate::ports::CallerInfo;
 use crate::protocol::{InitializeRequest, initialize_result};
-use crate::session::{Full, Session, TokenText};
+use crate::session::{Session, SessionLimitReached, TokenText};
 
 impl Frontend {
     pub(super) async fn initialize(
@@ -72,7 +72,7 @@ impl Frontend {
             .store
             .sessions
             .insert(opened, &self.config)
-            .map_err(|Full(max)| busy(&RpcError::overloaded("sessions", max)))?;
+            .map_err(|SessionLimitReached(max)| busy(&RpcError::overloaded("sessions", max)))?;
         self.store.copy_session(&opened);
         self.metrics.session_opened();
         let version = asked.version.text();

@@ -1,4 +1,4 @@
-//! Tells MCP clients where their people log in. Source: RFC 9728; MCP 2025-11-25, "Authorization".
+//! Protected resource metadata, which directs clients to the login. Source: RFC 9728; MCP 2025-11-25, "Authorization".
 
 use std::sync::Arc;
 
@@ -11,11 +11,12 @@ use http::header::{
 use http::{Method, StatusCode};
 use only1mcp_domain::ids::TenantId;
 
+use crate::http::Frontend;
+use crate::http::access::Authenticator;
 use crate::http::answer::{Answer, json, no_such_method};
 use crate::http::headers::authority;
 use crate::http::incoming::Incoming;
 use crate::http::origin::host_of;
-use crate::http::{Authenticator, Frontend};
 use crate::ports::Login;
 
 /// Where the metadata of an address is found: between its host and its path.
@@ -42,16 +43,16 @@ pub(crate) async fn metadata(
     let login = tenant.and_then(|tenant| authenticator.login(&tenant, &authority, &format!("/{path}")));
     let mut answer = match login {
         Some(Login { resource, issuers }) => {
-            let told = serde_json::json!({
+            let body = serde_json::json!({
                 "resource": resource,
                 "authorization_servers": issuers,
                 "bearer_methods_supported": ["header"],
             });
-            json(StatusCode::OK, told.to_string())
+            json(StatusCode::OK, body.to_string())
         }
         None => json(StatusCode::NOT_FOUND, r#"{"error":"people do not log in here: use an API key"}"#),
     };
-    // Clients that run in a browser read it, too. It holds nothing that not everybody may know.
+    // Browser-based clients read it too. It contains only public information.
     answer.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     answer
 }
@@ -72,8 +73,8 @@ pub(crate) async fn no_registration(method: Method) -> Answer {
         return preflight();
     }
     let why = "the API key is missing, wrong, expired or revoked; to log in instead, use your tenant's address, /t/TENANT/mcp";
-    let told = serde_json::json!({"error": "access_denied", "error_description": why});
-    let mut answer = json(StatusCode::BAD_REQUEST, told.to_string());
+    let body = serde_json::json!({"error": "access_denied", "error_description": why});
+    let mut answer = json(StatusCode::BAD_REQUEST, body.to_string());
     answer.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     answer
 }

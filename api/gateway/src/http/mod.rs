@@ -3,7 +3,6 @@
 mod access;
 mod answer;
 mod cors;
-mod elsewhere;
 mod forward;
 mod frontend;
 mod get_delete;
@@ -14,13 +13,13 @@ mod initialize;
 mod login;
 mod origin;
 mod post;
+mod proxy;
 mod registry;
 mod routes;
 mod sessionless;
 mod stream;
 
-pub(crate) use access::Authenticator;
-pub use elsewhere::OwnCluster;
-pub(crate) use forward::{Forwarder, handle_forwarded};
+pub(crate) use forward::handle_forwarded;
 pub(crate) use frontend::Frontend;
+pub use proxy::OwnCluster;
 pub(crate) use routes::{answer, named_in, router};

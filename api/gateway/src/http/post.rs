@@ -26,7 +26,7 @@ use crate::json::{BadMessage, Kind, Line, Message, RequestId, RpcError, code, to
 use crate::pool::answered_number;
 use crate::ports::CallerInfo;
 use crate::protocol::ClientCapabilities;
-use crate::session::{Reader, TokenText};
+use crate::session::{EventReader, TokenText};
 use crate::waiting::{Client, own_question};
 
 /// What is read of the body of a refused request.
@@ -211,7 +211,7 @@ impl Frontend {
     async fn answer_of(
         self: &Arc<Self>,
         sender: &Sender,
-        (mut reader, call): (Reader, Running),
+        (mut reader, call): (EventReader, Running),
         options: &StreamOptions,
     ) -> Result<Answer, Answer> {
         let first = match call.until(timeout(ms(self.config.stream_after_ms), reader.next())).await {
@@ -282,7 +282,7 @@ impl Frontend {
 }
 
 /// Returns a call's answer for a client that takes no stream. What comes before it goes to the session's own stream.
-async fn last_message(sender: &Sender, mut reader: Reader) -> Option<Line> {
+async fn last_message(sender: &Sender, mut reader: EventReader) -> Option<Line> {
     loop {
         let event = reader.next().await?;
         if event.last {
@@ -290,7 +290,7 @@ async fn last_message(sender: &Sender, mut reader: Reader) -> Option<Line> {
             return Some(event.message);
         }
         if let Some(session) = &sender.session {
-            session.tell(event.message);
+            session.notify_client(event.message);
         }
     }
 }

@@ -12,7 +12,7 @@ use http::Method;
 
 use crate::http::Frontend;
 use crate::http::answer::{Answer, no_such_method};
-use crate::http::cors::{let_read, preflight};
+use crate::http::cors::{allow_origin, preflight};
 use crate::http::headers::accepts;
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::login::{METADATA, metadata, no_registration};
@@ -79,7 +79,7 @@ pub(super) fn read(request: Request, [path_tenant, path_server]: [Option<String>
 }
 
 pub(crate) async fn handle(frontend: Arc<Frontend>, incoming: Incoming) -> Answer {
-    let page = frontend.authenticator.reading_page(&incoming);
+    let page = frontend.authenticator.cors_origin(&incoming);
     let takes_json = accepts(&incoming.headers, &["application/json"]);
     let answered = match incoming.method {
         Method::OPTIONS if page.is_some() => Ok(preflight(&incoming)),
@@ -94,7 +94,7 @@ pub(crate) async fn handle(frontend: Arc<Frontend>, incoming: Incoming) -> Answe
         Ok(answer) | Err(answer) => answer,
     };
     if let Some(origin) = page {
-        let_read(&mut answer, origin);
+        allow_origin(&mut answer, origin);
     }
     answer
 }

@@ -78,7 +78,8 @@ impl Frontend {
             if node != self.cluster.node() {
                 return self.forwarder.forward(node, &mut incoming, body, Some(&id)).await.ok_or_else(spent);
             }
-            let steps = self.dispatcher.go_on(&caller, envelope, target, ticket).await.ok_or_else(spent)?;
+            let steps =
+                self.dispatcher.resume_parked(&caller, envelope, target, ticket).await.ok_or_else(spent)?;
             return self.answer_with(steps, Running::default(), takes_streams).await;
         }
 

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use crate::config::ms;
 use crate::http::Frontend;
 use crate::http::answer::Answer;
-use crate::session::{Event, Reader};
+use crate::session::{Event, EventReader};
 
 const ACCEL_BUFFERING: HeaderName = HeaderName::from_static("x-accel-buffering");
 const KEEP_ALIVE: Bytes = Bytes::from_static(b": keep-alive\n\n");
@@ -40,7 +40,7 @@ pub(crate) type Events = BoxStream<'static, Result<Bytes, std::io::Error>>;
 /// comes first.
 pub(crate) fn events(
     frontend: &Arc<Frontend>,
-    reader: Reader,
+    reader: EventReader,
     ready: Option<Event>,
     options: &StreamOptions,
 ) -> Events {

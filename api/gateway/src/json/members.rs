@@ -18,18 +18,18 @@ pub(crate) enum BadObject {
 }
 
 pub(super) fn split(text: &ByteString) -> Result<RawObject, BadObject> {
-    let mut reader = Reader { text, rest: text };
+    let mut reader = MemberParser { text, rest: text };
     let object =
         if reader.rest().starts_with('{') { reader.object(&INNER)? } else { reader.value().map(|_| None)? };
     if reader.rest().is_empty() { object.ok_or(BadObject::Shape) } else { Err(BadObject::Syntax) }
 }
 
-struct Reader<'t> {
+struct MemberParser<'t> {
     text: &'t ByteString,
     rest: &'t str,
 }
 
-impl<'t> Reader<'t> {
+impl<'t> MemberParser<'t> {
     /// Skips white space.
     fn rest(&mut self) -> &'t str {
         self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r']);

@@ -19,7 +19,7 @@ pub(super) struct Member {
     pub(super) name: ByteString,
     /// Valid JSON.
     pub(super) text: ByteString,
-    /// The members of `text`, if they were found on the way.
+    /// The members of `text`, if they were parsed along with it.
     pub(super) object: Option<RawObject>,
 }
 

@@ -7,7 +7,7 @@ use only1mcp_domain::model::Upstream;
 use serde_json::json;
 use tokio::sync::Semaphore;
 
-use super::parts::Parts;
+use super::parts::AnswerParts;
 use super::plan::Plan;
 use super::schema::{self, Verdict};
 use super::tree::Json;
@@ -117,7 +117,7 @@ fn apply(plan: &Plan, method: Method, schema: Option<&str>, message: &RawObject)
         return check_size(plan, body).unwrap_or(Masked { answer: Ok(None), taken_out: Vec::new() });
     }
     let Some(tree) = Json::parse(body) else { return Masked::not_checked(UNREADABLE) };
-    let mut parts = Parts::new(plan);
+    let mut parts = AnswerParts::new(plan);
     let (kept, holder) =
         if member == "result" { (parts.result(method, tree), "_meta") } else { (parts.error(tree), "data") };
     let (kept, tally) = (kept.to_text(), parts.into_tally());
@@ -125,12 +125,13 @@ fn apply(plan: &Plan, method: Method, schema: Option<&str>, message: &RawObject)
         return withheld;
     }
     let members = kept.strip_suffix('}').unwrap_or_default();
-    let told = match (tally.is_empty(), members) {
+    let mask_report = match (tally.is_empty(), members) {
         (true, _) => String::new(),
         (false, "{") => format!(r#""{holder}":{}"#, json!({TAKEN_OUT: tally})),
         (false, _) => format!(r#","{holder}":{}"#, json!({TAKEN_OUT: tally})),
     };
-    let Ok(answer) = RawObject::parse(format!(r#"{{"jsonrpc":"2.0","{member}":{members}{told}}}}}"#)) else {
+    let Ok(answer) = RawObject::parse(format!(r#"{{"jsonrpc":"2.0","{member}":{members}{mask_report}}}}}"#))
+    else {
         return Masked::not_checked(UNREADABLE);
     };
     let taken_out = tally.into_iter().map(|(what, times)| (what.to_owned(), times)).collect();
@@ -145,7 +146,7 @@ fn check_schema(schema: &str, result: &str) -> Option<Masked> {
     };
     drop(result);
     match schema::check(schema, &structured) {
-        Verdict::Holds => None,
+        Verdict::Validity => None,
         Verdict::Breaks { at } => Some(broken(&format!("it does not meet {at} of the tool's output schema"))),
         Verdict::Unknown { why } => Some(Masked::not_checked(why)),
     }

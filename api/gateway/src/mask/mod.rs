@@ -1,14 +1,14 @@
 //! What a caller gets of an answer for which the evaluator has named masks. Start at `answer.rs`.
 
 mod answer;
-mod beside;
 mod parts;
 mod plan;
 mod roots;
 mod schema;
+mod side_channels;
 mod tree;
 mod walk;
 
 pub(crate) use answer::{Masked, mask_answer};
-pub(crate) use beside::{as_masked, check_task, without_data};
 pub(crate) use plan::hides_data;
+pub(crate) use side_channels::{as_masked, check_task, without_data};

@@ -1,9 +1,9 @@
-//! Builds an answer anew from those of its parts that can be masked. What is not named here does not reach the caller.
+//! Rebuilds an answer from the parts that can be masked. All other parts are dropped.
 
 use std::collections::BTreeSet;
 
 use super::plan::Plan;
-use super::roots::{Copies, wrappers_of};
+use super::roots::{BlockFingerprints, wrappers_of};
 use super::tree::Json;
 use super::walk::{MaskedCopies, ROWS, Tally, count, mask};
 use crate::json::code;
@@ -15,13 +15,13 @@ const ROWS_NOTE: &str = "[rows were left out: a mask caps their number]";
 const ERROR_NOTE: &str = "the upstream answered with an error, whose text is withheld because a mask applies";
 
 /// The top of a result's structured content. The pointers were written for it, so they could miss in anything else.
-enum Shape {
+enum ContentShape {
     Object(BTreeSet<String>),
     List,
     Other,
 }
 
-impl Shape {
+impl ContentShape {
     fn of(value: &Json<'_>) -> Self {
         match value {
             Json::Object(members) => Self::Object(members.iter().map(|(name, _)| name.to_string()).collect()),
@@ -41,27 +41,27 @@ impl Shape {
     }
 }
 
-pub(super) struct Parts<'p> {
+pub(super) struct AnswerParts<'p> {
     plan: &'p Plan,
-    shape: Option<Shape>,
+    shape: Option<ContentShape>,
     /// Of the structured content, and of all that is no copy.
     tally: Tally<'p>,
     /// Of texts and resources, which mostly repeat the structured content.
     of_texts: Tally<'p>,
-    copies: Copies,
+    copies: BlockFingerprints,
     masked_copies: MaskedCopies,
     passed: usize,
     has_note: bool,
 }
 
-impl<'p> Parts<'p> {
+impl<'p> AnswerParts<'p> {
     pub(super) fn new(plan: &'p Plan) -> Self {
         Self {
             plan,
             shape: None,
             tally: Tally::new(),
             of_texts: Tally::new(),
-            copies: Copies::default(),
+            copies: BlockFingerprints::default(),
             masked_copies: MaskedCopies::new(),
             passed: 0,
             has_note: false,
@@ -116,7 +116,7 @@ impl<'p> Parts<'p> {
         let blocks = result.take("content").map(Json::into_elements).unwrap_or_default();
         if let Some(structured) = &mut structured {
             blocks.iter().for_each(|block| self.copies.add_block(block));
-            self.shape = Some(Shape::of(structured));
+            self.shape = Some(ContentShape::of(structured));
             let roots = self.copies.roots_of(structured);
             (self.tally, self.masked_copies) = mask(self.plan, structured, &roots);
         }
@@ -152,7 +152,7 @@ impl<'p> Parts<'p> {
                 let mut resource = block.take("resource")?;
                 self.text(resource.take("text")).map(|text| ("resource", resource_with(&mut resource, text)))
             }
-            _ => Err(Left::Withheld("withheld content")),
+            _ => Err(Omission::Withheld("withheld content")),
         };
         match kept {
             Ok((name, kept)) => {
@@ -173,8 +173,8 @@ impl<'p> Parts<'p> {
         }
     }
 
-    fn text<'t>(&mut self, quoted: Option<Json<'t>>) -> Result<Json<'t>, Left> {
-        let quoted = quoted.ok_or(Left::Withheld("withheld content"))?;
+    fn text<'t>(&mut self, quoted: Option<Json<'t>>) -> Result<Json<'t>, Omission> {
+        let quoted = quoted.ok_or(Omission::Withheld("withheld content"))?;
         if quoted.leaf() == Some(r#""""#) {
             return Ok(quoted);
         }
@@ -185,7 +185,7 @@ impl<'p> Parts<'p> {
         let fits =
             |value: &Json<'_>| self.shape.as_ref().map_or(value.leaf().is_none(), |shape| shape.fits(value));
         let mut value =
-            text.as_deref().and_then(Json::parse).filter(fits).ok_or(Left::Withheld("withheld text"))?;
+            text.as_deref().and_then(Json::parse).filter(fits).ok_or(Omission::Withheld("withheld text"))?;
         self.pass()?;
         let roots = wrappers_of(&value);
         let (tally, _) = mask(self.plan, &mut value, &roots);
@@ -199,7 +199,7 @@ impl<'p> Parts<'p> {
     }
 
     /// Gives JSON that the structured content repeats whatever became of it there. `None` for other texts.
-    fn copy<'t>(&mut self, quoted: &Json<'t>) -> Option<Result<Json<'t>, Left>> {
+    fn copy<'t>(&mut self, quoted: &Json<'t>) -> Option<Result<Json<'t>, Omission>> {
         (!self.copies.found.is_empty()).then_some(())?;
         let mut fingerprints = self.copies.fingerprints(quoted);
         let is_json = fingerprints.len() > 1;
@@ -207,29 +207,29 @@ impl<'p> Parts<'p> {
         let outcomes = fingerprints.iter().filter_map(|fingerprint| self.masked_copies.get(fingerprint));
         let masked = match outcomes.min_by_key(|masked| masked.as_ref().map_or(usize::MAX, String::len)) {
             Some(masked) => masked.as_deref().map_or_else(|| quoted.clone(), Json::string),
-            None => return (!fingerprints.is_empty()).then_some(Err(Left::Removed)),
+            None => return (!fingerprints.is_empty()).then_some(Err(Omission::Removed)),
         };
         Some(self.pass().map(|()| masked))
     }
 
     /// Some servers send each row as a text of its own.
-    fn pass(&mut self) -> Result<(), Left> {
+    fn pass(&mut self) -> Result<(), Omission> {
         if self.plan.rows_max.is_some_and(|rows_max| self.passed >= rows_max) {
-            return Err(Left::Row);
+            return Err(Omission::Row);
         }
         self.passed += 1;
         Ok(())
     }
 
     /// Counts a part that is left out. One note stands for all that are withheld.
-    fn needs_note(&mut self, left: Left) -> bool {
+    fn needs_note(&mut self, left: Omission) -> bool {
         match left {
-            Left::Removed => false,
-            Left::Row => {
+            Omission::Removed => false,
+            Omission::Row => {
                 count(&mut self.of_texts, ROWS, 1);
                 false
             }
-            Left::Withheld(what) => {
+            Omission::Withheld(what) => {
                 count(&mut self.tally, what, 1);
                 !std::mem::replace(&mut self.has_note, true)
             }
@@ -239,7 +239,7 @@ impl<'p> Parts<'p> {
 
 /// Why a part is left out.
 #[derive(Clone, Copy)]
-enum Left {
+enum Omission {
     Row,
     /// It repeats what was taken out of the structured content, where it is counted.
     Removed,

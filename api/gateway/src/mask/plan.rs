@@ -7,14 +7,14 @@ use only1mcp_domain::apply::Mask;
 
 /// Where several rules end at one value, the first of these is done.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Does {
+pub(super) enum MaskAction {
     Remove,
     Mask,
     Cut { rows_max: usize },
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Step {
+pub(super) enum PointerSegment {
     Each,
     /// `index` is set if the name is a number.
     Named {
@@ -25,10 +25,10 @@ pub(super) enum Step {
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Rule {
-    pub(super) does: Does,
+    pub(super) does: MaskAction,
     /// Its name for the client and the audit trail.
     pub(super) label: String,
-    pub(super) steps: Vec<Step>,
+    pub(super) steps: Vec<PointerSegment>,
 }
 
 #[derive(Default, Debug)]
@@ -54,11 +54,11 @@ impl Plan {
     pub(super) fn of(masks: &[Arc<Mask>]) -> Self {
         let mut rules = BTreeSet::new();
         for mask in masks {
-            rules.extend(mask.remove.iter().map(|pointer| Rule::new(Does::Remove, "remove", pointer)));
-            rules.extend(mask.mask.iter().map(|pointer| Rule::new(Does::Mask, "mask", pointer)));
+            rules.extend(mask.remove.iter().map(|pointer| Rule::new(MaskAction::Remove, "remove", pointer)));
+            rules.extend(mask.mask.iter().map(|pointer| Rule::new(MaskAction::Mask, "mask", pointer)));
             if let Some(rows_max) = cap(mask.rows_max) {
                 rules.extend(
-                    mask.rows.iter().map(|pointer| Rule::new(Does::Cut { rows_max }, "rows", pointer)),
+                    mask.rows.iter().map(|pointer| Rule::new(MaskAction::Cut { rows_max }, "rows", pointer)),
                 );
             }
         }
@@ -78,10 +78,13 @@ impl Plan {
 
 impl Rule {
     /// Source: RFC 6901.
-    fn new(does: Does, verb: &str, pointer: &str) -> Self {
+    fn new(does: MaskAction, verb: &str, pointer: &str) -> Self {
         let step = |name: &str| match name {
-            "*" => Step::Each,
-            _ => Step::Named { name: name.replace("~1", "/").replace("~0", "~"), index: name.parse().ok() },
+            "*" => PointerSegment::Each,
+            _ => PointerSegment::Named {
+                name: name.replace("~1", "/").replace("~0", "~"),
+                index: name.parse().ok(),
+            },
         };
         Self {
             does,

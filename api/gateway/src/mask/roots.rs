@@ -20,7 +20,7 @@ pub(super) struct Roots {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Position {
     /// The top, or the value in a wrapper.
     Root,
     /// An element of a list at a root.
@@ -30,14 +30,14 @@ enum Place {
 
 /// Fingerprints of an answer's content blocks. They ignore white space, escapes and the order of members.
 #[derive(Default)]
-pub(super) struct Copies {
+pub(super) struct BlockFingerprints {
     hasher: RandomState,
     of_blocks: BTreeSet<u64>,
-    /// Those that the structured content repeats.
+    /// The fingerprints that the structured content repeats.
     pub(super) found: BTreeSet<u64>,
 }
 
-impl Copies {
+impl BlockFingerprints {
     /// Notes the strings of a content block, and the JSON inside them.
     pub(super) fn add_block(&mut self, block: &Json<'_>) {
         let resource = block.get("resource");
@@ -52,7 +52,7 @@ impl Copies {
         let Some(text) = string.text().filter(|text| !text.is_empty()) else { return Vec::new() };
         let inner = Json::parse(&text).filter(|inner| inner.leaf().is_none());
         let values = [Some(string), inner.as_ref()].into_iter().flatten();
-        values.map(|value| self.scan(value, Place::Other, &mut |_, _, _| None).0).collect()
+        values.map(|value| self.scan(value, Position::Other, &mut |_, _, _| None).0).collect()
     }
 
     pub(super) fn roots_of(&mut self, structured: &Json<'_>) -> Roots {
@@ -60,7 +60,7 @@ impl Copies {
             return wrappers_of(structured);
         }
         let mut found = BTreeSet::new();
-        let mut copy_of = |value: &Json<'_>, place: Place, fingerprint: u64| {
+        let mut copy_of = |value: &Json<'_>, place: Position, fingerprint: u64| {
             let known = |fingerprint: &u64| self.of_blocks.contains(fingerprint);
             let copy = Some(fingerprint).filter(known).or_else(|| match (value.leaf()?, value.text()) {
                 // The same JSON, formatted differently.
@@ -68,13 +68,13 @@ impl Copies {
                     self.fingerprints(value).into_iter().find(known)
                 }
                 // The Python SDK sends each number of a list as a text.
-                (scalar, None) if place == Place::Row => Some(self.of_string(scalar)).filter(known),
+                (scalar, None) if place == Position::Row => Some(self.of_string(scalar)).filter(known),
                 _ => None,
             });
             found.extend(copy);
             copy
         };
-        let (_, roots) = self.scan(structured, Place::Root, &mut copy_of);
+        let (_, roots) = self.scan(structured, Position::Root, &mut copy_of);
         self.found = found;
         roots
     }
@@ -87,11 +87,11 @@ impl Copies {
     fn scan(
         &self,
         value: &Json<'_>,
-        place: Place,
-        copy_of: &mut dyn FnMut(&Json<'_>, Place, u64) -> Option<u64>,
+        place: Position,
+        copy_of: &mut dyn FnMut(&Json<'_>, Position, u64) -> Option<u64>,
     ) -> (u64, Roots) {
-        let (mut children, is_root) = (BTreeMap::new(), place == Place::Root);
-        let mut child = |at: usize, child: &Json<'_>, place: Place| {
+        let (mut children, is_root) = (BTreeMap::new(), place == Position::Root);
+        let mut child = |at: usize, child: &Json<'_>, place: Position| {
             let (fingerprint, roots) = self.scan(child, place, copy_of);
             children.extend((roots.is_root || !roots.children.is_empty()).then_some((at, roots)));
             fingerprint
@@ -102,13 +102,14 @@ impl Copies {
                 None => self.hasher.hash_one(("scalar", raw)),
             },
             Json::List(elements) => {
-                let place = if is_root { Place::Row } else { Place::Other };
+                let place = if is_root { Position::Row } else { Position::Other };
                 elements.iter().enumerate().fold(self.hasher.hash_one("list"), |all, (at, one)| {
                     self.hasher.hash_one((all, child(at, one, place)))
                 })
             }
             Json::Object(members) => {
-                let place = if is_root && wrapped(value).is_some() { Place::Root } else { Place::Other };
+                let place =
+                    if is_root && wrapped(value).is_some() { Position::Root } else { Position::Other };
                 members.iter().enumerate().fold(self.hasher.hash_one("object"), |all, (at, (name, one))| {
                     all.wrapping_add(self.hasher.hash_one((name, child(at, one, place))))
                 })

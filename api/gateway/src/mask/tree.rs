@@ -20,7 +20,7 @@ impl<'t> Json<'t> {
     /// `None` for what is no JSON, is too deep or too large, or names a member twice, which clients read differently.
     pub(super) fn parse(text: &'t str) -> Option<Self> {
         let valid: &RawValue = serde_json::from_str(text).ok()?;
-        Reader { rest: valid.get(), values_left: VALUES_MAX }.value(limits::JSON_DEPTH_MAX)
+        TreeParser { rest: valid.get(), values_left: VALUES_MAX }.value(limits::JSON_DEPTH_MAX)
     }
 
     pub(super) fn string(text: &str) -> Self {
@@ -110,12 +110,12 @@ fn unquoted(quoted: &str) -> Option<Cow<'_, str>> {
 }
 
 /// Reads text that serde_json has found valid, so commas and colons say nothing new.
-struct Reader<'t> {
+struct TreeParser<'t> {
     rest: &'t str,
     values_left: usize,
 }
 
-impl<'t> Reader<'t> {
+impl<'t> TreeParser<'t> {
     /// Goes to the next value or bracket, and past it if it is `bracket`.
     fn passes(&mut self, bracket: char) -> bool {
         self.rest = self.rest.trim_start_matches([' ', '\t', '\n', '\r', ',', ':']);

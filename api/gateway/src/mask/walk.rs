@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::plan::{Does, Plan, Rule, Step};
+use super::plan::{MaskAction, Plan, PointerSegment, Rule};
 use super::roots::{Roots, wrappers_of};
 use super::tree::Json;
 
@@ -34,20 +34,20 @@ pub(super) fn mask<'p>(plan: &'p Plan, value: &mut Json<'_>, roots: &Roots) -> (
     (walk.tally, walk.copies)
 }
 
-/// A rule on its way. Lists of cursors keep the order of the plan's rules.
+/// A partly matched rule. Lists of cursors keep the order of the plan's rules.
 #[derive(Clone, Copy)]
-struct Cursor<'p> {
+struct RuleCursor<'p> {
     rule: &'p Rule,
-    rest: &'p [Step],
+    rest: &'p [PointerSegment],
     /// False after `*` has led to a member of an object: most of those are not what the rule is about.
     is_meant: bool,
 }
 
-impl Cursor<'_> {
+impl RuleCursor<'_> {
     fn to_member(self, member: &str) -> Option<Self> {
         match self.rest.split_first()? {
-            (Step::Each, rest) => Some(Self { rest, is_meant: false, ..self }),
-            (Step::Named { name, .. }, rest) => {
+            (PointerSegment::Each, rest) => Some(Self { rest, is_meant: false, ..self }),
+            (PointerSegment::Named { name, .. }, rest) => {
                 (name == member).then_some(Self { rest, is_meant: true, ..self })
             }
         }
@@ -55,10 +55,12 @@ impl Cursor<'_> {
 
     fn to_element(self, at: usize) -> Option<Self> {
         match self.rest.split_first()? {
-            (Step::Each, rest) => Some(Self { rest, ..self }),
-            (Step::Named { index: Some(index), .. }, rest) => (*index == at).then_some(Self { rest, ..self }),
+            (PointerSegment::Each, rest) => Some(Self { rest, ..self }),
+            (PointerSegment::Named { index: Some(index), .. }, rest) => {
+                (*index == at).then_some(Self { rest, ..self })
+            }
             // A tool that answers with several where the rule expects one must not get past it.
-            (Step::Named { index: None, .. }, _) => Some(self),
+            (PointerSegment::Named { index: None, .. }, _) => Some(self),
         }
     }
 }
@@ -81,15 +83,15 @@ impl<'p> Walk<'p> {
     fn value(
         &mut self,
         value: &mut Json<'_>,
-        cursors: &[Cursor<'p>],
+        cursors: &[RuleCursor<'p>],
         roots: Option<&Roots>,
         rows_max: Option<usize>,
     ) -> bool {
         let Some(root) = roots.filter(|roots| roots.is_root) else {
             return self.follow(value, cursors, roots, rows_max);
         };
-        let begun = self.plan.rules.iter().map(|rule| Cursor { rule, rest: &rule.steps, is_meant: true });
-        let mut cursors: Vec<Cursor<'p>> = begun.chain(cursors.iter().copied()).collect();
+        let begun = self.plan.rules.iter().map(|rule| RuleCursor { rule, rest: &rule.steps, is_meant: true });
+        let mut cursors: Vec<RuleCursor<'p>> = begun.chain(cursors.iter().copied()).collect();
         cursors.sort_by_key(|cursor| cursor.rule);
         // A text is an answer of its own, also where a list holds its copy.
         let rows_max = if value.is_string() { self.plan.rows_max } else { rows_max };
@@ -110,19 +112,19 @@ impl<'p> Walk<'p> {
     fn follow(
         &mut self,
         value: &mut Json<'_>,
-        cursors: &[Cursor<'p>],
+        cursors: &[RuleCursor<'p>],
         roots: Option<&Roots>,
         rows_max: Option<usize>,
     ) -> bool {
         let mut cut = rows_max.map(|rows_max| (rows_max, ROWS));
-        if let Some(Cursor { rule, .. }) = cursors.iter().find(|cursor| cursor.rest.is_empty()) {
+        if let Some(RuleCursor { rule, .. }) = cursors.iter().find(|cursor| cursor.rest.is_empty()) {
             match rule.does {
-                Does::Remove | Does::Mask => {
+                MaskAction::Remove | MaskAction::Mask => {
                     self.count(&rule.label, 1);
                     *value = Json::string(MASKED);
-                    return rule.does == Does::Mask;
+                    return rule.does == MaskAction::Mask;
                 }
-                Does::Cut { rows_max } => cut = cut.into_iter().chain([(rows_max, &*rule.label)]).min(),
+                MaskAction::Cut { rows_max } => cut = cut.into_iter().chain([(rows_max, &*rule.label)]).min(),
             }
         }
         if cursors.is_empty() && cut.is_none() && roots.is_none() {
@@ -165,7 +167,7 @@ impl<'p> Walk<'p> {
     fn leaf(
         &mut self,
         value: &Json<'_>,
-        cursors: &[Cursor<'p>],
+        cursors: &[RuleCursor<'p>],
         is_root: bool,
         rows_max: Option<usize>,
     ) -> Option<Json<'static>> {

@@ -49,7 +49,7 @@ pub struct UpstreamCalls {
 #[derive(Clone, Debug, Default)]
 pub struct ToolCalls {
     pub calls: u64,
-    /// Those that neither succeeded nor were cancelled.
+    /// Calls that neither succeeded nor were cancelled.
     pub failures: u64,
     pub latency_sum_us: u64,
 }

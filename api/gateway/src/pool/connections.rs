@@ -89,7 +89,7 @@ impl UpstreamPool {
                     let trial = self.take_trial_slot(upstream, session);
                     let slot = trial
                         .unwrap_or_else(|| Slot::new(self.upstream_state(upstream), &self.lifecycle.stop));
-                    slot.belong_to(session);
+                    slot.set_owner(session);
                     // The client may have set a log level before there was a connection.
                     if let Some(connection) = slot.open_connection() {
                         let (pool, slot) = (self.clone(), Arc::downgrade(&slot));
@@ -216,7 +216,7 @@ impl UpstreamPool {
         all
     }
 
-    /// Returns whose tokens upstreams get. None for an operator in another tenant, and for whoever acts as somebody else.
+    /// Returns the principal whose tokens upstreams get. `None` for an operator in another tenant and for impersonation.
     pub(crate) fn token_holder(&self, caller: &CallerInfo) -> Option<(TenantId, PrincipalId)> {
         let is_own = self
             .cluster
@@ -229,6 +229,6 @@ impl UpstreamPool {
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, PoolTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_pool)
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -85,13 +85,13 @@ impl UpstreamPool {
         kind: ListKind,
     ) -> Arc<Listing> {
         let owner = session.filter(|_| slot.owner().is_some());
-        let mut listings = slot.listings.0.lock().unwrap_or_else(PoisonError::into_pool);
+        let mut listings = slot.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
         let known = match listings.get(&kind).map(|last| (last, last.result.get())) {
             Some((running, None)) => return running.clone(),
             Some((_, Some(last))) => last.clone().ok(),
             None => slot.state.known.of(owner.map(|session| session.audience())).list(kind),
         };
-        // Only a session's home can tell it of the new list.
+        // Only a session's home node can notify it of the new list.
         let is_brief = (known.is_some() && session.is_some()) || slot.state.known.everybody.is_late(kind);
         let until = Instant::now()
             + ms(if is_brief { self.config.known_list_ms_max } else { self.config.list_ms_max });
@@ -151,7 +151,7 @@ impl UpstreamPool {
         if differs && listing.is_missed.load(Ordering::SeqCst) {
             match owner {
                 Some(session) => {
-                    session.tell(notification(&kind.changed_method(), None).to_line());
+                    session.notify_client(notification(&kind.changed_method(), None).to_line());
                 }
                 None => self.announce_shared_change(&slot.state.upstream, &kind.changed_method()),
             }

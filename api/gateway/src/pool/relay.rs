@@ -124,7 +124,7 @@ pub(crate) async fn request_out(
             .with("jsonrpc", string("2.0"))
             .with("id", id.raw.clone())
             .with("result", RawObject::default().to_raw());
-        send_back(connection, &pong).await;
+        reply_to_upstream(connection, &pong).await;
         return None;
     }
     let Some(session) = session else {
@@ -172,18 +172,18 @@ pub(crate) async fn reject_server_request(session: &Arc<Session>, number: u64) {
     let Some(server_request) = session.take_server_request(number) else { return };
     if let Some(connection) = server_request.connection.upgrade() {
         let error = RpcError::new(code::BAD_REQUEST, "the client cannot be asked");
-        send_back(&connection, &error.to_object(server_request.id)).await;
+        reply_to_upstream(&connection, &error.to_object(server_request.id)).await;
     }
 }
 
 async fn decline(connection: &Arc<Connection>, id: &RequestId, error: &RpcError) -> Option<Outgoing> {
-    send_back(connection, &error.to_object(id.raw.clone())).await;
+    reply_to_upstream(connection, &error.to_object(id.raw.clone())).await;
     None
 }
 
-async fn send_back(connection: &Arc<Connection>, object: &RawObject) {
+async fn reply_to_upstream(connection: &Arc<Connection>, object: &RawObject) {
     if let Err(error) = connection.send(object).await {
-        tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not take an answer");
+        tracing::debug!(upstream = %connection.upstream.id, %error, "an upstream did not accept an answer");
     }
 }
 

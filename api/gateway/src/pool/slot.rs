@@ -11,7 +11,7 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use crate::call::Silence;
+use crate::call::IdleTimeout;
 use crate::json::{Line, Message};
 use crate::mask::hides_data;
 use crate::pool::backoff::Backoff;
@@ -31,7 +31,7 @@ pub(crate) struct ActiveCall {
     pub(crate) request: u64,
     /// The client's own progress token.
     pub(crate) progress: Option<Box<RawValue>>,
-    pub(crate) silence: Silence,
+    pub(crate) silence: IdleTimeout,
 }
 
 type Opening = Shared<BoxFuture<'static, Result<Arc<Connection>, UpstreamError>>>;
@@ -60,7 +60,7 @@ pub(crate) struct Slot {
     entered: AtomicU64,
     /// One of them had masks that hide data.
     had_masked_call: AtomicBool,
-    /// Those of that kind that the upstream has not answered. It may still work on one that was given up.
+    /// The masked calls that the upstream has not answered. It may still work on an abandoned one.
     masked_unanswered: AtomicU64,
     /// The session's policy version at the last admission through this slot. 0 before the first.
     admitted_version: AtomicU64,
@@ -90,7 +90,7 @@ impl Slot {
     }
 
     /// Sets the owning session. It never changes, because a connection must not pass from one session to another.
-    pub(crate) fn belong_to(&self, session: &Arc<Session>) {
+    pub(crate) fn set_owner(&self, session: &Arc<Session>) {
         let _ = self.owner.set(Arc::downgrade(session));
     }
 

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::{Arc, Weak};
 
 use futures_util::stream::{StreamExt as _, poll_fn};
+use only1mcp_domain::model::{SessionMode, Upstream};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -16,7 +17,6 @@ use crate::pool::{ActiveCall, Slot, UpstreamPool};
 use crate::protocol::ListKind;
 use crate::session::Session;
 use crate::upstream::{Connection, number_of};
-use only1mcp_domain::model::{SessionMode, Upstream};
 
 /// Handles the unsolicited messages of one connection until it closes.
 pub(crate) async fn handle_unsolicited(
@@ -141,7 +141,7 @@ async fn handle_message(
     match outgoing.server_request.filter(|_| session.is_implied()) {
         Some(_) if asks_for_roots => drop(slot.hold_question(Some(outgoing.message))),
         Some(number) => reject_server_request(session, number).await,
-        None => session.tell(outgoing.message),
+        None => session.notify_client(outgoing.message),
     }
 }
 
@@ -177,7 +177,7 @@ impl UpstreamPool {
                 seen.tenant == upstream.tenant && seen.session_mode == SessionMode::SharedStateless
             });
             if same {
-                session.tell(line.clone());
+                session.notify_client(line.clone());
             }
         }
     }

@@ -16,15 +16,15 @@ pub struct Login {
     pub issuers: Vec<String>,
 }
 
-/// Why a token proves nobody.
+/// Why a token was refused.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TokenRefused {
     /// What is wrong with it, as text for the caller.
     Invalid(String),
-    /// It is good, but has none of these scopes, which are parted by spaces.
+    /// It is valid, but has none of these space-separated scopes.
     LacksScope(String),
-    /// The cluster cannot let its caller in at the moment.
-    NotNow,
+    /// The cluster cannot commit a login at the moment.
+    Unavailable,
 }
 
 /// Identifies callers and the addresses and origins that belong to a tenant.

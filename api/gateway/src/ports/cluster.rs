@@ -14,7 +14,7 @@ pub trait ClusterView: Send + Sync + 'static {
     /// Returns the state that this node decides on, for its virtual servers, catalogues and pins.
     fn state(&self) -> Arc<State>;
 
-    /// Whether this node takes calls of the tenant, whoever makes them.
+    /// Whether this node serves the tenant, regardless of the caller.
     fn serves(&self, tenant: &TenantId) -> bool;
 
     /// Waits until this node knows all that the cluster has committed. Returns false if it reaches no leader in time.

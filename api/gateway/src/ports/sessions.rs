@@ -14,8 +14,8 @@ pub trait SessionControl: Send + Sync + 'static {
     /// Checks whether the caller may open or continue MCP sessions in `caller.tenant`. Records a refusal.
     fn check_session(&self, caller: &CallerInfo) -> Result<(), Refused>;
 
-    /// Decides like [`Self::check_session`], but records nothing, because nobody asked for anything.
-    fn judge_session(&self, caller: &CallerInfo) -> Result<(), Reason>;
+    /// Decides like [`Self::check_session`], but records nothing, because there is no request.
+    fn evaluate_session(&self, caller: &CallerInfo) -> Result<(), Reason>;
 
     /// Whether the session was closed on any node of the cluster.
     fn is_session_closed(&self, session: &McpSessionId) -> bool;

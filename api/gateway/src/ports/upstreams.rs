@@ -15,7 +15,7 @@ use super::{CallerInfo, NoToken, TokenRequest};
 pub struct Confinement {
     pub program: PathBuf,
     pub memory_mib: Option<u64>,
-    /// The number of processors that it may run on.
+    /// The number of CPUs that it may run on.
     pub cpus: Option<u64>,
 }
 
@@ -33,8 +33,8 @@ pub trait UpstreamDirectory: Send + Sync + 'static {
     /// Returns those of [`Self::upstreams`] of which the caller may see some item.
     fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>>;
 
-    /// Has the cluster record what this node has seen. Returns whether [`super::ClusterView::state`] has it.
-    fn see_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool>;
+    /// Commits the tools that this node has seen. Returns whether [`super::ClusterView::state`] includes them.
+    fn record_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool>;
 }
 
 /// Supplies the credentials and resource limits for connections to upstreams.

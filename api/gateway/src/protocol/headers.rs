@@ -17,7 +17,7 @@ const NAME: HeaderName = HeaderName::from_static("mcp-name");
 /// The most tools of one upstream with such arguments, and such arguments of one tool.
 pub(crate) const TOOLS_MAX: usize = 10_000;
 const ARGUMENTS_MAX: usize = 32;
-/// The longest way to an argument, and the longest name of a tool or header. Units: bytes.
+/// The longest path to an argument, and the longest name of a tool or header. Units: bytes.
 pub(crate) const TEXT_BYTES_MAX: usize = limits::TOOL_NAME_BYTES_MAX;
 
 /// An argument that is repeated in a header.

@@ -18,11 +18,11 @@ pub(super) enum Shape {
     ListOf(&'static Self),
     /// An object whose members are all of one shape.
     MapOf(&'static Self),
-    Object(&'static [Member]),
+    Object(&'static [MemberShape]),
 }
 
 #[derive(Debug)]
-pub(super) struct Member {
+pub(super) struct MemberShape {
     name: &'static str,
     shape: Shape,
     is_required: bool,
@@ -46,12 +46,12 @@ impl std::fmt::Display for Mismatch {
     }
 }
 
-pub(super) const fn required(name: &'static str, shape: Shape) -> Member {
-    Member { name, shape, is_required: true }
+pub(super) const fn required(name: &'static str, shape: Shape) -> MemberShape {
+    MemberShape { name, shape, is_required: true }
 }
 
-pub(super) const fn optional(name: &'static str, shape: Shape) -> Member {
-    Member { name, shape, is_required: false }
+pub(super) const fn optional(name: &'static str, shape: Shape) -> MemberShape {
+    MemberShape { name, shape, is_required: false }
 }
 
 impl Shape {
@@ -108,9 +108,9 @@ impl Shape {
     }
 }
 
-fn check_members(members: &[Member], object: &RawObject) -> Result<Option<RawObject>, Mismatch> {
+fn check_members(members: &[MemberShape], object: &RawObject) -> Result<Option<RawObject>, Mismatch> {
     let mut changed = None::<RawObject>;
-    for Member { name, shape, is_required } in members {
+    for MemberShape { name, shape, is_required } in members {
         match object.get(name) {
             None if *is_required => {
                 return Err(Mismatch { path: vec![(*name).to_owned()], why: "is missing".to_owned() });

@@ -13,7 +13,7 @@ pub(crate) enum Version {
 }
 
 impl Version {
-    /// Those with sessions.
+    /// The versions that have sessions.
     pub(crate) const ALL: [Self; 3] = [Self::V2025_03_26, Self::V2025_06_18, Self::V2025_11_25];
     pub(crate) const LATEST: Self = Self::V2025_11_25;
     pub(crate) const SESSIONLESS: Self = Self::V2026_07_28;

@@ -36,20 +36,20 @@ impl EndReason {
     }
 }
 
-struct Entry {
+struct FlightEntry {
     caller: Arc<CallerInfo>,
     ended: OnceLock<EndReason>,
     token: CancellationToken,
 }
 
 #[derive(Default)]
-struct Table {
-    entries: HashMap<(McpSessionId, String), Arc<Entry>>,
+struct FlightTable {
+    entries: HashMap<(McpSessionId, String), Arc<FlightEntry>>,
     per_session: HashMap<McpSessionId, usize>,
 }
 
 #[derive(Clone, Default)]
-pub(crate) struct Flights(Arc<Mutex<Table>>);
+pub(crate) struct Flights(Arc<Mutex<FlightTable>>);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum InUse {
@@ -76,7 +76,7 @@ impl Flights {
             return Err(InUse::TooMany);
         }
         *count += 1;
-        let entry = Arc::new(Entry {
+        let entry = Arc::new(FlightEntry {
             caller: caller.clone(),
             ended: OnceLock::new(),
             token: CancellationToken::new(),
@@ -134,21 +134,21 @@ impl Flights {
     }
 }
 
-fn end(entry: &Entry, ended: EndReason) {
+fn end(entry: &FlightEntry, ended: EndReason) {
     // The first reason is kept.
     let _ = entry.ended.set(ended);
     entry.token.cancel();
 }
 
-fn lock(table: &Mutex<Table>) -> MutexGuard<'_, Table> {
+fn lock(table: &Mutex<FlightTable>) -> MutexGuard<'_, FlightTable> {
     table.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// One request's entry in the table, which is removed on drop.
 pub(crate) struct Flight {
-    table: Arc<Mutex<Table>>,
+    table: Arc<Mutex<FlightTable>>,
     key: (McpSessionId, String),
-    entry: Arc<Entry>,
+    entry: Arc<FlightEntry>,
 }
 
 impl Flight {

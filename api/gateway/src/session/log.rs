@@ -60,7 +60,7 @@ impl Bounds {
 }
 
 #[derive(Default)]
-struct State {
+struct LogState {
     events: VecDeque<Event>,
     bytes: usize,
     unread_bytes: usize,
@@ -78,7 +78,7 @@ pub(crate) struct EventLog {
     /// Number within the session, and the first half of an event id. 0 is the session's own stream.
     pub(crate) stream: u64,
     bounds: Bounds,
-    state: Mutex<State>,
+    state: Mutex<LogState>,
     changed: watch::Sender<()>,
 }
 
@@ -134,21 +134,21 @@ impl EventLog {
 
     /// Creates a reader that continues after event `seen`, or else where the last reader stopped. The previous reader
     /// ends.
-    pub(crate) fn reader(self: &Arc<Self>, seen: Option<u64>) -> Reader {
+    pub(crate) fn reader(self: &Arc<Self>, seen: Option<u64>) -> EventReader {
         let mut state = self.lock();
         state.reader += 1;
         let (seen, number) = (seen.unwrap_or(state.read).min(state.newest), state.reader);
         drop(state);
         self.changed.send_replace(());
-        Reader { log: self.clone(), seen, number, changed: self.changed.subscribe() }
+        EventReader { log: self.clone(), seen, number, changed: self.changed.subscribe() }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, LogState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl LogState {
     fn append(&mut self, message: Line, last: bool, bounds: Bounds) -> bool {
         if self.finished {
             return false;
@@ -190,14 +190,14 @@ impl State {
     }
 }
 
-pub(crate) struct Reader {
+pub(crate) struct EventReader {
     log: Arc<EventLog>,
     seen: u64,
     number: u64,
     changed: watch::Receiver<()>,
 }
 
-impl Reader {
+impl EventReader {
     pub(crate) fn stream(&self) -> u64 {
         self.log.stream
     }

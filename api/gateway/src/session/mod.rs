@@ -9,8 +9,8 @@ mod store;
 mod token;
 
 pub(crate) use flight::{EndReason, Flight, Flights, InUse};
-pub(crate) use log::{Bounds, Event, EventLog, Reader};
-pub(crate) use registry::{Full, Sessions};
+pub(crate) use log::{Bounds, Event, EventLog, EventReader};
+pub(crate) use registry::{SessionLimitReached, Sessions};
 pub(crate) use state::{SERVER_REQUESTS_MAX, ServerRequest, Session};
 pub(crate) use store::SessionStore;
 pub(crate) use token::{TokenKey, TokenText};

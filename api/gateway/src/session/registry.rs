@@ -11,7 +11,7 @@ use crate::session::Session;
 type Owner = (TenantId, PrincipalId);
 
 #[derive(Default)]
-struct Table {
+struct SessionTable {
     sessions: HashMap<McpSessionId, Arc<Session>>,
     per_owner: HashMap<Owner, usize>,
     /// Sessions that have another home now. Each ends with its last call here.
@@ -20,10 +20,10 @@ struct Table {
 
 /// This limit on sessions is reached.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Full(pub(crate) usize);
+pub(crate) struct SessionLimitReached(pub(crate) usize);
 
 #[derive(Default)]
-pub(crate) struct Sessions(Mutex<Table>);
+pub(crate) struct Sessions(Mutex<SessionTable>);
 
 fn owner(session: &Session) -> Owner {
     (session.caller.identity.tenant.clone(), session.caller.identity.principal.clone())
@@ -31,7 +31,11 @@ fn owner(session: &Session) -> Owner {
 
 impl Sessions {
     /// Returns the session, or the one with its id that was there first.
-    pub(crate) fn insert(&self, session: Arc<Session>, config: &Config) -> Result<Arc<Session>, Full> {
+    pub(crate) fn insert(
+        &self,
+        session: Arc<Session>,
+        config: &Config,
+    ) -> Result<Arc<Session>, SessionLimitReached> {
         let mut table = self.lock();
         if let Some(first) = table.sessions.get(&session.id) {
             return Ok(first.clone());
@@ -40,7 +44,7 @@ impl Sessions {
         let limits =
             [(table.sessions.len(), config.sessions_max), (of_owner, config.sessions_per_principal_max)];
         if let Some((_, max)) = limits.into_iter().find(|(count, max)| count >= max) {
-            return Err(Full(max));
+            return Err(SessionLimitReached(max));
         }
         *table.per_owner.entry(owner(&session)).or_default() += 1;
         table.sessions.insert(session.id, session.clone());
@@ -91,7 +95,7 @@ impl Sessions {
         self.lock().sessions.len()
     }
 
-    fn lock(&self) -> MutexGuard<'_, Table> {
+    fn lock(&self) -> MutexGuard<'_, SessionTable> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -17,7 +17,7 @@ use crate::pool::Slot;
 use crate::ports::{CallerInfo, SessionPermit};
 use crate::protocol::Version;
 use crate::session::stateful::Stateful;
-use crate::session::{Bounds, EventLog, Reader, TokenText};
+use crate::session::{Bounds, EventLog, EventReader, TokenText};
 use crate::sessionless::Listeners;
 use crate::tasks::SessionTasks;
 use crate::upstream::{Audience, Connection, is_same_id};
@@ -55,7 +55,7 @@ impl ServerRequest {
 }
 
 #[derive(Default)]
-struct Parts {
+struct SessionState {
     slots: HashMap<(TenantId, UpstreamId), Arc<Slot>>,
     server_requests: BTreeMap<u64, ServerRequest>,
     streams: VecDeque<Arc<EventLog>>,
@@ -86,7 +86,7 @@ pub(crate) struct Session {
     lists_changed: AtomicBool,
     used: Mutex<Instant>,
     notified: Mutex<Notified>,
-    parts: Mutex<Parts>,
+    parts: Mutex<SessionState>,
     /// Dropped when the session closes, even if other references to the session remain.
     permit: Mutex<Option<SessionPermit>>,
 }
@@ -139,9 +139,9 @@ impl Session {
     }
 
     /// Sends a message that belongs to no request.
-    pub(crate) fn tell(&self, message: Line) {
+    pub(crate) fn notify_client(&self, message: Line) {
         if self.is_implied() {
-            self.listeners.tell(message);
+            self.listeners.notify_client(message);
         } else {
             self.stream.push(message);
         }
@@ -201,7 +201,7 @@ impl Session {
     }
 
     /// Returns a reader after the event `seen` of a stream. That of the session at an earlier home goes on with this one's.
-    pub(crate) fn resume(&self, number: u64, seen: u64) -> Option<Reader> {
+    pub(crate) fn resume(&self, number: u64, seen: u64) -> Option<EventReader> {
         if number.trailing_zeros() >= u32::BITS {
             return Some(self.stream.reader(self.has_given(number).then_some(seen)));
         }
@@ -337,7 +337,7 @@ impl Session {
         drop(self.permit.lock().unwrap_or_else(PoisonError::into_inner).take());
     }
 
-    fn lock(&self) -> MutexGuard<'_, Parts> {
+    fn lock(&self) -> MutexGuard<'_, SessionState> {
         self.parts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use crate::upstream::{Connection, UpstreamError};
 
 #[derive(Default)]
-pub(crate) struct Stateful(Mutex<Called>);
+pub(crate) struct Stateful(Mutex<CalledUpstreams>);
 
 #[derive(Default)]
-struct Called {
+struct CalledUpstreams {
     /// By the upstream's id.
     connections: BTreeMap<String, Weak<Connection>>,
     /// Nobody knows which ones an earlier home called.
@@ -17,7 +17,7 @@ struct Called {
 }
 
 impl Stateful {
-    fn lock(&self) -> MutexGuard<'_, Called> {
+    fn lock(&self) -> MutexGuard<'_, CalledUpstreams> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -32,7 +32,7 @@ impl Stateful {
         Ok(called.connections.insert(id.to_owned(), this).is_none())
     }
 
-    /// Lets the next call begin anew with the upstream.
+    /// Lets the next call start a new session with the upstream.
     pub(crate) fn forget(&self, connection: &Connection) {
         self.lock().connections.remove(connection.upstream.id.as_str());
     }
@@ -45,6 +45,6 @@ impl Stateful {
     /// Takes what [`Stateful::called`] returned at an earlier home.
     pub(crate) fn lose(&self, ids: Option<&[String]>) {
         let connections = ids.into_iter().flatten().map(|id| (id.clone(), Weak::new())).collect();
-        *self.lock() = Called { connections, is_unknown: ids.is_none() };
+        *self.lock() = CalledUpstreams { connections, is_unknown: ids.is_none() };
     }
 }

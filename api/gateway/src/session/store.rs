@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::ids::McpSessionId;
 
-use crate::adoption::Copies;
+use crate::adoption::SessionCopies;
 use crate::config::Config;
 use crate::lifecycle::Lifecycle;
 use crate::placement::Placement;
@@ -16,7 +16,7 @@ use crate::shared::Shared;
 pub(crate) struct SessionStore {
     pub(crate) sessions: Sessions,
     pub(crate) flights: Flights,
-    pub(crate) copies: Copies,
+    pub(crate) copies: SessionCopies,
     /// Lets other nodes detect a restart.
     pub(crate) started_at_ms: u64,
     pub(crate) config: Arc<Config>,
@@ -32,7 +32,7 @@ impl SessionStore {
         Arc::new(Self {
             sessions: Sessions::default(),
             flights: Flights::default(),
-            copies: Copies::default(),
+            copies: SessionCopies::default(),
             started_at_ms: shared.cluster.now_ms(),
             config: shared.config.clone(),
             lifecycle: shared.lifecycle.clone(),

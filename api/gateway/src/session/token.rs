@@ -86,12 +86,12 @@ impl TokenKey {
     }
 
     /// Seals what else a client holds for the gateway. It opens only with the same `bound`, which says what it is and whose.
-    pub(crate) fn seal_value(&self, bound: &str, value: &impl serde::Serialize) -> Option<String> {
+    pub(crate) fn encrypt_value(&self, bound: &str, value: &impl serde::Serialize) -> Option<String> {
         self.encrypt(&[], bound.as_bytes(), serde_json::to_vec(value).ok()?)
             .filter(|text| text.len() <= TEXT_BYTES_MAX)
     }
 
-    pub(crate) fn open_value<T: serde::de::DeserializeOwned>(&self, bound: &str, text: &str) -> Option<T> {
+    pub(crate) fn decrypt_value<T: serde::de::DeserializeOwned>(&self, bound: &str, text: &str) -> Option<T> {
         self.decrypt(&[], bound.as_bytes(), text, |plain| serde_json::from_slice(plain).ok())
     }
 }

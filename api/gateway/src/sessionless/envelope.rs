@@ -1,4 +1,4 @@
-//! What each request says of its client, in place of a handshake.
+//! The client information that each request carries instead of a handshake.
 
 use http::HeaderMap;
 use only1mcp_domain::command::Secret32;

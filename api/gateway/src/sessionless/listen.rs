@@ -39,7 +39,7 @@ fn tagged(method: &str, mut params: RawObject, id: &RawValue) -> Line {
 
 impl Listeners {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Listener>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -47,7 +47,7 @@ impl Listeners {
     }
 
     /// Passes a notification to those who have asked for such.
-    pub(crate) fn tell(&self, line: Line) {
+    pub(crate) fn notify_client(&self, line: Line) {
         let Some(message) = Message::of_line(line) else { return };
         let (method, params) = (message.method(), message.params().unwrap_or_default());
         let updated = params.text("uri").filter(|_| method == "notifications/resources/updated");
@@ -141,7 +141,7 @@ impl Dispatcher {
             log.finish();
         }
         if let Some(kind) = any_list {
-            // Upstreams tell of changes once they are connected.
+            // Upstreams report changes once they are connected.
             let _ = timeout(
                 ms(self.config.known_list_ms_max),
                 self.catalogue.gather(&sender.caller, Some(&session), kind, None),

@@ -38,10 +38,10 @@ pub(crate) struct ParkedCalls(Mutex<HashMap<McpSessionId, HashMap<u64, Parked>>>
 
 impl ParkedCalls {
     fn lock(&self) -> MutexGuard<'_, HashMap<McpSessionId, HashMap<u64, Parked>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn remove_forsaken(&self) {
+    pub(crate) fn remove_abandoned(&self) {
         self.lock().retain(|session, calls| {
             calls.retain(|_, Parked { call, last_running, .. }| {
                 if call.flights.holds(*session, &call.id) {
@@ -91,7 +91,7 @@ impl Dispatcher {
             let ticket: Ticket = (call.sender.id.0, u64::from_le_bytes(random()?));
             let bound = bound_to(&call.sender.caller, call.target.as_ref()?);
             let state =
-                self.session_control.token_key()?.seal_value(&bound, &(self.cluster.node().0, ticket))?;
+                self.session_control.token_key()?.encrypt_value(&bound, &(self.cluster.node().0, ticket))?;
             let mut all = self.parked.lock();
             let calls = Some(all.entry(call.sender.id).or_default()).filter(|calls| calls.len() < max)?;
             calls.insert(ticket.1, Parked { call, question, last_running: Instant::now() });
@@ -110,12 +110,12 @@ impl Dispatcher {
         let (node, ticket) = self
             .session_control
             .token_key()?
-            .open_value(&bound_to(caller, target), &target.params.text("requestState")?)?;
+            .decrypt_value(&bound_to(caller, target), &target.params.text("requestState")?)?;
         Some((NodeId(node), ticket))
     }
 
     /// Passes the client's input on, or asks again if it has given none. `None` if the ticket is used up.
-    pub(crate) async fn go_on(
+    pub(crate) async fn resume_parked(
         self: &Arc<Self>,
         caller: &CallerInfo,
         envelope: Arc<Envelope>,

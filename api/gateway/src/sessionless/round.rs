@@ -14,7 +14,7 @@ use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{CANCELLED, Line, Message, RequestId, RpcError};
 use crate::pool::{reject_server_request, server_request_number};
 use crate::protocol::modern::{ALL_QUESTIONS, QUESTIONS};
-use crate::session::{Flights, Reader};
+use crate::session::{EventReader, Flights};
 
 /// A longer answer is a result, which its call has completed already. It is not read again.
 const SHORT_BYTES_MAX: usize = 64 << 10;
@@ -24,7 +24,7 @@ pub(super) struct OpenCall {
     pub(super) flights: Flights,
     pub(super) sender: Sender,
     pub(super) id: RequestId,
-    pub(super) reader: Reader,
+    pub(super) reader: EventReader,
     /// `None` for requests that cannot be answered with a question.
     pub(super) target: Option<Target>,
 }
@@ -84,7 +84,7 @@ impl Dispatcher {
             }
         }
         // The session has ended, or the client has read too slowly.
-        failed(match self.session_control.judge_session(&call.sender.caller) {
+        failed(match self.session_control.evaluate_session(&call.sender.caller) {
             Err(reason) => RpcError::reason(reason),
             Ok(()) => RpcError::overloaded("unread_events", self.config.stream_unread_events_max),
         })
@@ -101,7 +101,7 @@ fn for_request(envelope: &Envelope, sender: &Sender, message: &Message) -> Optio
         "notifications/message" => (severity(&params.text("level")?)? >= envelope.log_level?).then_some(line),
         CANCELLED | "notifications/elicitation/complete" => None,
         method if method.ends_with("/list_changed") || method == "notifications/resources/updated" => {
-            sender.session.as_ref()?.tell(line);
+            sender.session.as_ref()?.notify_client(line);
             None
         }
         _ => Some(line),

@@ -148,7 +148,7 @@ impl Dispatcher {
 
     /// Returns the client's id of a task that the call has made, and lists it in the session.
     pub(crate) fn show_task(&self, call: &Call, task: &Task) -> Option<String> {
-        let shown = self.session_control.token_key()?.seal_value(&owner(&call.caller), task)?;
+        let shown = self.session_control.token_key()?.encrypt_value(&owner(&call.caller), task)?;
         if let Some(session) = call.session.as_ref().filter(|_| !call.is_sessionless) {
             session.tasks.add(&shown, task);
             self.store.copy_session(session);
@@ -157,7 +157,7 @@ impl Dispatcher {
     }
 
     pub(super) fn open_task(&self, caller: &CallerInfo, shown: &str) -> Option<Task> {
-        self.session_control.token_key()?.open_value(&owner(caller), shown)
+        self.session_control.token_key()?.decrypt_value(&owner(caller), shown)
     }
 
     pub(crate) fn remember_tasks(&self, session: &Session, ids: &[String]) {

@@ -108,7 +108,7 @@ impl Tracer {
             "attributes": attributes,
             "status": {"code": error.map_or(0, |_| STATUS_ERROR)},
         }));
-        let mut waiting = self.spans.lock().unwrap_or_else(PoisonError::into_tracer);
+        let mut waiting = self.spans.lock().unwrap_or_else(PoisonError::into_inner);
         if waiting.len() < WAITING_MAX {
             waiting.push(ended);
         }
@@ -122,7 +122,7 @@ pub(crate) async fn export(tracer: Arc<Tracer>, collector: Collector) {
     let (mut has_stopped, mut worked) = (false, true);
     while !has_stopped {
         has_stopped = timeout(INTERVAL, tracer.lifecycle.left.cancelled()).await.is_ok();
-        let spans = std::mem::take(&mut *tracer.spans.lock().unwrap_or_else(PoisonError::into_tracer));
+        let spans = std::mem::take(&mut *tracer.spans.lock().unwrap_or_else(PoisonError::into_inner));
         if spans.is_empty() {
             continue;
         }
@@ -139,7 +139,10 @@ pub(crate) async fn export(tracer: Arc<Tracer>, collector: Collector) {
             .map(|sent| sent.map(|answer| answer.status()));
         let works = matches!(answer, Ok(Ok(status)) if status.is_success());
         if std::mem::replace(&mut worked, works) && !works {
-            tracing::warn!(?answer, "the collector of traces takes no spans: they are dropped until it does");
+            tracing::warn!(
+                ?answer,
+                "the trace collector is not accepting spans; dropping them until it recovers"
+            );
         }
     }
 }

@@ -17,7 +17,7 @@ pub(super) struct Bearer {
 }
 
 impl Bearer {
-    /// `insists`: false for requests that nobody waits for. They would have tokens refreshed over and over.
+    /// `insists`: false for background requests, which would otherwise refresh tokens in a loop.
     pub(super) async fn send(
         &self,
         client: &HttpClient,

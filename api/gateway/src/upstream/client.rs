@@ -73,7 +73,7 @@ pub(crate) fn tls(authorities: &[CertificateDer<'static>]) -> Option<ClientConfi
         tracing::error!(unusable, "some of the authorities for upstreams cannot be used");
     }
     if roots.is_empty() {
-        tracing::warn!("no trusted authorities: https upstreams cannot be reached");
+        tracing::warn!("no trusted certificate authorities: https upstreams cannot be reached");
     }
     let builder = ClientConfig::builder_with_provider(default_provider().into());
     let made = builder.with_safe_default_protocol_versions();

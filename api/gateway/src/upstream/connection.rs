@@ -18,8 +18,8 @@ use crate::json::{Line, Message, RawObject, number, request};
 use crate::ports::UpstreamAccess;
 use crate::protocol::{ListKind, Listed, headers};
 use crate::upstream::handshake::{Offers, result_of};
-use crate::upstream::known::Known;
-use crate::upstream::link::{Link, Ready, Started};
+use crate::upstream::link::{Link, ReadyLink, StartedLink};
+use crate::upstream::metadata_cache::MetadataCache;
 use crate::upstream::{
     Exchange, HttpClient, InitializeParams, UpstreamError, UpstreamSession, UpstreamState,
 };
@@ -54,7 +54,7 @@ pub(crate) struct Connection {
     lists: Mutex<HashMap<ListKind, Cached>>,
     /// Whether it has carried something of a client, on which its lists may depend.
     is_used: AtomicBool,
-    pub(crate) known: Arc<Known>,
+    pub(crate) known: Arc<MetadataCache>,
     /// How often the upstream has announced a changed list.
     pub(crate) changes: AtomicU64,
     closed: CancellationToken,
@@ -71,9 +71,9 @@ impl Connection {
     ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
         let started = match state.take_spare(connector) {
             Some(spare) => spare.ending_with(closed),
-            None => Started::new(&state, connector, initialize.caller.clone(), closed)?,
+            None => StartedLink::new(&state, connector, initialize.caller.clone(), closed)?,
         };
-        let Ready { link, mut offers, received, closed } =
+        let ReadyLink { link, mut offers, received, closed } =
             Box::pin(started.handshake(connector, initialize)).await?;
         let (known, changes) = (initialize.known.clone(), AtomicU64::new(0));
         known.set_instructions(std::mem::take(&mut offers.instructions).trim());
@@ -144,7 +144,7 @@ impl Connection {
         self.exchange(id, request(number(id), method, params.to_raw()).to_line(), HeaderMap::new()).await
     }
 
-    /// Returns what another connection needs to go on in this one's session.
+    /// Returns what another connection needs to resume this one's session.
     pub(crate) fn session(&self) -> Option<UpstreamSession> {
         let Link::Http(http) = &self.link else { return None };
         Some((http.wire.session.get()?.to_str().ok()?.to_owned(), self.offers.version.clone()))

@@ -65,7 +65,7 @@ impl Exchange {
     }
 
     /// Waits for the answer and passes the messages before it on.
-    pub(super) async fn pass_on(&mut self, to: &Inbox) -> Result<Message, UpstreamError> {
+    pub(super) async fn relay_until_answer(&mut self, to: &Inbox) -> Result<Message, UpstreamError> {
         loop {
             match self.next().await {
                 Inbound::Interim(message) => to.put(Inbound::Interim(message)),
@@ -102,21 +102,21 @@ impl Exchange {
 
 /// The exchanges of a stdio connection by request id. Such a connection carries all of them on one stream.
 #[derive(Clone, Default)]
-pub(crate) struct Pending(Arc<Mutex<Table>>);
+pub(crate) struct PendingExchanges(Arc<Mutex<ExchangeTable>>);
 
 #[derive(Default)]
-struct Table {
+struct ExchangeTable {
     waiting: HashMap<u64, mpsc::Sender<Inbound>>,
     /// Why the stream ended. Later exchanges fail with this error immediately.
     ended: Option<UpstreamError>,
 }
 
 pub(crate) struct PendingGuard {
-    pending: Pending,
+    pending: PendingExchanges,
     id: u64,
 }
 
-impl Pending {
+impl PendingExchanges {
     pub(crate) fn enter(&self, id: u64) -> Exchange {
         let (sender, receiver) = mpsc::channel(INBOUND_MAX);
         self.with(|table| match &table.ended {
@@ -154,7 +154,7 @@ impl Pending {
         self.with(|table| table.ended.clone())
     }
 
-    fn with<T>(&self, f: impl FnOnce(&mut Table) -> T) -> T {
+    fn with<T>(&self, f: impl FnOnce(&mut ExchangeTable) -> T) -> T {
         f(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -167,7 +167,7 @@ impl Drop for PendingGuard {
 
 /// Passes a message to its exchange: answers by id, progress by its token, which is the request's id. A subscription's
 /// messages name its request too. All others are unsolicited.
-pub(super) fn route(message: Message, pending: &Pending, unsolicited: &mpsc::Sender<Message>) {
+pub(super) fn route(message: Message, pending: &PendingExchanges, unsolicited: &mpsc::Sender<Message>) {
     let exchange = match &message.kind {
         Kind::Response { id } => {
             if let Some(id) = id.as_ref().and_then(|id| number_of(&id.raw)) {

@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use crate::json::{Message, RawObject, raw, string};
 use crate::protocol::{Method, Version};
 use crate::upstream::UpstreamError;
-use crate::upstream::known::Known;
+use crate::upstream::metadata_cache::MetadataCache;
 
 /// Supported protocol versions of upstreams. Their messages are alike in everything that the gateway reads.
 const VERSIONS: [&str; 4] = ["2024-11-05", "2025-03-26", "2025-06-18", "2025-11-25"];
@@ -19,10 +19,10 @@ pub(crate) struct InitializeParams {
     pub(crate) version: Version,
     pub(crate) capabilities: Box<RawValue>,
     /// Where the answers to such a client are kept.
-    pub(crate) known: Arc<Known>,
+    pub(crate) known: Arc<MetadataCache>,
     /// Whose token the upstream gets.
     pub(crate) caller: Option<(TenantId, PrincipalId)>,
-    /// The session to go on with, in place of a handshake.
+    /// The session to resume instead of a handshake.
     pub(crate) resumed: Option<UpstreamSession>,
 }
 
@@ -30,7 +30,7 @@ pub(crate) struct InitializeParams {
 pub(crate) type UpstreamSession = (String, String);
 
 impl InitializeParams {
-    /// Those of a client without capabilities.
+    /// The parameters of a client without capabilities.
     pub(crate) fn plain(caller: Option<(TenantId, PrincipalId)>) -> Self {
         Self {
             version: Version::LATEST,

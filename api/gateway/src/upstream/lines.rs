@@ -11,7 +11,7 @@ pub(super) struct Lines<R> {
 }
 
 #[derive(PartialEq, Eq, Debug)]
-pub(super) enum Line {
+pub(super) enum OutputLine {
     Text(String),
     /// A line beyond the length bound, which is not kept. `answered_id` is the request that it answered, if any.
     TooLong {
@@ -25,7 +25,7 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     }
 
     /// Returns the next line. `None` at the stream's end.
-    pub(super) async fn next(&mut self) -> Option<Line> {
+    pub(super) async fn next(&mut self) -> Option<OutputLine> {
         let (mut line, mut too_long) = (Vec::new(), None::<IdScanner>);
         loop {
             let chunk = self.reader.fill_buf().await.unwrap_or_default();
@@ -47,8 +47,8 @@ impl<R: AsyncRead + Unpin> Lines<R> {
             self.reader.consume(read);
             if end.is_some() || is_last {
                 return Some(match too_long {
-                    Some(scanner) => Line::TooLong { answered_id: scanner.answered_id() },
-                    None => Line::Text(String::from_utf8_lossy(&line).into_owned()),
+                    Some(scanner) => OutputLine::TooLong { answered_id: scanner.answered_id() },
+                    None => OutputLine::Text(String::from_utf8_lossy(&line).into_owned()),
                 });
             }
         }
@@ -59,7 +59,7 @@ impl<R: AsyncRead + Unpin> Lines<R> {
 mod tests {
     use super::*;
 
-    async fn all(text: &[u8], bytes_max: usize) -> Vec<Line> {
+    async fn all(text: &[u8], bytes_max: usize) -> Vec<OutputLine> {
         let (mut lines, mut found) = (Lines::new(text, bytes_max), Vec::new());
         while let Some(line) = lines.next().await {
             found.push(line);
@@ -69,18 +69,21 @@ mod tests {
 
     #[tokio::test]
     async fn only_lines_beyond_the_bound_are_skipped() {
-        let text = |text: &str| Line::Text(text.to_owned());
+        let text = |text: &str| OutputLine::Text(text.to_owned());
         let lines = all(b"12345\n123456\n\nab\r\nlast", 5).await;
         assert_eq!(
             lines,
-            [text("12345"), Line::TooLong { answered_id: None }, text(""), text("ab\r"), text("last")]
+            [text("12345"), OutputLine::TooLong { answered_id: None }, text(""), text("ab\r"), text("last")]
         );
         let long = format!("{{\"result\":\"{}\",\"jsonrpc\":\"2.0\",\"id\":7}}\nb", "x".repeat(20_000));
-        assert_eq!(all(long.as_bytes(), 5_000).await, [Line::TooLong { answered_id: Some(7) }, text("b")]);
+        assert_eq!(
+            all(long.as_bytes(), 5_000).await,
+            [OutputLine::TooLong { answered_id: Some(7) }, text("b")]
+        );
     }
 
     #[tokio::test]
     async fn invalid_utf_8_is_replaced() {
-        assert_eq!(all(b"caf\xe9!\n", 10).await, [Line::Text("caf\u{fffd}!".to_owned())]);
+        assert_eq!(all(b"caf\xe9!\n", 10).await, [OutputLine::Text("caf\u{fffd}!".to_owned())]);
     }
 }

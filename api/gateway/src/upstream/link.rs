@@ -28,12 +28,12 @@ use crate::upstream::{Connector, Exchange, InitializeParams, UpstreamError, Upst
 
 /// The most unsolicited messages that wait to be handled.
 const UNSOLICITED_MAX: usize = 256;
-/// How long each other way is tried. A server may ignore what it does not know.
+/// The timeout of each fallback protocol. A server may ignore requests that it does not know.
 const TRIAL: Duration = Duration::from_secs(3);
 
 /// What carries the messages of either era.
 #[derive(Clone)]
-pub(super) enum Carrier {
+pub(super) enum Channel {
     Http(HttpLink),
     Stdio(StdioLink),
 }
@@ -48,13 +48,13 @@ pub(super) enum Link {
 
 /// Where a link's tasks run, end, and leave unsolicited messages.
 #[derive(Clone)]
-pub(super) struct Surroundings {
+pub(super) struct LinkContext {
     pub(super) tasks: TaskTracker,
     pub(super) closed: CancellationToken,
     pub(super) unsolicited: mpsc::Sender<Message>,
 }
 
-impl Surroundings {
+impl LinkContext {
     /// Runs `work` in the background until the link closes.
     pub(super) fn spawn(&self, work: impl Future<Output: Send> + Send + 'static) {
         self.tasks.spawn(self.closed.clone().run_until_cancelled_owned(work));
@@ -62,21 +62,21 @@ impl Surroundings {
 }
 
 /// A link before its handshake. Dropping it ends its process.
-pub(super) struct Started {
-    carrier: Carrier,
-    around: Surroundings,
+pub(super) struct StartedLink {
+    carrier: Channel,
+    link_context: LinkContext,
     received: mpsc::Receiver<Message>,
     guard: DropGuard,
 }
 
-pub(super) struct Ready {
+pub(super) struct ReadyLink {
     pub(super) link: Link,
     pub(super) offers: Offers,
     pub(super) received: mpsc::Receiver<Message>,
     pub(super) closed: CancellationToken,
 }
 
-impl Started {
+impl StartedLink {
     pub(super) fn new(
         state: &Arc<UpstreamState>,
         connector: &Connector,
@@ -85,8 +85,8 @@ impl Started {
     ) -> Result<Self, UpstreamError> {
         let (unsolicited, received) = mpsc::channel(UNSOLICITED_MAX);
         let guard = closed.clone().drop_guard();
-        let around = Surroundings { tasks: connector.tasks.clone(), closed, unsolicited };
-        let Surroundings { tasks, closed, unsolicited } = around.clone();
+        let link_context = LinkContext { tasks: connector.tasks.clone(), closed, unsolicited };
+        let LinkContext { tasks, closed, unsolicited } = link_context.clone();
         let (upstream, message_bytes_max) = (&state.upstream, connector.config.upstream_message_bytes_max);
         let carrier = match &upstream.transport {
             Transport::Http { url } => {
@@ -103,25 +103,25 @@ impl Started {
                     .oauth
                     .is_some()
                     .then(|| Bearer { access: connector.access.clone(), request });
-                Carrier::Http(HttpLink::new(wire, tasks, closed))
+                Channel::Http(HttpLink::new(wire, tasks, closed))
             }
             Transport::Stdio { .. } => {
                 let exit = ms(connector.config.child_exit_ms);
                 let confined = connector.access.confinement(&upstream.tenant);
                 let options = StdioOptions { message_bytes_max, exit, tasks, closed, unsolicited, confined };
-                Carrier::Stdio(StdioLink::start(upstream, options)?)
+                Channel::Stdio(StdioLink::start(upstream, options)?)
             }
         };
-        Ok(Self { carrier, around, received, guard })
+        Ok(Self { carrier, link_context, received, guard })
     }
 
     pub(super) fn is_alive(&self) -> bool {
-        !self.around.closed.is_cancelled()
+        !self.link_context.closed.is_cancelled()
     }
 
     pub(super) fn ending_with(self, closed: CancellationToken) -> Self {
-        let own = self.around.closed.clone();
-        self.around.spawn(async move {
+        let own = self.link_context.closed.clone();
+        self.link_context.spawn(async move {
             closed.cancelled().await;
             own.cancel();
         });
@@ -133,32 +133,36 @@ impl Started {
         self,
         connector: &Connector,
         initialize: &InitializeParams,
-    ) -> Result<Ready, UpstreamError> {
+    ) -> Result<ReadyLink, UpstreamError> {
         let within = match &self.carrier {
-            Carrier::Http(_) => ms(connector.config.connect_ms_max),
-            Carrier::Stdio(_) => ms(connector.config.process_start_ms_max),
+            Channel::Http(_) => ms(connector.config.connect_ms_max),
+            Channel::Stdio(_) => ms(connector.config.process_start_ms_max),
         };
-        let found = self.around.closed.run_until_cancelled(timeout(within, self.find_way(initialize))).await;
+        let found = self
+            .link_context
+            .closed
+            .run_until_cancelled(timeout(within, self.detect_protocol(initialize)))
+            .await;
         let found =
             found.map_or(Err(UpstreamError::Closed), |found| found.unwrap_or(Err(UpstreamError::TimedOut)));
         let (link, offers) = match (found, &self.carrier) {
             (Ok(found), _) => found,
-            (Err(error), Carrier::Http(_)) => return Err(error.without_session_loss()),
-            (Err(error), Carrier::Stdio(stdio)) => return Err(stdio.explain(error).await),
+            (Err(error), Channel::Http(_)) => return Err(error.without_session_loss()),
+            (Err(error), Channel::Stdio(stdio)) => return Err(stdio.explain(error).await),
         };
         if let Link::Http(http) = &link
             && initialize.resumed.is_none()
         {
-            http.listen_in_background(self.around.unsolicited);
+            http.listen_in_background(self.link_context.unsolicited);
         }
-        Ok(Ready { link, offers, received: self.received, closed: self.guard.disarm() })
+        Ok(ReadyLink { link, offers, received: self.received, closed: self.guard.disarm() })
     }
 
-    async fn find_way(&self, initialize: &InitializeParams) -> Result<(Link, Offers), UpstreamError> {
-        if let Carrier::Http(http) = &self.carrier {
+    async fn detect_protocol(&self, initialize: &InitializeParams) -> Result<(Link, Offers), UpstreamError> {
+        if let Channel::Http(http) = &self.carrier {
             let handling = &http.wire.state.upstream.handling;
             if !handling.openapi.is_empty() {
-                let api = ApiLink(http.wire.clone(), self.around.clone());
+                let api = ApiLink(http.wire.clone(), self.link_context.clone());
                 return api.offers().await.map(|offers| (Link::Api(api), offers));
             }
             if let Some((session, version)) = &initialize.resumed {
@@ -174,8 +178,8 @@ impl Started {
             }
         }
         let link = match self.carrier.clone() {
-            Carrier::Http(http) => Link::Http(http),
-            Carrier::Stdio(stdio) => Link::Stdio(stdio),
+            Channel::Http(http) => Link::Http(http),
+            Channel::Stdio(stdio) => Link::Stdio(stdio),
         };
         let refusal = match link.initialize(initialize).await {
             Err(
@@ -187,18 +191,21 @@ impl Started {
         if let Some(found) = self.discover(initialize).await? {
             return Ok(found);
         }
-        if let Carrier::Http(http) = &self.carrier
-            && let Ok(Some(opened)) = timeout(TRIAL, SseLink::open(&http.wire, &self.around)).await
+        if let Channel::Http(http) = &self.carrier
+            && let Ok(Some(opened)) = timeout(TRIAL, SseLink::open(&http.wire, &self.link_context)).await
         {
             return Link::Sse(opened?).initialize(initialize).await;
         }
         Err(refusal)
     }
 
-    /// Errors: there is no token, without which no other way would do either.
+    /// Errors: there is no token, which every fallback would need too.
     async fn discover(&self, initialize: &InitializeParams) -> Result<Option<(Link, Offers)>, UpstreamError> {
-        match timeout(TRIAL, ModernLink::discover(self.carrier.clone(), self.around.clone(), initialize))
-            .await
+        match timeout(
+            TRIAL,
+            ModernLink::discover(self.carrier.clone(), self.link_context.clone(), initialize),
+        )
+        .await
         {
             Ok(Ok((modern, offers))) => Ok(Some((Link::Modern(modern), offers))),
             Ok(Err(error @ (UpstreamError::LoginRequired { .. } | UpstreamError::NoToken { .. }))) => {

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 
 use crate::json::Message;
 use crate::upstream::UpstreamError;
-use crate::upstream::wire::{Events, Wire, is_event_stream, parse_messages};
+use crate::upstream::wire::{SseBody, Wire, is_event_stream, parse_messages};
 
 /// The wait before the stream is opened again, unless the server states one.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
@@ -25,7 +25,7 @@ pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>) {
         match wire.get(last_event_id.as_deref()).await {
             Ok(response) if response.status() == StatusCode::OK && is_event_stream(&response) => {
                 has_listened = true;
-                let mut events = Events::new(response, wire.message_bytes_max);
+                let mut events = SseBody::new(response, wire.message_bytes_max);
                 loop {
                     let event = match events.next().await {
                         Ok(Some(event)) => event,

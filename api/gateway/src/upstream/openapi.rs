@@ -11,7 +11,7 @@ use tokio::time::{Duration, Instant};
 
 use crate::json::{Line, Message, RawObject, raw, tool_text};
 use crate::upstream::handshake::Offers;
-use crate::upstream::link::Surroundings;
+use crate::upstream::link::LinkContext;
 use crate::upstream::wire::{Wire, status_error, whole_body};
 use crate::upstream::{Exchange, UpstreamError};
 
@@ -21,7 +21,7 @@ const READ_AGAIN_AFTER: Duration = Duration::from_secs(300);
 pub(super) type Document = Mutex<Option<(Instant, Arc<Api>)>>;
 
 #[derive(Clone)]
-pub(super) struct ApiLink(pub(super) Arc<Wire>, pub(super) Surroundings);
+pub(super) struct ApiLink(pub(super) Arc<Wire>, pub(super) LinkContext);
 
 impl ApiLink {
     pub(super) async fn offers(&self) -> Result<Offers, UpstreamError> {

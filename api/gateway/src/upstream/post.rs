@@ -10,7 +10,7 @@ use crate::json::{Kind, Line, Message};
 use crate::upstream::exchange::Inbox;
 use crate::upstream::ids::number_of;
 use crate::upstream::wire::{
-    Events, SESSION, Wire, is_event_stream, is_json, media_type, parse_messages, status_error,
+    SESSION, SseBody, Wire, is_event_stream, is_json, media_type, parse_messages, status_error,
 };
 use crate::upstream::{Inbound, UpstreamError};
 
@@ -49,7 +49,7 @@ pub(super) async fn post(
         let _ = wire.session.set(session.clone());
     }
     if is_event_stream(&response) {
-        return Box::pin(stream(wire, id, Events::new(response, wire.message_bytes_max), to)).await;
+        return Box::pin(stream(wire, id, SseBody::new(response, wire.message_bytes_max), to)).await;
     }
     if !is_json(&response) {
         return Err(UpstreamError::NotMcp { kind: kind_of(&response) });
@@ -100,7 +100,7 @@ async fn settle(
 
 /// Reads events until the answer, and resumes a broken stream if the server sent event ids. Broken events are skipped,
 /// and so are errors without a request id. If the stream ends after such an error, that error is the answer.
-async fn stream(wire: &Wire, id: u64, mut events: Events, to: &Inbox) -> Result<(), UpstreamError> {
+async fn stream(wire: &Wire, id: u64, mut events: SseBody, to: &Inbox) -> Result<(), UpstreamError> {
     let (mut last_event_id, mut retry, mut resumes) = (None, RESUME_AFTER, 0);
     loop {
         let (mut broken, mut refusal) = (None, None);
@@ -151,7 +151,7 @@ async fn stream(wire: &Wire, id: u64, mut events: Events, to: &Inbox) -> Result<
         if !response.status().is_success() || !is_event_stream(&response) {
             return Err(UpstreamError::Closed);
         }
-        events = Events::new(response, wire.message_bytes_max);
+        events = SseBody::new(response, wire.message_bytes_max);
     }
 }
 

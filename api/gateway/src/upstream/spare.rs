@@ -5,18 +5,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use only1mcp_domain::model::{SessionMode, Transport};
 use tokio::time::{Duration, Instant};
 
-use crate::upstream::link::Started;
+use crate::upstream::link::StartedLink;
 use crate::upstream::{Connector, UpstreamState};
 
 /// The time between two looks at a warm upstream, and so between the starts of one that keeps failing.
 const WARM_INTERVAL: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
-pub(super) struct Spare(Mutex<Kept>);
+pub(super) struct Spare(Mutex<SpareState>);
 
 #[derive(Default)]
-struct Kept {
-    process: Option<Started>,
+struct SpareState {
+    process: Option<StartedLink>,
     is_warming: bool,
     has_worked: bool,
     warmed_at: Option<Instant>,
@@ -26,7 +26,7 @@ struct Kept {
 pub(crate) struct Warming(Arc<UpstreamState>);
 
 impl UpstreamState {
-    fn kept(&self) -> MutexGuard<'_, Kept> {
+    fn kept(&self) -> MutexGuard<'_, SpareState> {
         self.spare.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -44,8 +44,8 @@ impl UpstreamState {
     }
 
     /// Returns the spare process, and starts the next.
-    pub(super) fn take_spare(self: &Arc<Self>, connector: &Connector) -> Option<Started> {
-        let spare = self.kept().process.take().filter(Started::is_alive)?;
+    pub(super) fn take_spare(self: &Arc<Self>, connector: &Connector) -> Option<StartedLink> {
+        let spare = self.kept().process.take().filter(StartedLink::is_alive)?;
         self.start_spare(connector);
         Some(spare)
     }
@@ -54,9 +54,9 @@ impl UpstreamState {
         let mut kept = self.kept();
         if self.upstream.session_mode == SessionMode::PerSession
             && matches!(self.upstream.transport, Transport::Stdio { .. })
-            && !kept.process.as_ref().is_some_and(Started::is_alive)
+            && !kept.process.as_ref().is_some_and(StartedLink::is_alive)
         {
-            kept.process = Started::new(self, connector, None, connector.stop.child_token()).ok();
+            kept.process = StartedLink::new(self, connector, None, connector.stop.child_token()).ok();
         }
     }
 }

@@ -80,7 +80,7 @@ impl SseParser {
             }
             self.event_bytes += line.len();
             if self.event_bytes > self.event_bytes_max {
-                return Err(self.pass_over());
+                return Err(self.skip_oversized());
             }
             if line.starts_with(b"data:") || line == "data" {
                 self.add_data(line);
@@ -91,7 +91,7 @@ impl SseParser {
         Ok(None)
     }
 
-    fn pass_over(&mut self) -> TooLarge {
+    fn skip_oversized(&mut self) -> TooLarge {
         self.is_passed_over = true;
         (self.current, self.data) = (SseEvent::default(), None);
         TooLarge
@@ -112,7 +112,7 @@ impl SseParser {
             }
             self.scanned = self.buffer.len();
             if !self.is_passed_over && self.event_bytes + self.scanned > self.event_bytes_max {
-                return Err(self.pass_over());
+                return Err(self.skip_oversized());
             }
             return Ok(None);
         };

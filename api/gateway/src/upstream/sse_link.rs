@@ -7,33 +7,33 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::json::{Line, RawObject};
-use crate::upstream::exchange::{Pending, route};
+use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::http::NOTIFY_WITHIN;
-use crate::upstream::link::Surroundings;
-use crate::upstream::wire::{Events, Wire, is_event_stream, parse_messages, status_error};
+use crate::upstream::link::LinkContext;
+use crate::upstream::wire::{SseBody, Wire, is_event_stream, parse_messages, status_error};
 use crate::upstream::{Exchange, UpstreamError};
 
 #[derive(Clone)]
 pub(super) struct SseLink {
     endpoint: Arc<Wire>,
-    pending: Pending,
+    pending: PendingExchanges,
     closed: CancellationToken,
 }
 
 impl SseLink {
-    /// `None` if the upstream does not speak this way.
-    pub(super) async fn open(wire: &Wire, around: &Surroundings) -> Option<Result<Self, UpstreamError>> {
+    /// `None` if the upstream does not support this transport.
+    pub(super) async fn open(wire: &Wire, link_context: &LinkContext) -> Option<Result<Self, UpstreamError>> {
         let response = wire
             .get(None)
             .await
             .ok()
             .filter(|response| response.status().is_success() && is_event_stream(response))?;
-        let mut events = Events::new(response, wire.message_bytes_max);
+        let mut events = SseBody::new(response, wire.message_bytes_max);
         let endpoint = wire.to_endpoint(events.endpoint().await?.trim());
         Some(endpoint.map(|endpoint| {
-            let pending = Pending::default();
-            around.tasks.spawn(read(events, pending.clone(), around.clone()));
-            Self { endpoint: Arc::new(endpoint), pending, closed: around.closed.clone() }
+            let pending = PendingExchanges::default();
+            link_context.tasks.spawn(read(events, pending.clone(), link_context.clone()));
+            Self { endpoint: Arc::new(endpoint), pending, closed: link_context.closed.clone() }
         }))
     }
 
@@ -43,7 +43,7 @@ impl SseLink {
             // Some servers answer the POST only when the request is done.
             tokio::select! {
                 biased;
-                answer = exchange.pass_on(&to) => answer,
+                answer = exchange.relay_until_answer(&to) => answer,
                 Err(error) = link.post(line, headers) => Err(error),
             }
         })
@@ -66,12 +66,12 @@ impl SseLink {
     }
 }
 
-async fn read(mut events: Events, pending: Pending, around: Surroundings) {
+async fn read(mut events: SseBody, pending: PendingExchanges, link_context: LinkContext) {
     let end = loop {
-        match around.closed.run_until_cancelled(events.next()).await {
+        match link_context.closed.run_until_cancelled(events.next()).await {
             Some(Ok(Some(event))) => {
                 for message in event.data.and_then(|data| parse_messages(data).ok()).unwrap_or_default() {
-                    route(message, &pending, &around.unsolicited);
+                    route(message, &pending, &link_context.unsolicited);
                 }
             }
             // Nobody knows whose answer it was.
@@ -79,6 +79,6 @@ async fn read(mut events: Events, pending: Pending, around: Surroundings) {
             Some(Ok(None)) | None => break UpstreamError::Closed,
         }
     };
-    around.closed.cancel();
+    link_context.closed.cancel();
     pending.end(&end);
 }

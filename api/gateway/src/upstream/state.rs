@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::protocol::{ListKind, Listed};
 use crate::upstream::UpstreamError;
-use crate::upstream::known::Audiences;
+use crate::upstream::metadata_cache::Audiences;
 use crate::upstream::spare::Spare;
 
 /// The most permits that the semaphore is created with.
@@ -48,7 +48,7 @@ pub struct UpstreamHealth {
     pub left_out: Vec<String>,
 }
 
-struct State {
+struct HealthRecord {
     health: Health,
     since: Instant,
     /// The exposed names in its last list.
@@ -64,23 +64,24 @@ pub(crate) struct UpstreamState {
     /// Held while changed tools are reported.
     pub(crate) reviewing: Arc<tokio::sync::Mutex<()>>,
     permits: Arc<Semaphore>,
-    places: usize,
-    state: Mutex<State>,
+    concurrency: usize,
+    state: Mutex<HealthRecord>,
     /// A new session was "lost" immediately, so this upstream uses that status for something else.
     misreports_lost_sessions: AtomicBool,
 }
 
 impl UpstreamState {
     pub(crate) fn new(upstream: Arc<Upstream>) -> Arc<Self> {
-        let places =
+        let concurrency =
             usize::try_from(upstream.concurrency_max).unwrap_or(CONCURRENCY_MAX).clamp(1, CONCURRENCY_MAX);
-        let state = Mutex::new(State {
+        let state = Mutex::new(HealthRecord {
             health: Health::Unknown,
             since: Instant::now(),
             tools: None,
             left_out: BTreeMap::new(),
         });
-        let (permits, misreports_lost_sessions) = (Arc::new(Semaphore::new(places)), AtomicBool::new(false));
+        let (permits, misreports_lost_sessions) =
+            (Arc::new(Semaphore::new(concurrency)), AtomicBool::new(false));
         Arc::new(Self {
             known: Audiences::new(upstream.is_personal()),
             upstream,
@@ -88,7 +89,7 @@ impl UpstreamState {
             reviewing: Arc::default(),
             spare: Spare::default(),
             permits,
-            places,
+            concurrency,
             state,
             misreports_lost_sessions,
         })
@@ -157,18 +158,18 @@ impl UpstreamState {
             upstream: self.upstream.id.clone(),
             health: state.health.clone(),
             since_ms: now_ms.saturating_sub(age_ms),
-            calls_in_flight: self.places.saturating_sub(self.permits.available_permits()),
+            calls_in_flight: self.concurrency.saturating_sub(self.permits.available_permits()),
             tools: state.tools.as_ref().map(|tools| tools.len()),
             left_out: state.left_out.values().flatten().cloned().collect(),
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
+    fn lock(&self) -> MutexGuard<'_, HealthRecord> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl State {
+impl HealthRecord {
     fn fail(&mut self, error: &UpstreamError) {
         let before = match &self.health {
             Health::Failing { failures, .. } => *failures,

@@ -1,4 +1,4 @@
-//! The last output of a program on its standard error, kept to explain why the program does not work.
+//! The tail of a process's standard error, kept to explain its failure.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -17,11 +17,11 @@ const SHOWN_CHARS_MAX: usize = 600;
 pub(super) struct StderrLog {
     stored: Secrets,
     all: Secrets,
-    kept: Mutex<Kept>,
+    kept: Mutex<StderrTail>,
 }
 
 #[derive(Default)]
-struct Kept {
+struct StderrTail {
     bytes: VecDeque<u8>,
     /// Earlier output was dropped.
     is_cut: bool,
@@ -79,7 +79,7 @@ impl StderrLog {
         (!text.is_empty()).then(|| shorten(&text))
     }
 
-    fn lock(&self) -> MutexGuard<'_, Kept> {
+    fn lock(&self) -> MutexGuard<'_, StderrTail> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -15,12 +15,12 @@ use tokio_util::task::TaskTracker;
 
 use crate::json::{self, Message, RawObject};
 use crate::ports::Confinement;
-use crate::upstream::exchange::{Pending, route};
+use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::id_scanner::IdScanner;
-use crate::upstream::lines::{Line, Lines};
+use crate::upstream::lines::{Lines, OutputLine};
 use crate::upstream::stderr::StderrLog;
 use crate::upstream::wire::parse_messages;
-use crate::upstream::{Exchange, Inbound, UpstreamError, program};
+use crate::upstream::{Exchange, Inbound, UpstreamError, process};
 
 /// The most messages that wait for the child to read them.
 const OUTBOUND_MAX: usize = 64;
@@ -28,7 +28,7 @@ const OUTBOUND_MAX: usize = 64;
 #[derive(Clone)]
 pub(crate) struct StdioLink {
     outbound: mpsc::Sender<json::Line>,
-    pending: Pending,
+    pending: PendingExchanges,
     stderr_log: Arc<StderrLog>,
     /// Cancelled once the process has ended and its standard error was read to the end.
     over: CancellationToken,
@@ -46,7 +46,7 @@ pub(crate) struct StdioOptions {
 impl StdioLink {
     /// Starts the process and the one task that owns it.
     pub(crate) fn start(upstream: &Upstream, options: StdioOptions) -> Result<Self, UpstreamError> {
-        let mut child = program::start(upstream, options.confined.as_ref())?;
+        let mut child = process::start(upstream, options.confined.as_ref())?;
         let broken = UpstreamError::Connect { why: "its process has no standard streams" };
         let (Some(stdin), Some(stdout), Some(mut stderr)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
@@ -56,7 +56,7 @@ impl StdioLink {
         let (outbound, waiting) = mpsc::channel(OUTBOUND_MAX);
         let link = Self {
             outbound,
-            pending: Pending::default(),
+            pending: PendingExchanges::default(),
             stderr_log: Arc::new(StderrLog::new(upstream)),
             over: CancellationToken::new(),
         };
@@ -153,13 +153,13 @@ async fn write(mut stdin: ChildStdin, mut waiting: mpsc::Receiver<json::Line>) {
 }
 
 /// Reads messages until the stream ends. Some servers print other lines there, which are skipped.
-async fn read(stdout: impl AsyncRead + Unpin, pending: &Pending, options: &StdioOptions) {
+async fn read(stdout: impl AsyncRead + Unpin, pending: &PendingExchanges, options: &StdioOptions) {
     let bytes_max = options.message_bytes_max;
     let mut lines = Lines::new(stdout, bytes_max);
     while let Some(line) = lines.next().await {
         let (answered_id, error) = match line {
-            Line::Text(line) if line.trim().is_empty() => continue,
-            Line::Text(line) => {
+            OutputLine::Text(line) if line.trim().is_empty() => continue,
+            OutputLine::Text(line) => {
                 let line = bytestring::ByteString::from(line);
                 match parse_messages(line.clone()) {
                     Ok(messages) => {
@@ -171,9 +171,9 @@ async fn read(stdout: impl AsyncRead + Unpin, pending: &Pending, options: &Stdio
                     Err(error) => (IdScanner::scan(&line), error),
                 }
             }
-            Line::TooLong { answered_id } => (answered_id, UpstreamError::TooLarge { bytes_max }),
+            OutputLine::TooLong { answered_id } => (answered_id, UpstreamError::TooLarge { bytes_max }),
         };
-        tracing::debug!(%error, "a line on an upstream's standard output is no message");
+        tracing::debug!(%error, "a line on an upstream's standard output is not a message");
         if let Some(id) = answered_id {
             pending.deliver(id, Inbound::Failed(error));
         }

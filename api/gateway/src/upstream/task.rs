@@ -24,17 +24,17 @@ pub(super) fn unless_done(
 }
 
 impl Exchange {
-    /// Where the answer is a task, goes on until its result.
+    /// If the answer is a task, waits for its result.
     pub(crate) fn through_task(mut self, connection: Arc<Connection>, tasks: TaskTracker) -> Self {
         Self::of(|to| async move {
-            let answer = self.pass_on(&to).await?;
+            let answer = self.relay_until_answer(&to).await?;
             let task = answer.object.inner("result").and_then(|result| result.object("task"));
             let Some(id) = task.as_ref().and_then(|task| task.get("taskId")) else { return Ok(answer) };
             let named = RawObject::default().with("taskId", id.to_owned());
             let mut result = connection.request("tasks/result", &named).await;
             let done =
                 unless_done(&tasks, async move { connection.ask("tasks/cancel", named.to_raw()).await });
-            result.pass_on(&to).await.inspect(|_| done.send(()).unwrap_or_default())
+            result.relay_until_answer(&to).await.inspect(|_| done.send(()).unwrap_or_default())
         })
     }
 }

@@ -35,7 +35,7 @@ pub(crate) struct Wire {
     /// The session is not ended with the connection, because another node may ask for its tasks.
     pub(super) keeps_session: AtomicBool,
     pub(super) secrets: Vec<(HeaderName, HeaderValue)>,
-    /// Those of a POST before and after the upstream has named a session, once the version is agreed.
+    /// The headers of a POST before and after the upstream has assigned a session, once the version is agreed.
     post_headers: [OnceLock<HeaderMap>; 2],
     pub(crate) state: Arc<UpstreamState>,
     pub(crate) session: OnceLock<HeaderValue>,
@@ -250,13 +250,13 @@ pub(crate) fn status_error(response: &Response<Incoming>) -> UpstreamError {
 }
 
 /// A response body that is read as events.
-pub(crate) struct Events {
+pub(crate) struct SseBody {
     body: Incoming,
     parser: SseParser,
     bytes_max: usize,
 }
 
-impl Events {
+impl SseBody {
     pub(crate) fn new(response: Response<Incoming>, bytes_max: usize) -> Self {
         Self { body: response.into_body(), parser: SseParser::new(bytes_max), bytes_max }
     }

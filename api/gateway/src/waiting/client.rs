@@ -23,7 +23,7 @@ pub(crate) enum Client {
 
 /// How a client is asked to wait.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Way {
+pub(super) enum WaitMode {
     Task,
     Page,
     Form,
@@ -45,7 +45,7 @@ impl Client {
 
 impl Call {
     /// A task comes first, because it outlasts connections and nodes.
-    pub(super) fn way_to_wait(&self, has_page: bool) -> Way {
+    pub(super) fn wait_mode(&self, has_page: bool) -> WaitMode {
         let (stated, takes_task) = match &self.client {
             Client::Session(capabilities) => (
                 RawObject::of(&capabilities.stated()).unwrap_or_default(),
@@ -56,17 +56,17 @@ impl Call {
                 let has_tasks = stated.object("extensions").is_some_and(|all| all.object(TASKS).is_some());
                 (stated, has_tasks)
             }
-            Client::Task(_) => return Way::Error,
+            Client::Task(_) => return WaitMode::Error,
         };
         if takes_task && self.target.method == Method::CallTool {
-            return Way::Task;
+            return WaitMode::Task;
         }
-        let Some(modes) = stated.object("elicitation") else { return Way::Error };
+        let Some(modes) = stated.object("elicitation") else { return WaitMode::Error };
         match (modes.source("url").is_some(), modes.source("form").is_some()) {
-            (true, _) if has_page => Way::Page,
-            (true, false) => Way::Error,
+            (true, _) if has_page => WaitMode::Page,
+            (true, false) => WaitMode::Error,
             // A client that names no mode has forms.
-            (false, _) | (true, true) => Way::Form,
+            (false, _) | (true, true) => WaitMode::Form,
         }
     }
 }

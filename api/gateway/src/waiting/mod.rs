@@ -2,6 +2,7 @@
 //! it waits, and any node can go on with it. Start at `park.rs`.
 
 mod client;
+mod messages;
 mod park;
 mod port;
 mod question;
@@ -10,7 +11,6 @@ mod rounds;
 mod task;
 mod task_run;
 mod wait;
-mod words;
 
 pub(crate) use client::Client;
 pub(crate) use park::with_approval;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use only1mcp_domain::decide::{Hints, Reason};
 
-use super::client::Way;
+use super::client::WaitMode;
 use super::rounds::first_round;
-use super::wait::Waited;
-use super::{Client, Parking, Pending, Verdict, words};
+use super::wait::WaitOutcome;
+use super::{Client, Parking, Pending, Verdict, messages};
 use crate::call::{Answered, Attempt, Call, attempt};
 use crate::dispatch::Dispatcher;
 use crate::json::{RpcError, response};
@@ -32,10 +32,10 @@ pub(crate) async fn with_approval(
     if let Some(round) = call.client.round() {
         match dispatcher.wait_a_round(call, round).await {
             None => return asked(round.next()),
-            Some(Waited::Decided) => {}
-            Some(Waited::GaveUp) => may_wait = false,
-            Some(Waited::Gone) => return failed(words::ended(item, &round.approval)),
-            Some(Waited::Stopped(ended)) => return failed(ended.error()),
+            Some(WaitOutcome::Decided) => {}
+            Some(WaitOutcome::GaveUp) => may_wait = false,
+            Some(WaitOutcome::Gone) => return failed(messages::ended(item, &round.approval)),
+            Some(WaitOutcome::Stopped(ended)) => return failed(ended.error()),
         }
     }
     for _ in 0..ATTEMPTS_MAX {
@@ -49,11 +49,11 @@ pub(crate) async fn with_approval(
             Attempt::Overtaken if dispatcher.cluster.catch_up().await => continue,
             Attempt::Overtaken => return failed(RpcError::reason(Reason::Stale)),
         };
-        // A task must not ask anew.
+        // A task must not request another approval.
         if let Client::Task(id) = &call.client
             && dispatcher.pending_task(&call.caller, id).is_none()
         {
-            return failed(words::ended(item, id));
+            return failed(messages::ended(item, id));
         }
         let pending = match dispatcher.park_call(call, &refused, hints).await {
             Ok(Some(pending)) if pending.verdict == Verdict::Waiting => pending,
@@ -66,20 +66,20 @@ pub(crate) async fn with_approval(
             Err(error) => return failed(error),
         };
         let required = || failed(pending.required(item, &refused));
-        let way = match call.way_to_wait(pending.link.is_some()) {
-            Way::Task => return dispatcher.hand_out_parked(call, &pending).map_or_else(required, asked),
-            Way::Error => return required(),
-            Way::Page | Way::Form if !may_wait => return required(),
-            way @ (Way::Page | Way::Form) => way,
+        let way = match call.wait_mode(pending.link.is_some()) {
+            WaitMode::Task => return dispatcher.hand_out_parked(call, &pending).map_or_else(required, asked),
+            WaitMode::Error => return required(),
+            WaitMode::Page | WaitMode::Form if !may_wait => return required(),
+            way @ (WaitMode::Page | WaitMode::Form) => way,
         };
         if call.is_sessionless {
             return asked(first_round(call, &pending, way));
         }
         match dispatcher.ask_and_wait(call, &pending, way).await {
-            Waited::Decided => {}
-            Waited::GaveUp => return required(),
-            Waited::Gone => return failed(words::ended(item, &pending.id)),
-            Waited::Stopped(ended) => return failed(ended.error()),
+            WaitOutcome::Decided => {}
+            WaitOutcome::GaveUp => return required(),
+            WaitOutcome::Gone => return failed(messages::ended(item, &pending.id)),
+            WaitOutcome::Stopped(ended) => return failed(ended.error()),
         }
     }
     failed(RpcError::overloaded("approvals_of_one_call", ATTEMPTS_MAX))
@@ -97,6 +97,6 @@ impl Dispatcher {
         let approvals = approvals.ok_or_else(|| RpcError::refused(refused))?;
         let (item, arguments, argument_digest) = (&*target.item, &target.arguments, target.argument_digest);
         let parked = approvals.park(Parking { caller, item, arguments, argument_digest, hints }).await;
-        parked.map_err(|why| words::not_parked(item, refused, &why))
+        parked.map_err(|why| messages::not_parked(item, refused, &why))
     }
 }

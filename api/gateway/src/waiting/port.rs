@@ -47,16 +47,16 @@ pub struct Pending {
 pub enum NotParked {
     /// Some node is too old for approvals.
     NotYet,
-    /// The caller is of another tenant, or acts as somebody else.
+    /// The caller belongs to another tenant or impersonates someone.
     Foreign,
     TooLarge {
         bytes_max: usize,
     },
-    /// The caller or its tenant has as many open approvals as it may, in words.
+    /// The caller or its tenant has reached its limit on open approvals. Contains the message.
     TooMany(String),
     /// The cluster did not take the request in time.
     Unavailable,
-    /// The cluster refused the request, in words.
+    /// The cluster rejected the request. Contains the message.
     Rejected(String),
 }
 

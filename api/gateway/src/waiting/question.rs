@@ -9,8 +9,8 @@ use serde_json::json;
 use tokio::sync::oneshot;
 
 use super::Pending;
-use super::client::Way;
-use super::wait::Waited;
+use super::client::WaitMode;
+use super::wait::WaitOutcome;
 use crate::call::Call;
 use crate::crypto::random;
 use crate::dispatch::Dispatcher;
@@ -19,10 +19,10 @@ use crate::json::{CANCELLED, Kind, Message, notification, raw, request, string, 
 /// Begins the id of such a question. A random number follows.
 const ID: &str = "only1mcp-approval-";
 
-type Open = HashMap<(McpSessionId, u64), oneshot::Sender<bool>>;
+type OpenQuestions = HashMap<(McpSessionId, u64), oneshot::Sender<bool>>;
 
 #[derive(Default)]
-pub(crate) struct Questions(Mutex<Open>);
+pub(crate) struct Questions(Mutex<OpenQuestions>);
 
 /// Returns the number of the question that a client's message answers.
 pub(crate) fn own_question(message: &Message) -> Option<u64> {
@@ -31,8 +31,8 @@ pub(crate) fn own_question(message: &Message) -> Option<u64> {
 }
 
 impl Questions {
-    fn lock(&self) -> MutexGuard<'_, Open> {
-        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
+    fn lock(&self) -> MutexGuard<'_, OpenQuestions> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn holds(&self, session: McpSessionId, number: u64) -> bool {
@@ -48,13 +48,13 @@ impl Questions {
 }
 
 impl Dispatcher {
-    /// The answer decides only whether this request stays open. The call goes on at an approval also without one.
-    pub(super) async fn ask_and_wait(&self, call: &Call, pending: &Pending, way: Way) -> Waited {
+    /// The answer decides only whether this request stays open. An approved call continues without one.
+    pub(super) async fn ask_and_wait(&self, call: &Call, pending: &Pending, way: WaitMode) -> WaitOutcome {
         let place = self.waiters.enter(&call.caller.tenant);
         let (Some(_place), Some(session), Some(number)) =
             (place, call.caller.session, random().map(u64::from_le_bytes))
         else {
-            return Waited::GaveUp;
+            return WaitOutcome::GaveUp;
         };
         let (id, (asker, answer)) = (format!("{ID}{number}"), oneshot::channel());
         self.questions.lock().insert((session, number), asker);
@@ -67,14 +67,18 @@ impl Dispatcher {
         };
         let waited = tokio::select! {
             waited = self.wait_for_decision(call, &pending.id) => waited,
-            () = declined => Waited::GaveUp,
+            () = declined => WaitOutcome::GaveUp,
         };
-        let tell = |method, params| call.sink.push(notification(method, Some(raw(&params))).to_line());
+        let notify_client =
+            |method, params| call.sink.push(notification(method, Some(raw(&params))).to_line());
         if self.questions.lock().remove(&(session, number)).is_some() {
-            tell(CANCELLED, json!({"requestId": id}));
+            notify_client(CANCELLED, json!({"requestId": id}));
         }
-        if way == Way::Page && matches!(waited, Waited::Decided | Waited::Gone) {
-            tell("notifications/elicitation/complete", json!({"elicitationId": pending.id.as_str()}));
+        if way == WaitMode::Page && matches!(waited, WaitOutcome::Decided | WaitOutcome::Gone) {
+            notify_client(
+                "notifications/elicitation/complete",
+                json!({"elicitationId": pending.id.as_str()}),
+            );
         }
         waited
     }

@@ -38,7 +38,7 @@ pub(super) enum Stage {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Told {
+struct StageMessage {
     tenant: String,
     approval: String,
     /// `None` only asks.
@@ -48,7 +48,7 @@ struct Told {
 /// An upstream's request to the client of a running task.
 pub(super) type Question = (Arc<Session>, Arc<Message>);
 
-struct Entry {
+struct TaskEntry {
     approval: RecordId,
     stage: Stage,
     since: Instant,
@@ -56,21 +56,21 @@ struct Entry {
     question: Option<Question>,
 }
 
-impl Entry {
+impl TaskEntry {
     fn bytes(&self) -> usize {
         if let Stage::Answered { answer, .. } = &self.stage { answer.len() } else { 0 }
     }
 }
 
 #[derive(Default)]
-pub(crate) struct Results(Mutex<HashMap<TenantId, VecDeque<Entry>>>);
+pub(crate) struct Results(Mutex<HashMap<TenantId, VecDeque<TaskEntry>>>);
 
 impl Results {
-    fn lock(&self) -> MutexGuard<'_, HashMap<TenantId, VecDeque<Entry>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_dispatcher)
+    fn lock(&self) -> MutexGuard<'_, HashMap<TenantId, VecDeque<TaskEntry>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn with<T>(&self, tenant: &TenantId, id: &RecordId, work: impl FnOnce(&mut Entry) -> T) -> Option<T> {
+    fn with<T>(&self, tenant: &TenantId, id: &RecordId, work: impl FnOnce(&mut TaskEntry) -> T) -> Option<T> {
         self.lock().get_mut(tenant)?.iter_mut().find(|entry| entry.approval == *id).map(work)
     }
 
@@ -100,7 +100,7 @@ impl Results {
             }
             None => {
                 let (approval, since, cancelled) = (id.clone(), Instant::now(), CancellationToken::new());
-                entries.push_back(Entry {
+                entries.push_back(TaskEntry {
                     approval,
                     stage,
                     since,
@@ -110,7 +110,7 @@ impl Results {
                 Some(cancelled)
             }
         };
-        let (mut count, mut bytes) = (entries.len(), entries.iter().map(Entry::bytes).sum::<usize>());
+        let (mut count, mut bytes) = (entries.len(), entries.iter().map(TaskEntry::bytes).sum::<usize>());
         entries.retain(|entry| {
             let goes = (count > TASKS_MAX || bytes > BYTES_MAX)
                 && entry.stage != Stage::Running
@@ -124,7 +124,7 @@ impl Results {
     }
 
     /// Forgets a task whose call was not sent, so that the approvals say again how it stands.
-    pub(super) fn take_back(&self, tenant: &TenantId, id: &RecordId) {
+    pub(super) fn forget_unsent(&self, tenant: &TenantId, id: &RecordId) {
         if let Some(entries) = self.lock().get_mut(tenant) {
             entries.retain(|entry| entry.approval != *id || entry.stage != Stage::Running);
         }
@@ -133,7 +133,7 @@ impl Results {
     /// A task that has ended before its approval is remembered as long as that lasts, or it would run again.
     pub(crate) fn remove_old(&self, state: &State) {
         self.lock().retain(|tenant, entries| {
-            entries.retain(|Entry { stage, since, approval, .. }| {
+            entries.retain(|TaskEntry { stage, since, approval, .. }| {
                 *stage == Stage::Running
                     || since.elapsed() < KEPT
                     || state.approval(tenant, approval).is_some()
@@ -144,7 +144,7 @@ impl Results {
 
     /// Answers another node.
     pub(crate) fn answer(&self, request: &[u8]) -> Option<Vec<u8>> {
-        let Told { tenant, approval, stage } = serde_json::from_slice(request).ok()?;
+        let StageMessage { tenant, approval, stage } = serde_json::from_slice(request).ok()?;
         let (tenant, id) = (TenantId::new(&tenant).ok()?, RecordId::new(&approval).ok()?);
         let known = match stage {
             None => self.stage(&tenant, &id),
@@ -158,7 +158,7 @@ impl Results {
 }
 
 impl Dispatcher {
-    /// Tells the other nodes of the tenant how a task has ended, or with `None` asks them. INVARIANT: P7
+    /// Reports a task's result to the tenant's other nodes, or queries them if `stage` is `None`. INVARIANT: P7
     pub(super) async fn exchange_stage(
         &self,
         tenant: &TenantId,
@@ -170,10 +170,10 @@ impl Dispatcher {
             Some(Stage::Answered { .. }) => self.homes.in_region_of(own),
             Some(Stage::Running | Stage::Cancelled) | None => self.homes.others(),
         };
-        let told = Told { tenant: tenant.to_string(), approval: id.to_string(), stage };
+        let request = StageMessage { tenant: tenant.to_string(), approval: id.to_string(), stage };
         let nodes = nodes.into_iter().filter(|node| *node != own && self.placement.runs_on(tenant, *node));
         let asked = nodes
-            .map(|node| peer_rpc::ask::<Option<Stage>>(&*self.homes, ANSWER_WITHIN, node, RESULTS, &told));
+            .map(|node| peer_rpc::ask::<Option<Stage>>(&*self.homes, ANSWER_WITHIN, node, RESULTS, &request));
         join_all(asked).await.into_iter().flatten().flatten().max()
     }
 }

@@ -7,8 +7,8 @@ use serde_json::value::RawValue;
 use tokio::time::{Duration, timeout};
 
 use super::Pending;
-use super::client::Way;
-use super::wait::Waited;
+use super::client::WaitMode;
+use super::wait::WaitOutcome;
 use crate::call::Call;
 use crate::dispatch::Dispatcher;
 use crate::json::{Message, raw};
@@ -55,7 +55,7 @@ impl Round {
     }
 }
 
-pub(super) fn first_round(call: &Call, pending: &Pending, way: Way) -> Box<RawValue> {
+pub(super) fn first_round(call: &Call, pending: &Pending, way: WaitMode) -> Box<RawValue> {
     let mut params = pending.question(&call.target.item, way);
     // This version has no notification that would name it.
     params.as_object_mut().map(|params| params.remove("elicitationId"));
@@ -68,15 +68,15 @@ pub(super) fn first_round(call: &Call, pending: &Pending, way: Way) -> Box<RawVa
 
 impl Dispatcher {
     /// `None` if the client is to come back again.
-    pub(super) async fn wait_a_round(&self, call: &Call, round: &Round) -> Option<Waited> {
+    pub(super) async fn wait_a_round(&self, call: &Call, round: &Round) -> Option<WaitOutcome> {
         let place = self.waiters.enter(&call.caller.tenant).filter(|_| !round.is_declined);
         // Another node may have parked the call a moment ago.
         if place.is_none() || !self.cluster.catch_up().await {
-            return Some(Waited::GaveUp);
+            return Some(WaitOutcome::GaveUp);
         }
         match timeout(ROUND, self.wait_for_decision(call, &round.approval)).await {
             // This node is leaving, and the next round goes to another.
-            Ok(Waited::GaveUp) | Err(_) => (round.number >= ROUNDS_MAX).then_some(Waited::GaveUp),
+            Ok(WaitOutcome::GaveUp) | Err(_) => (round.number >= ROUNDS_MAX).then_some(WaitOutcome::GaveUp),
             Ok(waited) => Some(waited),
         }
     }

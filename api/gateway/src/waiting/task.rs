@@ -12,9 +12,9 @@ use serde_json::json;
 use serde_json::value::RawValue;
 use tokio::time::sleep;
 
+use super::messages::{ended, time_text};
 use super::results::{KEPT, Stage};
 use super::wait::{LOOK_EVERY, WAITING_MAX};
-use super::words::{ended, time_text};
 use super::{Pending, Verdict};
 use crate::call::Call;
 use crate::dispatch::Dispatcher;
@@ -37,7 +37,7 @@ pub(crate) struct ParkedTask {
     ttl_ms: u64,
 }
 
-enum Standing {
+enum TaskStatus {
     Waiting(Pending),
     Running,
     /// The upstream has a question for the client.
@@ -48,7 +48,7 @@ enum Standing {
 }
 
 /// One request about such a task.
-struct About<'a> {
+struct TaskQuery<'a> {
     request: &'a TaskRequest,
     shown: &'a str,
     item: &'a str,
@@ -70,7 +70,7 @@ impl Dispatcher {
         let shown =
             self.show_task(call, &Task::parked(&target.item, &pending.id, &upstream, parked.clone()))?;
         let task =
-            parked.describe(&shown, &target.item, &Standing::Waiting(pending.clone()), call.is_sessionless);
+            parked.describe(&shown, &target.item, &TaskStatus::Waiting(pending.clone()), call.is_sessionless);
         let mut result = if call.is_sessionless {
             task.with("resultType", string("task"))
         } else {
@@ -88,11 +88,11 @@ impl Dispatcher {
         (Task { item, id, .. }, task): (&Task, &ParkedTask),
     ) -> Result<RawObject, RpcError> {
         let approval = RecordId::new(id).map_err(|_| RpcError::reason(Reason::BrokenRule))?;
-        let about = About { request, shown, item, task, approval };
+        let about = TaskQuery { request, shown, item, task, approval };
         let is_modern = request.sender.is_sessionless;
         let result = match method {
             "tasks/result" => return self.wait_for_result(&about).await,
-            "tasks/get" => task.describe(shown, item, &self.standing_of(&about, true).await?, is_modern),
+            "tasks/get" => task.describe(shown, item, &self.status_of_task(&about, true).await?, is_modern),
             "tasks/cancel" => self.cancel_parked(&about).await?,
             _ => self.update_parked(&about),
         };
@@ -100,33 +100,37 @@ impl Dispatcher {
     }
 
     /// With `runs`, begins the call if it is approved.
-    async fn standing_of(self: &Arc<Self>, about: &About<'_>, runs: bool) -> Result<Standing, RpcError> {
+    async fn status_of_task(
+        self: &Arc<Self>,
+        about: &TaskQuery<'_>,
+        runs: bool,
+    ) -> Result<TaskStatus, RpcError> {
         let (sender, id) = (&about.request.sender, &about.approval);
         let tenant = &sender.caller.tenant;
         // Read first: whoever has used the approval by then knows the task already.
         let pending = self.pending_task(&sender.caller, id);
         let stage = match (self.results.stage(tenant, id), &pending) {
             (None, Some(pending)) if pending.verdict == Verdict::Waiting => {
-                return Ok(Standing::Waiting(pending.clone()));
+                return Ok(TaskStatus::Waiting(pending.clone()));
             }
             (None, _) => self.exchange_stage(tenant, id, None).await,
             (known, _) => known,
         };
         let failed = |error: RpcError| {
             let answer = Message::of_line(error.to_response(None).into()).map(|message| message.object);
-            Standing::Answered(self.cluster.now_ms(), answer.unwrap_or_default())
+            TaskStatus::Answered(self.cluster.now_ms(), answer.unwrap_or_default())
         };
         Ok(match (stage, pending) {
             (Some(Stage::Answered { at_ms, answer }), _) => {
-                Standing::Answered(at_ms, RawObject::parse(answer).unwrap_or_default())
+                TaskStatus::Answered(at_ms, RawObject::parse(answer).unwrap_or_default())
             }
-            (Some(Stage::Cancelled), _) => Standing::Cancelled,
+            (Some(Stage::Cancelled), _) => TaskStatus::Cancelled,
             (Some(Stage::Running), _) => {
                 let question = self.results.question(tenant, id).filter(|(session, question)| {
                     let number = question.request_id().and_then(|id| server_request_number(&id.raw));
                     session.id == sender.id && number.is_some_and(|number| session.awaits(number))
                 });
-                question.map_or(Standing::Running, |(_, question)| Standing::Asking(question))
+                question.map_or(TaskStatus::Running, |(_, question)| TaskStatus::Asking(question))
             }
             (None, None) => failed(ended(about.item, id)),
             (None, Some(pending)) if pending.verdict == Verdict::Refused => {
@@ -136,23 +140,23 @@ impl Dispatcher {
                 if runs {
                     Box::pin(self.run_parked(sender, (about.item, about.task), id)).await?;
                 }
-                Standing::Running
+                TaskStatus::Running
             }
         })
     }
 
     /// `tasks/result` of 2025-11-25 waits for the end, and carries the upstream's questions meanwhile.
-    async fn wait_for_result(self: &Arc<Self>, about: &About<'_>) -> Result<RawObject, RpcError> {
+    async fn wait_for_result(self: &Arc<Self>, about: &TaskQuery<'_>) -> Result<RawObject, RpcError> {
         let related = |holder: &mut RawObject| holder.set_meta(RELATED, raw(&json!({"taskId": about.shown})));
         let (place, mut asked) = (self.waiters.enter(&about.request.sender.caller.tenant), None);
         let (tenant, sink) = (&about.request.sender.caller.tenant, &about.request.sink);
         loop {
-            let standing = self.standing_of(about, true).await?;
+            let standing = self.status_of_task(about, true).await?;
             // Other nodes are asked no more often than a client would.
-            let is_known = matches!(standing, Standing::Waiting(_))
+            let is_known = matches!(standing, TaskStatus::Waiting(_))
                 || self.results.stage(tenant, &about.approval).is_some();
             match standing {
-                Standing::Answered(_, mut answer) => {
+                TaskStatus::Answered(_, mut answer) => {
                     if let Some(mut result) = answer.object("result") {
                         result.remove("resultType");
                         related(&mut result);
@@ -160,8 +164,10 @@ impl Dispatcher {
                     }
                     return Ok(answer);
                 }
-                Standing::Cancelled => return Err(RpcError::new(code::CANCELLED, "the task was cancelled")),
-                Standing::Asking(question)
+                TaskStatus::Cancelled => {
+                    return Err(RpcError::new(code::CANCELLED, "the task was cancelled"));
+                }
+                TaskStatus::Asking(question)
                     if asked.as_ref().is_none_or(|last| !Arc::ptr_eq(last, &question)) =>
                 {
                     let mut params = question.params().unwrap_or_default();
@@ -169,10 +175,10 @@ impl Dispatcher {
                     sink.push(question.object.to_line_with("params", &params));
                     asked = Some(question);
                 }
-                Standing::Waiting(_) if self.lifecycle.is_draining() => {
+                TaskStatus::Waiting(_) if self.lifecycle.is_draining() => {
                     return Err(RpcError::reason(Reason::Draining));
                 }
-                Standing::Waiting(_) | Standing::Running | Standing::Asking(_) => {}
+                TaskStatus::Waiting(_) | TaskStatus::Running | TaskStatus::Asking(_) => {}
             }
             if place.is_none() {
                 return Err(RpcError::overloaded("waiting_for_approvals", WAITING_MAX));
@@ -185,10 +191,10 @@ impl Dispatcher {
     }
 
     /// Withdraws the approvals, and cancels the call if it runs.
-    async fn cancel_parked(self: &Arc<Self>, about: &About<'_>) -> Result<RawObject, RpcError> {
+    async fn cancel_parked(self: &Arc<Self>, about: &TaskQuery<'_>) -> Result<RawObject, RpcError> {
         let (sender, id) = (&about.request.sender, &about.approval);
         let (caller, is_modern) = (&*sender.caller, sender.is_sessionless);
-        if let Standing::Answered(..) | Standing::Cancelled = self.standing_of(about, false).await? {
+        if let TaskStatus::Answered(..) | TaskStatus::Cancelled = self.status_of_task(about, false).await? {
             let over = RpcError::new(code::INVALID_PARAMS, "the task has ended already");
             return if is_modern { Ok(RawObject::default()) } else { Err(over) };
         }
@@ -204,11 +210,11 @@ impl Dispatcher {
         if is_modern {
             return Ok(RawObject::default());
         }
-        Ok(about.task.describe(about.shown, about.item, &Standing::Cancelled, false))
+        Ok(about.task.describe(about.shown, about.item, &TaskStatus::Cancelled, false))
     }
 
     /// Passes the client's input on to the upstream that has asked for it.
-    fn update_parked(&self, about: &About<'_>) -> RawObject {
+    fn update_parked(&self, about: &TaskQuery<'_>) -> RawObject {
         let TaskRequest { sender, params, .. } = about.request;
         if let Some((session, question)) = self.results.question(&sender.caller.tenant, &about.approval)
             && let Some((id, all)) = question.request_id().zip(params.object("inputResponses"))
@@ -226,7 +232,7 @@ fn key_of(question: &Message) -> String {
 }
 
 impl ParkedTask {
-    fn describe(&self, shown: &str, item: &str, standing: &Standing, is_modern: bool) -> RawObject {
+    fn describe(&self, shown: &str, item: &str, standing: &TaskStatus, is_modern: bool) -> RawObject {
         let time = |ms| string(&time_text(TimestampMs(ms)));
         let (ttl, poll) = if is_modern { ("ttlMs", "pollIntervalMs") } else { ("ttl", "pollInterval") };
         let mut task = RawObject::default()
@@ -236,19 +242,19 @@ impl ParkedTask {
             .with(ttl, number(self.ttl_ms))
             .with(poll, number(POLL_MS));
         let (status, message) = match standing {
-            Standing::Waiting(pending) => {
+            TaskStatus::Waiting(pending) => {
                 task.set_meta(APPROVAL, raw(&pending.data()));
                 ("working", pending.describe(item))
             }
-            Standing::Running => ("working", format!("{item} is approved and runs")),
-            Standing::Asking(question) => {
+            TaskStatus::Running => ("working", format!("{item} is approved and runs")),
+            TaskStatus::Asking(question) => {
                 if is_modern {
                     task.set("inputRequests", question.as_input_requests(&key_of(question)).to_raw());
                 }
                 ("input_required", format!("{item} has a question"))
             }
-            Standing::Cancelled => ("cancelled", format!("{item} was cancelled by its caller")),
-            Standing::Answered(at_ms, answer) => {
+            TaskStatus::Cancelled => ("cancelled", format!("{item} was cancelled by its caller")),
+            TaskStatus::Answered(at_ms, answer) => {
                 task.set("lastUpdatedAt", time(*at_ms));
                 let (result, error) = (answer.object("result"), answer.object("error"));
                 for (name, value) in [("result", &result), ("error", &error)] {

@@ -16,7 +16,7 @@ use crate::call::{Answered, Call, TAGS, Target, answer};
 use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Message, RawObject, RequestId, RpcError, raw, string};
 use crate::protocol::Method;
-use crate::session::{Bounds, EventLog, Reader};
+use crate::session::{Bounds, EventLog, EventReader};
 
 /// How long a result waits for other nodes to have it.
 const SHARED_WITHIN: Duration = Duration::from_secs(2);
@@ -84,7 +84,7 @@ impl Dispatcher {
         self: Arc<Self>,
         mut call: Call,
         id: RecordId,
-        mut reader: Reader,
+        mut reader: EventReader,
         cancelled: CancellationToken,
     ) {
         let (tenant, session, request) = (call.caller.tenant.clone(), call.session.clone(), call.id.clone());
@@ -92,7 +92,7 @@ impl Dispatcher {
         // A standing approval would let two nodes run it. Each has claimed the task before it asks, so one at least yields.
         if self.exchange_stage(&tenant, &id, None).await.is_some() {
             call.sink.finish();
-            return self.results.take_back(&tenant, &id);
+            return self.results.forget_unsent(&tenant, &id);
         }
         if cancelled.is_cancelled() {
             return call.sink.finish();
@@ -122,8 +122,8 @@ impl Dispatcher {
         }
         drop(call);
         let answer = String::from_utf8_lossy(&line.into_bytes()).into_owned();
-        if outcome.is_err_and(|reason| goes_on(reason, &answer)) {
-            return self.results.take_back(&tenant, &id);
+        if outcome.is_err_and(|reason| is_retryable(reason, &answer)) {
+            return self.results.forget_unsent(&tenant, &id);
         }
         if cancelled.is_cancelled() {
             return;
@@ -140,7 +140,7 @@ impl Dispatcher {
 }
 
 /// Whether a task outlasts this refusal: another rule has asked, another node has run the call, or this one cannot at the moment.
-fn goes_on(reason: Reason, answer: &str) -> bool {
+fn is_retryable(reason: Reason, answer: &str) -> bool {
     let error = RawObject::parse(answer).ok().and_then(|answer| answer.object("error"));
     let data = error.and_then(|error| error.object("data")).unwrap_or_default();
     let is_open = data.source("approval").is_some() && reason == Reason::ApprovalRequired;

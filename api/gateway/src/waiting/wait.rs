@@ -1,4 +1,4 @@
-//! A request that stays open until an approval is decided. It holds no limit, only one of its tenant's places for waiting.
+//! A request that stays open until an approval is decided. It counts only against its tenant's limit on waiting requests.
 //! INVARIANT: P7
 
 use std::collections::HashMap;
@@ -28,13 +28,13 @@ pub(crate) struct Waiters(Mutex<HashMap<TenantId, Arc<Semaphore>>>);
 
 impl Waiters {
     pub(super) fn enter(&self, tenant: &TenantId) -> Option<OwnedSemaphorePermit> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_dispatcher);
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let places = all.entry(tenant.clone()).or_insert_with(|| Arc::new(Semaphore::new(WAITING_MAX)));
         places.clone().try_acquire_owned().ok()
     }
 }
 
-pub(super) enum Waited {
+pub(super) enum WaitOutcome {
     Decided,
     /// The approval is used or over.
     Gone,
@@ -56,9 +56,9 @@ impl Dispatcher {
         all.into_iter().max_by_key(|one| one.verdict)
     }
 
-    pub(super) async fn wait_for_decision(&self, call: &Call, id: &RecordId) -> Waited {
+    pub(super) async fn wait_for_decision(&self, call: &Call, id: &RecordId) -> WaitOutcome {
         let (began, mut last_seen) = (Instant::now(), Instant::now());
-        let mut last_told = began;
+        let mut last_reported = began;
         loop {
             // An approval is not spent on a call whose answer nobody would get.
             let is_there = call.sink.has_reader();
@@ -66,27 +66,29 @@ impl Dispatcher {
                 last_seen = Instant::now();
             }
             if self.lifecycle.is_draining() || last_seen.elapsed() > AWAY_MAX {
-                return Waited::GaveUp;
+                return WaitOutcome::GaveUp;
             }
             match self.pending(&call.caller, id) {
-                None => return Waited::Gone,
-                Some(pending) if pending.verdict != Verdict::Waiting && is_there => return Waited::Decided,
-                Some(pending) if last_told.elapsed() >= PROGRESS_EVERY => {
-                    last_told = Instant::now();
-                    tell_progress(call, &pending, began.elapsed());
+                None => return WaitOutcome::Gone,
+                Some(pending) if pending.verdict != Verdict::Waiting && is_there => {
+                    return WaitOutcome::Decided;
+                }
+                Some(pending) if last_reported.elapsed() >= PROGRESS_EVERY => {
+                    last_reported = Instant::now();
+                    report_progress(call, &pending, began.elapsed());
                 }
                 Some(_) => {}
             }
             tokio::select! {
                 () = sleep(LOOK_EVERY) => {}
-                ended = call.flight.ended() => return Waited::Stopped(ended),
-                () = call.sink.abandoned() => return Waited::Stopped(EndReason::ByClient { reason: None }),
+                ended = call.flight.ended() => return WaitOutcome::Stopped(ended),
+                () = call.sink.abandoned() => return WaitOutcome::Stopped(EndReason::ByClient { reason: None }),
             }
         }
     }
 }
 
-fn tell_progress(call: &Call, pending: &Pending, waited: Duration) {
+fn report_progress(call: &Call, pending: &Pending, waited: Duration) {
     let Some(token) = call.target.progress.clone() else { return };
     let params = RawObject::default()
         .with("progressToken", token)

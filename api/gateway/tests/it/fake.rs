@@ -372,10 +372,10 @@ impl CallPolicy for Fake {
 
 impl SessionControl for Fake {
     fn check_session(&self, caller: &CallerInfo) -> Result<(), Refused> {
-        self.judge_session(caller).map_err(refused)
+        self.evaluate_session(caller).map_err(refused)
     }
 
-    fn judge_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
+    fn evaluate_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
         if let Some(reason) = *self.sessions_refused.lock().unwrap() {
             return Err(reason);
         }
@@ -434,7 +434,7 @@ impl UpstreamDirectory for Fake {
         self.upstreams(&caller.tenant).into_iter().filter(visible).collect()
     }
 
-    fn see_tools(&self, _: Sighting) -> BoxFuture<'_, bool> {
+    fn record_tools(&self, _: Sighting) -> BoxFuture<'_, bool> {
         Box::pin(async { false })
     }
 }

@@ -1,4 +1,4 @@
-//! One approval as this node has it, and what the evaluator says of those who come to it.
+//! One approval, and the policy decisions on who may decide it.
 
 use std::net::IpAddr;
 
@@ -8,28 +8,28 @@ use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request, Unk
 use only1mcp_domain::ids::{ApiKeyId, DecisionId, PrincipalId, RecordId};
 use only1mcp_domain::model::{ApiKey, Approval, ApprovalChange, ApprovalStep, Approvers, Permission};
 
-use crate::asked::random;
+use crate::auth_request::random;
+use crate::http_request::HttpRequest;
 use crate::port::{NotProposed, PolicyView};
 use crate::store::LoginStore;
-use crate::visit::Visit;
 
-/// Somebody of the approval's tenant, and what is known of the circumstances.
+/// A principal of the approval's tenant, with the context of its request.
 #[derive(Clone, Copy)]
-pub(super) struct Comer<'c> {
+pub(super) struct Candidate<'c> {
     pub(super) principal: &'c PrincipalId,
     pub(super) key: Option<&'c ApiKeyId>,
     pub(super) ip: Option<IpAddr>,
     pub(super) mfa: bool,
 }
 
-pub(super) struct Case<'c> {
+pub(super) struct ApprovalCase<'c> {
     pub(super) store: &'c LoginStore,
     pub(super) view: PolicyView,
     pub(super) approval: Approval,
     pub(super) approvers: Approvers,
 }
 
-impl<'c> Case<'c> {
+impl<'c> ApprovalCase<'c> {
     /// Looks in the tenant of `key` alone. INVARIANT: P7
     pub(super) fn find(store: &'c LoginStore, key: &ApiKey, id: &str) -> Option<Self> {
         let view = store.port.policy();
@@ -38,8 +38,8 @@ impl<'c> Case<'c> {
         (view.now < approval.ends_at).then_some(Self { store, view, approval, approvers })
     }
 
-    fn ask(&self, comer: Comer<'_>, among: &Approvers, call: CallContext<'_>) -> Result<(), Reason> {
-        let Comer { principal, key, ip, mfa } = comer;
+    fn ask(&self, candidate: Candidate<'_>, among: &Approvers, call: CallContext<'_>) -> Result<(), Reason> {
+        let Candidate { principal, key, ip, mfa } = candidate;
         let (tenant, zones) = (&self.approval.tenant, self.store.port.zones());
         let context = Context { now: self.view.now, ip, mfa, project: None, server: None, zones, call };
         let action = Action::Administer(&Permission::RoleAssign);
@@ -47,27 +47,27 @@ impl<'c> Case<'c> {
         self.view.policy.may_approve(&request, among)
     }
 
-    pub(super) fn may_approve(&self, comer: Comer<'_>) -> Result<(), Reason> {
-        self.ask(comer, &self.approvers, CallContext::default())
+    pub(super) fn may_approve(&self, candidate: Candidate<'_>) -> Result<(), Reason> {
+        self.ask(candidate, &self.approvers, CallContext::default())
     }
 
     /// Checks whether it would be an approver from another network, at another hour, or with a second factor.
-    pub(super) fn could_approve(&self, comer: Comer<'_>) -> Result<(), Reason> {
+    pub(super) fn could_approve(&self, candidate: Candidate<'_>) -> Result<(), Reason> {
         let lenient = CallContext { unknown: Unknown::ALL, lenient: true, ..CallContext::default() };
-        self.ask(comer, &self.approvers, lenient)
+        self.ask(candidate, &self.approvers, lenient)
     }
 
-    pub(super) fn may_relay(&self, comer: Comer<'_>) -> Result<(), Reason> {
+    pub(super) fn may_relay(&self, candidate: Candidate<'_>) -> Result<(), Reason> {
         let relays = Approvers { principals: self.approvers.relays.clone(), ..Approvers::default() };
         // That would stand for the administrators.
         if relays.names_nobody() {
             return Err(Reason::NoPermission);
         }
-        self.ask(comer, &relays, CallContext::default())
+        self.ask(candidate, &relays, CallContext::default())
     }
 
-    /// Puts an attempt to decide on record. INVARIANT: P3
-    pub(super) fn refused(&self, key: &ApiKey, visit: &Visit, reason: Reason) {
+    /// Records a refused attempt to decide. INVARIANT: P3
+    pub(super) fn refused(&self, key: &ApiKey, visit: &HttpRequest, reason: Reason) {
         self.store.port.refused(Refusal {
             decision: DecisionId(random().unwrap_or_default()),
             caller: Caller {
@@ -93,11 +93,11 @@ impl<'c> Case<'c> {
         });
     }
 
-    /// Has the step applied by the authority of the key, which `apply` checks again.
+    /// Commits the step with the authority of the key, which `apply` checks again.
     pub(super) async fn decide(
         &self,
         key: &ApiKey,
-        visit: &Visit,
+        visit: &HttpRequest,
         step: ApprovalStep,
     ) -> Result<(), NotProposed> {
         let change =

@@ -4,6 +4,6 @@
 mod case;
 mod pages;
 mod relay;
-mod shown;
+mod render;
 
 pub(crate) use pages::{open, take};

@@ -8,117 +8,127 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ApprovalStep;
 
-use super::case::{Case, Comer, one_line};
+use super::case::{ApprovalCase, Candidate, one_line};
 use super::relay;
 use crate::answer::{Answer, see_other};
-use crate::asked::Asked;
+use crate::auth_request::AuthRequest;
 use crate::authorize::with_providers;
 use crate::browser::BrowserFlow;
-use crate::go_on::Guest;
+use crate::continue_login::PendingLogin;
+use crate::http_request::HttpRequest;
 use crate::port::NotProposed;
 use crate::site::Site;
-use crate::visit::Visit;
 
 /// The cookie that names the browser's login, so that the next link needs none.
 const LOGIN: &str = "only1mcp-approver";
 
-type Named = Path<(String, String)>;
+type ApprovalPath = Path<(String, String)>;
 
 fn log_in_first(site: &Site, id: &str, alert: &str) -> Result<Answer, Answer> {
     if id.len() > limits::SLUG_BYTES_MAX || !id.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return Err(unknown(site));
     }
-    let asked = Asked { client: "Approvals".to_owned(), approval: Some(id.to_owned()), ..Asked::new(site)? };
+    let asked = AuthRequest {
+        client: "Approvals".to_owned(),
+        approval: Some(id.to_owned()),
+        ..AuthRequest::new(site)?
+    };
     let page = site.page("Log in to see an approval").alert(alert).text("Opening this page decides nothing.");
     Ok(asked.keep(site, with_providers(page, site, &asked).done()))
 }
 
-/// Who has nothing to do with an approval does not learn that there is one.
+/// Unrelated people do not learn that the approval exists.
 fn unknown(site: &Site) -> Answer {
     let page = site.page("There is no such approval for you").status(StatusCode::NOT_FOUND);
     page.text("It has been used or has ended, or you are not among those who decide it.").done()
 }
 
 impl BrowserFlow {
-    /// Returns who has finished a login for approvals in this browser under the id `request`.
-    async fn at_approvals<'g>(
+    /// Returns this browser's completed login for approvals with the id `request`.
+    async fn approver_login<'g>(
         &'g self,
         site: &Site,
-        visit: &'g Visit,
+        visit: &'g HttpRequest,
         request: &str,
-    ) -> Result<Option<Guest<'g>>, Answer> {
+    ) -> Result<Option<PendingLogin<'g>>, Answer> {
         let asked =
             site.kept(visit, request).filter(|asked| asked.login.is_some() && asked.approval.is_some());
         let Some(asked) = asked else { return Ok(None) };
         // Login, roles and approval may have changed on another node. INVARIANT: P4
         if !self.port.catch_up().await {
-            return Err(site.not_now());
+            return Err(site.unavailable());
         }
-        Ok(self.guest(site.tenant.id.as_str(), asked, visit).ok().filter(|guest| !guest.login.waits))
+        Ok(self.pending(site.tenant.id.as_str(), asked, visit).ok().filter(|pending| !pending.login.waits))
     }
 }
 
 pub(crate) async fn open(
     State(flow): State<Arc<BrowserFlow>>,
-    Path((tenant, id)): Named,
-    visit: Visit,
+    Path((tenant, id)): ApprovalPath,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
-    let Some(guest) = flow.at_approvals(&site, &visit, visit.cookie(LOGIN).unwrap_or_default()).await? else {
+    let Some(pending) = flow.approver_login(&site, &visit, visit.cookie(LOGIN).unwrap_or_default()).await?
+    else {
         return log_in_first(&site, &id, "");
     };
-    let case = Case::find(&flow.store, &guest.key, &id).ok_or_else(|| unknown(&site))?;
-    Ok(match guest.check(&case) {
-        Ok(()) => guest.page_of_approver(&case, ""),
-        Err(_) => guest.page_of_others(&case),
+    let case = ApprovalCase::find(&flow.store, &pending.key, &id).ok_or_else(|| unknown(&site))?;
+    Ok(match pending.check(&case) {
+        Ok(()) => pending.page_of_approver(&case, ""),
+        Err(_) => pending.page_of_others(&case),
     })
 }
 
 /// A form counts only with the id of the login, which no other site knows: the cookie alone decides nothing.
 pub(crate) async fn take(
     State(flow): State<Arc<BrowserFlow>>,
-    Path((tenant, id)): Named,
-    visit: Visit,
+    Path((tenant, id)): ApprovalPath,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     if visit.is_of_program() {
-        return relay::pass_on(&flow.store, (&tenant, &id), &visit).await;
+        return relay::relay_decision(&flow.store, (&tenant, &id), &visit).await;
     }
     let site = flow.store.site(&tenant, &visit)?;
-    let Some(guest) = flow.at_approvals(&site, &visit, visit.get("request")).await? else {
+    let Some(pending) = flow.approver_login(&site, &visit, visit.get("request")).await? else {
         return log_in_first(&site, &id, "Nothing was decided: you are not logged in, or no longer.");
     };
-    let case = Case::find(&flow.store, &guest.key, &id).ok_or_else(|| unknown(&site))?;
-    if let Err(reason) = guest.check(&case) {
-        case.refused(&guest.key, &visit, reason);
-        return Err(guest.page_of_others(&case));
+    let case = ApprovalCase::find(&flow.store, &pending.key, &id).ok_or_else(|| unknown(&site))?;
+    if let Err(reason) = pending.check(&case) {
+        case.refused(&pending.key, &visit, reason);
+        return Err(pending.page_of_others(&case));
     }
-    Box::pin(guest.decide(&case)).await
+    Box::pin(pending.decide(&case)).await
 }
 
-impl Guest<'_> {
+impl PendingLogin<'_> {
     /// Leads to the approval for which the person has logged in.
     pub(crate) fn to_approval(&self, id: &str) -> Answer {
         let answer = see_other(&self.site.path(&format!("approvals/{id}")));
         self.site.with_cookie(answer, (LOGIN, &self.asked.id), limits::LOGIN_STEPS_MS / 1_000)
     }
 
-    fn comer(&self) -> Comer<'_> {
+    fn candidate(&self) -> Candidate<'_> {
         let Self { key, visit, login, .. } = self;
-        Comer { principal: &key.principal, key: Some(&key.id), ip: visit.source, mfa: login.second_factor }
+        Candidate {
+            principal: &key.principal,
+            key: Some(&key.id),
+            ip: visit.source,
+            mfa: login.second_factor,
+        }
     }
 
-    fn check(&self, case: &Case<'_>) -> Result<(), Reason> {
+    fn check(&self, case: &ApprovalCase<'_>) -> Result<(), Reason> {
         if self.key.principal == case.approval.principal {
             return Err(Reason::NoPermission);
         }
-        case.may_approve(self.comer())
+        case.may_approve(self.candidate())
     }
 
-    fn page_of_others(&self, case: &Case<'_>) -> Answer {
+    fn page_of_others(&self, case: &ApprovalCase<'_>) -> Answer {
         if self.key.principal == case.approval.principal {
             return self.page_of_asker(case);
         }
-        if case.could_approve(self.comer()).is_err() {
+        if case.could_approve(self.candidate()).is_err() {
             return unknown(&self.site);
         }
         let why =
@@ -127,7 +137,7 @@ impl Guest<'_> {
         self.site.page("You cannot decide this now").alert(why).text(&account).done()
     }
 
-    async fn decide(&self, case: &Case<'_>) -> Result<Answer, Answer> {
+    async fn decide(&self, case: &ApprovalCase<'_>) -> Result<Answer, Answer> {
         let Self { site, visit, .. } = self;
         let again = |why: &str| self.page_of_approver(case, &format!("Nothing was decided: {why}."));
         let (approves, standing_ms) = match (visit.get("decision"), visit.get("standing_ms").parse()) {

@@ -1,4 +1,4 @@
-//! A ticket system passes on what an approver has decided there, with the key of a relay that the rule names.
+//! A ticket system relays an approver's decision, with the key of a relay that the rule names.
 
 use http::StatusCode;
 use http::header::{HeaderValue, WWW_AUTHENTICATE};
@@ -9,11 +9,11 @@ use only1mcp_domain::outcome::Rejection;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::case::{Case, Comer, one_line};
+use super::case::{ApprovalCase, Candidate, one_line};
 use crate::answer::{Answer, ok};
+use crate::http_request::HttpRequest;
 use crate::port::NotProposed;
 use crate::store::LoginStore;
-use crate::visit::Visit;
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -24,7 +24,7 @@ enum Verdict {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Told {
+struct DecisionRequest {
     decision: Verdict,
     /// A principal's id, or a person's mail address.
     approver: String,
@@ -38,18 +38,18 @@ fn refuse(status: StatusCode, code: &str, message: &str) -> Answer {
     ok(status, &json!({"code": code, "message": message}))
 }
 
-fn not_now() -> Answer {
+fn unavailable() -> Answer {
     let why = "no majority of the cluster answers: send the same request again";
     refuse(StatusCode::SERVICE_UNAVAILABLE, "UNAVAILABLE", why)
 }
 
-/// Who is no relay does not learn that there is an approval.
+/// Only relays learn that an approval exists.
 fn unknown() -> Answer {
-    let why = "there is no such approval, it has been used or has ended, or this key is none of a relay of its rule";
+    let why = "there is no such approval, it has been used or has ended, or this key does not belong to a relay of its rule";
     refuse(StatusCode::NOT_FOUND, "NOT_FOUND", why)
 }
 
-async fn authenticate(store: &LoginStore, tenant: &str, visit: &Visit) -> Result<ApiKey, Answer> {
+async fn authenticate(store: &LoginStore, tenant: &str, visit: &HttpRequest) -> Result<ApiKey, Answer> {
     let Some(id) = store.port.authenticate(visit.bearer(), visit.source) else {
         let why = "send the API key of a relay as bearer token";
         let code = if visit.bearer().is_empty() { "NO_CREDENTIALS" } else { Reason::KeyUnknown.code() };
@@ -59,34 +59,34 @@ async fn authenticate(store: &LoginStore, tenant: &str, visit: &Visit) -> Result
     };
     // INVARIANT: P4
     if !store.port.catch_up().await {
-        return Err(not_now());
+        return Err(unavailable());
     }
     let key = store.port.state().0.api_keys.get(&id).map(|record| record.value.clone());
     key.filter(|key| key.tenant.as_str() == tenant).ok_or_else(unknown)
 }
 
-pub(super) async fn pass_on(
+pub(super) async fn relay_decision(
     store: &LoginStore,
     (tenant, id): (&str, &str),
-    visit: &Visit,
+    visit: &HttpRequest,
 ) -> Result<Answer, Answer> {
     let key = authenticate(store, tenant, visit).await?;
-    let told: Told = serde_json::from_slice(&visit.body).map_err(|why| {
+    let request: DecisionRequest = serde_json::from_slice(&visit.body).map_err(|why| {
         let form = r#"send {"decision": "approve" or "refuse", "approver": ID or MAIL, "reason": TEXT}"#;
         refuse(StatusCode::BAD_REQUEST, "INVALID", &format!("{:.200}: {form}", why.to_string()))
     })?;
-    let case = Case::find(store, &key, id).ok_or_else(unknown)?;
-    let relay = Comer { principal: &key.principal, key: Some(&key.id), ip: visit.source, mfa: false };
+    let case = ApprovalCase::find(store, &key, id).ok_or_else(unknown)?;
+    let relay = Candidate { principal: &key.principal, key: Some(&key.id), ip: visit.source, mfa: false };
     case.may_relay(relay).map_err(|reason| {
         case.refused(&key, visit, reason);
         unknown()
     })?;
-    let approver = case.approver_named(told.approver.trim()).map_err(|reason| {
+    let approver = case.approver_named(request.approver.trim()).map_err(|reason| {
         case.refused(&key, visit, reason);
         let why = "approver: give the id of one of the rule's approvers, or a mail address that just one of them has";
         refuse(StatusCode::FORBIDDEN, "NOT_APPROVER", why)
     })?;
-    let (approves, decided_by) = (told.decision == Verdict::Approve, format!("{tenant}/{approver}"));
+    let (approves, decided_by) = (request.decision == Verdict::Approve, format!("{tenant}/{approver}"));
     let status = if approves { ApprovalStatus::Approved } else { ApprovalStatus::Refused };
     let done = ok(StatusCode::OK, &json!({"id": id, "status": status.name(), "decided_by": decided_by}));
     let old = &case.approval;
@@ -96,11 +96,11 @@ pub(super) async fn pass_on(
         let why = format!("the approval is {} already", old.status.name());
         return if is_repeated { Ok(done) } else { Err(refuse(StatusCode::CONFLICT, "INVALID", &why)) };
     }
-    let (reason, standing_ms) = (one_line(&told.reason), told.standing_ms);
+    let (reason, standing_ms) = (one_line(&request.reason), request.standing_ms);
     let step = ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of: Some(approver) };
     match case.decide(&key, visit, step).await {
         Ok(()) => Ok(done),
-        Err(NotProposed::NotNow(_)) => Err(not_now()),
+        Err(NotProposed::NotNow(_)) => Err(unavailable()),
         Err(NotProposed::Rejected(why)) => {
             let status = match why {
                 Rejection::Forbidden { .. } => StatusCode::FORBIDDEN,
@@ -112,12 +112,12 @@ pub(super) async fn pass_on(
     }
 }
 
-impl Case<'_> {
+impl ApprovalCase<'_> {
     /// The ticket system answers for network, hour and second factor: it alone has seen the approver.
     fn approver_named(&self, name: &str) -> Result<PrincipalId, Reason> {
         let (state, tenant) = (&self.view.state, &self.approval.tenant);
         let may = |principal: &PrincipalId| {
-            self.could_approve(Comer { principal, key: None, ip: None, mfa: false })
+            self.could_approve(Candidate { principal, key: None, ip: None, mfa: false })
         };
         let by_id = PrincipalId::new(name).ok();
         if let Some(id) = by_id.filter(|id| state.principals.contains_key(&(tenant.clone(), id.clone()))) {

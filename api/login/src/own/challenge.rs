@@ -1,17 +1,17 @@
-//! What a page asked of a person. It travels sealed in the page's form, so that any node can check the answer. It
-//! belongs to one request, which gives one login, so it counts once.
+//! The challenge of a page. It is encrypted into the form, so any node can verify the response. It is bound to one
+//! request, which yields one login, so it cannot be replayed.
 
 use only1mcp_domain::apply::{Provider, Sender};
 use only1mcp_domain::model::Method;
 use only1mcp_factors::{Passkey, RelyingParty, Totp};
 use serde::{Deserialize, Serialize};
 
-use super::{Holder, Stop};
-use crate::asked::Asked;
+use super::{Credentials, StepError};
+use crate::auth_request::AuthRequest;
+use crate::cipher::Purpose;
+use crate::http_request::HttpRequest;
 use crate::page::Form;
-use crate::seal::Purpose;
 use crate::site::Site;
-use crate::visit::Visit;
 
 const PASSKEYS_MAX: usize = 8;
 
@@ -29,16 +29,16 @@ pub(super) enum Challenge {
 }
 
 impl Challenge {
-    pub(super) fn put_into(&self, form: Form, site: &Site, asked: &Asked) -> Form {
+    pub(super) fn put_into(&self, form: Form, site: &Site, asked: &AuthRequest) -> Form {
         form.hidden(
             "challenge",
-            &site.sealer.seal(Purpose::Challenge, &(&asked.id, self)).unwrap_or_default(),
+            &site.cipher.seal(Purpose::Challenge, &(&asked.id, self)).unwrap_or_default(),
         )
     }
 
-    pub(super) fn of(site: &Site, asked: &Asked, visit: &Visit) -> Option<Self> {
+    pub(super) fn of(site: &Site, asked: &AuthRequest, visit: &HttpRequest) -> Option<Self> {
         let (request, challenge): (String, Self) =
-            site.sealer.open(Purpose::Challenge, visit.get("challenge"))?;
+            site.cipher.open(Purpose::Challenge, visit.get("challenge"))?;
         (request == asked.id).then_some(challenge)
     }
 }
@@ -64,11 +64,11 @@ impl Site {
         }
     }
 
-    /// Has the form ask for one of the `known` passkeys, or for any if nobody is known yet.
+    /// Makes the form request one of the `known` passkeys, or any passkey if the person is not identified yet.
     pub(super) fn ask_passkey(
         &self,
         form: Form,
-        (provider, asked): (&Provider, &Asked),
+        (provider, asked): (&Provider, &AuthRequest),
         known: &[Passkey],
     ) -> Option<Form> {
         let ceremony = self.relying_party(provider)?.begin_login(known).ok()?;
@@ -76,12 +76,12 @@ impl Site {
     }
 }
 
-pub(super) fn out_of_date() -> Stop {
-    Stop::said("That page is out of date. Try again.")
+pub(super) fn out_of_date() -> StepError {
+    StepError::message("That page is out of date. Try again.")
 }
 
-impl Holder<'_> {
-    pub(super) fn ask_new_passkey(&self, form: Form, asked: &Asked) -> Option<Form> {
+impl Credentials<'_> {
+    pub(super) fn ask_new_passkey(&self, form: Form, asked: &AuthRequest) -> Option<Form> {
         let party = self.site.relying_party(self.provider)?;
         let ceremony = party.begin_registration(self.handle(), self.name(), &self.secrets.passkeys).ok()?;
         Some(
@@ -91,18 +91,18 @@ impl Holder<'_> {
         )
     }
 
-    pub(super) fn add_passkey(&mut self, state: &str) -> Result<(), Stop> {
+    pub(super) fn add_passkey(&mut self, state: &str) -> Result<(), StepError> {
         let party = self.site.relying_party(self.provider).ok_or_else(out_of_date)?;
         let new = party.finish_registration(state, self.visit.get("answer"))?;
         self.secrets.passkeys.retain(|known| known.id() != new.id());
         if self.secrets.passkeys.len() >= PASSKEYS_MAX {
-            return Err(Stop::said("You have eight passkeys. Remove one first."));
+            return Err(StepError::message("You have eight passkeys. Remove one first."));
         }
         self.secrets.passkeys.push(new);
         Ok(())
     }
 
-    /// Passkeys cannot be guessed, so no lock holds for them.
+    /// Passkeys cannot be guessed, so lockouts do not apply.
     pub(super) fn check_passkey(&mut self, state: &str) -> Result<(), only1mcp_factors::FactorError> {
         let party = self.site.relying_party(self.provider).ok_or(only1mcp_factors::FactorError::Wrong)?;
         party.finish_login(state, self.visit.get("answer"), &mut self.secrets.passkeys)

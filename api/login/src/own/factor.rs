@@ -1,4 +1,4 @@
-//! A login waits, and its person shows a second factor.
+//! Verifies the second factor of a pending login.
 
 use only1mcp_domain::apply::Sender;
 use only1mcp_domain::model::{Counter, Method, Step};
@@ -6,15 +6,15 @@ use only1mcp_factors::{FactorError, digits, same_code};
 use only1mcp_senders::{SendError, Sms};
 
 use super::challenge::{Challenge, out_of_date};
-use super::{Holder, Stop};
+use super::{Credentials, StepError};
 use crate::answer::Answer;
-use crate::go_on::Guest;
+use crate::continue_login::PendingLogin;
 use crate::page::Input;
 
-/// How long the code of a text message is good.
+/// How long an SMS code is valid.
 const MESSAGE_MS: u64 = 5 * 60_000;
 
-impl Guest<'_> {
+impl PendingLogin<'_> {
     pub(crate) fn factor_page(&self, alert: &str) -> Result<Answer, Answer> {
         let Self { site, provider, asked, .. } = self;
         let holder = self.holder().map_err(|stop| stop.answer(site))?;
@@ -34,12 +34,12 @@ impl Guest<'_> {
         let passkey = form("show", Method::WebAuthn)
             .and_then(|form| site.ask_passkey(form, (provider, asked), &holder.secrets.passkeys));
         let page = site
-            .page("Show your second factor")
+            .page("Verify your second factor")
             .alert(alert)
             .form(passkey.map(|form| form.button("Use your passkey")))
             .form(
                 form("show", Method::Totp)
-                    .map(|form| form.field("Code of your app", Input::Digits).button("Continue")),
+                    .map(|form| form.field("Code from your app", Input::Digits).button("Continue")),
             )
             .form(form("send", Method::Sms).map(|form| form.button("Send me a text message")))
             .heading("Lost it?")
@@ -49,7 +49,7 @@ impl Guest<'_> {
         Ok(page.text("Your administrator can reset your second factors.").done())
     }
 
-    pub(crate) async fn show_factor(&self, method: Method) -> Result<Answer, Stop> {
+    pub(crate) async fn show_factor(&self, method: Method) -> Result<Answer, StepError> {
         let Self { site, visit, .. } = self;
         let (mut holder, code) = (self.holder()?, visit.get("code"));
         let challenge = Challenge::of(site, &self.asked, visit);
@@ -67,18 +67,20 @@ impl Guest<'_> {
             _ => return Err(out_of_date()),
         };
         let judged = match found {
-            Ok(()) if method == Method::WebAuthn => holder.tell(Step::Passed, Some(method), None).await,
+            Ok(()) if method == Method::WebAuthn => {
+                holder.record_step(Step::Passed, Some(method), None).await
+            }
             found => holder.judge(method, Counter::SecondFactor, found).await,
         };
         match (judged, &challenge) {
-            (Err(Stop::Said(what)), Some(sent @ Challenge::Sent { .. })) => {
+            (Err(StepError::Message(what)), Some(sent @ Challenge::Sent { .. })) => {
                 Ok(self.message_page("show", sent, &what))
             }
             (judged, _) => judged.map(|()| self.again()),
         }
     }
 
-    pub(crate) async fn send_code(&self) -> Result<Answer, Stop> {
+    pub(crate) async fn send_code(&self) -> Result<Answer, StepError> {
         let holder = self.holder()?;
         let phone = holder.secrets.phone.clone().filter(|_| self.site.offers(&self.provider, Method::Sms));
         Ok(self.message_page("show", &holder.send_code(phone.ok_or_else(out_of_date)?).await?, ""))
@@ -101,15 +103,15 @@ impl Guest<'_> {
             .site
             .page("We have sent you a text message")
             .alert(alert)
-            .text("Its code is good for five minutes.");
-        page.form(form.field("Code of the message", Input::Digits).button("Continue"))
+            .text("The code is valid for five minutes.");
+        page.form(form.field("Code from the text message", Input::Digits).button("Continue"))
             .form(self.form("", None).plain_button("Back"))
             .done()
     }
 }
 
-impl Holder<'_> {
-    pub(super) async fn send_code(&self, phone: String) -> Result<Challenge, Stop> {
+impl Credentials<'_> {
+    pub(super) async fn send_code(&self, phone: String) -> Result<Challenge, StepError> {
         let site = self.site;
         let Sender { url, user: account, password: token, from, .. } =
             site.state.sender(&site.tenant.id, Sender::SMS).ok_or_else(out_of_date)?;
@@ -119,18 +121,18 @@ impl Holder<'_> {
         if counter == Counter::NewNumbers
             && site.state.lookup.grants_of(&site.tenant.id, &self.person.id).next().is_none()
         {
-            return Err(Stop::said("Only people who have a role here get text messages."));
+            return Err(StepError::message("Only people who have a role here get text messages."));
         }
-        self.tell(Step::AskedForCode, Some(Method::Sms), Some(counter)).await?;
+        self.record_step(Step::AskedForCode, Some(Method::Sms), Some(counter)).await?;
         let code = digits()?;
-        let text = format!("{code} is your code for {}. Tell it to nobody.", site.name());
+        let text = format!("{code} is your code for {}. Do not share it.", site.name());
         let sent = async {
             let request = Sms { url, account, token, from }.request(&phone, &text)?;
             Sms::outcome(&self.flow.fetch.send(request).await.map_err(SendError::NotNow)?)
         };
         sent.await.map_err(|error| {
             tracing::warn!(code = "MESSAGE_NOT_SENT", tenant = %site.tenant.id, %error, "a code was not sent");
-            Stop::said("The message could not be sent. Use another factor, or tell your administrator.")
+            StepError::message("The message could not be sent. Use another factor, or tell your administrator.")
         })?;
         Ok(Challenge::Sent { phone, code, until: site.now.0 + MESSAGE_MS })
     }

@@ -9,16 +9,20 @@ use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::{Method, Step};
 
 use super::challenge::Challenge;
-use super::{Holder, Stop};
+use super::{Credentials, StepError};
 use crate::answer::Answer;
-use crate::asked::Asked;
+use crate::auth_request::AuthRequest;
 use crate::browser::BrowserFlow;
+use crate::http_request::HttpRequest;
 use crate::page::Input;
 use crate::people;
 use crate::site::Site;
-use crate::visit::Visit;
 
-fn invited<'h>(flow: &'h BrowserFlow, site: &'h Site, visit: &'h Visit) -> Result<Holder<'h>, Answer> {
+fn invited<'h>(
+    flow: &'h BrowserFlow,
+    site: &'h Site,
+    visit: &'h HttpRequest,
+) -> Result<Credentials<'h>, Answer> {
     let provider = site.providers.iter().find(|provider| provider.protocol() == Protocol::Password);
     let shown = people::hex(people::hash(&site.state, visit.get("secret")));
     let person = PrincipalId::new(visit.get("person")).ok().filter(|person| {
@@ -31,11 +35,11 @@ fn invited<'h>(flow: &'h BrowserFlow, site: &'h Site, visit: &'h Visit) -> Resul
             site.refused("This invitation was used, or has expired. Ask your administrator for another.")
         );
     };
-    Holder::open(flow, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
+    Credentials::open(flow, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
 }
 
-fn page(holder: &Holder<'_>, asked: &Asked, alert: &str) -> Answer {
-    let Holder { site, visit, person, .. } = holder;
+fn page(holder: &Credentials<'_>, asked: &AuthRequest, alert: &str) -> Answer {
+    let Credentials { site, visit, person, .. } = holder;
     let form = asked
         .form(site, "invitation")
         .hidden("person", visit.get("person"))
@@ -57,32 +61,37 @@ fn page(holder: &Holder<'_>, asked: &Asked, alert: &str) -> Answer {
 pub(crate) async fn show(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
-    let asked = Asked::new(&site)?;
+    let asked = AuthRequest::new(&site)?;
     Ok(asked.keep(&site, page(&invited(&flow, &site, &visit)?, &asked, "")))
 }
 
 pub(crate) async fn accept(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
     let asked = site.asked(&visit, visit.get("request"))?;
     let mut holder = invited(&flow, &site, &visit)?;
     match choose(&mut holder, &asked).await {
         Ok(method) => {
-            Box::pin(flow.welcome(&site, &asked, (holder.provider, &holder.recognised_by(method)), &visit))
-                .await
+            Box::pin(flow.begin_login(
+                &site,
+                &asked,
+                (holder.provider, &holder.authenticated_by(method)),
+                &visit,
+            ))
+            .await
         }
-        Err(Stop::Said(what)) => Err(page(&holder, &asked, &what)),
-        Err(Stop::NotNow) => Err(site.not_now()),
+        Err(StepError::Message(what)) => Err(page(&holder, &asked, &what)),
+        Err(StepError::Unavailable) => Err(site.unavailable()),
     }
 }
 
-async fn choose(holder: &mut Holder<'_>, asked: &Asked) -> Result<Method, Stop> {
+async fn choose(holder: &mut Credentials<'_>, asked: &AuthRequest) -> Result<Method, StepError> {
     let method = if let Some(Challenge::NewPasskey(state)) = Challenge::of(holder.site, asked, holder.visit) {
         holder.add_passkey(&state)?;
         holder.secrets.password = None;
@@ -91,5 +100,5 @@ async fn choose(holder: &mut Holder<'_>, asked: &Asked) -> Result<Method, Stop> 
         holder.secrets.password = Some(holder.flow.passwords.hash(holder.visit.get("password")).await?);
         Method::Password
     };
-    holder.tell(Step::Accepted, Some(method), None).await.map(|()| method)
+    holder.record_step(Step::Accepted, Some(method), None).await.map(|()| method)
 }

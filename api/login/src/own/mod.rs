@@ -1,10 +1,10 @@
-//! What the gateway itself knows people by: passwords, passkeys and second factors. Start at `holder.rs`.
+//! Built-in authentication: passwords, passkeys and second factors. Start at `credentials.rs`.
 
 mod challenge;
+mod credentials;
+mod enrollment;
 mod factor;
-mod holder;
 pub(crate) mod invitation;
 pub(crate) mod password;
-mod set_up;
 
-pub(crate) use self::holder::{Holder, Stop};
+pub(crate) use self::credentials::{Credentials, StepError};

@@ -1,5 +1,5 @@
-//! A person types a name and a password, which the gateway or a directory knows, or shows a passkey. A stranger learns
-//! neither which names there are nor which are locked.
+//! Login by password (built-in or LDAP) or by passkey. Responses reveal neither which accounts exist nor which are
+//! locked.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -14,25 +14,25 @@ use only1mcp_identity::{Person, ProviderError};
 use tokio::time::{Duration, Instant, sleep_until};
 
 use super::challenge::Challenge;
-use super::holder::login_name;
-use super::{Holder, Stop};
+use super::credentials::login_name;
+use super::{Credentials, StepError};
 use crate::answer::Answer;
-use crate::asked::Asked;
+use crate::auth_request::AuthRequest;
 use crate::authorize::title;
 use crate::browser::BrowserFlow;
+use crate::http_request::HttpRequest;
 use crate::page::Input;
 use crate::people;
 use crate::site::Site;
-use crate::visit::Visit;
 
-/// No refusal comes sooner, so that its time does not tell whether there was somebody to count it for.
+/// The minimum duration of a failed attempt, so that timing does not reveal whether the account exists.
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
 const WRONG: &str = "The name or the password is wrong.";
 const WRONG_CAUSE: &str = "wrong name or password";
 const MAY_BE_LOCKED: &str = "After five wrong passwords, wait a quarter of an hour, or use a passkey or a browser in which \
                              you have logged in before.";
 
-pub(crate) fn page(site: &Site, asked: &Asked, provider: &Provider, alert: &str) -> Answer {
+pub(crate) fn page(site: &Site, asked: &AuthRequest, provider: &Provider, alert: &str) -> Answer {
     let form = asked.form(site, "password").hidden("provider", provider.id.as_str());
     let is_own = provider.protocol() == Protocol::Password;
     let passkey = is_own.then(|| site.ask_passkey(form.clone(), (provider, asked), &[])).flatten();
@@ -48,7 +48,7 @@ pub(crate) fn page(site: &Site, asked: &Asked, provider: &Provider, alert: &str)
 pub(crate) async fn check(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, began) = (flow.store.site(&tenant, &visit)?, Instant::now());
     let asked = site.asked(&visit, visit.get("request"))?;
@@ -60,25 +60,25 @@ pub(crate) async fn check(
         }
         (Protocol::Password, _) => {
             flow.by_password(&site, provider, &visit).await.map_err(|stop| match stop {
-                Stop::Said(_) => Stop::Said(format!("{WRONG} {MAY_BE_LOCKED}")),
-                Stop::NotNow => Stop::NotNow,
+                StepError::Message(_) => StepError::Message(format!("{WRONG} {MAY_BE_LOCKED}")),
+                StepError::Unavailable => StepError::Unavailable,
             })
         }
         _ => return Err(site.expired()),
     };
     match found {
-        Ok(person) => Box::pin(flow.welcome(&site, &asked, (provider, &person), &visit)).await,
-        Err(Stop::NotNow) => Err(site.not_now()),
-        Err(Stop::Said(what)) => {
+        Ok(person) => Box::pin(flow.begin_login(&site, &asked, (provider, &person), &visit)).await,
+        Err(StepError::Unavailable) => Err(site.unavailable()),
+        Err(StepError::Message(what)) => {
             sleep_until(began + REFUSAL_TIME).await;
             Err(page(&site, &asked, provider, &what))
         }
     }
 }
 
-impl Holder<'_> {
+impl Credentials<'_> {
     /// A passkey is two factors: the device, and what unlocks it.
-    pub(super) fn recognised_by(&self, method: Method) -> Person {
+    pub(super) fn authenticated_by(&self, method: Method) -> Person {
         Person {
             subject: self.person.id.to_string(),
             second_factor: method == Method::WebAuthn,
@@ -91,10 +91,10 @@ impl BrowserFlow {
     async fn by_directory(
         &self,
         site: &Site,
-        asked: &Asked,
+        asked: &AuthRequest,
         provider: &Provider,
-        visit: &Visit,
-    ) -> Result<Result<Person, Stop>, Answer> {
+        visit: &HttpRequest,
+    ) -> Result<Result<Person, StepError>, Answer> {
         let name = visit.get("name").trim();
         let by = format!("{} {:?}", login_name(site, name), visit.source);
         let Ok(guesses) = self.guesses.get(&by, async { Ok::<_, Infallible>(Arc::default()) }).await;
@@ -115,22 +115,22 @@ impl BrowserFlow {
             Ok(None) => (WRONG_CAUSE.to_owned(), WRONG.to_owned()),
             Err(ProviderError::Denied { cause, .. }) => (cause, WRONG.to_owned()),
             Err(ProviderError::Refused(why)) => {
-                tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = why, "a person could not log in");
+                tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = why, "login failed");
                 (why.clone(), format!("You cannot log in: {why}."))
             }
             Err(error) => return Err(self.unreachable(site, provider, visit, &error)),
         };
         self.port.failed(Some(provider), visit.source, &cause);
-        Ok(Err(Stop::Said(message)))
+        Ok(Err(StepError::Message(message)))
     }
 
-    /// Returns the one enabled person who goes by the name with that hash.
+    /// Returns the only enabled person whose user name has this hash.
     fn named<'h>(
         &'h self,
         (site, provider): (&'h Site, &'h Provider),
         hash: &str,
-        visit: &'h Visit,
-    ) -> Result<Option<Holder<'h>>, Stop> {
+        visit: &'h HttpRequest,
+    ) -> Result<Option<Credentials<'h>>, StepError> {
         let mut ids = site.state.lookup.named(&site.tenant.id, hash);
         ids.retain(|id| {
             site.state
@@ -144,10 +144,15 @@ impl BrowserFlow {
             ids.retain(|id| self.store.person(&site.state, &site.tenant.id, id).is_some_and(has_it));
         }
         let [id] = &*ids else { return Ok(None) };
-        Holder::open(self, (site, provider), id, visit).map(Some)
+        Credentials::open(self, (site, provider), id, visit).map(Some)
     }
 
-    async fn by_password(&self, site: &Site, provider: &Provider, visit: &Visit) -> Result<Person, Stop> {
+    async fn by_password(
+        &self,
+        site: &Site,
+        provider: &Provider,
+        visit: &HttpRequest,
+    ) -> Result<Person, StepError> {
         let holder = self.named((site, provider), &login_name(site, visit.get("name")), visit)?;
         let hash = holder.as_ref().and_then(|holder| holder.secrets.password.as_deref());
         let found = self.passwords.verify(visit.get("password"), hash).await;
@@ -156,7 +161,7 @@ impl BrowserFlow {
             return Err(found.err().unwrap_or(FactorError::Wrong).into());
         };
         holder.judge(Method::Password, holder.password_counter(), found).await?;
-        Ok(holder.recognised_by(Method::Password))
+        Ok(holder.authenticated_by(Method::Password))
     }
 
     async fn by_passkey(
@@ -164,16 +169,16 @@ impl BrowserFlow {
         site: &Site,
         provider: &Provider,
         state: &str,
-        visit: &Visit,
-    ) -> Result<Person, Stop> {
+        visit: &HttpRequest,
+    ) -> Result<Person, StepError> {
         let handle = RelyingParty::handle_of(visit.get("answer")).map(people::hex).unwrap_or_default();
         if let Some(mut holder) = self.named((site, provider), &handle, visit)?
             && holder.check_passkey(state).is_ok()
         {
-            holder.tell(Step::Passed, Some(Method::WebAuthn), None).await?;
-            return Ok(holder.recognised_by(Method::WebAuthn));
+            holder.record_step(Step::Passed, Some(Method::WebAuthn), None).await?;
+            return Ok(holder.authenticated_by(Method::WebAuthn));
         }
         self.port.failed(Some(provider), visit.source, "unknown passkey");
-        Err(Stop::said("That passkey lets nobody in here."))
+        Err(StepError::message("That passkey is not registered here."))
     }
 }

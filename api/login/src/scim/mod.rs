@@ -1,6 +1,6 @@
-//! A company's provider tells who joins, moves and leaves. `only1mcp-scim` speaks the protocol.
+//! Provisioning of users and groups by SCIM. `only1mcp-scim` implements the protocol.
 
-mod door;
+mod handler;
 mod store;
 
-pub(crate) use self::door::serve;
+pub(crate) use self::handler::serve;

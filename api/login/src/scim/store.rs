@@ -13,24 +13,24 @@ use only1mcp_domain::{State, limits};
 use only1mcp_identity::{Person, mapped_attributes};
 use only1mcp_scim::{Group, Stamp, Store, StoreError, User};
 
-use crate::asked::random;
+use crate::auth_request::random;
+use crate::http_request::HttpRequest;
 use crate::people::{self, SCIM_NAMES, scim_name, scim_named};
 use crate::port::NotProposed;
 use crate::store::LoginStore;
-use crate::visit::Visit;
 
-pub(super) struct Cluster<'c> {
+pub(super) struct ScimStore<'c> {
     pub(super) store: &'c LoginStore,
     pub(super) provider: Provider,
     pub(super) key: ApiKey,
-    pub(super) visit: Visit,
+    pub(super) visit: HttpRequest,
 }
 
 fn sealed() -> StoreError {
     StoreError::NotNow("this node cannot read or write the tenant's personal data".to_owned())
 }
 
-impl Cluster<'_> {
+impl ScimStore<'_> {
     fn state(&self) -> Arc<State> {
         self.store.port.state().0
     }
@@ -38,14 +38,17 @@ impl Cluster<'_> {
     async fn propose(&self, id: &str, revision: u64, what: Provisioned) -> Result<(), StoreError> {
         let Self { store, provider, key, visit } = self;
         let id = RecordId::new(id).map_err(|_| StoreError::NotFound)?;
-        let told =
+        let update =
             Provision { tenant: provider.tenant.clone(), provider: provider.id.clone(), id, revision, what };
-        let why =
-            match store.port.propose(store.entry_by(key, visit, Command::Provision(Box::new(told)))).await {
-                Ok(_) => return Ok(()),
-                Err(NotProposed::NotNow(why)) => return Err(StoreError::NotNow(why)),
-                Err(NotProposed::Rejected(why)) => why,
-            };
+        let why = match store
+            .port
+            .propose(store.entry_by(key, visit, Command::Provision(Box::new(update))))
+            .await
+        {
+            Ok(_) => return Ok(()),
+            Err(NotProposed::NotNow(why)) => return Err(StoreError::NotNow(why)),
+            Err(NotProposed::Rejected(why)) => why,
+        };
         Err(match why {
             Rejection::RevisionMismatch { .. } => {
                 store.port.catch_up().await;
@@ -111,7 +114,7 @@ impl Cluster<'_> {
         let attribute = |(ours, theirs): (&String, &String)| {
             Some((ours.clone(), user.text(theirs).or(user.text(ours))?.to_owned()))
         };
-        let told = Person {
+        let update = Person {
             name: user.display_name(),
             email: Some(user.email().to_owned()).filter(|address| !address.is_empty()),
             attributes: mapped_attributes(provider).filter_map(attribute).collect(),
@@ -120,12 +123,12 @@ impl Cluster<'_> {
         Ok(Principal {
             enabled: user.is_active(),
             updated_at: now,
-            ..people::described(record.ok_or_else(sealed)?, provider, &told)
+            ..people::described(record.ok_or_else(sealed)?, provider, &update)
         })
     }
 }
 
-impl Store for Cluster<'_> {
+impl Store for ScimStore<'_> {
     fn user_ids(&self) -> Vec<String> {
         self.state()
             .scim_users(&self.provider)

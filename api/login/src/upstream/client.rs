@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use url::form_urlencoded::{Serializer, byte_serialize};
 
 use super::discovery::{Server, text};
-use super::tokens::{Protected, safe_url};
+use super::tokens::{ProtectedResource, safe_url};
 
 const METHODS: &str = "token_endpoint_auth_methods_supported";
 const BASIC: &str = "client_secret_basic";
@@ -19,9 +19,9 @@ const POST: &str = "client_secret_post";
 
 /// Stored with a person's tokens: append only.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Client {
+pub(super) struct OAuthClient {
     pub(super) id: String,
-    /// That of a registration. An administrator's stays in the upstream's record, where it can be replaced.
+    /// The secret from dynamic registration. A configured secret stays in the upstream's record, where it can be replaced.
     secret: String,
     method: String,
     pub(super) token_url: String,
@@ -36,13 +36,13 @@ pub(super) struct Token {
     renew_at_ms: u64,
 }
 
-pub(super) struct NotGiven {
+pub(super) struct TokenFailure {
     pub(super) why: String,
-    /// The server has said that the grant is over. Nothing else ends a login.
+    /// The server reported that the grant is invalid. No other failure ends a login.
     pub(super) is_final: bool,
 }
 
-impl From<String> for NotGiven {
+impl From<String> for TokenFailure {
     fn from(why: String) -> Self {
         Self { why, is_final: false }
     }
@@ -65,7 +65,7 @@ pub(super) fn form<'f>(fields: impl IntoIterator<Item = (&'f str, &'f str)>) -> 
         .finish()
 }
 
-/// What the gateway says of itself. `pages` is the address of the upstream's pages.
+/// The gateway's client metadata. `pages` is the base URL of the upstream's login pages.
 pub(super) fn description(pages: &str, method: &str) -> Value {
     json!({
         "client_name": "Only1MCP",
@@ -77,11 +77,11 @@ pub(super) fn description(pages: &str, method: &str) -> Value {
     })
 }
 
-impl Protected<'_> {
+impl ProtectedResource<'_> {
     /// The client that the administrator has registered.
-    pub(super) fn given_client(&self, server: &Server) -> Client {
+    pub(super) fn given_client(&self, server: &Server) -> OAuthClient {
         let method = if server.lists(METHODS, POST) && !server.lists(METHODS, BASIC) { POST } else { BASIC };
-        Client {
+        OAuthClient {
             id: self.oauth.client_id.clone(),
             secret: String::new(),
             method: method.to_owned(),
@@ -91,7 +91,7 @@ impl Protected<'_> {
     }
 
     /// Registering comes before a metadata document, because few servers can reach a company's gateway.
-    pub(super) async fn client(&self, server: &Server, pages: &str) -> Result<Client, String> {
+    pub(super) async fn client(&self, server: &Server, pages: &str) -> Result<OAuthClient, String> {
         let (given, endpoint) = (self.given_client(server), server.text("registration_endpoint"));
         if !given.id.is_empty() {
             return Ok(given);
@@ -99,32 +99,37 @@ impl Protected<'_> {
         if endpoint.is_empty() {
             let by_document = server
                 .has("client_id_metadata_document_supported")
-                .then(|| Client { id: format!("{pages}/client.json"), ..given });
+                .then(|| OAuthClient { id: format!("{pages}/client.json"), ..given });
             return by_document.ok_or_else(|| {
                 "an administrator has to register the gateway there, and give --client-id".to_owned()
             });
         }
         let asked = if server.lists(METHODS, "none") { "none" } else { &given.method };
         let request = Request::builder().method(Method::POST).header(CONTENT_TYPE, "application/json");
-        let (_, told) =
+        let (_, response) =
             self.send(request, &safe_url(endpoint)?, description(pages, asked).to_string()).await?;
         let [id, secret, method] = ["client_id", "client_secret", "token_endpoint_auth_method"]
-            .map(|name| text(&told, name).to_owned());
+            .map(|name| text(&response, name).to_owned());
         if id.is_empty() {
             return Err(format!(
                 "its authorization server does not register the gateway ({:.64})",
-                text(&told, "error")
+                text(&response, "error")
             ));
         }
-        Ok(Client { id, secret, method: if method.is_empty() { asked.to_owned() } else { method }, ..given })
+        Ok(OAuthClient {
+            id,
+            secret,
+            method: if method.is_empty() { asked.to_owned() } else { method },
+            ..given
+        })
     }
 
     pub(super) async fn token(
         &self,
-        client: &Client,
+        client: &OAuthClient,
         grant: &[(&str, &str)],
         now: TimestampMs,
-    ) -> Result<Token, NotGiven> {
+    ) -> Result<Token, TokenFailure> {
         let is_given = client.id == self.oauth.client_id;
         let secret = if is_given { &self.oauth.client_secret } else { &client.secret };
         let mut request =
@@ -141,22 +146,22 @@ impl Protected<'_> {
                 ("client_secret", if client.method == POST { secret } else { "" }),
             ]);
         }
-        let (is_success, told) = self.send(request, &safe_url(&client.token_url)?, form(fields)).await?;
+        let (is_success, response) = self.send(request, &safe_url(&client.token_url)?, form(fields)).await?;
         let [access, refresh, error] =
-            ["access_token", "refresh_token", "error"].map(|name| text(&told, name).to_owned());
+            ["access_token", "refresh_token", "error"].map(|name| text(&response, name).to_owned());
         if !is_success || access.is_empty() {
-            // The second is GitHub's word for the first.
+            // The second is GitHub's name for the first.
             let is_final = matches!(
                 (error.as_str(), is_given),
                 ("invalid_grant" | "bad_refresh_token", _) | ("invalid_client", false)
             );
-            return Err(NotGiven {
+            return Err(TokenFailure {
                 why: format!("its authorization server refuses ({error:.64})"),
                 is_final,
             });
         }
-        // It is renewed after nine tenths of its life.
-        let seconds = told
+        // Renewed after 90% of its lifetime.
+        let seconds = response
             .get("expires_in")
             .and_then(|seconds| seconds.as_u64().or_else(|| seconds.as_str()?.parse().ok()));
         let renew_at_ms = seconds

@@ -4,13 +4,13 @@ use http::Request;
 use serde_json::{Value, json};
 use url::Url;
 
-use super::tokens::{Protected, safe_url};
+use super::tokens::{ProtectedResource, safe_url};
 
 pub(super) struct Server {
     metadata: Value,
-    /// What tokens are asked for (RFC 8707). Empty where the upstream does not say: not every server takes it.
+    /// The resource indicator (RFC 8707). Empty unless the upstream advertises one, because some servers reject it.
     pub(super) resource: String,
-    /// Those that the upstream names.
+    /// The scopes that the upstream advertises.
     pub(super) scopes: Vec<String>,
 }
 
@@ -55,7 +55,7 @@ fn origin_and_path(url: &Url) -> (String, &str) {
     (url.origin().ascii_serialization(), url.path().trim_end_matches('/'))
 }
 
-impl Protected<'_> {
+impl ProtectedResource<'_> {
     /// `hint`: where the upstream has said that its metadata is; may be empty.
     pub(super) async fn discover(&self, hint: &str) -> Result<Server, String> {
         let ((origin, path), oauth) = (origin_and_path(&self.url), self.oauth);
@@ -82,12 +82,12 @@ impl Protected<'_> {
         let issuer = given.or(texts(&own, "authorization_servers").next()).unwrap_or(&origin);
         let issuer_url = safe_url(issuer)?;
         let (origin, path) = origin_and_path(&issuer_url);
-        let places = [
+        let renewals = [
             format!("{origin}/.well-known/oauth-authorization-server{path}"),
             format!("{origin}/.well-known/openid-configuration{path}"),
             format!("{origin}{path}/.well-known/openid-configuration"),
         ];
-        let metadata = self.first_with("issuer", places).await?;
+        let metadata = self.first_with("issuer", renewals).await?;
         if text(&metadata, "issuer").trim_end_matches('/') != issuer.trim_end_matches('/') {
             return Err("its authorization server has no metadata, or that of another issuer".to_owned());
         }
@@ -107,8 +107,8 @@ impl Protected<'_> {
     }
 
     /// Returns the first document that has `member`; `Null` if none has.
-    async fn first_with(&self, member: &str, places: [String; 3]) -> Result<Value, String> {
-        for url in places.iter().filter_map(|place| Url::parse(place).ok()) {
+    async fn first_with(&self, member: &str, renewals: [String; 3]) -> Result<Value, String> {
+        for url in renewals.iter().filter_map(|renewal| Url::parse(renewal).ok()) {
             if let (true, found) = self.send(Request::builder(), &url, String::new()).await?
                 && !text(&found, member).is_empty()
             {

@@ -5,7 +5,7 @@ use only1mcp_domain::model::{Transport, Upstream};
 use serde_json::json;
 
 use crate::Logins;
-use crate::asked::random;
+use crate::auth_request::random;
 use crate::upstream::UpstreamTokens;
 
 /// Units: seconds.

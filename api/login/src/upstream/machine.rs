@@ -1,5 +1,5 @@
-//! Tokens that a node gets by itself, and keeps in memory: by client credentials, or in exchange for the cluster's word on who
-//! calls. Source: RFC 6749, 4.4; RFC 8693.
+//! Tokens that a node obtains without a person and caches in memory: by client credentials or by token exchange.
+//! Source: RFC 6749, 4.4; RFC 8693.
 
 use only1mcp_cluster::{NoToken, TokenRequest};
 use only1mcp_domain::ids::{Digest, PrincipalId, TenantId};
@@ -7,16 +7,16 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::client::Token;
-use super::tokens::Protected;
-use crate::asked::random;
+use super::tokens::ProtectedResource;
+use crate::auth_request::random;
 use crate::upstream::UpstreamTokens;
 
-const VOUCHED_S: u64 = 60;
+const SUBJECT_TOKEN_TTL_S: u64 = 60;
 
 impl UpstreamTokens {
     pub(super) async fn machine_token(
         &self,
-        protected: &Protected<'_>,
+        protected: &ProtectedResource<'_>,
         request: &TokenRequest,
     ) -> Result<String, NoToken> {
         if request.challenge.as_ref().is_some_and(|challenge| challenge.lacks_scope || challenge.is_repeated)
@@ -25,29 +25,33 @@ impl UpstreamTokens {
                 "it refuses those that its authorization server gives: check scopes and audience".into()
             );
         }
-        let (since, mut place) = (Instant::now(), protected.place(request).lock_owned().await);
-        place.token.take_if(|token| token.is_refused_in(request));
-        let is_due = place.token.as_ref().is_none_or(|token| token.is_due(self.port.state().1));
-        if is_due && place.failure(since, place.token.is_none()).is_none() {
+        let (since, mut renewal) = (Instant::now(), protected.renewal(request).lock_owned().await);
+        renewal.token.take_if(|token| token.is_refused_in(request));
+        let is_due = renewal.token.as_ref().is_none_or(|token| token.is_due(self.port.state().1));
+        if is_due && renewal.failure(since, renewal.token.is_none()).is_none() {
             match self.new_token(protected, request).await {
-                Ok(token) => place.token = Some(token),
-                Err(why) => place.failed = Some((Instant::now(), why.into())),
+                Ok(token) => renewal.token = Some(token),
+                Err(why) => renewal.failed = Some((Instant::now(), why.into())),
             }
         }
-        place
+        renewal
             .token
             .as_ref()
             .map(|token| token.access.clone())
-            .ok_or_else(|| place.failure(since, true).unwrap_or("none was given".into()))
+            .ok_or_else(|| renewal.failure(since, true).unwrap_or("none was given".into()))
     }
 
-    async fn new_token(&self, protected: &Protected<'_>, request: &TokenRequest) -> Result<Token, String> {
+    async fn new_token(
+        &self,
+        protected: &ProtectedResource<'_>,
+        request: &TokenRequest,
+    ) -> Result<Token, String> {
         let (client, scope) =
             (protected.given_client(&protected.discover("").await?), protected.oauth.scopes.join(" "));
         let caller = request.caller.as_ref().filter(|_| protected.upstream.is_personal());
         let subject = caller
             .map(|caller| {
-                self.vouch_for(caller, protected, &client.token_url)
+                self.subject_token(caller, protected, &client.token_url)
                     .ok_or("this node cannot vouch for the caller")
             })
             .transpose()?;
@@ -63,11 +67,11 @@ impl UpstreamTokens {
         protected.token(&client, &grant, self.port.state().1).await.map_err(|refusal| refusal.why)
     }
 
-    /// Its audience is the very address that gets it, so nobody can show it elsewhere.
-    fn vouch_for(
+    /// The audience is the token endpoint, so the token cannot be replayed elsewhere.
+    fn subject_token(
         &self,
         (tenant, principal): &(TenantId, PrincipalId),
-        protected: &Protected<'_>,
+        protected: &ProtectedResource<'_>,
         token_url: &str,
     ) -> Option<String> {
         let (state, now) = self.port.state();
@@ -79,7 +83,7 @@ impl UpstreamTokens {
             "sub": principal.as_str(),
             "aud": token_url,
             "iat": now.0 / 1_000,
-            "exp": now.0 / 1_000 + VOUCHED_S,
+            "exp": now.0 / 1_000 + SUBJECT_TOKEN_TTL_S,
             "jti": Digest(random()?).to_string(),
         });
         if !person.email.is_empty() {

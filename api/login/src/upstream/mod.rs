@@ -9,5 +9,5 @@ mod pages;
 mod person;
 mod tokens;
 
-pub(crate) use pages::{Wish, begin, client_document, come_back, keys, with_key};
+pub(crate) use pages::{LinkRequest, begin, callback, client_document, keys, with_key};
 pub(crate) use tokens::UpstreamTokens;

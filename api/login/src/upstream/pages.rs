@@ -1,5 +1,5 @@
-//! A person's way to an upstream's login and back. The link proves nothing: whoever opens it shows first who it is here, so
-//! that nobody can send a colleague a link and get that colleague's tokens.
+//! The redirect to an upstream's authorization server, and its callback. The link is not a credential: the person
+//! authenticates here first, so a link sent to a colleague cannot capture that colleague's tokens.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,26 +14,26 @@ use only1mcp_identity::reported;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::client::{Client, description, form};
-use super::person::Kept;
-use super::tokens::{Protected, safe_url};
+use super::client::{OAuthClient, description, form};
+use super::person::StoredTokens;
+use super::tokens::{ProtectedResource, safe_url};
 use crate::answer::{Answer, json_text, ok, see_other};
-use crate::asked::{Asked, short};
+use crate::auth_request::{AuthRequest, short};
 use crate::authorize::with_providers;
+use crate::cipher::Purpose;
 use crate::cookies::COOKIE_BYTES_MAX;
+use crate::http_request::HttpRequest;
 use crate::page::Input;
-use crate::seal::Purpose;
 use crate::site::Site;
 use crate::upstream::UpstreamTokens;
-use crate::visit::Visit;
 
 const OFFLINE: &str = "offline_access";
 
 /// What a link asks for.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Wish {
+pub(crate) struct LinkRequest {
     pub(super) upstream: String,
-    /// Whose client was given the link.
+    /// The principal for whom the link was created.
     pub(super) principal: Option<String>,
     pub(super) metadata: String,
     pub(super) scopes: Vec<String>,
@@ -41,19 +41,19 @@ pub(crate) struct Wish {
 
 /// What the browser keeps while it is at the authorization server.
 #[derive(Serialize, Deserialize)]
-struct Away {
+struct PendingAuthorization {
     state: String,
     verifier: String,
     until: u64,
     principal: String,
     binding: String,
-    client: Client,
+    client: OAuthClient,
     scopes: Vec<String>,
     issuer: String,
     names_itself: bool,
 }
 
-type Named = Path<(String, String)>;
+type UpstreamPath = Path<(String, String)>;
 
 fn pages_of(site: &Site, upstream: &Upstream) -> String {
     format!("{}/upstreams/{}", site.issuer, upstream.id)
@@ -86,34 +86,35 @@ impl UpstreamTokens {
     pub(super) fn link_to(
         &self,
         tenant: &TenantId,
-        protected: &Protected<'_>,
-        wish: &Wish,
+        protected: &ProtectedResource<'_>,
+        link_request: &LinkRequest,
     ) -> Option<String> {
         let (state, now) = self.port.state();
         let site = Site::new(state, now, tenant, &protected.oauth.address)?;
         Some(format!(
             "{}?for={}",
             pages_of(&site, protected.upstream),
-            site.sealer.seal(Purpose::UpstreamLink, wish)?
+            site.cipher.seal(Purpose::UpstreamLink, link_request)?
         ))
     }
 
-    /// Sends a person on whose browser has shown who it is.
+    /// Redirects an authenticated person to the upstream's authorization server.
     pub(crate) async fn send_to_upstream(
         &self,
         site: &Site,
-        asked: &Asked,
+        asked: &AuthRequest,
         principal: &PrincipalId,
     ) -> Result<Answer, Answer> {
-        let wish = asked.upstream.as_ref().ok_or_else(|| site.expired())?;
-        if wish.principal.as_ref().is_some_and(|meant| meant != principal.as_str()) {
-            return Err(site
-                .refused("This link was made for somebody else. Use one that your own program shows you."));
+        let link_request = asked.upstream.as_ref().ok_or_else(|| site.expired())?;
+        if link_request.principal.as_ref().is_some_and(|meant| meant != principal.as_str()) {
+            return Err(site.refused(
+                "This link was made for somebody else. Use one that your own application shows you.",
+            ));
         }
-        let (site, upstream) = &self.site_of(site.tenant.id.as_str(), &wish.upstream, Flow::Login)?;
+        let (site, upstream) = &self.site_of(site.tenant.id.as_str(), &link_request.upstream, Flow::Login)?;
         let (failed, pages) = (|why: String| failed(site, upstream, &why), pages_of(site, upstream));
-        let protected = self.upstreams.protected(upstream).ok_or_else(|| site.not_now())?;
-        let server = protected.discover(&wish.metadata).await.map_err(failed)?;
+        let protected = self.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?;
+        let server = protected.discover(&link_request.metadata).await.map_err(failed)?;
         if !protected.may_assume_pkce(&server) {
             let why = "its authorization server does not advertise PKCE with S256; if it supports that, an administrator \
                        can name it with --issuer and --client-id, or with --authorize-url and --token-url";
@@ -121,14 +122,14 @@ impl UpstreamTokens {
         }
         let endpoint = safe_url(server.text("authorization_endpoint")).map_err(failed)?;
         let mut scopes: BTreeSet<String> =
-            protected.oauth.scopes.iter().chain(&wish.scopes).cloned().collect();
+            protected.oauth.scopes.iter().chain(&link_request.scopes).cloned().collect();
         if scopes.is_empty() {
             scopes.extend(server.scopes.clone());
         }
         let is_offline = !scopes.is_empty() && server.lists("scopes_supported", OFFLINE);
         scopes.extend(is_offline.then(|| OFFLINE.to_owned()));
-        let fresh = Asked::new(site)?;
-        let away = Away {
+        let fresh = AuthRequest::new(site)?;
+        let authorization = PendingAuthorization {
             verifier: fresh.ties(&site.secret).verifier,
             state: fresh.id,
             until: fresh.until,
@@ -141,19 +142,21 @@ impl UpstreamTokens {
         };
         let query = form([
             ("response_type", "code"),
-            ("client_id", &away.client.id),
+            ("client_id", &authorization.client.id),
             ("redirect_uri", &format!("{pages}/callback")),
-            ("state", &away.state),
-            ("code_challenge", &short(&away.verifier)),
+            ("state", &authorization.state),
+            ("code_challenge", &short(&authorization.verifier)),
             ("code_challenge_method", "S256"),
-            ("scope", &away.scopes.join(" ")),
-            ("resource", &away.client.resource),
+            ("scope", &authorization.scopes.join(" ")),
+            ("resource", &authorization.client.resource),
             ("audience", &protected.oauth.audience),
             // OpenID Connect gives a refresh token only then.
             ("prompt", if is_offline { "consent" } else { "" }),
         ]);
-        let kept =
-            site.sealer.seal(Purpose::UpstreamRequest, &away).filter(|kept| kept.len() <= COOKIE_BYTES_MAX);
+        let kept = site
+            .cipher
+            .seal(Purpose::UpstreamRequest, &authorization)
+            .filter(|kept| kept.len() <= COOKIE_BYTES_MAX);
         let kept = kept
             .ok_or_else(|| failed("its client and scopes are longer than a browser can keep".to_owned()))?;
         let answer =
@@ -166,12 +169,10 @@ impl UpstreamTokens {
     }
 }
 
-fn first_page(site: &Site, upstream: &Upstream, asked: &Asked, alert: &str) -> Answer {
+fn first_page(site: &Site, upstream: &Upstream, asked: &AuthRequest, alert: &str) -> Answer {
     let page = site.page(&format!("Log in at {}", upstream.id)).alert(alert);
-    let page = page.text(&format!(
-        "Your programs can then use {} in your name. First show who you are here.",
-        upstream.id
-    ));
+    let page = page
+        .text(&format!("Your applications can then use {} on your behalf. First log in here.", upstream.id));
     let by_key = asked
         .form(site, &format!("upstreams/{}", upstream.id))
         .field("Your own API key, never one that you were sent", Input::Key);
@@ -185,24 +186,26 @@ fn first_page(site: &Site, upstream: &Upstream, asked: &Asked, alert: &str) -> A
 
 pub(crate) async fn begin(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
-    Path((tenant, id)): Named,
-    visit: Visit,
+    Path((tenant, id)): UpstreamPath,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
-    let wish =
-        site.sealer.open::<Wish>(Purpose::UpstreamLink, visit.get("for")).filter(|wish| wish.upstream == id);
-    let asked = Asked {
+    let link_request = site
+        .cipher
+        .open::<LinkRequest>(Purpose::UpstreamLink, visit.get("for"))
+        .filter(|link_request| link_request.upstream == id);
+    let asked = AuthRequest {
         client: format!("Login at {id}"),
-        upstream: Some(wish.unwrap_or(Wish { upstream: id, ..Wish::default() })),
-        ..Asked::new(&site)?
+        upstream: Some(link_request.unwrap_or(LinkRequest { upstream: id, ..LinkRequest::default() })),
+        ..AuthRequest::new(&site)?
     };
     Ok(asked.keep(&site, first_page(&site, &upstream, &asked, "")))
 }
 
 pub(crate) async fn with_key(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
-    Path((tenant, id)): Named,
-    visit: Visit,
+    Path((tenant, id)): UpstreamPath,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
     let asked = site.asked(&visit, visit.get("request"))?;
@@ -224,72 +227,80 @@ pub(crate) async fn with_key(
     }
 }
 
-pub(crate) async fn come_back(
+pub(crate) async fn callback(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
-    Path((tenant, id)): Named,
-    visit: Visit,
+    Path((tenant, id)): UpstreamPath,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = &upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
     let (protected, pages) = (
-        upstream_tokens.upstreams.protected(upstream).ok_or_else(|| site.not_now())?,
+        upstream_tokens.upstreams.protected(upstream).ok_or_else(|| site.unavailable())?,
         pages_of(site, upstream),
     );
-    let away = visit
+    let authorization = visit
         .cookie(&cookie_of(upstream))
-        .and_then(|kept| site.sealer.open::<Away>(Purpose::UpstreamRequest, kept));
-    let away = away.filter(|away| {
-        away.state == visit.get("state") && site.now.0 < away.until && away.binding == protected.binding()
+        .and_then(|kept| site.cipher.open::<PendingAuthorization>(Purpose::UpstreamRequest, kept));
+    let authorization = authorization.filter(|authorization| {
+        authorization.state == visit.get("state")
+            && site.now.0 < authorization.until
+            && authorization.binding == protected.binding()
     });
-    let away = away.ok_or_else(|| {
+    let authorization = authorization.ok_or_else(|| {
         site.refused(&format!("This login has expired, or was begun in another browser. Open {pages} again."))
     })?;
     // Source: RFC 9207.
-    if (away.names_itself || !(visit.get("iss").is_empty() || away.issuer.is_empty()))
-        && visit.get("iss") != away.issuer
+    if (authorization.names_itself || !(visit.get("iss").is_empty() || authorization.issuer.is_empty()))
+        && visit.get("iss") != authorization.issuer
     {
         return Err(failed(site, upstream, "another server has answered than was asked"));
     }
     if visit.get("code").is_empty() {
         let cause = reported(visit.get("error"), visit.get("error_description"));
-        return Err(site.refused(&format!("{id} has not let you in ({cause}).")));
+        return Err(site.refused(&format!("{id} denied the login ({cause}).")));
     }
     let grant = [
         ("grant_type", "authorization_code"),
         ("code", visit.get("code")),
-        ("code_verifier", &away.verifier),
+        ("code_verifier", &authorization.verifier),
         ("redirect_uri", &format!("{pages}/callback")),
     ];
     let token = protected
-        .token(&away.client, &grant, site.now)
+        .token(&authorization.client, &grant, site.now)
         .await
         .map_err(|refusal| failed(site, upstream, &refusal.why))?;
-    let person = (site.tenant.id.clone(), PrincipalId::new(&away.principal).map_err(|_| site.expired())?);
-    let kept = Kept { binding: away.binding, client: away.client, scopes: away.scopes, token };
+    let person =
+        (site.tenant.id.clone(), PrincipalId::new(&authorization.principal).map_err(|_| site.expired())?);
+    let kept = StoredTokens {
+        binding: authorization.binding,
+        client: authorization.client,
+        scopes: authorization.scopes,
+        token,
+    };
     upstream_tokens
         .keep(&protected, &person, (TokenStep::LoggedIn, 0), Some(&kept))
         .await
         .map_err(|why| failed(site, upstream, &why.to_string()))?;
     let page = site
         .page(&format!("You are logged in at {id}"))
-        .text("Go back to your program. You can close this page.");
+        .text("Return to your application. You can close this page.");
     Ok(site.with_cookie(page.done(), (&cookie_of(upstream), ""), 0))
 }
 
 pub(crate) async fn client_document(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
-    Path((tenant, id)): Named,
+    Path((tenant, id)): UpstreamPath,
 ) -> Result<Answer, Answer> {
     let (site, upstream) = upstream_tokens.site_of(&tenant, &id, Flow::Login)?;
     let pages = pages_of(&site, &upstream);
-    let mut told = description(&pages, "none").as_object().cloned().unwrap_or_default();
-    told.insert("client_id".to_owned(), format!("{pages}/client.json").into());
-    Ok(ok(StatusCode::OK, &told.into()))
+    let mut document = description(&pages, "none").as_object().cloned().unwrap_or_default();
+    document.insert("client_id".to_owned(), format!("{pages}/client.json").into());
+    Ok(ok(StatusCode::OK, &document.into()))
 }
 
 /// The keys that verify a caller's identity: at an upstream, or at its authorization server in a token exchange.
 pub(crate) async fn keys(
     State(upstream_tokens): State<Arc<UpstreamTokens>>,
-    Path((tenant, id)): Named,
+    Path((tenant, id)): UpstreamPath,
 ) -> Result<Answer, Answer> {
     if let Some(keys) = upstream_tokens.identity_keys(&tenant, &id) {
         return Ok(json_text(StatusCode::OK, keys));
@@ -299,5 +310,5 @@ pub(crate) async fn keys(
         .own
         .listed(&site.state, &site.tenant.id, site.now)
         .map(|keys| json_text(StatusCode::OK, keys))
-        .ok_or_else(|| site.not_now())
+        .ok_or_else(|| site.unavailable())
 }

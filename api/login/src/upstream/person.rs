@@ -1,5 +1,5 @@
-//! A person's tokens for an upstream, which are sealed in the state. One node at a time refreshes them, and only the
-//! authorization server's own refusal ends them.
+//! A person's tokens for an upstream, encrypted in the replicated state. One node at a time refreshes them, and they
+//! are deleted only when the authorization server rejects them.
 
 use only1mcp_cluster::{NoToken, TokenRequest};
 use only1mcp_domain::command::Command;
@@ -9,32 +9,32 @@ use only1mcp_domain::model::{Confidential, TokenChange, TokenStep};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Duration, Instant, sleep};
 
-use super::client::{Client, Token};
+use super::client::{OAuthClient, Token};
 use super::discovery::parameter;
-use super::pages::Wish;
-use super::tokens::Protected;
+use super::pages::LinkRequest;
+use super::tokens::ProtectedResource;
 use crate::NotProposed;
+use crate::http_request::HttpRequest;
 use crate::upstream::UpstreamTokens;
-use crate::visit::Visit;
 
 const POLL: Duration = Duration::from_millis(50);
 const CLAIM: Duration = Duration::from_millis(limits::REFRESH_CLAIM_MS);
-const NOT_NOW: &str = "the cluster cannot read or store your login at the moment";
+const UNAVAILABLE: &str = "the cluster cannot read or store your login at the moment";
 
-pub(super) type Person = (TenantId, PrincipalId);
+pub(super) type TokenOwner = (TenantId, PrincipalId);
 
-/// What is sealed: append only.
+/// Stored encrypted. Fields may only be appended.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Kept {
+pub(super) struct StoredTokens {
     pub(super) binding: String,
-    pub(super) client: Client,
-    /// Those that were asked for.
+    pub(super) client: OAuthClient,
+    /// The requested scopes.
     pub(super) scopes: Vec<String>,
     pub(super) token: Token,
 }
 
 struct Stored {
-    kept: Kept,
+    kept: StoredTokens,
     revision: u64,
     is_claimed: bool,
 }
@@ -42,15 +42,17 @@ struct Stored {
 impl UpstreamTokens {
     fn stored(
         &self,
-        protected: &Protected<'_>,
-        (tenant, principal): &Person,
+        protected: &ProtectedResource<'_>,
+        (tenant, principal): &TokenOwner,
     ) -> Result<Option<Stored>, NoToken> {
         let (state, _) = self.port.state();
         let Some(record) = state.upstream_login(tenant, principal, &protected.upstream.id) else {
             return Ok(None);
         };
-        let kept =
-            serde_json::from_str::<Kept>(&self.port.open(&state, &record.value.secrets).ok_or(NOT_NOW)?).ok();
+        let kept = serde_json::from_str::<StoredTokens>(
+            &self.port.open(&state, &record.value.secrets).ok_or(UNAVAILABLE)?,
+        )
+        .ok();
         let is_claimed = record.value.is_claimed(state.log_time.0);
         Ok(kept.filter(|kept| kept.binding == protected.binding()).map(|kept| Stored {
             kept,
@@ -61,8 +63,8 @@ impl UpstreamTokens {
 
     pub(super) async fn token_of_person(
         &self,
-        protected: &Protected<'_>,
-        person: &Person,
+        protected: &ProtectedResource<'_>,
+        person: &TokenOwner,
         request: &TokenRequest,
     ) -> Result<Option<String>, NoToken> {
         let is_good = |token: &Token| {
@@ -74,7 +76,7 @@ impl UpstreamTokens {
             None if request.challenge.is_none() && protected.oauth.token_url.is_empty() => return Ok(None),
             Some(_) | None => {}
         }
-        let (since, mut place) = (Instant::now(), protected.place(request).lock_owned().await);
+        let (since, mut renewal) = (Instant::now(), protected.renewal(request).lock_owned().await);
         while since.elapsed() < CLAIM * 2 && self.port.catch_up().await {
             let Some(stored) = self.stored(protected, person)? else {
                 return Err(self.ask_for_login(protected, person, request, None));
@@ -90,25 +92,25 @@ impl UpstreamTokens {
             if is_refused && (is_beyond_refresh || token.refresh.is_empty()) {
                 return Err(self.ask_for_login(protected, person, request, Some(stored.kept)));
             }
-            match (place.failure(since, is_refused), stored.is_claimed) {
+            match (renewal.failure(since, is_refused), stored.is_claimed) {
                 (Some(_), _) | (_, true) if !is_refused => return Ok(Some(token.access)),
                 (Some(why), _) => return Err(why),
                 (None, true) => sleep(POLL).await,
                 (None, false) => match self.refresh(protected, person, stored).await {
                     Ok(None) => {}
-                    Err(why) => place.failed = Some((Instant::now(), why)),
+                    Err(why) => renewal.failed = Some((Instant::now(), why)),
                     refreshed => return refreshed,
                 },
             }
         }
-        Err(NOT_NOW.into())
+        Err(UNAVAILABLE.into())
     }
 
     /// Returns the new access token; `None` if the record has changed and must be read again.
     async fn refresh(
         &self,
-        protected: &Protected<'_>,
-        person: &Person,
+        protected: &ProtectedResource<'_>,
+        person: &TokenOwner,
         Stored { kept, revision, .. }: Stored,
     ) -> Result<Option<String>, NoToken> {
         let claim = match self.keep(protected, person, (TokenStep::Claimed, revision), None).await {
@@ -116,7 +118,7 @@ impl UpstreamTokens {
             Err(NotProposed::Rejected(only1mcp_domain::outcome::Rejection::RevisionMismatch { .. })) => {
                 return Ok(None);
             }
-            Err(_) => return Err(NOT_NOW.into()),
+            Err(_) => return Err(UNAVAILABLE.into()),
         };
         let grant = [("grant_type", "refresh_token"), ("refresh_token", &kept.token.refresh)];
         let (step, new, result) = match protected.token(&kept.client, &grant, self.port.state().1).await {
@@ -124,7 +126,11 @@ impl UpstreamTokens {
                 if token.refresh.is_empty() {
                     token.refresh.clone_from(&kept.token.refresh);
                 }
-                (TokenStep::Released, Some(Kept { token: token.clone(), ..kept }), Ok(Some(token.access)))
+                (
+                    TokenStep::Released,
+                    Some(StoredTokens { token: token.clone(), ..kept }),
+                    Ok(Some(token.access)),
+                )
             }
             Err(refusal) if refusal.is_final => (TokenStep::Ended, None, Ok(None)),
             Err(failure) => (TokenStep::Released, None, Err(failure.why.into())),
@@ -141,10 +147,10 @@ impl UpstreamTokens {
 
     pub(super) async fn keep(
         &self,
-        protected: &Protected<'_>,
-        (tenant, principal): &Person,
+        protected: &ProtectedResource<'_>,
+        (tenant, principal): &TokenOwner,
         (step, revision): (TokenStep, u64),
-        kept: Option<&Kept>,
+        kept: Option<&StoredTokens>,
     ) -> Result<u64, NotProposed> {
         let secrets = kept.and_then(|kept| serde_json::to_string(kept).ok()).map(Confidential::new);
         let change = TokenChange {
@@ -159,19 +165,19 @@ impl UpstreamTokens {
             .propose(self.store.entry(
                 tenant,
                 principal,
-                &Visit::default(),
+                &HttpRequest::default(),
                 Command::KeepTokens(Box::new(change)),
             ))
             .await
     }
 
-    /// The new login is for the scopes of the old one too. Scopes that were asked for in vain are not asked for again.
+    /// The new login includes the scopes of the old one. Scopes that were requested and not granted are not requested again.
     fn ask_for_login(
         &self,
-        protected: &Protected<'_>,
-        (tenant, principal): &Person,
+        protected: &ProtectedResource<'_>,
+        (tenant, principal): &TokenOwner,
         request: &TokenRequest,
-        old: Option<Kept>,
+        old: Option<StoredTokens>,
     ) -> NoToken {
         let header = request.challenge.as_ref().map_or("", |challenge| &challenge.header);
         let had_login = old.is_some();
@@ -188,12 +194,12 @@ impl UpstreamTokens {
             return "your login there lacks a scope that was asked for already".into();
         }
         scopes.extend(more);
-        let wish = Wish {
+        let link_request = LinkRequest {
             upstream: protected.upstream.id.to_string(),
             principal: Some(principal.to_string()),
             metadata: parameter(header, "resource_metadata").to_owned(),
             scopes,
         };
-        self.link_to(tenant, protected, &wish).map_or(NOT_NOW.into(), NoToken::LogIn)
+        self.link_to(tenant, protected, &link_request).map_or(UNAVAILABLE.into(), NoToken::LogIn)
     }
 }

@@ -1,4 +1,4 @@
-//! Where the gateway asks for a token, and what all flows share.
+//! The entry point for upstream tokens, and the state that all flows share.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,29 +14,29 @@ use url::{Host, Url};
 
 use super::client::Token;
 use crate::Logins;
-use crate::asked::short;
+use crate::auth_request::short;
 use crate::port::LoginPort;
 use crate::routes::Shared;
 use crate::store::LoginStore;
 
-/// Beyond so many, those that nobody is using are forgotten.
-const PLACES_MAX: usize = 20_000;
+/// Above this number, unused entries are evicted.
+const RENEWALS_MAX: usize = 20_000;
 
-/// After a failed renewal, a token that the upstream still takes is used for so long.
+/// The delay before a failed renewal is retried while the upstream still accepts the token.
 const RENEW_AFTER: Duration = Duration::from_secs(30);
 
-/// Whoever locks it gets or refreshes a token for all who wait.
-type Place = Arc<tokio::sync::Mutex<Renewal>>;
+/// The holder of the lock obtains or refreshes the token for all waiters.
+type RenewalLock = Arc<tokio::sync::Mutex<Renewal>>;
 
 #[derive(Default)]
 pub(super) struct Renewal {
-    /// One that lives in this node's memory alone.
+    /// A token that is kept only in this node's memory.
     pub(super) token: Option<Token>,
     pub(super) failed: Option<(Instant, NoToken)>,
 }
 
 impl Renewal {
-    /// Returns the last failure if it stands for another attempt: it came after `since`, or it is recent and no token `is_needed`.
+    /// Returns the last failure if no retry is due: it happened after `since`, or it is recent and no token `is_needed`.
     pub(super) fn failure(&self, since: Instant, is_needed: bool) -> Option<NoToken> {
         self.failed
             .clone()
@@ -48,11 +48,11 @@ impl Renewal {
 pub(crate) struct Upstreams {
     named: Arc<dyn Fetch>,
     strangers: Arc<dyn Fetch>,
-    places: Mutex<HashMap<String, Place>>,
+    renewals: Mutex<HashMap<String, RenewalLock>>,
 }
 
 /// One upstream with OAuth.
-pub(super) struct Protected<'u> {
+pub(super) struct ProtectedResource<'u> {
     all: &'u Upstreams,
     pub(super) upstream: &'u Upstream,
     pub(super) oauth: &'u OAuth,
@@ -62,17 +62,17 @@ pub(super) struct Protected<'u> {
 
 impl Upstreams {
     pub(crate) fn new(named: Arc<dyn Fetch>, strangers: Arc<dyn Fetch>) -> Self {
-        Self { named, strangers, places: Mutex::default() }
+        Self { named, strangers, renewals: Mutex::default() }
     }
 
-    pub(super) fn protected<'u>(&'u self, upstream: &'u Upstream) -> Option<Protected<'u>> {
+    pub(super) fn protected<'u>(&'u self, upstream: &'u Upstream) -> Option<ProtectedResource<'u>> {
         let Transport::Http { url } = &upstream.transport else { return None };
         let url = Url::parse(url.split('?').next()?).ok()?;
-        Some(Protected { all: self, upstream, oauth: upstream.handling.oauth.as_deref()?, url })
+        Some(ProtectedResource { all: self, upstream, oauth: upstream.handling.oauth.as_deref()?, url })
     }
 }
 
-/// Reads an address to which secrets or people may be sent.
+/// Parses a URL that is safe for secrets and redirects: HTTPS, or HTTP on loopback.
 pub(super) fn safe_url(text: &str) -> Result<Url, String> {
     let is_safe = |url: &Url| match (url.scheme(), url.host()) {
         ("https", _) | ("http", Some(Host::Domain("localhost"))) => true,
@@ -83,7 +83,7 @@ pub(super) fn safe_url(text: &str) -> Result<Url, String> {
     Url::parse(text).ok().filter(is_safe).ok_or_else(|| "its metadata lacks an https address".to_owned())
 }
 
-impl Protected<'_> {
+impl ProtectedResource<'_> {
     /// Changes with everything that says where tokens come from and go to, so that no change of the record diverts them.
     pub(super) fn binding(&self) -> String {
         let (
@@ -97,13 +97,13 @@ impl Protected<'_> {
         )
     }
 
-    pub(super) fn place(&self, request: &TokenRequest) -> Place {
+    pub(super) fn renewal(&self, request: &TokenRequest) -> RenewalLock {
         let caller = request.caller.as_ref().filter(|_| self.upstream.is_personal());
-        let mut places = self.all.places.lock().unwrap_or_else(PoisonError::into_upstream_tokens);
-        if places.len() >= PLACES_MAX {
-            places.retain(|_, place| Arc::strong_count(place) > 1);
+        let mut renewals = self.all.renewals.lock().unwrap_or_else(PoisonError::into_inner);
+        if renewals.len() >= RENEWALS_MAX {
+            renewals.retain(|_, renewal| Arc::strong_count(renewal) > 1);
         }
-        places
+        renewals
             .entry(format!("{} {} {caller:?}", self.binding(), self.upstream.updated_at.0))
             .or_default()
             .clone()
@@ -119,14 +119,14 @@ impl Protected<'_> {
         let mut named = [self.url.as_str(), &self.oauth.issuer, &self.oauth.token_url]
             .into_iter()
             .filter_map(|named| Url::parse(named).ok());
-        let way =
+        let client =
             if named.any(|named| named.host() == url.host()) { &self.all.named } else { &self.all.strangers };
         let request = request
             .uri(url.as_str())
             .header(ACCEPT, "application/json")
             .header(USER_AGENT, "only1mcp")
             .body(body.into_bytes());
-        let answer = way
+        let answer = client
             .send(request.map_err(|error| error.to_string())?)
             .await
             .map_err(|why| format!("its authorization server: {why}"))?;
@@ -141,7 +141,7 @@ impl Logins {
     /// Returns the token for a request to an upstream; `None` if it is to go without one.
     pub async fn upstream_token(&self, request: TokenRequest) -> Result<Option<String>, NoToken> {
         let upstream_tokens = self.upstream_tokens.clone();
-        // A refresh that is given up half-way would lose the new refresh token.
+        // Spawned, because a canceled refresh would lose the new refresh token.
         let work = tokio::spawn(async move {
             let protected =
                 upstream_tokens.upstreams.protected(&request.upstream).ok_or("its URL is not valid")?;

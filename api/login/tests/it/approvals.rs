@@ -104,7 +104,7 @@ async fn second_factor_cannot_be_walked_around() {
 
     // Pat has a factor now, and this login has not shown it yet.
     let mut waiting = opened(&world).await;
-    let request = waiting.says("Show your second factor").page.request();
+    let request = waiting.says("Verify your second factor").page.request();
     let mut hasty = waiting.clone();
     hasty.cookies.insert("only1mcp-approver".to_owned(), request.clone());
     hasty.open(&link()).await.says("Log in to see");
@@ -118,7 +118,7 @@ async fn second_factor_cannot_be_walked_around() {
     );
     assert_eq!(status(&world), ApprovalStatus::Waiting);
 
-    waiting.press("Code of your app", &[("code", &next_code(&world, &secret))]).await.says("hush");
+    waiting.press("Code from your app", &[("code", &next_code(&world, &secret))]).await.says("hush");
     waiting.press("Approve", &APPROVE).await.says("You have approved");
     assert_eq!(status(&world), ApprovalStatus::Approved);
 }

@@ -18,9 +18,9 @@ pub fn next_code(world: &World, secret: &str) -> String {
 /// Returns the app's secret, and the backup codes.
 pub async fn add_app(world: &World, browser: &mut Browser<'_>) -> (String, Vec<String>) {
     let secret = browser.press("authenticator app", &[]).await.codes().remove(0);
-    browser.press("Code of your app", &[("code", "none")]).await.says("not right").says(&secret);
-    let codes = browser.press("Code of your app", &[("code", &next_code(world, &secret))]).await.codes();
-    browser.press("I have kept them", &[]).await;
+    browser.press("Code from your app", &[("code", "none")]).await.says("not right").says(&secret);
+    let codes = browser.press("Code from your app", &[("code", &next_code(world, &secret))]).await.codes();
+    browser.press("I have saved them", &[]).await;
     (secret, codes)
 }
 
@@ -29,7 +29,8 @@ async fn codes_count_once_also_at_the_same_moment() {
     let world = World::with_pat().await;
     let (secret, backup) = add_app(&world, &mut world.account().await).await;
     assert_eq!(backup.len(), BACKUP_CODES_DEFAULT as usize);
-    for (form, code) in [("Code of your app", next_code(&world, &secret)), ("Backup code", backup[3].clone())]
+    for (form, code) in
+        [("Code from your app", next_code(&world, &secret)), ("Backup code", backup[3].clone())]
     {
         let (mut both, typed) =
             ([world.typed(PASSWORD).await, world.typed(PASSWORD).await], [("code", &*code)]);
@@ -44,12 +45,13 @@ async fn guesses_at_the_same_moment_are_five_in_all() {
     let world = World::with_pat().await;
     let (secret, _) = add_app(&world, &mut world.account().await).await;
     let (waiting, right) = (world.typed(PASSWORD).await, next_code(&world, &secret));
-    let guess = async |code: &str| waiting.clone().press("Code of your app", &[("code", code)]).await.clone();
+    let guess =
+        async |code: &str| waiting.clone().press("Code from your app", &[("code", code)]).await.clone();
     let mut tried = join_all(["1", "2", "3", "4", "5", &right].map(guess)).await;
     tried[5].says("too many attempts");
     world.pass_ms(LOCK_MS);
     let code = next_code(&world, &secret);
-    assert!(world.typed(PASSWORD).await.press("Code of your app", &[("code", &code)]).await.is_in());
+    assert!(world.typed(PASSWORD).await.press("Code from your app", &[("code", &code)]).await.is_in());
 }
 
 #[tokio::test(start_paused = true)]
@@ -60,12 +62,12 @@ async fn password_alone_replaces_no_factor() {
     let own = early.press("authenticator app", &[]).await.codes().remove(0);
     add_app(&world, &mut world.account().await).await;
     early
-        .press("Code of your app", &[("code", &next_code(&world, &own))])
+        .press("Code from your app", &[("code", &next_code(&world, &own))])
         .await
         .says("has shown no second factor");
     let mut waiting = world.account().await;
     for what in ["begin", "add", "change", "remove", "logout", "noted", ""] {
-        waiting.press("Code of your app", &[("do", what)]).await.says("Show your second factor");
+        waiting.press("Code from your app", &[("do", what)]).await.says("Verify your second factor");
     }
     let mut invited = world.browser();
     invited
@@ -73,9 +75,9 @@ async fn password_alone_replaces_no_factor() {
         .await
         .press("Set the", &[("password", PASSWORD)])
         .await
-        .says("Show your second factor");
+        .says("Verify your second factor");
     world.reset(true, None);
-    invited.press("Code of your app", &[]).await.says("has expired");
+    invited.press("Code from your app", &[]).await.says("has expired");
     world.account().await.says("Add an authenticator app");
 }
 
@@ -105,7 +107,7 @@ async fn text_messages_last_five_minutes_and_are_counted() {
     world.cluster.put(crate::records::grant("system", "g", "pat", "viewer"));
     let before = account.clone();
     account.press("Add the number", &[("phone", "+1 (202) 555-0123")]).await;
-    account.press("Code of the message", &[("code", &sent())]).await.says("backup codes");
+    account.press("Code from the text message", &[("code", &sent())]).await.says("backup codes");
     for _ in 0..FAILURES_MAX {
         before.clone().press("Add the number", &[("phone", "+12025550199")]).await;
     }
@@ -116,11 +118,11 @@ async fn text_messages_last_five_minutes_and_are_counted() {
         let (code, request) = (sent(), other.page.request());
         other.page = browser.page.clone();
         other
-            .press("Code of the message", &[("code", &code), ("request", &request)])
+            .press("Code from the text message", &[("code", &code), ("request", &request)])
             .await
             .says("out of date");
         world.pass_ms(waited_ms);
-        assert_eq!(browser.press("Code of the message", &[("code", &code)]).await.is_in(), is_in);
+        assert_eq!(browser.press("Code from the text message", &[("code", &code)]).await.is_in(), is_in);
     }
     let waiting = world.typed(PASSWORD).await;
     for _ in 0..FAILURES_MAX + 2 {
@@ -149,5 +151,5 @@ async fn role_has_people_of_a_provider_set_up_a_factor() {
     let factors = state.plain.credentials.values().find(|one| one.value.has_second_factor()).unwrap();
     assert!(factors.value.names.is_empty(), "she does not get in without her company");
     let back = world.be_ann(&ann.open(&format!("{ISSUER}/account")).await.page).await;
-    ann.open(&back).await.says("Show your second factor");
+    ann.open(&back).await.says("Verify your second factor");
 }

@@ -42,7 +42,7 @@ async fn address_without_a_path_leads_back_to_a_client() {
         let form = form.into_iter().chain([("redirect_uri", back), ("code_verifier", "v")]);
         world.post("token", "", &form.collect::<Vec<_>>()).await
     };
-    assert!(exchange("https://other.example").await.text.contains("redirect_uri is another"));
+    assert!(exchange("https://other.example").await.text.contains("redirect_uri does not match"));
     let given = exchange(PLAIN).await;
     assert_eq!(given.status, StatusCode::OK, "{}", given.text);
 }

@@ -17,10 +17,10 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::{GatewayPort, PROPOSAL_DEADLINE, facts};
 
-/// The pause for an approval whose time is over, and which the next entry removes.
+/// The retry delay for an expired approval, which the next entry removes.
 const REMOVED_SOON: Duration = Duration::from_millis(250);
 
-/// Returns an approval of the caller's whose time is not over.
+/// Returns an unexpired approval of the caller.
 fn own<'v>(view: &'v View, caller: &CallerInfo, id: &RecordId) -> Option<&'v Approval> {
     let who = &caller.identity;
     let found = view.state.approval(&caller.tenant, id).filter(|found| found.ends_at > view.now());
@@ -44,7 +44,7 @@ fn pending(view: &View, approval: &Approval) -> Pending {
 }
 
 impl GatewayPort {
-    /// Has the cluster take the caller's step, and waits until this node knows of it. `None` if the outcome is unknown.
+    /// Commits the caller's step and waits until this node has applied it. `None` if the outcome is unknown.
     async fn take_step(
         &self,
         caller: &CallerInfo,
@@ -70,7 +70,7 @@ impl GatewayPort {
         if state.feature_level() < limits::FEATURE_LEVEL_POLICY {
             return Err(NotParked::NotYet);
         }
-        // Whoever acts as somebody else could approve its own call.
+        // An impersonator could approve their own call.
         let is_own_key =
             state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_none());
         if !is_own_key || caller.identity.tenant != caller.tenant {

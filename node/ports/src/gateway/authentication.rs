@@ -14,7 +14,7 @@ use tokio::time::{Duration, timeout};
 
 use super::GatewayPort;
 
-/// The longest wait for a login that another node let in.
+/// The longest wait for a login that another node committed.
 const LOGIN_WAIT: Duration = Duration::from_secs(5);
 
 impl GatewayPort {
@@ -84,7 +84,7 @@ impl Authentication for GatewayPort {
                 self.enforcer.unauthenticated(source);
                 match why {
                     TokenError::Scope(scopes) => TokenRefused::LacksScope(scopes),
-                    TokenError::NotNow => TokenRefused::NotNow,
+                    TokenError::NotNow => TokenRefused::Unavailable,
                     why => TokenRefused::Invalid(why.to_string()),
                 }
             })

@@ -16,11 +16,11 @@ use super::{GatewayPort, PROPOSAL_DEADLINE, facts};
 impl SessionControl for GatewayPort {
     fn check_session(&self, caller: &CallerInfo) -> Result<(), Refused> {
         let refuse = |reason| self.enforcer.refuse(&facts(caller), ItemKind::Tool, "session", reason, None);
-        self.judge_session(caller).map_err(refuse)
+        self.evaluate_session(caller).map_err(refuse)
     }
 
     /// A session stays open while its principal, key and tenant are valid. Each call in it is decided on its own.
-    fn judge_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
+    fn evaluate_session(&self, caller: &CallerInfo) -> Result<(), Reason> {
         let view = self.enforcer.view();
         let identity = &caller.identity;
         let Identity { tenant, principal, key } = identity;

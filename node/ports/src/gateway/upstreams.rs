@@ -57,7 +57,7 @@ impl UpstreamDirectory for GatewayPort {
         upstreams.filter(|upstream| holdings.sees_some_item_of(&upstream.id, elsewhere)).collect()
     }
 
-    fn see_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool> {
+    fn record_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             let entry = Entry::of_node(self.node(), self.enforcer.now(), Command::SeeTools(sighting));
             let outcome = self.cluster.propose(entry, Instant::now() + PROPOSAL_DEADLINE).await;
@@ -90,7 +90,7 @@ impl UpstreamAccess for GatewayPort {
         };
         let (memory_mib, cpu) = (bound(quotas.memory_mib), bound(quotas.cpu_millicores));
         let cpus = cpu.map(|millicores| millicores.div_ceil(1_000).max(1));
-        // The running program, even if its file was replaced.
+        // The running binary, even if its file was replaced.
         let program = "/proc/self/exe".into();
         (memory_mib.is_some() || cpus.is_some()).then_some(Confinement { program, memory_mib, cpus })
     }

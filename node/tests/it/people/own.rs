@@ -59,7 +59,7 @@ async fn every_factor_lets_pat_in(office: &mut Office) {
     // Two codes in a row, both well within what clocks may differ.
     let code = |later_ms| Totp::code_at(&secret, HostClock.now_ms() - 5_000 + later_ms).unwrap();
     assert_eq!(office.press("Continue", &[("code", &code(0))]).await.matches("- code: ").count(), 10);
-    office.press("I have kept them", &[]).await;
+    office.press("I have saved them", &[]).await;
     office.press("Add a passkey", &[]).await;
     office.press("Add the number", &[("phone", "+1 202 555 0123")]).await;
     has(type_message(office).await, &["You are logged in", "Remove passkey 1", "Remove +12025550123"]);
@@ -97,7 +97,7 @@ async fn stranger_locks_the_password_on_all_nodes(office: &mut Office) {
     has(office.press("Log in", &PAT).await, &["password is wrong"]);
     office.recorded("LoginFailure", &["locked_until_ms", "pat", "127.0.0.1"]).await;
     office.ctl("principal unlock pat --wait").await;
-    has(office.press("Log in", &PAT).await, &["Show your second factor"]);
+    has(office.press("Log in", &PAT).await, &["Verify your second factor"]);
 }
 
 async fn passkey_alone_lets_kim_in_until_it_is_reset(office: &mut Office, mailbox: &mut Script) {
@@ -114,7 +114,7 @@ async fn passkey_alone_lets_kim_in_until_it_is_reset(office: &mut Office, mailbo
     has(mailbox.line().await, &["kim@acme.example", "taken your second factors"]);
     office.gets(&tokens["access_token"], "401").await;
     office.connect("password").await;
-    has(office.press("Use a passkey", &[]).await, &["lets nobody in"]);
+    has(office.press("Use a passkey", &[]).await, &["not registered here"]);
 }
 
 async fn administrator_acts_as_pat(office: &mut Office, mailbox: &mut Script) {

@@ -15,7 +15,7 @@ const DEPTH_MAX: usize = 200;
 const PLACE_CHARS_MAX: usize = 200;
 
 pub(in crate::mask) enum Verdict {
-    Holds,
+    Validity,
     /// `at` is the way through the schema to the keyword that failed. It has nothing of the value.
     Breaks {
         at: String,
@@ -41,7 +41,7 @@ pub(in crate::mask) fn check(schema: &str, value: &str) -> Verdict {
     let (patterns, way) = (Patterns::default(), Vec::new());
     let mut check = Check { base: &root, steps_left, depth: 0, patterns, way };
     match check.alone(&root, &value) {
-        Ok(true) => Verdict::Holds,
+        Ok(true) => Verdict::Validity,
         Ok(false) => {
             let way = check.way.iter().rev().flat_map(|step| "/".chars().chain(step.chars()));
             Verdict::Breaks { at: way.take(PLACE_CHARS_MAX).collect() }
@@ -50,10 +50,10 @@ pub(in crate::mask) fn check(schema: &str, value: &str) -> Verdict {
     }
 }
 
-/// Whether a schema holds. Errors: why that cannot be told.
-type Holds = Result<bool, &'static str>;
+/// Whether a value is valid. Errors: why that cannot be determined.
+type Validity = Result<bool, &'static str>;
 /// The places of the members or elements that some schema has looked at, for `unevaluated…`.
-type Seen = Vec<usize>;
+type Evaluated = Vec<usize>;
 
 struct Check<'s> {
     /// What `#` stands for.
@@ -72,11 +72,11 @@ impl<'s> Check<'s> {
         Ok(())
     }
 
-    fn alone(&mut self, schema: &'s Value, value: &Value) -> Holds {
-        self.schema(schema, value, &mut Seen::new())
+    fn alone(&mut self, schema: &'s Value, value: &Value) -> Validity {
+        self.schema(schema, value, &mut Evaluated::new())
     }
 
-    fn schema(&mut self, schema: &'s Value, value: &Value, seen: &mut Seen) -> Holds {
+    fn schema(&mut self, schema: &'s Value, value: &Value, seen: &mut Evaluated) -> Validity {
         self.spend(1)?;
         self.way.clear();
         let Value::Object(keywords) = schema else { return Ok(*schema != Value::Bool(false)) };
@@ -84,7 +84,7 @@ impl<'s> Check<'s> {
             return Err("the references of the tool's output schema lead too deep, or in a circle");
         }
         self.spend(keywords.len())?;
-        let (base, mut own) = (self.base, Seen::new());
+        let (base, mut own) = (self.base, Evaluated::new());
         if keywords.get("$id").and_then(Value::as_str).is_some_and(|id| !id.starts_with('#')) {
             self.base = schema;
         }
@@ -118,8 +118,8 @@ impl<'s> Check<'s> {
         keyword: &str,
         wanted: &'s Value,
         value: &Value,
-        seen: &mut Seen,
-    ) -> Holds {
+        seen: &mut Evaluated,
+    ) -> Validity {
         self.way.clear();
         match (keyword, value) {
             ("$ref", _) => {
@@ -217,8 +217,8 @@ impl<'s> Check<'s> {
     fn each<T>(
         &mut self,
         all: impl IntoIterator<Item = T>,
-        mut holds: impl FnMut(&mut Self, T) -> Holds,
-    ) -> Holds {
+        mut holds: impl FnMut(&mut Self, T) -> Validity,
+    ) -> Validity {
         for one in all {
             self.spend(1)?;
             if !holds(self, one)? {

@@ -5,7 +5,7 @@ use tokio::sync::oneshot;
 use tokio::time::{Duration, sleep};
 
 use super::ModernLink;
-use super::link::Origin;
+use super::link::CallContext;
 use crate::json::{Message, RawObject, number, request, string};
 use crate::protocol::modern::{ALL_QUESTIONS, QUESTIONS};
 use crate::upstream::{Inbound, UpstreamError, number_of};
@@ -19,7 +19,7 @@ impl ModernLink {
         &self,
         method: &str,
         mut first: RawObject,
-        to: &Origin<'_>,
+        to: &CallContext<'_>,
     ) -> Result<Message, UpstreamError> {
         // Policy has judged the arguments, and a state from elsewhere could stand for others.
         first.remove("requestState");
@@ -50,7 +50,7 @@ impl ModernLink {
     pub(super) async fn ask_all(
         &self,
         questions: &RawObject,
-        to: &Origin<'_>,
+        to: &CallContext<'_>,
     ) -> Result<RawObject, UpstreamError> {
         if self.has_modern_client && questions.names().next().is_some() {
             return self
@@ -69,7 +69,11 @@ impl ModernLink {
         Ok(responses)
     }
 
-    async fn ask_client(&self, question: &RawObject, to: &Origin<'_>) -> Result<RawObject, UpstreamError> {
+    async fn ask_client(
+        &self,
+        question: &RawObject,
+        to: &CallContext<'_>,
+    ) -> Result<RawObject, UpstreamError> {
         let method = question.text("method").unwrap_or_default();
         let is_offered =
             |(known, needs): &(&str, &str)| *known == method && self.capabilities.source(needs).is_some();
@@ -83,7 +87,7 @@ impl ModernLink {
         &self,
         method: &str,
         mut params: RawObject,
-        to: &Origin<'_>,
+        to: &CallContext<'_>,
     ) -> Result<RawObject, UpstreamError> {
         let id = self.next_id();
         // Clients of 2025-11-25 require it.

@@ -17,21 +17,21 @@ use crate::protocol::{ListKind, PAGES_MAX, Version, is_end_of_list};
 use crate::trace;
 use crate::upstream::exchange::Inbox;
 use crate::upstream::handshake::{Offers, result_of};
-use crate::upstream::link::{Carrier, Surroundings};
+use crate::upstream::link::{Channel, LinkContext};
 use crate::upstream::{Exchange, InitializeParams, UpstreamError, implementation};
 
 pub(in crate::upstream) struct ModernLink {
-    carrier: Carrier,
-    pub(super) around: Surroundings,
+    carrier: Channel,
+    pub(super) link_context: LinkContext,
     pub(super) capabilities: RawObject,
     /// Its client speaks this version too.
     pub(super) has_modern_client: bool,
     next: AtomicU64,
-    kept: Mutex<Kept>,
+    kept: Mutex<ClientState>,
 }
 
 #[derive(Default)]
-pub(super) struct Kept {
+pub(super) struct ClientState {
     log_level: Option<Box<RawValue>>,
     /// The arguments that tools want in headers. `None` before the first call.
     mirrored: Option<HashMap<String, Vec<Mirrored>>>,
@@ -40,25 +40,25 @@ pub(super) struct Kept {
 }
 
 /// The call that requests are made for.
-pub(super) struct Origin<'a> {
+pub(super) struct CallContext<'a> {
     pub(super) inbox: &'a Inbox,
     /// Every round of the call carries them.
     headers: HeaderMap,
 }
 
 /// A request that is cancelled if it is dropped before its answer. Over HTTP the end of its stream does that.
-pub(super) struct Sent<'a> {
+pub(super) struct SentRequest<'a> {
     link: &'a ModernLink,
     unanswered: Option<u64>,
     pub(super) exchange: Exchange,
 }
 
-impl Drop for Sent<'_> {
+impl Drop for SentRequest<'_> {
     fn drop(&mut self) {
-        if let (Some(id), Carrier::Stdio(stdio)) = (self.unanswered, &self.link.carrier) {
+        if let (Some(id), Channel::Stdio(stdio)) = (self.unanswered, &self.link.carrier) {
             let (stdio, params) = (stdio.clone(), RawObject::default().with("requestId", number(id)));
             self.link
-                .around
+                .link_context
                 .spawn(async move { stdio.send(&notification(CANCELLED, Some(params.to_raw()))).await });
         }
     }
@@ -67,8 +67,8 @@ impl Drop for Sent<'_> {
 impl ModernLink {
     /// Errors: also if the upstream does not speak this version.
     pub(in crate::upstream) async fn discover(
-        carrier: Carrier,
-        around: Surroundings,
+        carrier: Channel,
+        link_context: LinkContext,
         initialize: &InitializeParams,
     ) -> Result<(Arc<Self>, Offers), UpstreamError> {
         let mut capabilities = RawObject::of(&initialize.capabilities).unwrap_or_default();
@@ -77,7 +77,7 @@ impl ModernLink {
         let has_modern_client = initialize.version == Version::SESSIONLESS;
         let link = Arc::new(Self {
             carrier,
-            around,
+            link_context,
             capabilities,
             has_modern_client,
             next: AtomicU64::new(2),
@@ -98,7 +98,7 @@ impl ModernLink {
         Ok((link, offers))
     }
 
-    pub(super) fn kept(&self) -> MutexGuard<'_, Kept> {
+    pub(super) fn kept(&self) -> MutexGuard<'_, ClientState> {
         self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -109,13 +109,14 @@ impl ModernLink {
     pub(in crate::upstream) fn exchange(self: &Arc<Self>, line: Line, headers: HeaderMap) -> Exchange {
         let link = self.clone();
         Exchange::of(|to| async move {
-            let origin = Origin { inbox: &to, headers };
-            let answer = link.around.closed.run_until_cancelled(Box::pin(link.answer(line, &origin))).await;
+            let origin = CallContext { inbox: &to, headers };
+            let answer =
+                link.link_context.closed.run_until_cancelled(Box::pin(link.answer(line, &origin))).await;
             answer.unwrap_or(Err(UpstreamError::Closed))
         })
     }
 
-    async fn answer(self: &Arc<Self>, line: Line, to: &Origin<'_>) -> Result<Message, UpstreamError> {
+    async fn answer(self: &Arc<Self>, line: Line, to: &CallContext<'_>) -> Result<Message, UpstreamError> {
         let text = bytestring::ByteString::try_from(line.into_bytes()).unwrap_or_default();
         let asked = RawObject::parse(text).unwrap_or_default();
         let (method, params) =
@@ -137,16 +138,16 @@ impl ModernLink {
         &self,
         method: &str,
         params: &RawObject,
-        to: &Origin<'_>,
+        to: &CallContext<'_>,
     ) -> Result<Message, UpstreamError> {
-        let mirrors = method == "tools/call" && matches!(self.carrier, Carrier::Http(_));
+        let mirrors = method == "tools/call" && matches!(self.carrier, Channel::Http(_));
         let mut must_list = mirrors && self.kept().mirrored.is_none();
         loop {
             if must_list {
                 self.learn_headers().await?;
             }
             let mut sent = self.send_with(method, params.clone(), to.headers.clone()).await;
-            let answer = sent.exchange.pass_on(to.inbox).await?;
+            let answer = sent.exchange.relay_until_answer(to.inbox).await?;
             sent.unanswered = None;
             if must_list
                 || !mirrors
@@ -189,11 +190,11 @@ impl ModernLink {
         result_of(&sent.exchange.answer().await?)
     }
 
-    pub(super) async fn send(&self, method: &str, params: RawObject) -> Sent<'_> {
+    pub(super) async fn send(&self, method: &str, params: RawObject) -> SentRequest<'_> {
         self.send_with(method, params, HeaderMap::new()).await
     }
 
-    async fn send_with(&self, method: &str, params: RawObject, more: HeaderMap) -> Sent<'_> {
+    async fn send_with(&self, method: &str, params: RawObject, more: HeaderMap) -> SentRequest<'_> {
         let id = self.next_id();
         let mut meta = params
             .object("_meta")
@@ -212,7 +213,7 @@ impl ModernLink {
         let params = params.with("_meta", meta.to_raw());
         let line = request(number(id), method, RawValue::NULL.to_owned()).to_line_with("params", &params);
         let exchange = match &self.carrier {
-            Carrier::Http(http) => {
+            Channel::Http(http) => {
                 let (kept, tool) = (self.kept(), params.text("name").filter(|_| method == "tools/call"));
                 let marked = tool.and_then(|tool| kept.mirrored.as_ref()?.get(&tool)).map(Vec::as_slice);
                 let mut headers = headers::of_request(method, &params, marked.unwrap_or_default());
@@ -220,8 +221,8 @@ impl ModernLink {
                 headers.extend(trace::headers(&params));
                 http.exchange(id, line, headers)
             }
-            Carrier::Stdio(stdio) => stdio.exchange(id, line).await,
+            Channel::Stdio(stdio) => stdio.exchange(id, line).await,
         };
-        Sent { link: self, unanswered: Some(id), exchange }
+        SentRequest { link: self, unanswered: Some(id), exchange }
     }
 }

@@ -16,7 +16,7 @@ use crate::upstream::{Inbound, SUBSCRIPTIONS_MAX, UpstreamError};
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
 
-type Begun = oneshot::Sender<Result<(), UpstreamError>>;
+type ListenAck = oneshot::Sender<Result<(), UpstreamError>>;
 
 impl ModernLink {
     pub(super) fn listen_for_changes(self: &Arc<Self>, offers: &Offers) {
@@ -29,7 +29,7 @@ impl ModernLink {
                 "promptsListChanged": prompts,
                 "resourcesListChanged": resources,
             });
-            self.around.spawn(self.clone().listen(filter, None));
+            self.link_context.spawn(self.clone().listen(filter, None));
         }
     }
 
@@ -41,15 +41,15 @@ impl ModernLink {
         let ((begun, acknowledged), ended) = (oneshot::channel(), CancellationToken::new());
         let guard = ended.clone().drop_guard();
         let listening = self.clone().listen(json!({"resourceSubscriptions": [&uri]}), Some(begun));
-        self.around.spawn(ended.run_until_cancelled_owned(listening));
+        self.link_context.spawn(ended.run_until_cancelled_owned(listening));
         acknowledged.await.unwrap_or(Err(UpstreamError::Closed))?;
         self.kept().subscriptions.insert(uri, guard);
         Ok(())
     }
 
-    async fn listen(self: Arc<Self>, filter: Value, mut begun: Option<Begun>) {
+    async fn listen(self: Arc<Self>, filter: Value, mut begun: Option<ListenAck>) {
         let (params, mut wait) = (RawObject::default().with("notifications", raw(&filter)), RETRY_AFTER);
-        let mut tell = |result| drop(begun.take().map(|begun| begun.send(result)));
+        let mut notify_client = |result| drop(begun.take().map(|begun| begun.send(result)));
         loop {
             let mut sent = self.send("subscriptions/listen", params.clone()).await;
             let end = loop {
@@ -62,14 +62,14 @@ impl ModernLink {
                 match method.as_str() {
                     ACKNOWLEDGED => {
                         wait = RETRY_AFTER;
-                        tell(Ok(()));
+                        notify_client(Ok(()));
                     }
                     CANCELLED => break None,
-                    _ => drop(self.around.unsolicited.send(message).await),
+                    _ => drop(self.link_context.unsolicited.send(message).await),
                 }
             };
             drop(sent);
-            tell(Err(end.unwrap_or(UpstreamError::Closed)));
+            notify_client(Err(end.unwrap_or(UpstreamError::Closed)));
             sleep(wait).await;
             wait = (wait * 2).min(RETRY_AFTER_MAX);
         }

@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::{Duration, sleep};
 
 use super::ModernLink;
-use super::link::Origin;
+use super::link::CallContext;
 use crate::json::{Message, RawObject, code, raw};
 use crate::protocol::modern::{CAPABILITIES, TASKS};
 use crate::upstream::UpstreamError;
@@ -20,7 +20,7 @@ impl ModernLink {
     pub(super) async fn call(
         self: &Arc<Self>,
         mut params: RawObject,
-        to: &Origin<'_>,
+        to: &CallContext<'_>,
     ) -> Result<Message, UpstreamError> {
         let waits = !self.has_modern_client || params.source("task").is_some();
         params.remove("task");
@@ -44,11 +44,12 @@ impl ModernLink {
         let Some(id) = task.and_then(|task| task.get("taskId")) else { return Ok(answer) };
         let named = with_tasks(RawObject::default().with("taskId", id.to_owned()));
         let (link, cancelled) = (self.clone(), named.clone());
-        let done = unless_done(&self.around.tasks, async move { link.ask("tasks/cancel", cancelled).await });
+        let done =
+            unless_done(&self.link_context.tasks, async move { link.ask("tasks/cancel", cancelled).await });
         self.wait_for_task(named, to).await.inspect(|_| done.send(()).unwrap_or_default())
     }
 
-    async fn wait_for_task(&self, named: RawObject, to: &Origin<'_>) -> Result<Message, UpstreamError> {
+    async fn wait_for_task(&self, named: RawObject, to: &CallContext<'_>) -> Result<Message, UpstreamError> {
         let mut answered = BTreeSet::<String>::new();
         loop {
             let task = self.ask("tasks/get", named.clone()).await?;

@@ -48,7 +48,7 @@ pub(crate) async fn without_data(
         return Some(message);
     }
     let Some(id) = message.request_id() else { return bare_notification(&message) };
-    if asks_without_words(&message) {
+    if asks_without_text(&message) {
         return Some(message);
     }
     let error =
@@ -57,7 +57,7 @@ pub(crate) async fn without_data(
     None
 }
 
-fn asks_without_words(request: &Message) -> bool {
+fn asks_without_text(request: &Message) -> bool {
     match request.method() {
         "ping" | "roots/list" => true,
         ALL_QUESTIONS => {

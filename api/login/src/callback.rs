@@ -1,4 +1,4 @@
-//! A person comes back from the provider, with a code or a SAML response.
+//! The provider's callback, with an authorization code or a SAML response.
 
 use std::sync::Arc;
 
@@ -8,26 +8,26 @@ use only1mcp_domain::secret;
 use only1mcp_identity::{ProviderError, reported, same_issuer};
 
 use crate::answer::Answer;
-use crate::asked::Asked;
+use crate::auth_request::AuthRequest;
 use crate::browser::BrowserFlow;
+use crate::http_request::HttpRequest;
 use crate::page::Form;
 use crate::site::Site;
-use crate::visit::Visit;
 
 pub(crate) async fn with_code(
     State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
     let asked = site.asked(&visit, visit.get("state"))?;
-    Box::pin(flow.arrive(&site, &asked, (&provider, visit.get("code")), &visit)).await
+    Box::pin(flow.handle_callback(&site, &asked, (&provider, visit.get("code")), &visit)).await
 }
 
 pub(crate) async fn with_assertion(
     State(flow): State<Arc<BrowserFlow>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
     let (id, response) = (visit.get("RelayState"), visit.get("SAMLResponse"));
@@ -39,18 +39,18 @@ pub(crate) async fn with_assertion(
         return Ok(site.page("One moment").form(form).at_once().done());
     }
     if let Some(provider) = without_request.filter(|provider| provider.idp_initiated) {
-        return Box::pin(flow.arrive_unsolicited(&site, provider, response, &visit)).await;
+        return Box::pin(flow.handle_unsolicited(&site, provider, response, &visit)).await;
     }
-    Box::pin(flow.arrive(&site, &site.asked(&visit, id)?, (&provider, response), &visit)).await
+    Box::pin(flow.handle_callback(&site, &site.asked(&visit, id)?, (&provider, response), &visit)).await
 }
 
 impl BrowserFlow {
-    async fn arrive(
+    async fn handle_callback(
         &self,
         site: &Site,
-        asked: &Asked,
+        asked: &AuthRequest,
         (provider, answer): (&str, &str),
-        visit: &Visit,
+        visit: &HttpRequest,
     ) -> Result<Answer, Answer> {
         let provider =
             site.provider(provider).ok_or_else(|| site.refused("There is no such login any more."))?;
@@ -63,36 +63,36 @@ impl BrowserFlow {
             );
         }
         if answer.is_empty() {
-            return self.arrive_with_error(site, asked, provider, visit).await;
+            return self.handle_provider_error(site, asked, provider, visit).await;
         }
         let person = async {
             self.providers.open(provider).await?.person(answer, &asked.ties(&site.secret), site.now).await
         };
         let person =
             person.await.map_err(|error| asked.forget(site, self.reject(site, provider, visit, &error)))?;
-        self.welcome(site, asked, (provider, &person), visit).await
+        self.begin_login(site, asked, (provider, &person), visit).await
     }
 
     /// Passes the provider's own error on to the audit trail, and to the client or the person.
-    async fn arrive_with_error(
+    async fn handle_provider_error(
         &self,
         site: &Site,
-        asked: &Asked,
+        asked: &AuthRequest,
         provider: &Provider,
-        visit: &Visit,
+        visit: &HttpRequest,
     ) -> Result<Answer, Answer> {
         let error = Some(visit.get("error")).filter(|error| !error.is_empty()).unwrap_or("no code");
         if error == "invalid_scope"
             && !asked.without_optional_scopes
             && self.providers.open(provider).await.is_ok_and(|voucher| voucher.has_optional_scopes())
         {
-            let asked = Asked { without_optional_scopes: true, ..asked.clone() };
+            let asked = AuthRequest { without_optional_scopes: true, ..asked.clone() };
             return Ok(asked.keep(site, self.send_to_provider(site, &asked, provider, visit).await?));
         }
         let cause = reported(error, visit.get("error_description"));
-        tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = reported(error, ""), "a person could not log in");
+        tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, error = reported(error, ""), "login failed");
         self.port.failed(Some(provider), visit.source, &cause);
-        let description = format!("the provider let nobody in ({cause})");
+        let description = format!("the provider denied the login ({cause})");
         Ok(match asked.redirect {
             Some(_) => asked.back(site, &[("error", "access_denied"), ("error_description", &description)]),
             None => asked.forget(site, site.refused(&format!("You cannot log in: {description}."))),
@@ -100,12 +100,12 @@ impl BrowserFlow {
     }
 
     /// An IdP-initiated login leads to the account page and never to a client, because nothing ties it to this browser.
-    async fn arrive_unsolicited(
+    async fn handle_unsolicited(
         &self,
         site: &Site,
         provider: &Provider,
         response: &str,
-        visit: &Visit,
+        visit: &HttpRequest,
     ) -> Result<Answer, Answer> {
         let verified = async { self.providers.open(provider).await?.unsolicited(response, site.now).await };
         let (person, assertion) =
@@ -113,17 +113,17 @@ impl BrowserFlow {
         // The login is named after the request, and a name is given once: no node accepts the assertion again.
         let id =
             secret::mac(&site.secret, &format!("assertion\n{} {} {assertion}", provider.tenant, provider.id));
-        let asked = Asked { id: id.to_string(), ..Asked::new(site)? };
-        self.welcome(site, &asked, (provider, &person), visit).await
+        let asked = AuthRequest { id: id.to_string(), ..AuthRequest::new(site)? };
+        self.begin_login(site, &asked, (provider, &person), visit).await
     }
 
-    fn reject(&self, site: &Site, provider: &Provider, visit: &Visit, error: &ProviderError) -> Answer {
-        tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "a person could not log in");
+    fn reject(&self, site: &Site, provider: &Provider, visit: &HttpRequest, error: &ProviderError) -> Answer {
+        tracing::warn!(code = "LOGIN_FAILED", provider = %provider.id, %error, "login failed");
         self.port.failed(Some(provider), visit.source, error.cause());
         site.refused(&match error {
             ProviderError::Refused(_) | ProviderError::Denied { .. } => format!("You cannot log in: {error}."),
             ProviderError::Unusable(_) => {
-                "Your company's login gave an answer that is of no use here. Your administrator finds the cause in the audit trail."
+                "Your identity provider returned an invalid response. Your administrator can find the cause in the audit trail."
                     .to_owned()
             }
         })

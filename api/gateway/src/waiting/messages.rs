@@ -1,11 +1,11 @@
-//! What callers are told about an approval. Models read the message alone, so it holds all that the data does.
+//! The messages about an approval. Models read only the message, so it repeats everything in the data.
 
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{RecordId, RuleId};
 use only1mcp_domain::time::TimestampMs;
 use serde_json::{Value, json};
 
-use super::client::Way;
+use super::client::WaitMode;
 use super::{NotParked, Pending};
 use crate::json::{RpcError, code};
 use crate::ports::Refused;
@@ -34,14 +34,15 @@ impl Pending {
     }
 
     /// Returns the parameters of `elicitation/create`.
-    pub(super) fn question(&self, item: &str, way: Way) -> Value {
-        let told = self.describe(item);
-        if way == Way::Page {
-            let message = format!("{told}. Open the page to wait: the call goes on once it is approved.");
+    pub(super) fn question(&self, item: &str, way: WaitMode) -> Value {
+        let summary = self.describe(item);
+        if way == WaitMode::Page {
+            let message =
+                format!("{summary}. Open the page to wait: the call continues once it is approved.");
             return json!({"mode": "url", "elicitationId": self.id.as_str(), "url": self.link, "message": message});
         }
         json!({
-            "message": format!("{told}. Accept to wait: the call goes on once it is approved."),
+            "message": format!("{summary}. Accept to wait: the call continues once it is approved."),
             "requestedSchema": {"type": "object", "properties": {}},
         })
     }

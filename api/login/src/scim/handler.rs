@@ -1,4 +1,4 @@
-//! Lets a request of SCIM through if it has a key of the service account that the provider's record names.
+//! Serves SCIM requests that present a key of the provider's service account.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,10 +14,10 @@ use only1mcp_domain::secret;
 use only1mcp_domain::standing::CallerId;
 use only1mcp_scim::{BODY_BYTES_MAX, refusal};
 
-use super::store::Cluster;
+use super::store::ScimStore;
 use crate::answer::Answer;
+use crate::http_request::{BODY_TIME, HttpRequest};
 use crate::store::LoginStore;
-use crate::visit::{BODY_TIME, Visit};
 
 pub(crate) async fn serve(
     State(store): State<Arc<LoginStore>>,
@@ -48,7 +48,7 @@ pub(crate) async fn serve(
     let base = &format!("{}/scim/{}", provider.own_issuer(), provider.id);
     let query = head.uri.query().unwrap_or_default();
     let request = only1mcp_scim::Request { method: &head.method, base, path: &path, query, body: &body };
-    let store = Cluster { store: &store, provider, key, visit: Visit::from(source) };
+    let store = ScimStore { store: &store, provider, key, visit: HttpRequest::from(source) };
     Ok(only1mcp_scim::serve(&store, request).await.map(Body::from))
 }
 

@@ -1,4 +1,4 @@
-//! Seals what a login carries from step to step. Clients and browsers hold it, and neither read nor change it.
+//! Encrypts and authenticates the state that clients and browsers hold between the steps of a login.
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use base64::Engine as _;
@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 /// Longer texts are refused without decoding. A provider's refresh token is the longest.
 const TEXT_BYTES_MAX: usize = only1mcp_domain::limits::ROW_BYTES_MAX;
 
-/// What a sealed value is for. One is never taken for another.
+/// The purpose of an encrypted value. A value never decrypts for another purpose.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Purpose {
     Client,
@@ -25,13 +25,13 @@ pub(crate) enum Purpose {
     UpstreamRequest,
 }
 
-pub(crate) struct Sealer {
+pub(crate) struct Cipher {
     key: LessSafeKey,
     tenant: String,
 }
 
-impl Sealer {
-    /// `cluster` is the secret that all nodes share. What is sealed for one tenant opens for no other.
+impl Cipher {
+    /// `cluster` is the secret that all nodes share. A value encrypted for one tenant does not decrypt for another.
     pub(crate) fn new(cluster: &Secret32, tenant: &str) -> Option<Self> {
         let key = secret::mac(cluster, "seals logins");
         let key = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key.0).ok()?);
@@ -66,15 +66,15 @@ mod tests {
 
     #[test]
     fn opens_for_the_same_cluster_tenant_and_purpose_alone() {
-        let sealer = |secret, tenant| Sealer::new(&Secret32([secret; 32]), tenant).unwrap();
-        let text = sealer(1, "acme").seal(Purpose::Code, &"ann").unwrap();
-        let opened = |sealer: Sealer, purpose, text: &str| sealer.open::<String>(purpose, text);
-        assert_eq!(opened(sealer(1, "acme"), Purpose::Code, &text).as_deref(), Some("ann"));
-        assert_eq!(opened(sealer(2, "acme"), Purpose::Code, &text), None);
-        assert_eq!(opened(sealer(1, "initech"), Purpose::Code, &text), None);
-        assert_eq!(opened(sealer(1, "acme"), Purpose::Refresh, &text), None);
+        let cipher = |secret, tenant| Cipher::new(&Secret32([secret; 32]), tenant).unwrap();
+        let text = cipher(1, "acme").seal(Purpose::Code, &"ann").unwrap();
+        let opened = |cipher: Cipher, purpose, text: &str| cipher.open::<String>(purpose, text);
+        assert_eq!(opened(cipher(1, "acme"), Purpose::Code, &text).as_deref(), Some("ann"));
+        assert_eq!(opened(cipher(2, "acme"), Purpose::Code, &text), None);
+        assert_eq!(opened(cipher(1, "initech"), Purpose::Code, &text), None);
+        assert_eq!(opened(cipher(1, "acme"), Purpose::Refresh, &text), None);
         let changed = format!("{}{}", if text.starts_with('A') { 'B' } else { 'A' }, &text[1..]);
-        assert_eq!(opened(sealer(1, "acme"), Purpose::Code, &changed), None);
-        assert_eq!(opened(sealer(1, "acme"), Purpose::Code, "AAAA"), None);
+        assert_eq!(opened(cipher(1, "acme"), Purpose::Code, &changed), None);
+        assert_eq!(opened(cipher(1, "acme"), Purpose::Code, "AAAA"), None);
     }
 }

@@ -1,4 +1,4 @@
-//! A company's provider vouches for a person towards a client, and nobody has to agree to anything: its administrator did.
+//! The JWT bearer grant: an identity provider asserts a person's identity, and its administrator's consent replaces theirs.
 //! Source: draft-ietf-oauth-identity-assertion-authz-grant ("ID-JAG").
 
 use http::StatusCode;
@@ -6,19 +6,19 @@ use only1mcp_identity::{ADMINISTRATION, Token, same_issuer};
 use serde_json::json;
 
 use crate::answer::{Answer, later, ok, refuse};
-use crate::let_in::{Arrival, NotLetIn, login_id};
+use crate::complete_login::{LoginAttempt, LoginError, login_id};
+use crate::http_request::HttpRequest;
 use crate::site::Site;
 use crate::token::TokenIssuer;
-use crate::visit::Visit;
 
-pub(crate) const VOUCHED: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
+pub(crate) const JWT_BEARER_GRANT: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
 impl TokenIssuer {
-    /// Lets the person in for as long as one token is good. The provider is asked for the next one, so whoever has left the
-    /// company is out by then.
-    pub(crate) async fn let_in_vouched(&self, site: &Site, visit: &Visit) -> Result<Answer, Answer> {
-        let invalid = |why: &str| refuse("invalid_grant", &format!("the assertion is not taken: {why}"));
-        let token = Token::parse(visit.get("assertion")).ok_or_else(|| invalid("it is none"))?;
+    /// Creates a login that lasts as long as one access token. The next token needs a new assertion, so a deactivated
+    /// person loses access by then.
+    pub(crate) async fn jwt_bearer_grant(&self, site: &Site, visit: &HttpRequest) -> Result<Answer, Answer> {
+        let invalid = |why: &str| refuse("invalid_grant", &format!("the assertion is rejected: {why}"));
+        let token = Token::parse(visit.get("assertion")).ok_or_else(|| invalid("it is not a JWT"))?;
         let provider = site
             .state
             .login_providers(&site.tenant.id)
@@ -34,15 +34,22 @@ impl TokenIssuer {
         }
         let resource =
             site.resource(&vouched.resource).filter(|resource| !resource.ends_with(ADMINISTRATION));
-        let resource =
-            resource.ok_or_else(|| refuse("invalid_target", "the resource is none of this server"))?;
+        let resource = resource
+            .ok_or_else(|| refuse("invalid_target", "the resource does not belong to this server"))?;
         let key = login_id(&site.state, &format!("{} vouched {}", token.issuer(), vouched.id));
         let (person, client, lasts_ms) = (&vouched.person, &vouched.client_id, site.token_ms());
-        let arrival =
-            Arrival { provider, person, client, lasts_ms, id: &key, has_browser: false, roles: Vec::new() };
-        let index = self.store.log_in(&arrival, visit).await.map_err(|why| match why {
-            NotLetIn::Refused(why) => invalid(&why),
-            NotLetIn::NotNow => later("no majority of the cluster answers"),
+        let attempt = LoginAttempt {
+            provider,
+            person,
+            client,
+            lasts_ms,
+            id: &key,
+            has_browser: false,
+            roles: Vec::new(),
+        };
+        let index = self.store.complete_login(&attempt, visit).await.map_err(|why| match why {
+            LoginError::Refused(why) => invalid(&why),
+            LoginError::Unavailable => later("no majority of the cluster answers"),
         })?;
         let (state, _) = self.port.state();
         let key = state.api_keys.get(&key).map(|record| &record.value);

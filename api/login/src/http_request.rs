@@ -20,17 +20,17 @@ use crate::answer::{Answer, refuse};
 pub(crate) const BODY_TIME: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
-pub(crate) struct Visit {
+pub(crate) struct HttpRequest {
     pub(crate) source: Option<IpAddr>,
     pub(crate) user_agent: String,
     pub(crate) host: String,
     pub(crate) body: Bytes,
-    /// Those of the address, and of a form. One with two different values is left out, as nobody could say which counts.
+    /// Query and form parameters. A parameter with conflicting values is omitted.
     parameters: BTreeMap<String, Option<String>>,
     headers: HeaderMap,
 }
 
-impl<S: Send + Sync> FromRequest<S> for Visit {
+impl<S: Send + Sync> FromRequest<S> for HttpRequest {
     type Rejection = Answer;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Answer> {
@@ -64,8 +64,8 @@ impl<S: Send + Sync> FromRequest<S> for Visit {
     }
 }
 
-impl Visit {
-    /// A request of which nothing else counts than where it comes from.
+impl HttpRequest {
+    /// A request that has only a source address.
     pub(crate) fn from(source: Option<IpAddr>) -> Self {
         Self { source, ..Self::default() }
     }

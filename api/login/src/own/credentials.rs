@@ -1,19 +1,19 @@
-//! A person's secrets, opened for one request, and the way by which the cluster learns what the person did with them.
+//! A person's credentials, decrypted for one request, and the recording of attempts to use them.
 
 use only1mcp_domain::apply::{Credential, Provider};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId};
-use only1mcp_domain::model::{Confidential, Counter, Kept, Method, Principal, Proof, Step};
+use only1mcp_domain::model::{Confidential, Counter, Method, Principal, Proof, Step, StoredTokens};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_factors::{BackupCodes, FactorError, Passkey, Totp};
 use serde::{Deserialize, Serialize};
 
 use crate::answer::Answer;
 use crate::browser::BrowserFlow;
+use crate::http_request::HttpRequest;
 use crate::people;
 use crate::port::NotProposed;
 use crate::site::Site;
-use crate::visit::Visit;
 
 const KNOWN_BROWSER: &str = "only1mcp-browser";
 const KNOWN_BROWSER_S: u64 = 365 * 24 * 3_600;
@@ -21,31 +21,31 @@ const LOCKED: &str =
     "There were too many attempts. Try again later, or ask your administrator to unlock you.";
 
 /// Why a step did not succeed.
-pub(crate) enum Stop {
-    /// Whole sentences for the person.
-    Said(String),
-    NotNow,
+pub(crate) enum StepError {
+    /// A message for the person, in full sentences.
+    Message(String),
+    Unavailable,
 }
 
-impl Stop {
-    pub(crate) fn said(what: &str) -> Self {
-        Self::Said(what.to_owned())
+impl StepError {
+    pub(crate) fn message(what: &str) -> Self {
+        Self::Message(what.to_owned())
     }
 
     pub(crate) fn answer(self, site: &Site) -> Answer {
         match self {
-            Self::Said(what) => site.refused(&what),
-            Self::NotNow => site.not_now(),
+            Self::Message(what) => site.refused(&what),
+            Self::Unavailable => site.unavailable(),
         }
     }
 }
 
-impl From<FactorError> for Stop {
+impl From<FactorError> for StepError {
     fn from(error: FactorError) -> Self {
         match error {
-            FactorError::Wrong => Self::said("That is not right, or was used before. Try again."),
-            FactorError::Unfit(what) => Self::Said(what),
-            FactorError::Busy => Self::NotNow,
+            FactorError::Wrong => Self::message("That is not right, or was used before. Try again."),
+            FactorError::Unfit(what) => Self::Message(what),
+            FactorError::Busy => Self::Unavailable,
         }
     }
 }
@@ -84,42 +84,46 @@ impl Secrets {
     }
 }
 
-/// The hash under which a person is found by a name that it types.
+/// The lookup hash of a user name.
 pub(crate) fn login_name(site: &Site, name: &str) -> String {
     let name = format!("name\n{} {}", site.tenant.id, name.trim().to_lowercase());
     people::hex(people::hash(&site.state, &name).into_iter().take(16))
 }
 
-pub(crate) struct Holder<'h> {
+pub(crate) struct Credentials<'h> {
     pub(crate) flow: &'h BrowserFlow,
     pub(crate) site: &'h Site,
     pub(crate) provider: &'h Provider,
-    pub(crate) visit: &'h Visit,
+    pub(crate) visit: &'h HttpRequest,
     pub(crate) person: Principal,
     pub(crate) credential: Credential,
-    /// Changes are stored by [`Holder::tell`].
+    /// Changes are stored by [`Credentials::record_step`].
     pub(crate) secrets: Secrets,
     /// The login within which the person acts.
     pub(crate) login: Option<ApiKeyId>,
 }
 
-impl<'h> Holder<'h> {
+impl<'h> Credentials<'h> {
     pub(crate) fn open(
         flow: &'h BrowserFlow,
         (site, provider): (&'h Site, &'h Provider),
         id: &PrincipalId,
-        visit: &'h Visit,
-    ) -> Result<Self, Stop> {
-        let stored =
-            &site.state.principals.get(&(site.tenant.id.clone(), id.clone())).ok_or(Stop::NotNow)?.value;
+        visit: &'h HttpRequest,
+    ) -> Result<Self, StepError> {
+        let stored = &site
+            .state
+            .principals
+            .get(&(site.tenant.id.clone(), id.clone()))
+            .ok_or(StepError::Unavailable)?
+            .value;
         let person = flow.port.open_person(&site.state, stored).unwrap_or_else(|| stored.clone());
         let credential = site.state.credential(&site.tenant.id, id);
         let mut secrets: Secrets =
-            match &*flow.port.open(&site.state, &credential.secrets).ok_or(Stop::NotNow)? {
+            match &*flow.port.open(&site.state, &credential.secrets).ok_or(StepError::Unavailable)? {
                 "" => Secrets::default(),
-                text => serde_json::from_str(text).map_err(|_| Stop::NotNow)?,
+                text => serde_json::from_str(text).map_err(|_| StepError::Unavailable)?,
             };
-        // An administrator takes factors away without opening them.
+        // An administrator removes factors without decrypting them.
         Method::ALL
             .iter()
             .filter(|method| !credential.has(**method))
@@ -127,13 +131,13 @@ impl<'h> Holder<'h> {
         Ok(Self { flow, site, provider, visit, person, credential, secrets, login: None })
     }
 
-    /// What the person knows itself by.
+    /// The account name shown to the person.
     pub(crate) fn name(&self) -> &str {
         let names = [&self.person.email, &self.person.display_name];
         names.into_iter().find(|name| !name.is_empty()).map_or(self.person.id.as_str(), String::as_str)
     }
 
-    /// What passkeys know the person by.
+    /// The WebAuthn user handle.
     pub(crate) fn handle(&self) -> [u8; 16] {
         let handle =
             people::hash(&self.site.state, &format!("handle\n{} {}", self.person.tenant, self.person.id));
@@ -163,32 +167,36 @@ impl<'h> Holder<'h> {
         if is_known.is_ok() { Counter::KnownBrowser } else { Counter::Password }
     }
 
-    /// Has the cluster count an attempt. Nobody learns whether it was right unless it was counted.
+    /// Records an attempt in the cluster. Its result is revealed only after it was counted.
     pub(crate) async fn judge(
         &self,
         method: Method,
         counter: Counter,
         found: Result<(), FactorError>,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), StepError> {
         if matches!(found, Err(FactorError::Busy)) {
-            return Err(Stop::NotNow);
+            return Err(StepError::Unavailable);
         }
-        self.tell(if found.is_ok() { Step::Passed } else { Step::Failed }, Some(method), Some(counter))
-            .await?;
+        self.record_step(
+            if found.is_ok() { Step::Passed } else { Step::Failed },
+            Some(method),
+            Some(counter),
+        )
+        .await?;
         Ok(found?)
     }
 
-    pub(crate) async fn tell(
+    pub(crate) async fn record_step(
         &self,
         step: Step,
         method: Option<Method>,
         counter: Option<Counter>,
-    ) -> Result<(), Stop> {
+    ) -> Result<(), StepError> {
         let Self { flow, site, provider, visit, person, credential, .. } = self;
         // `apply` would refuse it too, with an event for each attempt.
         if !person.enabled || counter.is_some_and(|counter| credential.is_locked(counter, site.now)) {
             flow.port.failed(Some(provider), visit.source, "the account is locked or disabled");
-            return Err(Stop::said(LOCKED));
+            return Err(StepError::message(LOCKED));
         }
         let changes = match step {
             Step::Failed | Step::AskedForCode | Step::Finished => false,
@@ -213,31 +221,33 @@ impl<'h> Holder<'h> {
         {
             Ok(_) => Ok(()),
             Err(NotProposed::Rejected(Rejection::Invalid { field, .. })) if field == "credential" => {
-                Err(Stop::said(LOCKED))
+                Err(StepError::message(LOCKED))
             }
             Err(NotProposed::Rejected(Rejection::RevisionMismatch { .. })) => Err(FactorError::Wrong.into()),
-            Err(NotProposed::Rejected(why)) => Err(Stop::Said(format!("That cannot be done: {why}."))),
+            Err(NotProposed::Rejected(why)) => {
+                Err(StepError::Message(format!("That cannot be done: {why}.")))
+            }
             Err(NotProposed::NotNow(why)) => {
                 tracing::warn!(code = "LOGIN_WAITS", why, "a step of a login was not committed");
-                Err(Stop::NotNow)
+                Err(StepError::Unavailable)
             }
         }
     }
 
-    fn kept(&self, step: Step) -> Result<Kept, Stop> {
-        let text = serde_json::to_string(&self.secrets).map_err(|_| Stop::NotNow)?;
+    fn kept(&self, step: Step) -> Result<StoredTokens, StepError> {
+        let text = serde_json::to_string(&self.secrets).map_err(|_| StepError::Unavailable)?;
         let methods = Method::ALL
             .iter()
             .filter(|method| self.secrets.has(**method))
             .map(|method| method.name().to_owned());
         let mut names = Vec::new();
-        // Only an invitation lets somebody in without the company's provider.
+        // Only an invitation permits a login without the identity provider.
         if step == Step::Accepted || !self.credential.names.is_empty() {
             let typed =
                 [self.person.id.as_str(), &self.person.email].into_iter().filter(|name| !name.is_empty());
             names.extend(typed.map(|name| login_name(self.site, name)).chain([people::hex(self.handle())]));
         }
-        Ok(Kept { secrets: Confidential::new(text), methods: methods.collect(), names })
+        Ok(StoredTokens { secrets: Confidential::new(text), methods: methods.collect(), names })
     }
 }
 

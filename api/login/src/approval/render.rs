@@ -1,13 +1,13 @@
-//! What the pages of an approval say to an approver, and to who asked.
+//! Renders the pages of an approval for approvers and for the requester.
 
 use jiff::SignedDuration;
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::{Approval, ApprovalStatus, Wanted};
 use only1mcp_text::{Layout, visible, visible_json};
 
-use super::case::Case;
+use super::case::ApprovalCase;
 use crate::answer::Answer;
-use crate::go_on::Guest;
+use crate::continue_login::PendingLogin;
 use crate::page::{Form, Page, time_text};
 
 /// The hours that are offered for a standing approval, or in place of a longer time that was asked for.
@@ -17,7 +17,7 @@ fn lasting(ms: u64) -> String {
     format!("{:#}", SignedDuration::from_millis(ms.cast_signed()))
 }
 
-fn wish(approval: &Approval) -> String {
+fn link_request(approval: &Approval) -> String {
     let (name, lasts) = (visible(approval.wanted.name()), lasting(approval.for_ms));
     match approval.wanted {
         Wanted::Call { .. } => format!("one call of {name}"),
@@ -27,7 +27,7 @@ fn wish(approval: &Approval) -> String {
     }
 }
 
-impl Case<'_> {
+impl ApprovalCase<'_> {
     fn is_call(&self) -> bool {
         matches!(self.approval.wanted, Wanted::Call { .. })
     }
@@ -65,7 +65,7 @@ impl Case<'_> {
 
     fn title(&self) -> &'static str {
         match self.approval.status {
-            ApprovalStatus::Waiting => "This waits for a decision",
+            ApprovalStatus::Waiting => "Approval requested",
             ApprovalStatus::Approved => "This call is approved",
             ApprovalStatus::Refused => "This was refused",
             ApprovalStatus::Granted => "This is granted",
@@ -76,7 +76,7 @@ impl Case<'_> {
         let approval = &self.approval;
         page.facts(&[
             ("Who asks", self.named(&approval.principal)),
-            ("For", wish(approval)),
+            ("For", link_request(approval)),
             ("The reason given", visible(&approval.reason)),
             ("Under the rule", approval.rule.to_string()),
             ("Asked", time_text(approval.asked_at)),
@@ -98,8 +98,8 @@ impl Case<'_> {
     }
 }
 
-impl Guest<'_> {
-    pub(super) fn page_of_asker(&self, case: &Case<'_>) -> Answer {
+impl PendingLogin<'_> {
+    pub(super) fn page_of_asker(&self, case: &ApprovalCase<'_>) -> Answer {
         let page = case.with_facts(self.site.page(case.title()));
         match case.approval.status {
             ApprovalStatus::Waiting => page.text("You have asked, so somebody else decides."),
@@ -109,7 +109,7 @@ impl Guest<'_> {
         .done()
     }
 
-    pub(super) fn page_of_approver(&self, case: &Case<'_>, alert: &str) -> Answer {
+    pub(super) fn page_of_approver(&self, case: &ApprovalCase<'_>, alert: &str) -> Answer {
         let mut page = case.with_facts(self.site.page(case.title()).alert(alert));
         if case.approval.status != ApprovalStatus::Waiting {
             return page.done();
@@ -138,14 +138,19 @@ impl Guest<'_> {
             .done()
     }
 
-    pub(super) fn page_of_decision(&self, case: &Case<'_>, approves: bool, standing_ms: u64) -> Answer {
+    pub(super) fn page_of_decision(
+        &self,
+        case: &ApprovalCase<'_>,
+        approves: bool,
+        standing_ms: u64,
+    ) -> Answer {
         let approval = &case.approval;
         let given = match standing_ms {
-            0 => wish(approval),
+            0 => link_request(approval),
             ms if case.is_call() => {
                 format!("all their calls of {}, for {}", visible(approval.wanted.name()), lasting(ms))
             }
-            for_ms => wish(&Approval { for_ms, ..approval.clone() }),
+            for_ms => link_request(&Approval { for_ms, ..approval.clone() }),
         };
         let page = self.site.page(if approves { "You have approved" } else { "You have refused" });
         page.facts(&[("Who asked", case.named(&approval.principal)), ("What", given)])

@@ -1,4 +1,4 @@
-//! A person sets second factors up, removes them, and changes its password.
+//! Enrollment and removal of second factors, and password changes.
 
 use only1mcp_domain::apply::Protocol;
 use only1mcp_domain::limits;
@@ -7,14 +7,14 @@ use only1mcp_factors::{BackupCodes, Totp};
 use only1mcp_senders::phone_number;
 
 use super::challenge::{Challenge, out_of_date};
-use super::{Holder, Stop};
+use super::{Credentials, StepError};
 use crate::answer::Answer;
-use crate::go_on::Guest;
+use crate::continue_login::PendingLogin;
 use crate::page::{Input, Page};
 
-impl Guest<'_> {
+impl PendingLogin<'_> {
     /// Adds the part of the account's page that is about second factors and the password.
-    pub(crate) fn with_factors<'s>(&self, mut page: Page<'s>, holder: &Holder<'_>) -> Page<'s> {
+    pub(crate) fn with_factors<'s>(&self, mut page: Page<'s>, holder: &Credentials<'_>) -> Page<'s> {
         let secrets = &holder.secrets;
         if self.site.offers(&self.provider, Method::BackupCode) {
             page = self.with_new_factors(page.heading("Second factors"), holder);
@@ -43,7 +43,7 @@ impl Guest<'_> {
         page.heading("Password").form(form.plain_button("Change the password, and end other logins"))
     }
 
-    pub(super) fn with_new_factors<'s>(&self, page: Page<'s>, holder: &Holder<'_>) -> Page<'s> {
+    pub(super) fn with_new_factors<'s>(&self, page: Page<'s>, holder: &Credentials<'_>) -> Page<'s> {
         let begin = |method| {
             (self.site.offers(&self.provider, method) && !holder.secrets.has(method))
                 .then(|| self.form("begin", Some(method)))
@@ -57,35 +57,36 @@ impl Guest<'_> {
             }))
     }
 
-    pub(crate) async fn begin_factor(&self, method: Method) -> Result<Answer, Stop> {
+    pub(crate) async fn begin_factor(&self, method: Method) -> Result<Answer, StepError> {
         let holder = self.holder()?;
         match Some(method).filter(|method| self.site.offers(&self.provider, *method)) {
             Some(Method::Totp) => Ok(self.app_page(&holder, Totp::new()?, "")),
             Some(Method::Sms) => {
                 let phone = phone_number(self.visit.get("phone"));
-                let phone = phone
-                    .ok_or_else(|| Stop::said("Write the number with + and the code of its country."))?;
+                let phone = phone.ok_or_else(|| {
+                    StepError::message("Write the number with + and the code of its country.")
+                })?;
                 Ok(self.message_page("add", &holder.send_code(phone).await?, ""))
             }
             _ => Err(out_of_date()),
         }
     }
 
-    fn app_page(&self, holder: &Holder<'_>, totp: Totp, alert: &str) -> Answer {
+    fn app_page(&self, holder: &Credentials<'_>, totp: Totp, alert: &str) -> Answer {
         let site = &self.site;
         let page = site
             .page("Add an authenticator app")
             .alert(alert)
-            .text("Scan the picture with your app, or type in the key below it.");
+            .text("Scan the QR code with your app, or type in the key below it.");
         let page =
             page.markup(maud::PreEscaped(totp.picture(site.name(), holder.name()))).code(&totp.secret_text());
         let form = Challenge::NewTotp(totp).put_into(self.form("add", Some(Method::Totp)), site, &self.asked);
-        page.form(form.field("Code of your app", Input::Digits).button("Continue"))
+        page.form(form.field("Code from your app", Input::Digits).button("Continue"))
             .form(self.form("", None).plain_button("Back"))
             .done()
     }
 
-    pub(crate) async fn add_factor(&self, method: Method) -> Result<Answer, Stop> {
+    pub(crate) async fn add_factor(&self, method: Method) -> Result<Answer, StepError> {
         let Self { site, visit, .. } = self;
         let mut holder = self.holder()?;
         let challenge =
@@ -99,14 +100,14 @@ impl Guest<'_> {
                     return Ok(self.app_page(
                         &holder,
                         totp,
-                        "That code is not right. Is the clock of your telephone?",
+                        "That code is not right. Check the clock of your phone.",
                     ));
                 }
                 holder.secrets.totp = Some(totp);
             }
             (Method::Sms, ref sent @ Challenge::Sent { ref phone, .. }) => {
                 if self.check_code(sent).is_err() {
-                    holder.tell(Step::Failed, Some(method), counter).await?;
+                    holder.record_step(Step::Failed, Some(method), counter).await?;
                     return Ok(self.message_page("add", sent, "That code is not right, or has expired."));
                 }
                 holder.secrets.phone = Some(phone.clone());
@@ -115,28 +116,28 @@ impl Guest<'_> {
         }
         let answer =
             if holder.secrets.has(Method::BackupCode) { self.again() } else { self.new_codes(&mut holder)? };
-        holder.tell(Step::Added, Some(method), counter).await.map(|()| answer)
+        holder.record_step(Step::Added, Some(method), counter).await.map(|()| answer)
     }
 
     /// Replaces the backup codes. Returns the page that shows them.
-    fn new_codes(&self, holder: &mut Holder<'_>) -> Result<Answer, Stop> {
+    fn new_codes(&self, holder: &mut Credentials<'_>) -> Result<Answer, StepError> {
         let count = self.site.state.login_setting(&self.key.tenant, |policy| policy.backup_codes.into());
         let count = usize::try_from(count.unwrap_or(limits::BACKUP_CODES_DEFAULT.into()))
-            .map_err(|_| Stop::NotNow)?;
+            .map_err(|_| StepError::Unavailable)?;
         let (stored, codes) = BackupCodes::new(count)?;
         holder.secrets.backup_codes = stored;
         let page = self
             .site
             .page("Keep your backup codes")
-            .text("Each stands in for your second factor once. They are not shown again.");
+            .text("Each replaces your second factor once. They are not shown again.");
         Ok(codes
             .iter()
             .fold(page, |page, code| page.code(code))
-            .form(self.form("", None).button("I have kept them"))
+            .form(self.form("", None).button("I have saved them"))
             .done())
     }
 
-    pub(crate) async fn change(&self, method: Method) -> Result<Answer, Stop> {
+    pub(crate) async fn change(&self, method: Method) -> Result<Answer, StepError> {
         let mut holder = self.holder()?;
         let answer = match method {
             Method::BackupCode if holder.credential.has_second_factor() => self.new_codes(&mut holder)?,
@@ -151,10 +152,10 @@ impl Guest<'_> {
             }
             _ => return Err(out_of_date()),
         };
-        holder.tell(Step::Changed, Some(method), None).await.map(|()| answer)
+        holder.record_step(Step::Changed, Some(method), None).await.map(|()| answer)
     }
 
-    pub(crate) async fn remove(&self, method: Method) -> Result<Answer, Stop> {
+    pub(crate) async fn remove(&self, method: Method) -> Result<Answer, StepError> {
         let mut holder = self.holder()?;
         let secrets = &mut holder.secrets;
         match method {
@@ -166,13 +167,13 @@ impl Guest<'_> {
             && !secrets.has(Method::Password)
             && !secrets.has(Method::WebAuthn)
         {
-            return Err(Stop::said(
+            return Err(StepError::message(
                 "You could not log in any more. Set a password or add another passkey first.",
             ));
         }
         if !Method::FACTORS.into_iter().any(|method| secrets.has(method)) {
             secrets.remove(Method::BackupCode);
         }
-        holder.tell(Step::Removed, Some(method), None).await.map(|()| self.again())
+        holder.record_step(Step::Removed, Some(method), None).await.map(|()| self.again())
     }
 }

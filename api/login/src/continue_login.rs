@@ -1,5 +1,5 @@
-//! What follows once it is known who came: a second factor if the login waits for one, what the person should know,
-//! and then the way back to the client, or the person's account.
+//! Continues a login after authentication: a second factor if one is required, any notices, and then the redirect to
+//! the client or the account page.
 
 use std::sync::Arc;
 
@@ -11,44 +11,44 @@ use only1mcp_identity::Person;
 
 use crate::account;
 use crate::answer::{Answer, see_other};
-use crate::asked::Asked;
+use crate::auth_request::AuthRequest;
 use crate::browser::BrowserFlow;
-use crate::let_in::{Arrival, NotLetIn, login_id};
-use crate::own::{Holder, Stop};
+use crate::cipher::Purpose;
+use crate::complete_login::{LoginAttempt, LoginError, login_id};
+use crate::http_request::HttpRequest;
+use crate::own::{Credentials, StepError};
 use crate::page::Form;
-use crate::seal::Purpose;
 use crate::site::Site;
 use crate::token::{CODE_MS, Code};
-use crate::visit::Visit;
 
-/// A request of a person who was recognised.
-pub(crate) struct Guest<'g> {
+/// A request of an authenticated person whose login is not yet handed to a client.
+pub(crate) struct PendingLogin<'g> {
     pub(crate) flow: &'g BrowserFlow,
-    pub(crate) visit: &'g Visit,
+    pub(crate) visit: &'g HttpRequest,
     pub(crate) site: Site,
-    pub(crate) asked: Asked,
+    pub(crate) asked: AuthRequest,
     pub(crate) provider: Provider,
     pub(crate) key: ApiKey,
     pub(crate) login: Login,
 }
 
 impl BrowserFlow {
-    /// Begins the login of a person whose browser has shown who it is.
-    pub(crate) async fn welcome(
+    /// Begins the login of a person who has authenticated in a browser.
+    pub(crate) async fn begin_login(
         &self,
         site: &Site,
-        asked: &Asked,
+        asked: &AuthRequest,
         (provider, person): (&Provider, &Person),
-        visit: &Visit,
+        visit: &HttpRequest,
     ) -> Result<Answer, Answer> {
-        // The provider may have told another node of the person a moment ago.
+        // The provider may have just provisioned the person through another node.
         if !self.port.catch_up().await {
-            return Err(site.not_now());
+            return Err(site.unavailable());
         }
         let id = login_id(&site.state, &format!("request\n{}", asked.id));
         let is_for_client = asked.redirect.is_some();
         let lasts_ms = if is_for_client { site.state.session_ms(provider) } else { limits::LOGIN_STEPS_MS };
-        let arrival = Arrival {
+        let attempt = LoginAttempt {
             provider,
             person,
             client: &asked.client,
@@ -57,29 +57,29 @@ impl BrowserFlow {
             has_browser: true,
             roles: Vec::new(),
         };
-        self.store.log_in(&arrival, visit).await.map_err(|why| match why {
-            NotLetIn::Refused(why) => site.refused(&format!("You cannot log in here: {why}.")),
-            NotLetIn::NotNow => site.not_now(),
+        self.store.complete_login(&attempt, visit).await.map_err(|why| match why {
+            LoginError::Refused(why) => site.refused(&format!("You cannot log in here: {why}.")),
+            LoginError::Unavailable => site.unavailable(),
         })?;
-        let asked = Asked {
+        let asked = AuthRequest {
             login: Some(id.to_string()),
             until: site.now.0 + limits::LOGIN_STEPS_MS,
             ..asked.clone()
         };
-        let guest = self.guest(site.tenant.id.as_str(), asked, visit)?;
-        if is_for_client && !guest.login.waits && guest.notice().is_none() {
-            return Box::pin(guest.go_on()).await;
+        let pending = self.pending(site.tenant.id.as_str(), asked, visit)?;
+        if is_for_client && !pending.login.waits && pending.notice().is_none() {
+            return Box::pin(pending.continue_login()).await;
         }
-        let answer = guest.asked.keep(site, guest.again());
+        let answer = pending.asked.keep(site, pending.again());
         Ok(if is_for_client { answer } else { account::keep_id_token(site, person, answer) })
     }
 
-    pub(crate) fn guest<'g>(
+    pub(crate) fn pending<'g>(
         &'g self,
         tenant: &str,
-        asked: Asked,
-        visit: &'g Visit,
-    ) -> Result<Guest<'g>, Answer> {
+        asked: AuthRequest,
+        visit: &'g HttpRequest,
+    ) -> Result<PendingLogin<'g>, Answer> {
         let site = self.store.site(tenant, visit)?;
         // Once a client has the login, the browser has it no more.
         let found =
@@ -88,57 +88,62 @@ impl BrowserFlow {
             Some((key.clone(), login.clone(), site.provider(login.provider.as_str())?.clone()))
         });
         let (key, login, provider) = found.ok_or_else(|| site.expired())?;
-        Ok(Guest { flow: self, visit, site, asked, provider, key, login })
+        Ok(PendingLogin { flow: self, visit, site, asked, provider, key, login })
     }
 
-    async fn returning<'g>(&'g self, tenant: &str, visit: &'g Visit) -> Result<Guest<'g>, Answer> {
+    async fn resume_login<'g>(
+        &'g self,
+        tenant: &str,
+        visit: &'g HttpRequest,
+    ) -> Result<PendingLogin<'g>, Answer> {
         let site = self.store.site(tenant, visit)?;
         let asked = site.kept(visit, visit.get("request")).filter(|asked| asked.login.is_some());
         let asked = asked.ok_or_else(|| site.expired())?;
         // The step before may have been on another node. INVARIANT: P4
-        if self.port.catch_up().await { self.guest(tenant, asked, visit) } else { Err(site.not_now()) }
+        if self.port.catch_up().await { self.pending(tenant, asked, visit) } else { Err(site.unavailable()) }
     }
 }
 
 pub(crate) async fn show(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
-    Box::pin(flow.returning(&tenant, &visit).await?.go_on()).await
+    Box::pin(flow.resume_login(&tenant, &visit).await?.continue_login()).await
 }
 
 pub(crate) async fn act(
     State(flow): State<Arc<BrowserFlow>>,
     Path(tenant): Path<String>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let guest = flow.returning(&tenant, &visit).await?;
-    match Box::pin(guest.act()).await {
+    let pending = flow.resume_login(&tenant, &visit).await?;
+    match Box::pin(pending.act()).await {
         Ok(answer) => Ok(answer),
-        Err(Stop::NotNow) => Err(guest.site.not_now()),
-        Err(Stop::Said(what)) if guest.login.waits => guest.factor_page(&what),
-        Err(Stop::Said(what)) => guest.account_page(&what),
+        Err(StepError::Unavailable) => Err(pending.site.unavailable()),
+        Err(StepError::Message(what)) if pending.login.waits => pending.factor_page(&what),
+        Err(StepError::Message(what)) => pending.account_page(&what),
     }
 }
 
-impl Guest<'_> {
-    pub(crate) fn holder(&self) -> Result<Holder<'_>, Stop> {
-        let holder = Holder::open(self.flow, (&self.site, &self.provider), &self.key.principal, self.visit)?;
-        Ok(Holder { login: Some(self.key.id.clone()), ..holder })
+impl PendingLogin<'_> {
+    pub(crate) fn holder(&self) -> Result<Credentials<'_>, StepError> {
+        let holder =
+            Credentials::open(self.flow, (&self.site, &self.provider), &self.key.principal, self.visit)?;
+        Ok(Credentials { login: Some(self.key.id.clone()), ..holder })
     }
 
-    /// A form that does `what`, see [`Guest::act`].
+    /// A form that does `what`, see [`PendingLogin::act`].
     pub(crate) fn form(&self, what: &str, method: Option<Method>) -> Form {
         self.asked.form(&self.site, "me").hidden("do", what).hidden("method", method.map_or("", Method::name))
     }
 
-    /// Has the browser ask what comes next.
+    /// Redirects the browser to the next step.
     pub(crate) fn again(&self) -> Answer {
         see_other(&self.site.path(&format!("me?request={}", self.asked.id)))
     }
 
-    async fn act(&self) -> Result<Answer, Stop> {
+    async fn act(&self) -> Result<Answer, StepError> {
         let has_factor =
             self.site.state.credential(&self.key.tenant, &self.key.principal).has_second_factor();
         let in_account = !self.login.waits && self.asked.redirect.is_none();
@@ -158,13 +163,13 @@ impl Guest<'_> {
         }
     }
 
-    async fn go_on(&self) -> Result<Answer, Answer> {
+    async fn continue_login(&self) -> Result<Answer, Answer> {
         let Self { site, asked, login, .. } = self;
         if login.waits && !login.second_factor {
             return self.factor_page("");
         }
         if login.waits {
-            let finished = async { self.holder()?.tell(Step::Finished, None, None).await };
+            let finished = async { self.holder()?.record_step(Step::Finished, None, None).await };
             finished.await.map_err(|stop| stop.answer(site))?;
         }
         let answer = match (self.notice(), &asked.redirect) {
@@ -187,7 +192,7 @@ impl Guest<'_> {
                 };
                 asked.back(
                     site,
-                    &[("code", &site.sealer.seal(Purpose::Code, &code).ok_or_else(|| site.not_now())?)],
+                    &[("code", &site.cipher.seal(Purpose::Code, &code).ok_or_else(|| site.unavailable())?)],
                 )
             }
         };

@@ -1,4 +1,4 @@
-//! A login on its way. The browser keeps it in a sealed cookie, and every form names it by an id that no other site knows.
+//! An authorization request in progress. It is stored in an encrypted cookie, and forms refer to it by a secret id.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -11,28 +11,28 @@ use sha2::{Digest as _, Sha256};
 use url::Url;
 
 use crate::answer::{Answer, see_other};
+use crate::cipher::Purpose;
 use crate::cookies::LONG_COOKIE_BYTES_MAX;
+use crate::http_request::HttpRequest;
 use crate::page::Form;
-use crate::seal::Purpose;
 use crate::site::Site;
-use crate::visit::Visit;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Asked {
+pub(crate) struct AuthRequest {
     /// Random. The browser's cookie is named after it, and the provider returns it.
     pub(crate) id: String,
     pub(crate) client: String,
     pub(crate) client_id: String,
-    /// `None`: no client asks, the person wants to see its account.
+    /// `None` for a login to the account page.
     pub(crate) redirect: Option<Url>,
     pub(crate) state: String,
     pub(crate) challenge: String,
     pub(crate) resource: String,
     pub(crate) until: u64,
-    /// The person's login, once it is known who came. A cookie that somebody planted before does not have it.
+    /// The login id, set after authentication. A cookie planted earlier does not have it.
     pub(crate) login: Option<String>,
     /// Where the person wants to log in next.
-    pub(crate) upstream: Option<crate::upstream::Wish>,
+    pub(crate) upstream: Option<crate::upstream::LinkRequest>,
     /// The approval that the person wants to see.
     pub(crate) approval: Option<String>,
     /// Whether the provider has rejected a scope once.
@@ -54,10 +54,10 @@ pub(crate) fn random<const N: usize>() -> Option<[u8; N]> {
     aws_lc_rs::rand::fill(&mut bytes).ok().map(|()| bytes)
 }
 
-impl Asked {
+impl AuthRequest {
     /// Begins a login that leads to the person's account.
     pub(crate) fn new(site: &Site) -> Result<Self, Answer> {
-        let id = URL_SAFE_NO_PAD.encode(random::<16>().ok_or_else(|| site.not_now())?);
+        let id = URL_SAFE_NO_PAD.encode(random::<16>().ok_or_else(|| site.unavailable())?);
         Ok(Self {
             id,
             client: "Account page".to_owned(),
@@ -82,35 +82,35 @@ impl Asked {
         Form::to(&site.path(page)).hidden("request", &self.id)
     }
 
-    /// Has the browser keep the request.
+    /// Stores the request in a cookie.
     pub(crate) fn keep(&self, site: &Site, answer: Answer) -> Answer {
-        match site.sealer.seal(Purpose::Request, self) {
+        match site.cipher.seal(Purpose::Request, self) {
             Some(kept) if kept.len() <= LONG_COOKIE_BYTES_MAX => {
                 site.with_long_cookie(answer, (&cookie_name(&self.id), &kept), limits::LOGIN_STEPS_MS / 1_000)
             }
             Some(_) => site.problem(
                 StatusCode::BAD_REQUEST,
-                "Your program sends a longer state than a browser can keep.",
+                "Your application sends a longer state than a browser can keep.",
             ),
-            None => site.not_now(),
+            None => site.unavailable(),
         }
     }
 
-    /// Has the browser forget a request that is done.
+    /// Deletes the cookie of a finished request.
     pub(crate) fn forget(&self, site: &Site, answer: Answer) -> Answer {
         let name = cookie_name(&self.id);
         let kept =
-            site.sealer.seal(Purpose::Request, self).filter(|kept| kept.len() <= LONG_COOKIE_BYTES_MAX);
+            site.cipher.seal(Purpose::Request, self).filter(|kept| kept.len() <= LONG_COOKIE_BYTES_MAX);
         site.with_long_cookie(answer, (&name, kept.as_deref().unwrap_or("-")), 0)
     }
 
     /// Ends the request, and sends the person back to the client with these parameters.
     pub(crate) fn back(&self, site: &Site, parameters: &[(&str, &str)]) -> Answer {
         let Some(mut address) = self.redirect.clone() else {
-            return self.forget(site, site.refused("Your company's login let nobody in."));
+            return self.forget(site, site.refused("Your identity provider denied the login."));
         };
         let state = Some(("state", &self.state)).filter(|_| !self.state.is_empty());
-        // `iss` tells clients of several servers apart who answers (RFC 9207).
+        // `iss` prevents mix-up attacks on clients of several servers (RFC 9207).
         address
             .query_pairs_mut()
             .extend_pairs(parameters)
@@ -122,19 +122,19 @@ impl Asked {
 
 impl Site {
     /// Returns the request that this browser keeps under the id.
-    pub(crate) fn kept(&self, visit: &Visit, id: &str) -> Option<Asked> {
-        let kept = self.sealer.open(Purpose::Request, &visit.long_cookie(&cookie_name(id))?);
-        kept.filter(|asked: &Asked| asked.id == id && self.now.0 < asked.until)
+    pub(crate) fn kept(&self, visit: &HttpRequest, id: &str) -> Option<AuthRequest> {
+        let kept = self.cipher.open(Purpose::Request, &visit.long_cookie(&cookie_name(id))?);
+        kept.filter(|asked: &AuthRequest| asked.id == id && self.now.0 < asked.until)
     }
 
-    /// Like [`Site::kept`], while it is not known who comes.
-    pub(crate) fn asked(&self, visit: &Visit, id: &str) -> Result<Asked, Answer> {
+    /// Like [`Site::kept`], but only before the person is authenticated.
+    pub(crate) fn asked(&self, visit: &HttpRequest, id: &str) -> Result<AuthRequest, Answer> {
         self.kept(visit, id).filter(|asked| asked.login.is_none()).ok_or_else(|| self.expired())
     }
 
     pub(crate) fn expired(&self) -> Answer {
         let what = format!(
-            "This login has expired, or was begun in another browser. Connect your program again, or open {}/account.",
+            "This login has expired, or was begun in another browser. Connect your application again, or open {}/account.",
             self.issuer
         );
         self.problem(StatusCode::BAD_REQUEST, &what)

@@ -25,11 +25,11 @@ use crate::http::home::{HOME, unavailable};
 use crate::http::incoming::Incoming;
 use crate::http::routes::read;
 use crate::json::{RequestId, RpcError};
-use crate::placement::LED_ON_MAX;
+use crate::placement::PROXIED_MAX;
 use crate::ports::CallerInfo;
 
-/// Marks a request that a cluster has led on, so that two clusters cannot send it in a circle.
-const LED_ON: HeaderName = HeaderName::from_static("x-only1mcp-led-on");
+/// Marks a proxied request, so that two clusters cannot form a loop.
+const PROXIED: HeaderName = HeaderName::from_static("x-only1mcp-led-on");
 /// The longest wait until the tenant's cluster begins to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(600);
 
@@ -51,7 +51,7 @@ fn tenant_in(path: &str) -> Option<&str> {
 }
 
 impl Frontend {
-    /// Has one of the tenant's nodes answer: for one key the same one, where its sessions then are.
+    /// Forwards to one of the tenant's nodes. A key always maps to the same node, which then holds its sessions.
     pub(super) async fn pass_to_own_node(
         &self,
         caller: &CallerInfo,
@@ -67,7 +67,7 @@ impl Frontend {
                     "the tenant has its own cluster: use a key of that one, at /t/TENANT/mcp",
                 ));
             }
-            // The tenant's place has just changed.
+            // The tenant's placement has just changed.
             Some(Place::Nodes(_)) | None => return Err(unavailable(Reason::Stale)),
         };
         nodes.sort_by_key(|node| {
@@ -101,21 +101,21 @@ impl Frontend {
         is_active.then(|| OwnCluster(tenant, url.clone()))
     }
 
-    /// Sends the request on as it is. That cluster authenticates, decides and records; this one keeps nothing.
-    pub(crate) async fn lead_on(
+    /// Proxies the request unchanged. That cluster authenticates, decides and records; this one keeps nothing.
+    pub(crate) async fn proxy(
         self: Arc<Self>,
         OwnCluster(tenant, url): OwnCluster,
         request: Request,
     ) -> Result<Answer, Answer> {
         let mut incoming = read(request, [None, None]);
-        if incoming.headers.insert(LED_ON, HeaderValue::from_static("1")).is_some() {
+        if incoming.headers.insert(PROXIED, HeaderValue::from_static("1")).is_some() {
             return Err(misdirected(
-                "the tenant's own cluster leads on again: make the tenant `logical` there",
+                "the tenant's own cluster proxies the request again: make the tenant `logical` there",
             ));
         }
         let full =
-            || error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::overloaded("led_on", LED_ON_MAX), None);
-        let permit = self.proxy_permits.permit_to_lead_on(tenant.clone()).ok_or_else(full)?;
+            || error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::overloaded("led_on", PROXIED_MAX), None);
+        let permit = self.proxy_permits.acquire(tenant.clone()).ok_or_else(full)?;
         let mut onward = http::Request::new(self.body(&mut incoming).await?.into());
         let Incoming { method, mut headers, uri, .. } = incoming;
         let host = authority(&headers, &uri).and_then(|host| HeaderValue::try_from(host).ok());

@@ -1,4 +1,4 @@
-//! The limit on a call's silence. It begins anew with each message, and does not run out while the client is being asked.
+//! A call's idle timeout. Each message resets it, and it does not expire while a question to the client is open.
 
 use std::sync::Arc;
 
@@ -6,9 +6,9 @@ use tokio::sync::Notify;
 use tokio::time::{Duration, timeout};
 
 #[derive(Clone)]
-pub(crate) struct Silence(Option<(Duration, Arc<Notify>)>);
+pub(crate) struct IdleTimeout(Option<(Duration, Arc<Notify>)>);
 
-impl Silence {
+impl IdleTimeout {
     /// `limit_ms`: 0 for none.
     pub(super) fn new(limit_ms: u64) -> Self {
         Self((limit_ms > 0).then(|| (Duration::from_millis(limit_ms), Arc::default())))

@@ -1,5 +1,5 @@
-//! What an upstream told this node before a client had told it more than its capabilities. Other sessions of that tenant
-//! with the same capabilities may be given it, and all sessions if there were none. INVARIANT: P7
+//! Caches the lists and instructions that an upstream returned while it knew only a client's capabilities. They are shared
+//! within a tenant among sessions with the same capabilities, and among all sessions without any. INVARIANT: P7
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -24,8 +24,8 @@ pub(crate) struct Audience<'a> {
 pub(crate) struct Audiences {
     /// The upstream knows who asks, so nothing is kept for others.
     is_personal: bool,
-    pub(crate) everybody: Arc<Known>,
-    others: Mutex<BTreeMap<(TenantId, Digest), Arc<Known>>>,
+    pub(crate) everybody: Arc<MetadataCache>,
+    others: Mutex<BTreeMap<(TenantId, Digest), Arc<MetadataCache>>>,
 }
 
 impl Audiences {
@@ -34,7 +34,7 @@ impl Audiences {
     }
 
     /// Returns what is known for the connections that `owner` has of its own.
-    pub(crate) fn of(&self, owner: Option<Audience<'_>>) -> Arc<Known> {
+    pub(crate) fn of(&self, owner: Option<Audience<'_>>) -> Arc<MetadataCache> {
         if self.is_personal {
             return Arc::default();
         }
@@ -46,34 +46,35 @@ impl Audiences {
         if others.len() >= AUDIENCES_MAX && !others.contains_key(&key) {
             others.clear();
         }
-        let new = || Arc::new(Known { told: Mutex::default(), otherwise: Some(self.everybody.clone()) });
+        let new =
+            || Arc::new(MetadataCache { cached: Mutex::default(), fallback: Some(self.everybody.clone()) });
         others.entry(key).or_insert_with(new).clone()
     }
 }
 
 #[derive(Default)]
-pub(crate) struct Known {
-    told: Mutex<Told>,
-    otherwise: Option<Arc<Self>>,
+pub(crate) struct MetadataCache {
+    cached: Mutex<CachedMetadata>,
+    fallback: Option<Arc<Self>>,
 }
 
 #[derive(Default)]
-struct Told {
+struct CachedMetadata {
     lists: BTreeMap<ListKind, Arc<Listed>>,
-    /// The lists for which a client has last waited in vain.
+    /// The lists whose last request timed out.
     late: BTreeSet<ListKind>,
     /// Empty if it has none.
     instructions: Option<Arc<str>>,
     first_needed: Option<Instant>,
 }
 
-impl Known {
-    fn lock(&self) -> MutexGuard<'_, Told> {
-        self.told.lock().unwrap_or_else(PoisonError::into_inner)
+impl MetadataCache {
+    fn lock(&self) -> MutexGuard<'_, CachedMetadata> {
+        self.cached.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn list(&self, kind: ListKind) -> Option<Arc<Listed>> {
-        self.lock().lists.get(&kind).cloned().or_else(|| self.otherwise.as_ref()?.list(kind))
+        self.lock().lists.get(&kind).cloned().or_else(|| self.fallback.as_ref()?.list(kind))
     }
 
     pub(super) fn set_list(&self, kind: ListKind, list: Arc<Listed>) {
@@ -94,7 +95,7 @@ impl Known {
     }
 
     pub(crate) fn instructions(&self) -> Option<Arc<str>> {
-        self.lock().instructions.clone().or_else(|| self.otherwise.as_ref()?.instructions())
+        self.lock().instructions.clone().or_else(|| self.fallback.as_ref()?.instructions())
     }
 
     /// Returns when this was first called.
