@@ -11,11 +11,10 @@ use tokio::time::{Duration, Instant};
 use crate::catalogue::Catalogue;
 use crate::config::{Config, ms};
 use crate::dispatch::Dispatcher;
-use crate::json::{is_temporary, notification};
+use crate::json::is_temporary;
 use crate::lifecycle::Lifecycle;
 use crate::pool::UpstreamPool;
 use crate::ports::{CallerInfo, ClusterView, SessionControl, UpstreamDirectory};
-use crate::protocol::ListKind;
 use crate::session::{EndReason, Session, SessionStore};
 use crate::shared::Shared;
 
@@ -135,12 +134,6 @@ impl Reconciler {
         self.session_control.evaluate_session(caller).is_err_and(|reason| !is_temporary(reason))
     }
 
-    fn announce_all_lists(session: &Session) {
-        for kind in ListKind::ANNOUNCED {
-            session.notify_client(notification(&kind.changed_method(), None).to_line());
-        }
-    }
-
     fn recheck(&self, tenant: Option<&TenantId>) {
         for session in self.store.sessions.all() {
             if tenant.is_none_or(|tenant| concerns(&session, tenant)) {
@@ -176,7 +169,7 @@ impl Reconciler {
             .all()
             .iter()
             .filter(|session| session.take_lists_changed())
-            .for_each(|s| Self::announce_all_lists(s));
+            .for_each(|session| session.announce_all_lists());
     }
 
     fn recheck_everything(&self) {

@@ -110,7 +110,7 @@ impl Adopter {
             self.dispatcher.remember_tasks(&session, &copy.tasks);
             self.subscribe_again(&session, &copy.subscriptions);
             // Nobody watched the lists meanwhile.
-            Self::announce_all_lists(&session);
+            session.announce_all_lists();
             self.store.copy_session(&session);
             tracing::debug!(session = %session.id, "a session was adopted");
         }

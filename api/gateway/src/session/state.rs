@@ -12,10 +12,10 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
-use crate::json::Line;
+use crate::json::{Line, notification};
 use crate::pool::Slot;
 use crate::ports::{CallerInfo, SessionPermit};
-use crate::protocol::Version;
+use crate::protocol::{ListKind, Version};
 use crate::session::stateful::Stateful;
 use crate::session::{Bounds, EventLog, EventReader, TokenText};
 use crate::sessionless::Listeners;
@@ -136,6 +136,12 @@ impl Session {
     /// Whether it serves clients that have no session of their own.
     pub(crate) fn is_implied(&self) -> bool {
         self.version == Version::SESSIONLESS
+    }
+
+    pub(crate) fn announce_all_lists(&self) {
+        for kind in ListKind::ANNOUNCED {
+            self.notify_client(notification(&kind.changed_method(), None).to_line());
+        }
     }
 
     /// Sends a message that belongs to no request.

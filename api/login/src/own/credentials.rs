@@ -3,7 +3,7 @@
 use only1mcp_domain::apply::{Credential, Provider};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId};
-use only1mcp_domain::model::{Confidential, Counter, Method, Principal, Proof, Step, StoredTokens};
+use only1mcp_domain::model::{Confidential, Counter, Kept, Method, Principal, Proof, Step};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_factors::{BackupCodes, FactorError, Passkey, Totp};
 use serde::{Deserialize, Serialize};
@@ -234,7 +234,7 @@ impl<'h> Credentials<'h> {
         }
     }
 
-    fn kept(&self, step: Step) -> Result<StoredTokens, StepError> {
+    fn kept(&self, step: Step) -> Result<Kept, StepError> {
         let text = serde_json::to_string(&self.secrets).map_err(|_| StepError::Unavailable)?;
         let methods = Method::ALL
             .iter()
@@ -247,7 +247,7 @@ impl<'h> Credentials<'h> {
                 [self.person.id.as_str(), &self.person.email].into_iter().filter(|name| !name.is_empty());
             names.extend(typed.map(|name| login_name(self.site, name)).chain([people::hex(self.handle())]));
         }
-        Ok(StoredTokens { secrets: Confidential::new(text), methods: methods.collect(), names })
+        Ok(Kept { secrets: Confidential::new(text), methods: methods.collect(), names })
     }
 }
 
