@@ -1,4 +1,4 @@
-//! A provider tells that somebody has logged out there, or has left the company, which ends the logins here.
+//! Back-channel logout: a provider reports a logout or a deactivation, which ends the person's logins.
 
 use std::sync::Arc;
 
@@ -8,29 +8,29 @@ use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::{LoggedOut, Token};
 use serde_json::json;
 
-use crate::Inner;
 use crate::answer::{Answer, later, ok, refuse};
+use crate::http_request::HttpRequest;
 use crate::people;
 use crate::provider_session::ProviderSession;
-use crate::visit::Visit;
+use crate::token::TokenIssuer;
 
 pub(crate) async fn logout(
-    State(inner): State<Arc<Inner>>,
+    State(token_issuer): State<Arc<TokenIssuer>>,
     Path((tenant, provider)): Path<(String, String)>,
-    visit: Visit,
+    visit: HttpRequest,
 ) -> Result<Answer, Answer> {
-    let site = inner.site(&tenant, &visit)?;
+    let site = token_issuer.store.site(&tenant, &visit)?;
     let provider = site.state.login_providers(&site.tenant.id).find(|known| known.id.as_str() == provider);
     let provider = provider.ok_or_else(|| refuse("invalid_request", "there is no such provider"))?;
     let token = Token::parse(visit.get("logout_token"));
-    let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is none"))?;
-    let ended = inner.tokens.logged_out(provider, &token, site.now).await;
+    let token = token.ok_or_else(|| refuse("invalid_request", "the logout_token is not a JWT"))?;
+    let ended = token_issuer.tokens.logged_out(provider, &token, site.now).await;
     let ended = ended.map_err(|why| refuse("invalid_request", &format!("the logout_token: {why}")))?;
-    // Another node may have let the person in a moment ago.
-    if !inner.port.catch_up().await {
+    // Another node may have just committed a login.
+    if !token_issuer.port.catch_up().await {
         return Err(later("no majority of the cluster answers"));
     }
-    let (state, now) = inner.port.state();
+    let (state, now) = token_issuer.port.state();
     let is_open = |key: &&ApiKey| {
         key.check(now).is_ok() && key.login.as_ref().is_some_and(|login| login.provider == provider.id)
     };
@@ -40,14 +40,14 @@ pub(crate) async fn logout(
             person.flat_map(|person| state.keys_of(&provider.tenant, person)).filter(is_open).collect()
         }
         LoggedOut::Session(id) => {
-            let session = |key: &ApiKey| ProviderSession::open(&site.sealer, key.login.as_deref()?).id;
+            let session = |key: &ApiKey| ProviderSession::open(&site.cipher, key.login.as_deref()?).id;
             let keys =
                 state.api_keys.values().map(|key| &key.value).filter(|key| key.tenant == provider.tenant);
             keys.filter(is_open).filter(|key| session(key).as_ref() == Some(id)).collect()
         }
     };
     for key in open {
-        inner.end(key, &visit).await?;
+        token_issuer.store.end(key, &visit).await?;
     }
     Ok(ok(StatusCode::OK, &json!({})))
 }

@@ -8,7 +8,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Value};
 
 use super::marks::marks;
-use crate::call::digest_of;
+use crate::crypto::digest_of;
 use crate::json::{RawObject, raw};
 use crate::protocol::Item;
 
@@ -52,7 +52,7 @@ pub(crate) fn as_approved<'i>(
     let (pin, seen) = (|tool| state.tool_pin(&upstream.tenant, &upstream.id, tool), seen(item));
     let approved = match pin(&item.own_name) {
         Some(pin) => &pin.approved,
-        // The first look is under way, and approves it.
+        // The first review is in progress and will approve it.
         None if pin("").is_none() => &seen.definition,
         None => return None,
     };

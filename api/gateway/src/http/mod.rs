@@ -3,8 +3,8 @@
 mod access;
 mod answer;
 mod cors;
-mod elsewhere;
 mod forward;
+mod frontend;
 mod get_delete;
 mod headers;
 mod home;
@@ -13,11 +13,13 @@ mod initialize;
 mod login;
 mod origin;
 mod post;
+mod proxy;
 mod registry;
 mod routes;
 mod sessionless;
 mod stream;
 
-pub use elsewhere::OwnCluster;
 pub(crate) use forward::handle_forwarded;
+pub(crate) use frontend::Frontend;
+pub use proxy::OwnCluster;
 pub(crate) use routes::{answer, named_in, router};

@@ -7,15 +7,15 @@ use only1mcp_domain::model::Upstream;
 use serde_json::json;
 use tokio::sync::Semaphore;
 
-use super::parts::Parts;
+use super::parts::AnswerParts;
 use super::plan::Plan;
 use super::schema::{self, Verdict};
 use super::tree::Json;
-use crate::call::{Call, Method};
+use crate::call::Call;
 use crate::catalogue::as_approved;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, RpcError, code};
-use crate::protocol::ListKind;
+use crate::protocol::{ListKind, Method};
 
 const TAKEN_OUT: &str = "only1mcp/taken_out";
 /// Up to this size, masking takes less time than handing it to another thread.
@@ -56,7 +56,7 @@ impl Masked {
 
 /// `message` has a result that is an object, or an error.
 pub(crate) async fn mask_answer(
-    inner: &Arc<Inner>,
+    dispatcher: &Arc<Dispatcher>,
     call: &Call,
     upstream: &Arc<Upstream>,
     masks: &[Arc<Mask>],
@@ -65,7 +65,7 @@ pub(crate) async fn mask_answer(
 ) -> Masked {
     let (plan, method) = (Plan::of(masks), call.target.method);
     let schema = if plan.checks_schema && is_success && method == Method::CallTool {
-        let Some(tool) = definition(inner, call, upstream).await else {
+        let Some(tool) = definition(dispatcher, call, upstream).await else {
             return Masked::not_checked(
                 "the tool's output schema is not known, because its upstream gives no list",
             );
@@ -86,8 +86,12 @@ pub(crate) async fn mask_answer(
 }
 
 /// Returns what was approved of the called tool, or else what is listed. It is empty for a tool that is in no list.
-async fn definition(inner: &Arc<Inner>, call: &Call, upstream: &Arc<Upstream>) -> Option<RawObject> {
-    let (state, name) = (inner.enforcement.state(), &call.target.own_name);
+async fn definition(
+    dispatcher: &Arc<Dispatcher>,
+    call: &Call,
+    upstream: &Arc<Upstream>,
+) -> Option<RawObject> {
+    let (state, name) = (dispatcher.cluster.state(), &call.target.own_name);
     let is_pinned = state.is_pinned(upstream);
     let pin = state.tool_pin(&upstream.tenant, &upstream.id, name).filter(|_| is_pinned);
     let approved = pin.and_then(|pin| RawObject::parse(pin.approved.as_str()).ok());
@@ -95,7 +99,7 @@ async fn definition(inner: &Arc<Inner>, call: &Call, upstream: &Arc<Upstream>) -
     if approved.as_ref().is_some_and(|approved| approved.source("digest").is_none()) {
         return approved;
     }
-    let list = inner.items(upstream, call.session.as_ref(), ListKind::Tools).await.ok()?;
+    let list = dispatcher.pool.items(upstream, call.session.as_ref(), ListKind::Tools).await.ok()?;
     match list.items.iter().find(|tool| tool.own_name == *name) {
         Some(tool) if is_pinned => RawObject::of(&as_approved(&state, upstream, tool)?),
         Some(tool) => RawObject::of(&tool.raw),
@@ -113,7 +117,7 @@ fn apply(plan: &Plan, method: Method, schema: Option<&str>, message: &RawObject)
         return check_size(plan, body).unwrap_or(Masked { answer: Ok(None), taken_out: Vec::new() });
     }
     let Some(tree) = Json::parse(body) else { return Masked::not_checked(UNREADABLE) };
-    let mut parts = Parts::new(plan);
+    let mut parts = AnswerParts::new(plan);
     let (kept, holder) =
         if member == "result" { (parts.result(method, tree), "_meta") } else { (parts.error(tree), "data") };
     let (kept, tally) = (kept.to_text(), parts.into_tally());
@@ -121,12 +125,13 @@ fn apply(plan: &Plan, method: Method, schema: Option<&str>, message: &RawObject)
         return withheld;
     }
     let members = kept.strip_suffix('}').unwrap_or_default();
-    let told = match (tally.is_empty(), members) {
+    let mask_report = match (tally.is_empty(), members) {
         (true, _) => String::new(),
         (false, "{") => format!(r#""{holder}":{}"#, json!({TAKEN_OUT: tally})),
         (false, _) => format!(r#","{holder}":{}"#, json!({TAKEN_OUT: tally})),
     };
-    let Ok(answer) = RawObject::parse(format!(r#"{{"jsonrpc":"2.0","{member}":{members}{told}}}}}"#)) else {
+    let Ok(answer) = RawObject::parse(format!(r#"{{"jsonrpc":"2.0","{member}":{members}{mask_report}}}}}"#))
+    else {
         return Masked::not_checked(UNREADABLE);
     };
     let taken_out = tally.into_iter().map(|(what, times)| (what.to_owned(), times)).collect();
@@ -141,7 +146,7 @@ fn check_schema(schema: &str, result: &str) -> Option<Masked> {
     };
     drop(result);
     match schema::check(schema, &structured) {
-        Verdict::Holds => None,
+        Verdict::Validity => None,
         Verdict::Breaks { at } => Some(broken(&format!("it does not meet {at} of the tool's output schema"))),
         Verdict::Unknown { why } => Some(Masked::not_checked(why)),
     }

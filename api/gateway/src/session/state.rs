@@ -12,14 +12,15 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
-use crate::json::Line;
+use crate::json::{Line, notification};
+use crate::pool::Slot;
 use crate::ports::{CallerInfo, SessionPermit};
-use crate::protocol::Version;
+use crate::protocol::{ListKind, Version};
 use crate::session::stateful::Stateful;
-use crate::session::{Bounds, EventLog, Reader, TokenText};
+use crate::session::{Bounds, EventLog, EventReader, TokenText};
 use crate::sessionless::Listeners;
 use crate::tasks::SessionTasks;
-use crate::upstream::{Connection, Slot, is_same_id};
+use crate::upstream::{Audience, Connection, is_same_id};
 
 /// The most unanswered requests of upstreams to one session's client.
 pub(crate) const SERVER_REQUESTS_MAX: usize = 64;
@@ -54,7 +55,7 @@ impl ServerRequest {
 }
 
 #[derive(Default)]
-struct Parts {
+struct SessionState {
     slots: HashMap<(TenantId, UpstreamId), Arc<Slot>>,
     server_requests: BTreeMap<u64, ServerRequest>,
     streams: VecDeque<Arc<EventLog>>,
@@ -85,7 +86,7 @@ pub(crate) struct Session {
     lists_changed: AtomicBool,
     used: Mutex<Instant>,
     notified: Mutex<Notified>,
-    parts: Mutex<Parts>,
+    parts: Mutex<SessionState>,
     /// Dropped when the session closes, even if other references to the session remain.
     permit: Mutex<Option<SessionPermit>>,
 }
@@ -97,6 +98,10 @@ struct Notified {
 }
 
 impl Session {
+    pub(crate) fn audience(&self) -> Audience<'_> {
+        Audience { tenant: &self.caller.tenant, capabilities: self.capabilities.get() }
+    }
+
     pub(crate) fn new(
         token: &TokenText,
         caller: CallerInfo,
@@ -133,10 +138,16 @@ impl Session {
         self.version == Version::SESSIONLESS
     }
 
+    pub(crate) fn announce_all_lists(&self) {
+        for kind in ListKind::ANNOUNCED {
+            self.notify_client(notification(&kind.changed_method(), None).to_line());
+        }
+    }
+
     /// Sends a message that belongs to no request.
-    pub(crate) fn tell(&self, message: Line) {
+    pub(crate) fn notify_client(&self, message: Line) {
         if self.is_implied() {
-            self.listeners.tell(message);
+            self.listeners.notify_client(message);
         } else {
             self.stream.push(message);
         }
@@ -196,7 +207,7 @@ impl Session {
     }
 
     /// Returns a reader after the event `seen` of a stream. That of the session at an earlier home goes on with this one's.
-    pub(crate) fn resume(&self, number: u64, seen: u64) -> Option<Reader> {
+    pub(crate) fn resume(&self, number: u64, seen: u64) -> Option<EventReader> {
         if number.trailing_zeros() >= u32::BITS {
             return Some(self.stream.reader(self.has_given(number).then_some(seen)));
         }
@@ -332,7 +343,7 @@ impl Session {
         drop(self.permit.lock().unwrap_or_else(PoisonError::into_inner).take());
     }
 
-    fn lock(&self) -> MutexGuard<'_, Parts> {
+    fn lock(&self) -> MutexGuard<'_, SessionState> {
         self.parts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

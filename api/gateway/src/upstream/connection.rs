@@ -13,23 +13,26 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::config::{Config, ms};
+use crate::crypto::random;
 use crate::json::{Line, Message, RawObject, number, request};
-use crate::ports::Enforcement;
+use crate::ports::UpstreamAccess;
 use crate::protocol::{ListKind, Listed, headers};
-use crate::session::random;
 use crate::upstream::handshake::{Offers, result_of};
-use crate::upstream::known::Known;
-use crate::upstream::link::{Link, Ready, Started};
+use crate::upstream::link::{Link, ReadyLink, StartedLink};
+use crate::upstream::metadata_cache::MetadataCache;
 use crate::upstream::{
     Exchange, HttpClient, InitializeParams, UpstreamError, UpstreamSession, UpstreamState,
 };
 
+/// The most resources to which one session may subscribe at one upstream.
+pub(crate) const SUBSCRIPTIONS_MAX: usize = 256;
+
 /// The shared objects from which connections are made.
 #[derive(Clone)]
-pub(crate) struct Parts {
+pub(crate) struct Connector {
     pub(crate) client: HttpClient,
     pub(crate) config: Arc<Config>,
-    pub(crate) enforcement: Arc<dyn Enforcement>,
+    pub(crate) access: Arc<dyn UpstreamAccess>,
     pub(crate) tasks: TaskTracker,
     pub(crate) stop: CancellationToken,
 }
@@ -51,7 +54,7 @@ pub(crate) struct Connection {
     lists: Mutex<HashMap<ListKind, Cached>>,
     /// Whether it has carried something of a client, on which its lists may depend.
     is_used: AtomicBool,
-    pub(crate) known: Arc<Known>,
+    pub(crate) known: Arc<MetadataCache>,
     /// How often the upstream has announced a changed list.
     pub(crate) changes: AtomicU64,
     closed: CancellationToken,
@@ -62,16 +65,16 @@ impl Connection {
     /// Errors: those of the upstream. Nothing is left running then.
     pub(crate) async fn open(
         state: Arc<UpstreamState>,
-        parts: &Parts,
+        connector: &Connector,
         initialize: &InitializeParams,
         closed: CancellationToken,
     ) -> Result<(Arc<Self>, mpsc::Receiver<Message>), UpstreamError> {
-        let started = match state.take_spare(parts) {
+        let started = match state.take_spare(connector) {
             Some(spare) => spare.ending_with(closed),
-            None => Started::new(&state, parts, initialize.caller.clone(), closed)?,
+            None => StartedLink::new(&state, connector, initialize.caller.clone(), closed)?,
         };
-        let Ready { link, mut offers, received, closed } =
-            Box::pin(started.handshake(parts, initialize)).await?;
+        let ReadyLink { link, mut offers, received, closed } =
+            Box::pin(started.handshake(connector, initialize)).await?;
         let (known, changes) = (initialize.known.clone(), AtomicU64::new(0));
         known.set_instructions(std::mem::take(&mut offers.instructions).trim());
         // Other connections may be in a session that is resumed.
@@ -141,7 +144,7 @@ impl Connection {
         self.exchange(id, request(number(id), method, params.to_raw()).to_line(), HeaderMap::new()).await
     }
 
-    /// Returns what another connection needs to go on in this one's session.
+    /// Returns what another connection needs to resume this one's session.
     pub(crate) fn session(&self) -> Option<UpstreamSession> {
         let Link::Http(http) = &self.link else { return None };
         Some((http.wire.session.get()?.to_str().ok()?.to_owned(), self.offers.version.clone()))

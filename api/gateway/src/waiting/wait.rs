@@ -1,4 +1,4 @@
-//! A request that stays open until an approval is decided. It holds no limit, only one of its tenant's places for waiting.
+//! A request that stays open until an approval is decided. It counts only against its tenant's limit on waiting requests.
 //! INVARIANT: P7
 
 use std::collections::HashMap;
@@ -10,7 +10,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::{Pending, Verdict};
 use crate::call::Call;
-use crate::inner::Inner;
+use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, notification, raw, string};
 use crate::ports::CallerInfo;
 use crate::session::EndReason;
@@ -34,7 +34,7 @@ impl Waiters {
     }
 }
 
-pub(super) enum Waited {
+pub(super) enum WaitOutcome {
     Decided,
     /// The approval is used or over.
     Gone,
@@ -43,50 +43,52 @@ pub(super) enum Waited {
     Stopped(EndReason),
 }
 
-impl Inner {
+impl Dispatcher {
     /// Returns the approval that has the last word on the call that `id` is for.
     pub(super) fn pending(&self, caller: &CallerInfo, id: &RecordId) -> Option<Pending> {
-        self.enforcement.approvals()?.of_call(caller, id).into_iter().max_by_key(|one| one.verdict)
+        self.policy.approvals()?.of_call(caller, id).into_iter().max_by_key(|one| one.verdict)
     }
 
     /// The same for a task, which has one call also where its approval stands for more.
     pub(super) fn pending_task(&self, caller: &CallerInfo, id: &RecordId) -> Option<Pending> {
-        let all = self.enforcement.approvals()?.of_call(caller, id);
+        let all = self.policy.approvals()?.of_call(caller, id);
         all.iter().find(|one| one.id == *id && !one.is_used)?;
         all.into_iter().max_by_key(|one| one.verdict)
     }
 
-    pub(super) async fn wait_for_decision(&self, call: &Call, id: &RecordId) -> Waited {
+    pub(super) async fn wait_for_decision(&self, call: &Call, id: &RecordId) -> WaitOutcome {
         let (began, mut last_seen) = (Instant::now(), Instant::now());
-        let mut last_told = began;
+        let mut last_reported = began;
         loop {
             // An approval is not spent on a call whose answer nobody would get.
             let is_there = call.sink.has_reader();
             if is_there {
                 last_seen = Instant::now();
             }
-            if self.is_draining() || last_seen.elapsed() > AWAY_MAX {
-                return Waited::GaveUp;
+            if self.lifecycle.is_draining() || last_seen.elapsed() > AWAY_MAX {
+                return WaitOutcome::GaveUp;
             }
             match self.pending(&call.caller, id) {
-                None => return Waited::Gone,
-                Some(pending) if pending.verdict != Verdict::Waiting && is_there => return Waited::Decided,
-                Some(pending) if last_told.elapsed() >= PROGRESS_EVERY => {
-                    last_told = Instant::now();
-                    tell_progress(call, &pending, began.elapsed());
+                None => return WaitOutcome::Gone,
+                Some(pending) if pending.verdict != Verdict::Waiting && is_there => {
+                    return WaitOutcome::Decided;
+                }
+                Some(pending) if last_reported.elapsed() >= PROGRESS_EVERY => {
+                    last_reported = Instant::now();
+                    report_progress(call, &pending, began.elapsed());
                 }
                 Some(_) => {}
             }
             tokio::select! {
                 () = sleep(LOOK_EVERY) => {}
-                ended = call.flight.ended() => return Waited::Stopped(ended),
-                () = call.sink.abandoned() => return Waited::Stopped(EndReason::ByClient { reason: None }),
+                ended = call.flight.ended() => return WaitOutcome::Stopped(ended),
+                () = call.sink.abandoned() => return WaitOutcome::Stopped(EndReason::ByClient { reason: None }),
             }
         }
     }
 }
 
-fn tell_progress(call: &Call, pending: &Pending, waited: Duration) {
+fn report_progress(call: &Call, pending: &Pending, waited: Duration) {
     let Some(token) = call.target.progress.clone() else { return };
     let params = RawObject::default()
         .with("progressToken", token)

@@ -1,0 +1,213 @@
+//! Merged lists of all upstreams of a tenant. The upstreams are asked at the same time, and the items are filtered by
+//! the evaluator that guards the calls.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use only1mcp_domain::State;
+use only1mcp_domain::decide::{Decision, Hints};
+use only1mcp_domain::ids::UpstreamId;
+use only1mcp_domain::model::Upstream;
+use serde_json::json;
+use serde_json::value::RawValue;
+
+use crate::call::Call;
+use crate::catalogue::tool_names::{alias_for, may_host_apps};
+use crate::catalogue::upstream_login::login_tool;
+use crate::catalogue::{Catalogue, as_approved, as_offered};
+use crate::json::{RawObject, RpcError, code, raw, string};
+use crate::mask::as_masked;
+use crate::ports::CallerInfo;
+use crate::protocol::apps::AppRole;
+use crate::protocol::{Cursor, Item, ListKind, Listed};
+use crate::session::Session;
+use crate::upstream::UpstreamError;
+
+pub(crate) const UNAVAILABLE: &str = "only1mcp/unavailable";
+
+pub(crate) struct Gathered {
+    state: Arc<State>,
+    /// Without a list: the caller has to log in there.
+    lists: Vec<(Arc<Upstream>, Option<Arc<Listed>>)>,
+    unavailable: Vec<serde_json::Value>,
+}
+
+pub(crate) struct Shown<'g> {
+    upstream: &'g UpstreamId,
+    ordinal: u32,
+    /// Its real name; `None` for the tool that logs in.
+    pub(crate) item: Option<&'g str>,
+    pub(crate) raw: Cow<'g, RawValue>,
+    definition: Option<&'g Item>,
+}
+
+impl Shown<'_> {
+    pub(crate) fn app_role(&self) -> AppRole {
+        self.definition.map_or(AppRole::DEFAULT, Item::app_role)
+    }
+}
+
+impl Catalogue {
+    /// Returns one page of a merged list as a JSON-RPC result. An upstream that fails hides only its own items, and the
+    /// result names it.
+    /// Errors: `INVALID_PARAMS` for a cursor that this gateway did not issue.
+    pub(crate) async fn list(
+        self: &Arc<Self>,
+        caller: &CallerInfo,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+        params: &RawObject,
+    ) -> Result<Box<RawValue>, RpcError> {
+        let invalid = || RpcError::new(code::INVALID_PARAMS, "the cursor is not valid");
+        let from = match params.get("cursor") {
+            None => None,
+            Some(_) => {
+                let text = params.text("cursor").ok_or_else(invalid)?;
+                Some(Cursor::parse(kind, &text).ok_or_else(invalid)?)
+            }
+        };
+        let gathered = self.gather(caller, session, kind, from.as_ref().map(|from| &from.upstream)).await;
+        let is_before = |one: &Shown<'_>| {
+            from.as_ref().is_some_and(|from| (one.upstream, one.ordinal) < (&from.upstream, from.ordinal))
+        };
+        let mut shown = self.shown(caller, kind, &gathered).filter(|one| !is_before(one));
+        let search = (kind == ListKind::Tools && from.is_none())
+            .then(|| self.search_in_place_of(caller, &gathered, may_host_apps(session)))
+            .flatten();
+        let (page, next) = match search {
+            Some(search) => (search, None),
+            None => {
+                let page = shown.by_ref().take(self.config.list_page_items_max).map(|one| one.raw).collect();
+                (
+                    page,
+                    shown.next().map(|one| Cursor { upstream: one.upstream.clone(), ordinal: one.ordinal }),
+                )
+            }
+        };
+        let unavailable = &gathered.unavailable;
+        let mut result = RawObject::default().with(kind.member(), raw(&page));
+        if let Some(next) = next {
+            result.set("nextCursor", string(&next.text(kind)));
+        }
+        if !unavailable.is_empty() {
+            result.set("_meta", RawObject::default().with(UNAVAILABLE, raw(&unavailable)).to_raw());
+        }
+        Ok(result.to_raw())
+    }
+
+    /// Gets the lists of the caller's upstreams, from the one with the id `from` on.
+    pub(crate) async fn gather(
+        self: &Arc<Self>,
+        caller: &CallerInfo,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+        from: Option<&UpstreamId>,
+    ) -> Gathered {
+        let mut upstreams = caller.upstreams(&*self.directory);
+        upstreams.retain(|upstream| from.is_none_or(|from| upstream.id >= *from));
+        let fetched =
+            join_all(upstreams.iter().map(|upstream| self.pool.items(upstream, session, kind))).await;
+        let mut gathered =
+            Gathered { state: self.cluster.state(), lists: Vec::new(), unavailable: Vec::new() };
+        for (upstream, fetched) in upstreams.into_iter().zip(fetched) {
+            let list = match fetched {
+                Ok(list) => Some(list),
+                Err(error) => {
+                    gathered
+                        .unavailable
+                        .push(json!({"upstream": upstream.id.as_str(), "error": error.to_string()}));
+                    if kind != ListKind::Tools || !matches!(error, UpstreamError::LoginRequired { .. }) {
+                        continue;
+                    }
+                    None
+                }
+            };
+            if let Some(list) =
+                list.as_ref().filter(|_| kind == ListKind::Tools && gathered.state.is_pinned(&upstream))
+            {
+                self.review(&upstream, list);
+            }
+            gathered.lists.push((upstream, list));
+        }
+        gathered
+    }
+
+    /// Returns what the caller may see, as its virtual server shows it.
+    pub(crate) fn shown<'g>(
+        &'g self,
+        caller: &'g CallerInfo,
+        kind: ListKind,
+        gathered: &'g Gathered,
+    ) -> impl Iterator<Item = Shown<'g>> {
+        gathered.lists.iter().flat_map(move |(upstream, list)| {
+            let is_pinned = kind == ListKind::Tools && gathered.state.is_pinned(upstream);
+            let listed =
+                (0u32..).zip(list.iter().flat_map(|list| &list.items)).filter_map(move |(ordinal, item)| {
+                    let hints = if kind == ListKind::Tools { item.hints() } else { Hints::READING };
+                    let Decision::Allow(evidence) = self.policy.may_view(caller, &item.item, Some(hints))
+                    else {
+                        return None;
+                    };
+                    let mut raw = if is_pinned {
+                        as_approved(&gathered.state, upstream, item)?
+                    } else {
+                        Cow::Borrowed(&*item.raw)
+                    };
+                    if let Some(server) = &caller.server {
+                        raw = Cow::Owned(as_offered(server, kind, item, &raw)?);
+                    }
+                    if let Some(alias) = (kind == ListKind::Tools).then(|| alias_for(caller, item)).flatten()
+                    {
+                        raw = Cow::Owned(RawObject::of(&raw)?.with("name", string(&alias)).to_raw());
+                    }
+                    let raw = as_masked(&evidence.masks, raw);
+                    Some(Shown {
+                        upstream: &upstream.id,
+                        ordinal,
+                        item: Some(&item.item),
+                        raw,
+                        definition: Some(item),
+                    })
+                });
+            let login = list.is_none().then(|| Cow::Owned(login_tool(caller, &upstream.id)));
+            listed.chain(login.map(|raw| Shown {
+                upstream: &upstream.id,
+                ordinal: 0,
+                item: None,
+                raw,
+                definition: None,
+            }))
+        })
+    }
+
+    /// Returns the annotations of the called tool. Those of a pinned upstream are the approved ones, or the call is held back.
+    pub(crate) async fn hints_for_call(
+        self: &Arc<Self>,
+        call: &Call,
+        upstream: &Arc<Upstream>,
+    ) -> Option<Hints> {
+        let (caller, target) = (&call.caller, &call.target);
+        let Some(list) = self.tools_for_call(caller, call.session.as_ref(), upstream, &target.item).await
+        else {
+            return self.cluster.state().pinned_hints(&caller.tenant, &target.item);
+        };
+        let tool = list.items.iter().find(|tool| tool.own_name == target.own_name);
+        Some(tool.map_or(Hints::UNSTATED, |tool| tool.hints()))
+    }
+
+    /// Returns the list in which the tool of a call stands. No upstream is connected to for one that will be refused.
+    pub(crate) async fn tools_for_call(
+        self: &Arc<Self>,
+        caller: &CallerInfo,
+        session: Option<&Arc<Session>>,
+        upstream: &Arc<Upstream>,
+        item: &str,
+    ) -> Option<Arc<Listed>> {
+        let slot = self.pool.slot(upstream, session)?;
+        match slot.open_connection().and_then(|open| open.cached_list(ListKind::Tools, &self.config)) {
+            None if self.policy.may_call(caller, item) => self.pool.current_tools(&slot, session).await,
+            cached => cached,
+        }
+    }
+}

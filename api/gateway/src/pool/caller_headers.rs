@@ -1,0 +1,62 @@
+//! The headers that an upstream gets from or about the caller: those on its allow-list, and the caller's identity.
+
+use http::{HeaderMap, HeaderName, HeaderValue};
+use only1mcp_domain::model::{Handling, Upstream};
+
+use crate::pool::UpstreamPool;
+use crate::ports::CallerInfo;
+use crate::upstream::UpstreamError;
+
+/// Copies the headers of a request that some upstream could be given. `credentials`: all that the request presents.
+pub(crate) fn forwardable(headers: &HeaderMap, credentials: &[&str]) -> Vec<(HeaderName, HeaderValue)> {
+    // A client may send its key a second time, under any name.
+    let has_credential = |value: &HeaderValue| {
+        let value = String::from_utf8_lossy(value.as_bytes());
+        credentials.iter().any(|credential| value.contains(credential))
+    };
+    let kept =
+        headers.iter().filter(|(name, value)| Handling::can_forward(name.as_str()) && !has_credential(value));
+    let copy = |(name, value): (&HeaderName, &HeaderValue)| {
+        // The original shares the connection's read buffer, which a session would keep alive.
+        let mut value = HeaderValue::from_bytes(value.as_bytes()).ok()?;
+        value.set_sensitive(true);
+        Some((name.clone(), value))
+    };
+    kept.filter_map(copy).collect()
+}
+
+impl UpstreamPool {
+    /// Errors: the upstream wants the caller's identity, and the caller impersonates someone or this node cannot sign it.
+    pub(crate) fn add_caller_headers(
+        &self,
+        caller: &CallerInfo,
+        upstream: &Upstream,
+        headers: &mut HeaderMap,
+    ) -> Result<(), UpstreamError> {
+        let Handling { forward_headers, identity_header, .. } = &upstream.handling;
+        if !upstream.handling.has_caller_headers() {
+            return Ok(());
+        }
+        for (name, value) in &caller.headers {
+            if forward_headers.iter().any(|allowed| allowed.eq_ignore_ascii_case(name.as_str())) {
+                headers.append(name, value.clone());
+            }
+        }
+        let Ok(name) = HeaderName::from_bytes(identity_header.as_bytes()) else { return Ok(()) };
+        // As with a person's OAuth tokens, an impersonator's rights end at the gateway.
+        let state = self.cluster.state();
+        if state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_some()) {
+            let why = "the caller's identity is not signed for a key that impersonates".to_owned();
+            return Err(UpstreamError::NoToken { why });
+        }
+        let scheme = if name == http::header::AUTHORIZATION { "Bearer " } else { "" };
+        let token = self.upstream_access.identity_token(caller, upstream);
+        let mut value =
+            token.and_then(|token| HeaderValue::from_str(&format!("{scheme}{token}")).ok()).ok_or_else(
+                || UpstreamError::NoToken { why: "this node cannot sign the caller's identity".to_owned() },
+            )?;
+        value.set_sensitive(true);
+        headers.insert(name, value);
+        Ok(())
+    }
+}

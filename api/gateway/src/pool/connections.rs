@@ -1,0 +1,234 @@
+//! Finds or opens the connection to an upstream.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use futures_util::future::BoxFuture;
+use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
+use only1mcp_domain::model::{SessionMode, Upstream};
+
+use crate::config::Config;
+use crate::json::RawObject;
+use crate::lifecycle::Lifecycle;
+use crate::placement::Placement;
+use crate::pool::Slot;
+use crate::pool::unsolicited::{handle_unsolicited, restore_client_state};
+use crate::ports::{CallPolicy, CallerInfo, ClusterView, UpstreamAccess, UpstreamDirectory};
+use crate::session::{Session, SessionStore};
+use crate::shared::Shared;
+use crate::upstream::{Connection, Connector, InitializeParams, UpstreamError, UpstreamState};
+
+type UpstreamKey = (TenantId, UpstreamId);
+
+#[derive(Default)]
+pub(super) struct PoolTable {
+    upstream_states: HashMap<UpstreamKey, Arc<UpstreamState>>,
+    /// Slots of upstreams in `SharedStateless` mode: one connection per node.
+    shared: HashMap<UpstreamKey, Arc<Slot>>,
+    /// Connections left by trials, see `trial.rs`.
+    pub(super) trials: HashMap<UpstreamKey, Arc<Slot>>,
+}
+
+/// Whether `a` and `b` are the same upstream with the same definition.
+pub(crate) fn is_same_upstream(a: &Arc<Upstream>, b: &Arc<Upstream>) -> bool {
+    Arc::ptr_eq(a, b) || a == b
+}
+
+pub(crate) fn upstream_key(upstream: &Upstream) -> UpstreamKey {
+    (upstream.tenant.clone(), upstream.id.clone())
+}
+
+/// The connections to upstreams, and the health of each upstream.
+pub(crate) struct UpstreamPool {
+    table: Mutex<PoolTable>,
+    pub(crate) connector: Connector,
+    pub(super) config: Arc<Config>,
+    pub(super) lifecycle: Arc<Lifecycle>,
+    pub(super) policy: Arc<dyn CallPolicy>,
+    pub(super) directory: Arc<dyn UpstreamDirectory>,
+    pub(super) upstream_access: Arc<dyn UpstreamAccess>,
+    pub(super) cluster: Arc<dyn ClusterView>,
+    pub(super) placement: Arc<Placement>,
+    pub(super) store: Arc<SessionStore>,
+}
+
+impl UpstreamPool {
+    pub(crate) fn new(shared: &Shared, placement: &Arc<Placement>, store: &Arc<SessionStore>) -> Arc<Self> {
+        Arc::new(Self {
+            table: Mutex::default(),
+            connector: Connector {
+                client: shared.client.clone(),
+                config: shared.config.clone(),
+                access: shared.upstream_access.clone(),
+                tasks: shared.lifecycle.tasks.clone(),
+                stop: shared.lifecycle.stop.clone(),
+            },
+            config: shared.config.clone(),
+            lifecycle: shared.lifecycle.clone(),
+            policy: shared.policy.clone(),
+            directory: shared.directory.clone(),
+            upstream_access: shared.upstream_access.clone(),
+            cluster: shared.cluster.clone(),
+            placement: placement.clone(),
+            store: store.clone(),
+        })
+    }
+
+    /// Returns the slot that keeps the connection to `upstream`. `None` if the upstream needs a connection per session
+    /// and `session` is `None`.
+    pub(crate) fn slot(
+        self: &Arc<Self>,
+        upstream: &Arc<Upstream>,
+        session: Option<&Arc<Session>>,
+    ) -> Option<Arc<Slot>> {
+        let fits = |slot: &Slot| is_same_upstream(&slot.state.upstream, upstream);
+        match upstream.session_mode {
+            SessionMode::PerSession => {
+                let session = session?;
+                let make = || {
+                    let trial = self.take_trial_slot(upstream, session);
+                    let slot = trial
+                        .unwrap_or_else(|| Slot::new(self.upstream_state(upstream), &self.lifecycle.stop));
+                    slot.set_owner(session);
+                    // The client may have set a log level before there was a connection.
+                    if let Some(connection) = slot.open_connection() {
+                        let (pool, slot) = (self.clone(), Arc::downgrade(&slot));
+                        self.lifecycle.tasks.spawn(async move {
+                            restore_client_state(&pool, &slot, &Arc::downgrade(&connection)).await;
+                        });
+                    }
+                    slot
+                };
+                Some(session.slot(upstream_key(upstream), fits, make))
+            }
+            SessionMode::SharedStateless => {
+                let known = |all: &PoolTable| {
+                    all.shared.get(&upstream_key(upstream)).filter(|slot| fits(slot)).cloned()
+                };
+                if let Some(slot) = known(&self.lock()) {
+                    return Some(slot);
+                }
+                let state = self.upstream_state(upstream);
+                let mut upstreams = self.lock();
+                if let Some(slot) = known(&upstreams) {
+                    return Some(slot);
+                }
+                let slot = Slot::new(state, &self.lifecycle.stop);
+                if let Some(old) = upstreams.shared.insert(upstream_key(upstream), slot.clone()) {
+                    old.close();
+                }
+                Some(slot)
+            }
+        }
+    }
+
+    /// Returns a working connection of `slot`, and opens one if there is none.
+    pub(crate) async fn connect(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        session: Option<&Arc<Session>>,
+    ) -> Result<Arc<Connection>, UpstreamError> {
+        if let Some(connection) = slot.open_connection().filter(|open| open.is_usable()) {
+            return Ok(connection);
+        }
+        let own = session.filter(|_| slot.state.upstream.session_mode == SessionMode::PerSession);
+        let known = slot.state.known.of(own.map(|session| session.audience()));
+        let mut initialize = InitializeParams {
+            known,
+            ..InitializeParams::plain(own.and_then(|own| self.token_holder(&own.caller)))
+        };
+        if let Some(session) = own {
+            (initialize.version, initialize.capabilities) = (session.version, session.capabilities.clone());
+        }
+        let (pool, of) = (self.clone(), Arc::downgrade(slot));
+        let opened = move |connection: Arc<Connection>, unsolicited| {
+            let tasks = pool.lifecycle.tasks.clone();
+            tasks.spawn(handle_unsolicited(pool, of, Arc::downgrade(&connection), unsolicited));
+        };
+        slot.connection(&self.connector, &initialize, opened).await
+    }
+
+    /// Opens a connection for which no request is waiting. The future is boxed because the task that serves a
+    /// connection may open the next one.
+    pub(crate) fn reopen(self: &Arc<Self>, slot: Arc<Slot>, session: Arc<Session>) -> BoxFuture<'static, ()> {
+        let pool = self.clone();
+        Box::pin(async move {
+            if let Err(error) = pool.connect(&slot, Some(&session)).await {
+                let upstream = &slot.state.upstream.id;
+                tracing::debug!(%upstream, %error, "an upstream lost its session, and a new one cannot be opened yet");
+            }
+        })
+    }
+
+    /// Sends a client's notification to an upstream that its session is connected to. If the upstream has lost its
+    /// session, the notification is sent again in a new one.
+    pub(crate) async fn notify(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        session: &Arc<Session>,
+        object: &RawObject,
+    ) -> Result<(), UpstreamError> {
+        match self.connect(slot, Some(session)).await?.send(object).await {
+            Err(UpstreamError::SessionLost { .. }) => {
+                let again = self.connect(slot, Some(session)).await?.send(object).await;
+                again.map_err(|error| slot.state.retry_error(error))
+            }
+            sent => sent,
+        }
+    }
+
+    pub(crate) fn upstream_state(&self, upstream: &Arc<Upstream>) -> Arc<UpstreamState> {
+        let mut upstreams = self.lock();
+        let known = upstreams
+            .upstream_states
+            .get(&upstream_key(upstream))
+            .filter(|known| is_same_upstream(&known.upstream, upstream));
+        if let Some(known) = known {
+            return known.clone();
+        }
+        let state = UpstreamState::new(upstream.clone());
+        upstreams.upstream_states.insert(upstream_key(upstream), state.clone());
+        state
+    }
+
+    /// Closes the connections of `tenant`'s own upstreams that were changed or removed.
+    pub(crate) fn close_changed_upstreams(&self, tenant: &TenantId) {
+        let current = self.directory.upstreams(tenant);
+        let stays = |owner: &TenantId, upstream: &Arc<Upstream>| {
+            owner != tenant || current.iter().any(|known| is_same_upstream(known, upstream))
+        };
+        let mut upstreams = self.lock();
+        upstreams.upstream_states.retain(|(owner, _), state| stays(owner, &state.upstream));
+        let stays = |(owner, _): &UpstreamKey, slot: &mut Arc<Slot>| {
+            let stays = stays(owner, &slot.state.upstream);
+            if !stays {
+                slot.close();
+            }
+            stays
+        };
+        upstreams.shared.retain(stays);
+        upstreams.trials.retain(stays);
+    }
+
+    pub(crate) fn upstream_states(&self) -> Vec<Arc<UpstreamState>> {
+        let mut all: Vec<_> = self.lock().upstream_states.values().cloned().collect();
+        all.sort_by_key(|state| upstream_key(&state.upstream));
+        all
+    }
+
+    /// Returns the principal whose tokens upstreams get. `None` for an operator in another tenant and for impersonation.
+    pub(crate) fn token_holder(&self, caller: &CallerInfo) -> Option<(TenantId, PrincipalId)> {
+        let is_own = self
+            .cluster
+            .state()
+            .api_keys
+            .get(&caller.identity.key)
+            .is_some_and(|key| key.value.run_as.is_none());
+        (is_own && caller.identity.tenant == caller.tenant)
+            .then(|| (caller.tenant.clone(), caller.identity.principal.clone()))
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, PoolTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,268 @@
+//! A slot for one connection, which is opened when first needed and reopened after it broke. There is one slot per
+//! session and upstream, or one per node for a shared upstream.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, Shared};
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use crate::call::IdleTimeout;
+use crate::json::{Line, Message};
+use crate::mask::hides_data;
+use crate::pool::backoff::Backoff;
+use crate::pool::listing::Listings;
+use crate::ports::AdmittedCall;
+use crate::session::{EventLog, Session};
+use crate::upstream::{
+    Connection, Connector, InitializeParams, SUBSCRIPTIONS_MAX, UpstreamError, UpstreamState,
+};
+
+/// A call that runs on the slot's connection. Messages that it causes are held back until its admission is sealed.
+#[derive(Clone)]
+pub(crate) struct ActiveCall {
+    pub(crate) admitted: Arc<dyn AdmittedCall>,
+    pub(crate) sink: Arc<EventLog>,
+    /// The call's request id at the upstream, which is also its progress token there.
+    pub(crate) request: u64,
+    /// The client's own progress token.
+    pub(crate) progress: Option<Box<RawValue>>,
+    pub(crate) silence: IdleTimeout,
+}
+
+type Opening = Shared<BoxFuture<'static, Result<Arc<Connection>, UpstreamError>>>;
+
+#[derive(Default)]
+enum ConnectionState {
+    #[default]
+    Empty,
+    /// The connection is being opened for all waiting callers. Opening continues when they give up, because some
+    /// programs take longer to start than callers wait.
+    Opening(Opening),
+    /// The connection was opened. It may have broken since.
+    Open(Arc<Connection>),
+}
+
+pub(crate) struct Slot {
+    pub(crate) state: Arc<UpstreamState>,
+    /// The session that owns the slot. Unset for a shared upstream, and for a trial's connection until a session takes
+    /// it over.
+    owner: OnceLock<Weak<Session>>,
+    connection_state: Mutex<ConnectionState>,
+    backoff: Mutex<Backoff>,
+    pub(crate) listings: Listings,
+    active: Mutex<BTreeMap<u64, ActiveCall>>,
+    /// The number of calls so far, over all connections of the slot.
+    entered: AtomicU64,
+    /// One of them had masks that hide data.
+    had_masked_call: AtomicBool,
+    /// The masked calls that the upstream has not answered. It may still work on an abandoned one.
+    masked_unanswered: AtomicU64,
+    /// The session's policy version at the last admission through this slot. 0 before the first.
+    admitted_version: AtomicU64,
+    subscriptions: Mutex<BTreeSet<String>>,
+    /// A question that waits for the next call, because its client has no stream for it.
+    held_question: Mutex<Option<Line>>,
+    closed: CancellationToken,
+}
+
+impl Slot {
+    pub(crate) fn new(state: Arc<UpstreamState>, stop: &CancellationToken) -> Arc<Self> {
+        Arc::new(Self {
+            state,
+            owner: OnceLock::new(),
+            connection_state: Mutex::default(),
+            backoff: Mutex::default(),
+            listings: Listings::default(),
+            active: Mutex::default(),
+            entered: AtomicU64::new(0),
+            had_masked_call: AtomicBool::new(false),
+            masked_unanswered: AtomicU64::new(0),
+            admitted_version: AtomicU64::new(0),
+            subscriptions: Mutex::default(),
+            held_question: Mutex::default(),
+            closed: stop.child_token(),
+        })
+    }
+
+    /// Sets the owning session. It never changes, because a connection must not pass from one session to another.
+    pub(crate) fn set_owner(&self, session: &Arc<Session>) {
+        let _ = self.owner.set(Arc::downgrade(session));
+    }
+
+    pub(crate) fn owner(&self) -> Option<&Weak<Session>> {
+        self.owner.get()
+    }
+
+    /// Returns a working connection. If there is none, it is opened once for all waiting callers. `opened` gets each
+    /// new connection and its unsolicited messages.
+    pub(crate) async fn connection<F>(
+        self: &Arc<Self>,
+        connector: &Connector,
+        initialize: &InitializeParams,
+        opened: F,
+    ) -> Result<Arc<Connection>, UpstreamError>
+    where
+        F: FnOnce(Arc<Connection>, mpsc::Receiver<Message>) + Send + 'static,
+    {
+        let opening = {
+            let mut connection_state = lock(&self.connection_state);
+            match &*connection_state {
+                ConnectionState::Open(connection) if connection.is_usable() => return Ok(connection.clone()),
+                ConnectionState::Opening(opening) => opening.clone(),
+                ConnectionState::Empty | ConnectionState::Open(_) => {
+                    if self.closed.is_cancelled() {
+                        return Err(UpstreamError::Closed);
+                    }
+                    lock(&self.backoff).check()?;
+                    let opening = self.open(connector.clone(), initialize.clone(), opened).boxed().shared();
+                    connector.tasks.spawn(opening.clone());
+                    *connection_state = ConnectionState::Opening(opening.clone());
+                    opening
+                }
+            }
+        };
+        opening.await
+    }
+
+    /// Opens a connection. The future keeps no strong reference to the slot, so dropping the slot cancels it.
+    fn open<F>(
+        self: &Arc<Self>,
+        connector: Connector,
+        initialize: InitializeParams,
+        opened: F,
+    ) -> impl Future<Output = Result<Arc<Connection>, UpstreamError>> + Send + use<F>
+    where
+        F: FnOnce(Arc<Connection>, mpsc::Receiver<Message>) + Send + 'static,
+    {
+        let (slot, state, closed) = (Arc::downgrade(self), self.state.clone(), self.closed.clone());
+        async move {
+            let made = Connection::open(state.clone(), &connector, &initialize, closed.child_token()).await;
+            match &made {
+                Ok(_) => state.succeeded(),
+                // The slot was closed during the handshake, which is not the upstream's failure.
+                Err(UpstreamError::Closed) if closed.is_cancelled() => {}
+                // That concerns one person, who may be back in a moment.
+                Err(UpstreamError::LoginRequired { .. }) => {}
+                Err(error) => state.handshake_failed(error),
+            }
+            let slot = slot.upgrade().ok_or(UpstreamError::Closed)?;
+            lock(&slot.backoff).record(
+                made.as_ref().err().filter(|error| !matches!(error, UpstreamError::LoginRequired { .. })),
+            );
+            match made {
+                Ok((connection, unsolicited)) => {
+                    *lock(&slot.connection_state) = ConnectionState::Open(connection.clone());
+                    opened(connection.clone(), unsolicited);
+                    Ok(connection)
+                }
+                Err(error) => {
+                    *lock(&slot.connection_state) = ConnectionState::Empty;
+                    Err(error)
+                }
+            }
+        }
+    }
+
+    /// Returns the connection if it works, without waiting or opening one.
+    pub(crate) fn open_connection(&self) -> Option<Arc<Connection>> {
+        match &*lock(&self.connection_state) {
+            ConnectionState::Open(connection) if connection.is_usable() => Some(connection.clone()),
+            ConnectionState::Empty | ConnectionState::Opening(_) | ConnectionState::Open(_) => None,
+        }
+    }
+
+    /// Whether there is an open connection, even if the upstream has lost its session.
+    pub(crate) fn is_connected(&self) -> bool {
+        matches!(&*lock(&self.connection_state), ConnectionState::Open(connection) if !connection.is_closed())
+    }
+
+    pub(crate) fn enter(self: &Arc<Self>, active: ActiveCall) -> ActiveCallGuard {
+        let id = self.entered.fetch_add(1, Ordering::Relaxed);
+        if hides_data(active.admitted.masks()) {
+            self.had_masked_call.store(true, Ordering::SeqCst);
+            self.masked_unanswered.fetch_add(1, Ordering::SeqCst);
+        }
+        lock(&self.active).insert(id, active);
+        ActiveCallGuard { slot: self.clone(), id }
+    }
+
+    pub(crate) fn record_answer(&self, admitted: &dyn AdmittedCall) {
+        if hides_data(admitted.masks()) {
+            self.masked_unanswered.fetch_sub(1, Ordering::SeqCst);
+        }
+    }
+
+    /// Whether a message that names no call may be of a masked one. A call waits for the answers to its questions, but
+    /// its log may be read after its end.
+    pub(crate) fn may_be_masked(&self, message: &Message) -> bool {
+        match message.request_id() {
+            Some(_) => self.masked_unanswered.load(Ordering::SeqCst) > 0,
+            None => self.had_masked_call.load(Ordering::SeqCst),
+        }
+    }
+
+    /// Returns the calls in flight, oldest first.
+    pub(crate) fn active(&self) -> Vec<ActiveCall> {
+        lock(&self.active).values().cloned().collect()
+    }
+
+    /// Returns the question that was held before.
+    pub(crate) fn hold_question(&self, question: Option<Line>) -> Option<Line> {
+        std::mem::replace(&mut lock(&self.held_question), question)
+    }
+
+    pub(crate) fn record_admission(&self, policy_version: u64) {
+        self.admitted_version.fetch_max(policy_version, Ordering::AcqRel);
+    }
+
+    /// Whether a call of the session's client to this upstream was admitted under `policy_version`.
+    pub(crate) fn has_admission_under(&self, policy_version: u64) -> bool {
+        self.admitted_version.load(Ordering::Acquire) == policy_version
+    }
+
+    /// Records a subscription. Returns false if there are too many.
+    pub(crate) fn add_subscription(&self, uri: &str) -> bool {
+        let mut subscriptions = lock(&self.subscriptions);
+        subscriptions.contains(uri)
+            || (subscriptions.len() < SUBSCRIPTIONS_MAX && subscriptions.insert(uri.to_owned()))
+    }
+
+    pub(crate) fn remove_subscription(&self, uri: &str) {
+        lock(&self.subscriptions).remove(uri);
+    }
+
+    pub(crate) fn subscriptions(&self) -> Vec<String> {
+        lock(&self.subscriptions).iter().cloned().collect()
+    }
+
+    pub(crate) fn close(&self) {
+        self.closed.cancel();
+    }
+}
+
+impl Drop for Slot {
+    fn drop(&mut self) {
+        self.closed.cancel();
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Removes the call from the slot's calls in flight when dropped.
+pub(crate) struct ActiveCallGuard {
+    slot: Arc<Slot>,
+    id: u64,
+}
+
+impl Drop for ActiveCallGuard {
+    fn drop(&mut self) {
+        lock(&self.slot.active).remove(&self.id);
+    }
+}

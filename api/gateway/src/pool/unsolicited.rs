@@ -1,0 +1,184 @@
+//! Unsolicited messages of an upstream: those on its listening stream, and those on a process's single stream that do
+//! not say to which call they belong.
+
+use std::pin::pin;
+use std::sync::{Arc, Weak};
+
+use futures_util::stream::{StreamExt as _, poll_fn};
+use only1mcp_domain::model::{SessionMode, Upstream};
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+
+use crate::config::ms;
+use crate::json::{Kind, Message, RawObject, notification, string};
+use crate::mask::{hides_data, without_data};
+use crate::pool::relay::{Outgoing, notification_out, reject_server_request, request_out};
+use crate::pool::{ActiveCall, Slot, UpstreamPool};
+use crate::protocol::ListKind;
+use crate::session::Session;
+use crate::upstream::{Connection, number_of};
+
+/// Handles the unsolicited messages of one connection until it closes.
+pub(crate) async fn handle_unsolicited(
+    pool: Arc<UpstreamPool>,
+    slot: Weak<Slot>,
+    connection: Weak<Connection>,
+    mut unsolicited: mpsc::Receiver<Message>,
+) {
+    restore_client_state(&pool, &slot, &connection).await;
+    let Some(closed) = connection.upgrade().map(|connection| connection.closed()) else { return };
+    let mut messages = pin!(poll_fn(|context| unsolicited.poll_recv(context)).take_until(closed));
+    while let Some(message) = messages.next().await {
+        let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
+        let session = match slot.owner() {
+            Some(session) => match session.upgrade() {
+                Some(session) => Some(session),
+                None => return,
+            },
+            None => None,
+        };
+        tokio::select! {
+            () = handle_message(&pool, session.as_ref(), &slot, &connection, message) => {}
+            () = connection.closed() => break,
+        }
+    }
+    resume_subscriptions(&pool, &slot, &connection).await;
+}
+
+/// Reopens a lost upstream session so that the client's subscriptions continue. Needed if the session was lost while no
+/// call was running.
+async fn resume_subscriptions(pool: &Arc<UpstreamPool>, slot: &Weak<Slot>, connection: &Weak<Connection>) {
+    let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
+    let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };
+    let is_lost = !connection.is_usable();
+    // An upstream that loses every session immediately must not be reconnected to in a loop.
+    let has_lasted = connection.opened_at.elapsed() >= ms(pool.config.session_reopen_ms_min);
+    drop(connection);
+    if is_lost && has_lasted && !slot.subscriptions().is_empty() {
+        pool.reopen(slot, session).await;
+    }
+}
+
+/// Sends the session's log level and subscriptions over a new connection.
+pub(crate) async fn restore_client_state(
+    pool: &UpstreamPool,
+    slot: &Weak<Slot>,
+    connection: &Weak<Connection>,
+) {
+    let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
+    let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };
+    let within = ms(pool.config.list_ms_max);
+    if let Some(level) = session.log_level().filter(|_| connection.offers.logging) {
+        let params = RawObject::default().with("level", level);
+        // An upstream that does not answer must not delay its other messages.
+        let _ = timeout(within, connection.ask("logging/setLevel", params.to_raw())).await;
+    }
+    for uri in slot.subscriptions() {
+        let params = RawObject::default().with("uri", string(&uri));
+        let subscribed = timeout(within, connection.ask("resources/subscribe", params.to_raw())).await;
+        if !matches!(subscribed, Ok(Ok(_))) {
+            tracing::debug!(upstream = %connection.upstream.id, "a subscription was lost with its connection");
+        }
+    }
+}
+
+async fn handle_message(
+    pool: &Arc<UpstreamPool>,
+    session: Option<&Arc<Session>>,
+    slot: &Arc<Slot>,
+    connection: &Arc<Connection>,
+    message: Message,
+) {
+    if let Some(call) = call_with_progress_token(slot, &message) {
+        call.silence.interrupt();
+        // INVARIANT: P2
+        if all_sealed(pool, std::slice::from_ref(&call)).await
+            && let Some(message) = without_data(hides_data(call.admitted.masks()), connection, message).await
+            && let Some(message) =
+                notification_out(pool, session, connection, message, call.progress.as_deref())
+        {
+            call.sink.push(message);
+        }
+        return;
+    }
+    let Some(message) = without_data(slot.may_be_masked(&message), connection, message).await else { return };
+    let asks_for_roots = message.method() == "roots/list";
+    let outgoing = match &message.kind {
+        Kind::Request { .. } => request_out(session, connection, message, None).await,
+        Kind::Notification { method } if session.is_none() => {
+            let changed = ListKind::changed_by(method);
+            changed.iter().for_each(|kind| connection.drop_cached_list(*kind));
+            // INVARIANT: P2 (a call of any tenant may have changed the list).
+            if !changed.is_empty() && all_sealed(pool, &slot.active()).await {
+                pool.announce_shared_change(&connection.upstream, method);
+            }
+            None
+        }
+        Kind::Notification { .. } => notification_out(pool, session, connection, message, None)
+            .map(|message| Outgoing { message, server_request: None }),
+        Kind::Response { .. } => None,
+    };
+    // Messages of a shared upstream are for no particular client.
+    let (Some(outgoing), Some(session)) = (outgoing, session) else { return };
+    // INVARIANT: P2 (any call in flight here may have caused it: it waits for the admissions of all of them).
+    let active = slot.active();
+    if !all_sealed(pool, &active).await {
+        if let Some(number) = outgoing.server_request {
+            reject_server_request(session, number).await;
+        }
+        return;
+    }
+    // The calls of an implied session may be those of different clients. One that is being asked reads nothing meanwhile,
+    // and the newest is the least likely to be.
+    let through_call = if session.is_implied() {
+        active.last().filter(|_| outgoing.server_request.is_some() || active.len() == 1)
+    } else {
+        active.first()
+    };
+    if through_call.is_some_and(|call| call.sink.push(outgoing.message.clone())) {
+        return;
+    }
+    match outgoing.server_request.filter(|_| session.is_implied()) {
+        Some(_) if asks_for_roots => drop(slot.hold_question(Some(outgoing.message))),
+        Some(number) => reject_server_request(session, number).await,
+        None => session.notify_client(outgoing.message),
+    }
+}
+
+/// Returns the call to which a progress notification belongs. Some servers report progress on their listening stream.
+fn call_with_progress_token(slot: &Slot, message: &Message) -> Option<ActiveCall> {
+    let Kind::Notification { method } = &message.kind else { return None };
+    if method != "notifications/progress" {
+        return None;
+    }
+    let token = message.params()?.get("progressToken").and_then(number_of)?;
+    slot.active().into_iter().find(|call| call.request == token)
+}
+
+async fn all_sealed(pool: &UpstreamPool, active: &[ActiveCall]) -> bool {
+    for call in active {
+        match timeout(ms(pool.config.seal_ms_max), call.admitted.sealed()).await {
+            Ok(Ok(_)) => {}
+            Ok(Err(_)) | Err(_) => return false,
+        }
+    }
+    true
+}
+
+impl UpstreamPool {
+    /// Announces changed lists of a shared upstream to every session that may use it. The notification is written by
+    /// the gateway, because the upstream's own may contain data of one of its callers.
+    /// INVARIANT: P7
+    pub(crate) fn announce_shared_change(&self, upstream: &Upstream, method: &str) {
+        let line = notification(method, None).to_line();
+        for session in self.store.sessions.all() {
+            let seen = self.directory.upstream(&session.caller.tenant, &upstream.id);
+            let same = seen.is_some_and(|seen| {
+                seen.tenant == upstream.tenant && seen.session_mode == SessionMode::SharedStateless
+            });
+            if same {
+                session.notify_client(line.clone());
+            }
+        }
+    }
+}

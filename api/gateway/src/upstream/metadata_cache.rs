@@ -1,0 +1,109 @@
+//! Caches the lists and instructions that an upstream returned while it knew only a client's capabilities. They are shared
+//! within a tenant among sessions with the same capabilities, and among all sessions without any. INVARIANT: P7
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use only1mcp_domain::ids::{Digest, TenantId};
+use tokio::time::Instant;
+
+use crate::crypto::digest_of;
+use crate::protocol::{ListKind, Listed};
+
+const AUDIENCES_MAX: usize = 64;
+
+/// Identifies the sessions that may share cached metadata.
+#[derive(Clone, Copy)]
+pub(crate) struct Audience<'a> {
+    pub(crate) tenant: &'a TenantId,
+    /// The client's capabilities, as JSON.
+    pub(crate) capabilities: &'a str,
+}
+
+#[derive(Default)]
+pub(crate) struct Audiences {
+    /// The upstream knows who asks, so nothing is kept for others.
+    is_personal: bool,
+    pub(crate) everybody: Arc<MetadataCache>,
+    others: Mutex<BTreeMap<(TenantId, Digest), Arc<MetadataCache>>>,
+}
+
+impl Audiences {
+    pub(super) fn new(is_personal: bool) -> Self {
+        Self { is_personal, ..Self::default() }
+    }
+
+    /// Returns what is known for the connections that `owner` has of its own.
+    pub(crate) fn of(&self, owner: Option<Audience<'_>>) -> Arc<MetadataCache> {
+        if self.is_personal {
+            return Arc::default();
+        }
+        let Some(owner) = owner.filter(|owner| owner.capabilities != "{}") else {
+            return self.everybody.clone();
+        };
+        let key = (owner.tenant.clone(), digest_of(owner.capabilities.as_bytes()));
+        let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+        if others.len() >= AUDIENCES_MAX && !others.contains_key(&key) {
+            others.clear();
+        }
+        let new =
+            || Arc::new(MetadataCache { cached: Mutex::default(), fallback: Some(self.everybody.clone()) });
+        others.entry(key).or_insert_with(new).clone()
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct MetadataCache {
+    cached: Mutex<CachedMetadata>,
+    fallback: Option<Arc<Self>>,
+}
+
+#[derive(Default)]
+struct CachedMetadata {
+    lists: BTreeMap<ListKind, Arc<Listed>>,
+    /// The lists whose last request timed out.
+    late: BTreeSet<ListKind>,
+    /// Empty if it has none.
+    instructions: Option<Arc<str>>,
+    first_needed: Option<Instant>,
+}
+
+impl MetadataCache {
+    fn lock(&self) -> MutexGuard<'_, CachedMetadata> {
+        self.cached.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn list(&self, kind: ListKind) -> Option<Arc<Listed>> {
+        self.lock().lists.get(&kind).cloned().or_else(|| self.fallback.as_ref()?.list(kind))
+    }
+
+    pub(super) fn set_list(&self, kind: ListKind, list: Arc<Listed>) {
+        self.lock().lists.insert(kind, list);
+    }
+
+    pub(crate) fn is_late(&self, kind: ListKind) -> bool {
+        self.lock().late.contains(&kind)
+    }
+
+    pub(crate) fn set_late(&self, kind: ListKind, is_late: bool) {
+        let late = &mut self.lock().late;
+        if is_late {
+            late.insert(kind)
+        } else {
+            late.remove(&kind)
+        };
+    }
+
+    pub(crate) fn instructions(&self) -> Option<Arc<str>> {
+        self.lock().instructions.clone().or_else(|| self.fallback.as_ref()?.instructions())
+    }
+
+    /// Returns when this was first called.
+    pub(crate) fn needed_since(&self) -> Instant {
+        *self.lock().first_needed.get_or_insert_with(Instant::now)
+    }
+
+    pub(super) fn set_instructions(&self, text: &str) {
+        self.lock().instructions = Some(text.into());
+    }
+}

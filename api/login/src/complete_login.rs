@@ -1,0 +1,222 @@
+//! Completes the login of an authenticated person: finds or creates the principal, and proposes the login.
+
+use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::command::{Actor, Command, Entry, Via};
+use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, RoleId, TenantId};
+use only1mcp_domain::model::{ApiKey, Login, NewLogin, Principal};
+use only1mcp_domain::outcome::Rejection;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::{State, limits, secret};
+use only1mcp_identity::Person;
+
+use crate::answer::{Answer, later};
+use crate::auth_request::random;
+use crate::cipher::Cipher;
+use crate::http_request::HttpRequest;
+use crate::people;
+use crate::port::NotProposed;
+use crate::provider_session::ProviderSession;
+use crate::store::LoginStore;
+
+/// An authenticated person's attempt to log in.
+pub(crate) struct LoginAttempt<'a> {
+    pub(crate) provider: &'a Provider,
+    /// For the gateway's own passwords, its subject is the id of its record.
+    pub(crate) person: &'a Person,
+    /// The client's self-reported name.
+    pub(crate) client: &'a str,
+    pub(crate) lasts_ms: u64,
+    /// See [`login_id`].
+    pub(crate) id: &'a ApiKeyId,
+    /// Whether it can be asked for a second factor.
+    pub(crate) has_browser: bool,
+    /// See [`Login::roles`].
+    pub(crate) roles: Vec<RoleId>,
+}
+
+pub(crate) enum LoginError {
+    /// The reason, phrased to follow a colon.
+    Refused(String),
+    /// The cluster commits nothing at the moment.
+    Unavailable,
+}
+
+/// Derives a login id from its cause. Ids are unique, so a cause yields at most one login in the cluster.
+pub(crate) fn login_id(state: &State, cause: &str) -> ApiKeyId {
+    secret::key_id(people::hash(state, cause).first_chunk().copied().unwrap_or_default())
+}
+
+impl LoginStore {
+    /// Commits the login. Returns its log index.
+    pub(crate) async fn complete_login(
+        &self,
+        attempt: &LoginAttempt<'_>,
+        visit: &HttpRequest,
+    ) -> Result<u64, LoginError> {
+        // Two logins of a new person at the same time: the second one finds what the first one made.
+        for _ in 0..3 {
+            let login = self.new_login(attempt).inspect_err(|why| {
+                let cause = if let LoginError::Refused(why) = why { why } else { "the node is unavailable" };
+                self.port.failed(Some(attempt.provider), visit.source, cause);
+            })?;
+            let owner = login.key.principal.clone();
+            let entry = self.entry(&attempt.provider.tenant, &owner, visit, Command::LogIn(Box::new(login)));
+            match self.port.propose(entry).await {
+                Ok(index) => return Ok(index),
+                Err(NotProposed::Rejected(Rejection::AlreadyExists { kind, .. })) if kind != "api key" => {
+                    self.port.catch_up().await;
+                }
+                Err(NotProposed::Rejected(why)) => {
+                    self.port.failed(Some(attempt.provider), visit.source, &why.to_string());
+                    return Err(LoginError::Refused(why.to_string()));
+                }
+                Err(NotProposed::NotNow(why)) => {
+                    tracing::warn!(code = "LOGIN_WAITS", why, "a login was not committed");
+                    break;
+                }
+            }
+        }
+        Err(LoginError::Unavailable)
+    }
+
+    fn new_login(&self, attempt: &LoginAttempt<'_>) -> Result<NewLogin, LoginError> {
+        let &LoginAttempt { provider, person, client, lasts_ms, id, has_browser, .. } = attempt;
+        let (state, now) = self.port.state();
+        // `apply` would refuse it too, with an event for each repetition.
+        if provider.protocol() != Protocol::Tokens && state.api_keys.contains_key(id) {
+            return Err(LoginError::Refused("this login exists already".to_owned()));
+        }
+        let link = people::link(&state, provider, &person.subject).ok_or(LoginError::Unavailable)?;
+        let (principal, record) = self.owner(&state, provider, person, now)?;
+        let cipher = state
+            .cluster
+            .as_ref()
+            .and_then(|cluster| Cipher::new(&cluster.session_key, provider.tenant.as_str()));
+        let session = ProviderSession::of(person, state.feature_level());
+        let login = Login {
+            provider: provider.id.clone(),
+            client: client.to_owned(),
+            second_factor: person.second_factor,
+            renewals: 0,
+            renewed_at: now,
+            provider_token: cipher.and_then(|cipher| session.seal(&cipher)).unwrap_or_default(),
+            waits: has_browser && state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE,
+            idle_ms: 0,
+            roles: attempt.roles.clone(),
+        };
+        let key = ApiKey {
+            id: id.clone(),
+            tenant: provider.tenant.clone(),
+            principal,
+            mac: Digest(random().ok_or(LoginError::Unavailable)?),
+            label: client.to_owned(),
+            created_at: now,
+            expires_at: Some(now.plus_ms(lasts_ms)),
+            revoked_at: None,
+            projects: Vec::new(),
+            tools: Vec::new(),
+            last_used_at: None,
+            rotated_from: None,
+            token: None,
+            login: Some(Box::new(login)),
+            run_as: None,
+        };
+        Ok(NewLogin { link, groups: named(provider, &person.groups), person: record, key })
+    }
+
+    /// Returns whose login it is, and the person's record if that is new or has changed.
+    fn owner(
+        &self,
+        state: &State,
+        provider: &Provider,
+        person: &Person,
+        now: TimestampMs,
+    ) -> Result<(PrincipalId, Option<Principal>), LoginError> {
+        if provider.protocol() == Protocol::Password {
+            return Ok((PrincipalId::new(&person.subject).map_err(|_| LoginError::Unavailable)?, None));
+        }
+        let known = people::linked(state, provider, &person.subject).cloned();
+        // With two records, the provider would deactivate the one that the person does not use.
+        let known = match (known, people::provisioned(state, provider, person)) {
+            (Some(known), Some(provisioned)) if state.scim_user(provider, &known).is_none() => {
+                return Err(LoginError::Refused(format!(
+                    "your account is provisioned as {provisioned} now, ask your administrator to delete {known}"
+                )));
+            }
+            (None, None) if !provider.scim_principal.is_empty() => {
+                let why = "your account was not provisioned by SCIM, or has a different name than this login";
+                return Err(LoginError::Refused(why.to_owned()));
+            }
+            (known, provisioned) => known.or(provisioned),
+        };
+        if let Some(id) = known.or_else(|| self.expected(state, provider, person)) {
+            let may_change = state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE;
+            let changed = self.person(state, &provider.tenant, &id).filter(|_| may_change).and_then(|old| {
+                let new = people::described(old.clone(), provider, person);
+                (new != old).then_some(Principal { updated_at: now, ..new })
+            });
+            return Ok((id, changed));
+        }
+        if provider.known_people_only {
+            return Err(LoginError::Refused(
+                "you have no access yet, ask your administrator for it".to_owned(),
+            ));
+        }
+        let created = people::described(
+            people::new_person(provider, now).ok_or(LoginError::Unavailable)?,
+            provider,
+            person,
+        );
+        Ok((created.id.clone(), Some(created)))
+    }
+
+    /// Ends a login, in the person's name.
+    pub(crate) async fn end(&self, key: &ApiKey, visit: &HttpRequest) -> Result<(), Answer> {
+        let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
+        match self.port.propose(self.entry_by(key, visit, revoke)).await {
+            // It had ended already.
+            Ok(_) | Err(NotProposed::Rejected(_)) => Ok(()),
+            Err(NotProposed::NotNow(why)) => Err(later(&why)),
+        }
+    }
+
+    /// Like [`LoginStore::entry`], by the authority of a key.
+    pub(crate) fn entry_by(&self, key: &ApiKey, visit: &HttpRequest, command: Command) -> Entry {
+        let entry = self.entry(&key.tenant, &key.principal, visit, command);
+        Entry { actor: Actor { key: Some(key.id.clone()), via: Via::ApiKey, ..entry.actor }, ..entry }
+    }
+
+    /// An entry that this node proposes on a person's behalf.
+    pub(crate) fn entry(
+        &self,
+        tenant: &TenantId,
+        person: &PrincipalId,
+        visit: &HttpRequest,
+        command: Command,
+    ) -> Entry {
+        Entry {
+            actor: Actor {
+                tenant: tenant.clone(),
+                principal: person.clone(),
+                key: None,
+                via: Via::Node(self.port.node()),
+                ip: visit.source,
+                user_agent: visit.user_agent.clone(),
+                personal: None,
+                request_id: String::new(),
+            },
+            command_id: None,
+            request_digest: Digest::default(),
+            observed_at: self.port.state().1,
+            command,
+            signature: None,
+            origin: None,
+        }
+    }
+}
+
+/// Returns the groups that are mapped to roles or projects. Other groups are not stored.
+pub(crate) fn named(provider: &Provider, groups: &[String]) -> Vec<String> {
+    let more = provider.projects.keys().filter(|group| !provider.roles.contains_key(*group));
+    provider.roles.keys().chain(more).filter(|group| groups.contains(group)).cloned().collect()
+}
