@@ -10,7 +10,6 @@ pub use only1mcp_cluster::{
     RetentionDue, Scrub, TrailFailure,
 };
 use only1mcp_domain::activity::{AuditRead, Caller};
-use only1mcp_domain::apply::{Provider, Sender};
 use only1mcp_domain::audit::SealedEvent;
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::command::Entry;
@@ -21,7 +20,7 @@ use only1mcp_domain::ids::{
     ApiKeyId, AuditIndex, DecisionId, Digest, NodeId, PrincipalId, PublicKey, Revision, TenantId, UpstreamId,
 };
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::model::{Permission, Upstream};
+use only1mcp_domain::model::{Permission, Provider, Sender, Upstream};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};

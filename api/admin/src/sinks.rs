@@ -2,9 +2,8 @@
 
 use only1mcp_cluster::Resend;
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::apply::Sink;
 use only1mcp_domain::ids::RecordId;
-use only1mcp_domain::model::Duty;
+use only1mcp_domain::model::{Duty, Sink};
 use only1mcp_proto::admin as pb;
 use tokio::time::timeout_at;
 

@@ -3,12 +3,11 @@
 use std::fmt::Display;
 use std::ops::Bound;
 
-use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, IdError, MeteringId, PriceId, PrincipalId, ProjectId, RecordId,
     RoleId, RuleId, TenantId, UpstreamId, WebhookId,
 };
-use only1mcp_domain::model::{Constraints, SealMode};
+use only1mcp_domain::model::{AnyRecord, Constraints, SealMode};
 use only1mcp_domain::time::Zones;
 use only1mcp_proto::model as m;
 

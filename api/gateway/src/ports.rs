@@ -16,12 +16,11 @@ use futures_util::future::BoxFuture;
 
 pub use only1mcp_cluster::{Challenge, NoToken, Receipt, Refused, TokenRequest, Used};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
-use only1mcp_domain::apply::{Mask, VirtualServer};
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{
     ApiKeyId, CallId, Digest, McpSessionId, NodeId, PrincipalId, ProjectId, TenantId, UpstreamId,
 };
-use only1mcp_domain::model::{Tags, Upstream};
+use only1mcp_domain::model::{Mask, Tags, Upstream, VirtualServer};
 use only1mcp_domain::price::Metering;
 
 pub use self::admission::{Admission, Route};

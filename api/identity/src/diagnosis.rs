@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use http::header::{DATE, LOCATION};
 use http::{Request, StatusCode};
-use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_domain::time::TimestampMs;
 use url::Url;
 

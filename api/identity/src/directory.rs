@@ -1,6 +1,6 @@
 //! Authenticates and looks up users in an LDAP directory.
 
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use only1mcp_ldap::{AMBIGUOUS_NAME, Directory, LdapError};
 use serde_json::{Map, Value};
 use tokio::sync::Semaphore;

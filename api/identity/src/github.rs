@@ -3,7 +3,7 @@
 
 use http::Request;
 use http::header::{ACCEPT, AUTHORIZATION, USER_AGENT};
-use only1mcp_domain::apply::Protocol;
+use only1mcp_domain::model::Protocol;
 use serde_json::Value;
 
 use crate::error::ProviderError;
@@ -114,7 +114,7 @@ mod tests {
 
     use futures_util::future::BoxFuture;
     use http::Response;
-    use only1mcp_domain::apply::Provider;
+    use only1mcp_domain::model::Provider;
     use serde_json::json;
 
     use super::*;

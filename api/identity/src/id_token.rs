@@ -5,7 +5,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use only1mcp_domain::time::TimestampMs;
 use openidconnect::core::{CoreJsonWebKey, CoreJsonWebKeySet, CoreJsonWebKeyUse, CoreJwsSigningAlgorithm};
 use openidconnect::{JsonWebKey as _, JwsSigningAlgorithm as _};

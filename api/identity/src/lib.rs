@@ -31,10 +31,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use only1mcp_domain::State;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApiKey, TokenRule};
+use only1mcp_domain::model::{ApiKey, Provider, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 
 pub use self::diagnosis::{Diagnosis, try_provider};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use sha2::{Digest as _, Sha256};
 
 use crate::error::{ProviderError, unusable};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use http::Request;
 use http::header::{ACCEPT, AUTHORIZATION, USER_AGENT};
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use only1mcp_domain::time::TimestampMs;
 use openidconnect::core::{CoreClient, CoreResponseType};
 use openidconnect::{

@@ -4,10 +4,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::State;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{ApiKeyId, TenantId};
-use only1mcp_domain::model::ApiKey;
+use only1mcp_domain::model::{ApiKey, Provider};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use serde::{Deserialize, Serialize};

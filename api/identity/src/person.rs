@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use only1mcp_domain::apply::{Preset, Protocol, Provider};
+use only1mcp_domain::model::{Preset, Protocol, Provider};
 use serde_json::{Map, Value};
 
 use crate::error::ProviderError;

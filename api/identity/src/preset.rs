@@ -1,6 +1,6 @@
 //! Defaults per protocol and product: the scopes to request and the names of the returned claims.
 
-use only1mcp_domain::apply::{Preset, Protocol, Provider};
+use only1mcp_domain::model::{Preset, Protocol, Provider};
 
 /// The names of `attribute_mapping` that are no attributes.
 pub(crate) const FIELDS: [&str; 4] = ["subject", "email", "name", "groups"];

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_saml::IdentityProvider;
 pub use only1mcp_saml::LoginRequest;

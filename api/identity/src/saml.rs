@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::Request;
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_saml::{Assertion, IdentityProvider, LoginRequest, Problems, SamlError, Service, ServiceKey};
 use serde_json::{Map, Value};

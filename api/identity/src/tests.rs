@@ -278,9 +278,9 @@ fn long_tokens_are_not_read() {
     assert!(Token::parse(&own.sign(&with("pad", json!("x".repeat(fits + 3))))).is_none());
 }
 
-pub(crate) fn provider() -> only1mcp_domain::apply::Provider {
+pub(crate) fn provider() -> only1mcp_domain::model::Provider {
     let id = only1mcp_domain::ids::RecordId::new("company").unwrap();
-    only1mcp_domain::apply::Provider::new(TenantId::new("acme").unwrap(), id)
+    only1mcp_domain::model::Provider::new(TenantId::new("acme").unwrap(), id)
 }
 
 #[tokio::test]

@@ -1,9 +1,8 @@
 //! A token as a caller presents it: reads it, verifies signature and times, and compares its claims with a key's rule.
 
 use jsonwebtoken::{Algorithm, Header, Validation, decode, decode_header};
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Glob, TokenRule};
+use only1mcp_domain::model::{Glob, Provider, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 use serde::Deserialize;
 use serde_json::{Map, Value};

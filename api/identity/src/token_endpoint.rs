@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, USER_AGENT};
 use http::{Request, StatusCode};
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use serde_json::{Map, Value};
 use url::form_urlencoded::{self, Serializer};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use http::StatusCode;
-use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_identity::{ADMINISTRATION, LoginRequest, ProviderError};
 use url::Url;
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use only1mcp_domain::apply::{Protocol, Provider};
+use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_domain::secret;
 use only1mcp_identity::{ProviderError, reported, same_issuer};
 

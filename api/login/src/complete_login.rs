@@ -1,9 +1,8 @@
 //! Completes the login of an authenticated person: finds or creates the principal, and proposes the login.
 
-use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{ApiKeyId, Digest, PrincipalId, RoleId, TenantId};
-use only1mcp_domain::model::{ApiKey, Login, NewLogin, Principal};
+use only1mcp_domain::model::{ApiKey, Login, NewLogin, Principal, Protocol, Provider};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits, secret};

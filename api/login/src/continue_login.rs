@@ -4,9 +4,8 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApiKey, Login, Method, Step};
+use only1mcp_domain::model::{ApiKey, Login, Method, Protocol, Provider, Step};
 use only1mcp_identity::Person;
 
 use crate::account;

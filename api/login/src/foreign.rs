@@ -4,8 +4,8 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RoleId, TenantId};
+use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_identity::{Person, Recent, Token, TokenError, Tokens};
 
 use crate::complete_login::{LoginAttempt, LoginError, login_id};

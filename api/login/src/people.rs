@@ -1,8 +1,7 @@
 //! Finds the record of a person whom a provider names, and describes the person as the provider does.
 
-use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
-use only1mcp_domain::model::{Principal, PrincipalKind};
+use only1mcp_domain::model::{Principal, PrincipalKind, Protocol, Provider};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{State, limits, secret};
 use only1mcp_identity::{Person, mapped_attributes};

@@ -5,11 +5,10 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::Refusal;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::ids::{ApiKeyId, NodeId};
-use only1mcp_domain::model::{Confidential, Principal, Upstream};
+use only1mcp_domain::model::{Confidential, Principal, Provider, Upstream};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};

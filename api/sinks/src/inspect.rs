@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 
 use only1mcp_cluster::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
-use only1mcp_domain::apply::Sink;
+use only1mcp_domain::model::Sink;
 
 use crate::Runner;
 use crate::attempt::AttemptResult;

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{Alert, Sink};
-use only1mcp_domain::model::{DutyId, Webhook};
+use only1mcp_domain::model::{Alert, DutyId, Sink, Webhook};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::state::State;
 use tokio::task::{AbortHandle, JoinSet};

@@ -4,10 +4,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use only1mcp_domain::State;
-use only1mcp_domain::apply::Watch;
 use only1mcp_domain::audit::FieldFilter;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::TenantStatus;
+use only1mcp_domain::model::{TenantStatus, Watch};
 
 /// The records of a closed tenant cannot be changed, so its sinks and alerts pause automatically.
 pub(crate) fn is_closed(state: &State, tenant: &TenantId) -> bool {

@@ -5,12 +5,11 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use only1mcp_cluster::{Receipt, Refused, Used};
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
-use only1mcp_domain::apply::Mask;
 use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CallId, Digest};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::SealMode;
+use only1mcp_domain::model::{Mask, SealMode};
 use only1mcp_domain::price::Metering;
 use only1mcp_domain::time::TimestampMs;
 use tokio::sync::watch;

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use only1mcp_cluster::Refused;
 use only1mcp_domain::activity::{ItemKind, Refusal, trail};
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::decide::{Denial, Reason};
 use only1mcp_domain::ids::DecisionId;
 use only1mcp_domain::limits::{EVENT_TEXT_BYTES_MAX, FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_PEOPLE};
+use only1mcp_domain::model::Provider;
 
 use crate::batcher::Progress;
 use crate::call::{CallFacts, NotAdmitted};

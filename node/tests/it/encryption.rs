@@ -93,8 +93,7 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     eventually("rows and segments are encrypted with the new key", async || {
         let (done, output) = run(&["keys", "show", "--config", config.to_str().unwrap()]).await;
         assert!(done && output.contains("data key 1: opens"), "{output}");
-        output.contains("idle; since startup 1 rounds")
-            && !output.contains(" 0 bytes re-encrypted")
+        output.contains("idle; since startup 1 rounds") && !output.contains(" 0 bytes re-encrypted")
     })
     .await;
     let query = ["audit", "query", "--all-tenants", "--kind", "ConfigurationChange"];

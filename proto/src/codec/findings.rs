@@ -1,7 +1,7 @@
 //! The command of alerts.
 
-use only1mcp_domain::apply::{AnyRecord, Findings, Matter};
 use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::model::{AnyRecord, Findings, Matter};
 
 use super::error::DecodeError;
 use super::parts::{Decoded, Text as _, required, text, text_list, write_list};

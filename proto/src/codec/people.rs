@@ -1,8 +1,8 @@
 //! The commands of passwords, second factors and SCIM.
 
-use only1mcp_domain::apply::AlertStep;
 use only1mcp_domain::model::{
-    Confidential, Counter, Flow, Kept, Look, Method, Proof, Provision, Provisioned, Reset, Step, TokenStep,
+    AlertStep, Confidential, Counter, Flow, Kept, Look, Method, Proof, Provision, Provisioned, Reset, Step,
+    TokenStep,
 };
 
 use super::error::DecodeError;

@@ -1,11 +1,9 @@
 //! The kinds of records without a table of their own, and their secrets.
 
-use only1mcp_domain::apply::{
-    AccessOffer, Alert, AnyRecord, Catalogue, Credential, Link, LoginPolicy, Mask, Matter, Note, Project,
-    Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
+use only1mcp_domain::model::{
+    AccessOffer, Alert, AnyRecord, Approval, Catalogue, Credential, Link, LoginPolicy, Mask, Matter, Note,
+    Project, Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
 };
-
-use only1mcp_domain::model::Approval;
 
 use super::error::DecodeError;
 use super::parts::{Text as _, required, text};

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{AnyRecord, RecordName};
 use only1mcp_domain::command::{Changes, RecordChange, RecordWrite};
 use only1mcp_domain::ids::SourceId;
+use only1mcp_domain::model::{AnyRecord, RecordName};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 use prost::Message as _;

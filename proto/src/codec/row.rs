@@ -1,9 +1,9 @@
 //! Stored rows. Each contains its own kind, so that a row under the key of another table is refused.
 
-use only1mcp_domain::apply::{PastRow, Version, Was};
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{AuditIndex, Incarnation, NodeId};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::{PastRow, Version, Was};
 use only1mcp_domain::row::{ActivityRow, HeadRow, MetaRow, RowValue, Table};
 use only1mcp_domain::state::{BatchSeen, CommandSeen, Versioned};
 use only1mcp_domain::time::TimestampMs;

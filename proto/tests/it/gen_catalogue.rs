@@ -1,8 +1,8 @@
 //! Generates what feature level 14 adds: virtual servers, catalogues, pins, and upstreams with OAuth or OpenAPI.
 
-use only1mcp_domain::apply::{AnyRecord, Catalogue, ToolPin, UpstreamLogin, VirtualServer};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, Catalogue, ToolPin, UpstreamLogin, VirtualServer};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 

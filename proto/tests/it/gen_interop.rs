@@ -2,9 +2,9 @@
 //! node names, and settings of providers, senders and sinks.
 
 use only1mcp_domain::activity::{Batch, Record, Unauthenticated};
-use only1mcp_domain::apply::{AnyRecord, Provider, Sender, Sink, SinkType};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, Provider, Sender, Sink, SinkType};
 use only1mcp_domain::row::{MetaRow, RowValue};
 use only1mcp_domain::state::Versioned;
 

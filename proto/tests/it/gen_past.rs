@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{AnyRecord, PastRow, Version, Was};
+use only1mcp_domain::model::{AnyRecord, PastRow, Version, Was};
 use only1mcp_domain::row::RowValue;
 
 use crate::random::Gen;

@@ -2,11 +2,10 @@
 
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Batch, Record, Unauthenticated};
-use only1mcp_domain::apply::{AnyRecord, Credential, LoginPolicy, Provider, ScimUser, Sender};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::{
-    ApiKey, Confidential, Counter, Kept, Login, Method, Proof, Provision, Provisioned, Renewal, Reset, RunAs,
-    Step,
+    AnyRecord, ApiKey, Confidential, Counter, Credential, Kept, Login, LoginPolicy, Method, Proof, Provider,
+    Provision, Provisioned, Renewal, Reset, RunAs, ScimUser, Sender, Step,
 };
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use only1mcp_domain::activity::{Admission, Batch, Completion, Record, RulesMet};
-use only1mcp_domain::apply::{AccessOffer, AnyRecord, Mask, Project};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AccessOffer, AnyRecord, Mask, Project};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 

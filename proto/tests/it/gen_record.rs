@@ -1,9 +1,8 @@
 //! Generates what feature level 9 adds: changes of several records, and the rows and refusals that belong to them.
 
-use only1mcp_domain::apply::{AnyRecord, Note, RecordName};
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{RecordId, SourceId};
-use only1mcp_domain::model::ToolRestriction;
+use only1mcp_domain::model::{AnyRecord, Note, RecordName, ToolRestriction};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;

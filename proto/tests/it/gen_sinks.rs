@@ -1,9 +1,9 @@
 //! Generates what feature level 15 adds: sinks, alerts, their matters and their duties.
 
-use only1mcp_domain::apply::{Alert, AlertStep, Findings, Matter, Sink};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Sink};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 

@@ -1,9 +1,8 @@
 //! Generates what feature level 10 adds: keys that tokens prove, and logins through identity providers.
 
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordCommand, RecordWrite};
 use only1mcp_domain::ids::RecordId;
-use only1mcp_domain::model::{ApiKey, Login, NewLogin, Renewal, TokenRule};
+use only1mcp_domain::model::{ApiKey, Login, NewLogin, Provider, Renewal, TokenRule};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 

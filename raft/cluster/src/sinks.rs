@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::pin::Pin;
 
-use only1mcp_domain::apply::Sink;
+use only1mcp_domain::model::Sink;
 
 pub type SinkAnswer<'a, T> = Pin<Box<dyn Future<Output = Result<T, String>> + Send + 'a>>;
 

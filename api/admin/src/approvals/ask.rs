@@ -1,11 +1,10 @@
 //! Self-service access under an offer: a role or a tool after approval, or a role immediately by break-glass.
 
-use only1mcp_domain::apply::AccessOffer;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApprovalChange, ApprovalStep, Glob, Wanted};
+use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, Glob, Wanted};
 use only1mcp_proto::admin as pb;
 use sha3::{Digest as _, Sha3_256};
 

@@ -1,9 +1,8 @@
 //! The caller's relation to a tenant's approvals, which determines what it may see and do.
 
-use only1mcp_domain::apply::AccessOffer;
 use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request};
 use only1mcp_domain::ids::{DecisionId, RecordId, TenantId};
-use only1mcp_domain::model::{Approval, ApprovalStatus, Approvers, Permission};
+use only1mcp_domain::model::{AccessOffer, Approval, ApprovalStatus, Approvers, Permission};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::authority::Need;

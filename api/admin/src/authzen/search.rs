@@ -4,10 +4,9 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use only1mcp_domain::apply::ToolPin;
 use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{ToolPin, Upstream};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -3,11 +3,10 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{NotKept, Rewind};
 use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Request, Unknown};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::Permission;
+use only1mcp_domain::model::{NotKept, Permission, Rewind};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_files::values::time_text;
 use only1mcp_proto::admin as pb;

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::Mask;
 use only1mcp_domain::decide::{Action, Arguments, CompiledPolicy, Decision, Hints, Reason, Request};
+use only1mcp_domain::model::Mask;
 use only1mcp_proto::admin as pb;
 
 /// From worst to best for the caller.

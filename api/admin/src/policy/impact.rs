@@ -5,11 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::decide::split_item;
 use only1mcp_domain::ids::{PrincipalId, RoleId, TenantId};
 use only1mcp_domain::model::{
-    CallConditions, Constraints, DenyRule, DenySubject, Glob, Grant, Role, Tenant, ToolRestriction,
+    AnyRecord, CallConditions, Constraints, DenyRule, DenySubject, Glob, Grant, Role, Tenant, ToolRestriction,
 };
 use only1mcp_domain::state::State;
 

@@ -1,7 +1,7 @@
 //! Notifies a person by email of an administrator's action on their account.
 
-use only1mcp_domain::apply::Sender;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::model::Sender;
 use tokio::time::{Instant, timeout};
 
 use crate::call::Call;

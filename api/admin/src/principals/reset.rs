@@ -1,10 +1,9 @@
 //! Helps a person in: lifts locks, invites it to choose a password, takes lost second factors away.
 
-use only1mcp_domain::apply::Protocol;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Permission, Reset};
+use only1mcp_domain::model::{Permission, Protocol, Reset};
 use only1mcp_domain::secret;
 use only1mcp_proto::admin as pb;
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{AnyRecord, RecordName, Required, required_for_change};
+use only1mcp_domain::apply::{Required, required_for_change};
 use only1mcp_domain::command::{Changes, Command, Entry, RecordChange, RecordWrite};
 use only1mcp_domain::ids::{SourceId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::Permission;
+use only1mcp_domain::model::{AnyRecord, Permission, RecordName};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;

@@ -1,10 +1,11 @@
 //! The fields of a record that the server sets, and the checks that only the proposing node can make. `Records/Apply`
 //! and the typed RPCs both go through here.
 
-use only1mcp_domain::apply::{AnyRecord, header_values};
+use only1mcp_domain::apply::header_values;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{
-    Budget, Constraints, DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Upstream, Webhook,
+    AnyRecord, Budget, Constraints, DenyRule, Grant, Principal, Role, Tenant, ToolRestriction, Upstream,
+    Webhook,
 };
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;

@@ -3,10 +3,9 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Grant, Tenant, Upstream};
+use only1mcp_domain::model::{AnyRecord, Grant, Tenant, Upstream};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use only1mcp_domain::apply::{AnyRecord, RecordName};
 use only1mcp_domain::ids::{RoleId, TenantId};
-use only1mcp_domain::model::Role;
+use only1mcp_domain::model::{AnyRecord, RecordName, Role};
 
 /// Kinds that refer to others, after those. No kind refers to the remaining ones.
 const ORDER: [&str; 7] = ["tenant", "principal", "role", "exchange_rate", "restriction", "grant", "sink"];

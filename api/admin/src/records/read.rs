@@ -3,11 +3,12 @@
 use std::ops::Bound;
 
 use imbl::OrdMap;
-use only1mcp_domain::apply::{AnyRecord, RecordName, required_for_change};
+use only1mcp_domain::apply::required_for_change;
 use only1mcp_domain::command::{Changes, RecordChange};
 use only1mcp_domain::command::{Command, RecordWrite};
 use only1mcp_domain::ids::{ApiKeyId, SourceId};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::{AnyRecord, RecordName};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 

@@ -1,8 +1,8 @@
 //! Fills in the settings of a sink whose default changed with feature level 18. An existing sink keeps what it has, because
 //! its receiver is set up for that.
 
-use only1mcp_domain::apply::{Sink, SinkType};
 use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::{Sink, SinkType};
 use only1mcp_domain::{State, limits};
 use only1mcp_proto::model as m;
 

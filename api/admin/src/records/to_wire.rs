@@ -1,7 +1,6 @@
 //! Shows records of any kind to a caller who may read them. Secrets are left out, or shown by a fingerprint.
 
-use only1mcp_domain::apply::AnyRecord;
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{AnyRecord, Upstream};
 use only1mcp_domain::secret;
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::AnyRecord;
 use only1mcp_proto::admin as pb;
 use tokio::sync::mpsc;
 use tonic::Status;

@@ -3,11 +3,11 @@
 use std::sync::atomic::Ordering;
 
 use only1mcp_admin::ports::ClusterPort as _;
-use only1mcp_domain::apply::{AccessOffer, AnyRecord};
 use only1mcp_domain::command::{Actor, Changes, Command, Entry, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{Digest, NodeId, PrincipalId, RecordId, RoleId, RuleId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AccessOffer, AnyRecord};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::approvals_client::ApprovalsClient;

@@ -317,7 +317,7 @@ impl HostPort for Memory {
 
     fn send_mail(
         &self,
-        _: only1mcp_domain::apply::Sender,
+        _: only1mcp_domain::model::Sender,
         _: only1mcp_admin::ports::Letter,
     ) -> BoxFuture<'_, Result<(), String>> {
         async { Err("no server is reached from here".to_owned()) }.boxed()
@@ -326,7 +326,7 @@ impl HostPort for Memory {
     /// Tells whom it was asked about.
     fn try_provider(
         &self,
-        provider: only1mcp_domain::apply::Provider,
+        provider: only1mcp_domain::model::Provider,
     ) -> BoxFuture<'_, only1mcp_identity::Diagnosis> {
         async move { only1mcp_identity::Diagnosis { problems: vec![provider.issuer], warnings: Vec::new() } }
             .boxed()

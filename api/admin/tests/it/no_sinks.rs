@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use only1mcp_cluster::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
-use only1mcp_domain::apply::Sink;
+use only1mcp_domain::model::Sink;
 
 pub struct NoSinks;
 

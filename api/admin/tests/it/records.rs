@@ -237,7 +237,7 @@ async fn watch_sends_what_the_caller_may_read() {
 #[tokio::test]
 async fn records_of_every_kind_are_listed_and_shown_as_the_caller_may_read_them() {
     let world = world().await;
-    let kinds = only1mcp_domain::apply::AnyRecord::kinds();
+    let kinds = only1mcp_domain::model::AnyRecord::kinds();
     assert_eq!(kinds.len(), 33);
     for kind in kinds {
         let list = |page_size| pb::ListRecordsRequest { kind: kind.into(), page_size, ..Default::default() };

@@ -1,7 +1,7 @@
 //! Tests of the defaults that new sinks get from feature level 18 on, and that existing sinks are spared.
 
-use only1mcp_domain::apply::Sink;
 use only1mcp_domain::limits::FEATURE_LEVEL_INTEROP;
+use only1mcp_domain::model::Sink;
 use only1mcp_files::read;
 use tonic::Status;
 

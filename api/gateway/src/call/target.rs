@@ -2,10 +2,9 @@
 
 use bytestring::ByteString;
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::apply::VirtualServer;
 use only1mcp_domain::ids::{Digest, UpstreamId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Tags, is_tag_key, is_tag_value};
+use only1mcp_domain::model::{Tags, VirtualServer, is_tag_key, is_tag_value};
 use serde_json::value::RawValue;
 
 use crate::crypto::digest_of;

@@ -1,6 +1,6 @@
 //! An item as a virtual server lists it. `call/target.rs` goes the other way.
 
-use only1mcp_domain::apply::VirtualServer;
+use only1mcp_domain::model::VirtualServer;
 use serde_json::value::RawValue;
 
 use crate::json::{RawObject, string};

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::Mask;
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{Mask, Upstream};
 use serde_json::json;
 use tokio::sync::Semaphore;
 

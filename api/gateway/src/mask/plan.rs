@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_domain::apply::Mask;
+use only1mcp_domain::model::Mask;
 
 /// Where several rules end at one value, the first of these is done.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

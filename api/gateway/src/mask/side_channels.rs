@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use only1mcp_domain::apply::Mask;
 use only1mcp_domain::decide::Decision;
+use only1mcp_domain::model::Mask;
 use serde_json::value::RawValue;
 
 use super::answer::Masked;

@@ -7,11 +7,10 @@ use std::sync::{Arc, Mutex};
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
-use only1mcp_domain::apply::Mask;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::decide::{Decision, Denial, Evidence, Reason, RolePath};
 use only1mcp_domain::ids::*;
-use only1mcp_domain::model::{ClusterSettings, Permission, SealMode, Sighting, Upstream};
+use only1mcp_domain::model::{ClusterSettings, Mask, Permission, SealMode, Sighting, Upstream};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::price::Metering;
 use only1mcp_domain::state::{Cluster, State, Versioned};

@@ -1,6 +1,6 @@
 //! Tests that masks cover every copy of a value in every wrapper, and report only what they withheld.
 
-use only1mcp_domain::apply::Mask;
+use only1mcp_domain::model::Mask;
 use serde_json::{Value, json};
 
 use crate::masks::{Masking, TAKEN_OUT, is_note, mask, plain, text};

@@ -4,9 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use only1mcp_domain::activity::CallOutcome;
-use only1mcp_domain::apply::Mask;
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::Glob;
+use only1mcp_domain::model::{Glob, Mask};
 use serde_json::{Value, json};
 
 use crate::client::{Client, request};

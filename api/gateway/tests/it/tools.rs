@@ -1,7 +1,7 @@
 //! An upstream with a given list of tools, and the records that change how they are offered.
 
-use only1mcp_domain::apply::{Catalogue, VirtualServer};
 use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::{Catalogue, VirtualServer};
 use only1mcp_domain::state::Versioned;
 use serde_json::{Value, json};
 

@@ -1,8 +1,7 @@
 //! The challenge of a page. It is encrypted into the form, so any node can verify the response. It is bound to one
 //! request, which yields one login, so it cannot be replayed.
 
-use only1mcp_domain::apply::{Provider, Sender};
-use only1mcp_domain::model::Method;
+use only1mcp_domain::model::{Method, Provider, Sender};
 use only1mcp_factors::{Passkey, RelyingParty, Totp};
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,10 @@
 //! A person's credentials, decrypted for one request, and the recording of attempts to use them.
 
-use only1mcp_domain::apply::{Credential, Provider};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId};
-use only1mcp_domain::model::{Confidential, Counter, Kept, Method, Principal, Proof, Step};
+use only1mcp_domain::model::{
+    Confidential, Counter, Credential, Kept, Method, Principal, Proof, Provider, Step,
+};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_factors::{BackupCodes, FactorError, Passkey, Totp};
 use serde::{Deserialize, Serialize};

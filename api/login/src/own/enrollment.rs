@@ -1,8 +1,7 @@
 //! Enrollment and removal of second factors, and password changes.
 
-use only1mcp_domain::apply::Protocol;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Counter, Method, Step};
+use only1mcp_domain::model::{Counter, Method, Protocol, Step};
 use only1mcp_factors::{BackupCodes, Totp};
 use only1mcp_senders::phone_number;
 

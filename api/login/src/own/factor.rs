@@ -1,7 +1,6 @@
 //! Verifies the second factor of a pending login.
 
-use only1mcp_domain::apply::Sender;
-use only1mcp_domain::model::{Counter, Method, Step};
+use only1mcp_domain::model::{Counter, Method, Sender, Step};
 use only1mcp_factors::{FactorError, digits, same_code};
 use only1mcp_senders::{SendError, Sms};
 

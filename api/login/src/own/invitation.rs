@@ -4,9 +4,8 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use only1mcp_domain::apply::Protocol;
 use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::model::{Method, Step};
+use only1mcp_domain::model::{Method, Protocol, Step};
 
 use super::challenge::Challenge;
 use super::{Credentials, StepError};

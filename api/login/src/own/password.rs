@@ -6,9 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use axum::extract::{Path, State};
-use only1mcp_domain::apply::{Protocol, Provider};
 use only1mcp_domain::limits::FAILURES_MAX;
-use only1mcp_domain::model::{Method, Principal, Step};
+use only1mcp_domain::model::{Method, Principal, Protocol, Provider, Step};
 use only1mcp_factors::{FactorError, RelyingParty};
 use only1mcp_identity::{Person, ProviderError};
 use tokio::time::{Duration, Instant, sleep_until};

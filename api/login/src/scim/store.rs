@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, RecordId};
-use only1mcp_domain::model::{ApiKey, Confidential, Principal, Provision, Provisioned};
+use only1mcp_domain::model::{ApiKey, Confidential, Principal, Provider, Provision, Provisioned};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::{State, limits};
 use only1mcp_identity::{Person, mapped_attributes};

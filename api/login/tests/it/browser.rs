@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::apply::{LoginPolicy, Provider};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{Principal, Reset};
+use only1mcp_domain::model::{LoginPolicy, Principal, Provider, Reset};
 use only1mcp_domain::secret;
 use only1mcp_login::LoginPort as _;
 

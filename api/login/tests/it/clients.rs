@@ -1,7 +1,7 @@
 //! Clients that a document describes, floods of others, and how long their tokens last.
 
 use http::StatusCode;
-use only1mcp_domain::apply::LoginPolicy;
+use only1mcp_domain::model::LoginPolicy;
 use only1mcp_login::LoginPort as _;
 use serde_json::json;
 

@@ -1,9 +1,9 @@
 //! Second factors: each counts once, locks, and cannot be walked around. Passkeys need a real browser, see the node's tests.
 
 use futures_util::future::join_all;
-use only1mcp_domain::apply::{LoginPolicy, Sender};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::limits::{BACKUP_CODES_DEFAULT, FAILURES_MAX, LOCK_MS};
+use only1mcp_domain::model::{LoginPolicy, Sender};
 use only1mcp_factors::Totp;
 use only1mcp_login::LoginPort as _;
 

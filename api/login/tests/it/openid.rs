@@ -3,7 +3,7 @@
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use serde_json::{Value, json};
 
 use crate::idp::{IDP, Key, NOW_S, SECRET, Setup, provider};

@@ -1,8 +1,8 @@
 //! What a provider says after the login: renewals, back-channel logouts, and its own access tokens.
 
 use http::StatusCode;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::Provider;
 use only1mcp_identity::{Token, TokenError};
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! `provider test` reports a problem where a login would fail, and a warning where it would work.
 
-use only1mcp_domain::apply::Provider;
+use only1mcp_domain::model::Provider;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_identity::{Diagnosis, try_provider};
 use serde_json::json;

@@ -2,8 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::Provider;
 
 use crate::browser::Browser;
 use crate::peer::{REQUEST, encoded};

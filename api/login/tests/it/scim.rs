@@ -2,9 +2,8 @@
 
 use axum::body::Body;
 use http::Request;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::model::{ApiKey, Principal, PrincipalKind};
+use only1mcp_domain::model::{ApiKey, Principal, PrincipalKind, Provider};
 use only1mcp_domain::secret;
 use only1mcp_login::LoginPort as _;
 use serde_json::{Value, json};

@@ -5,10 +5,9 @@ use std::borrow::Cow;
 
 use jiff::SignedDuration;
 use only1mcp_domain::State;
-use only1mcp_domain::apply::{Alert, Matter, Watch};
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{Approval, ApprovalStatus, Wanted};
+use only1mcp_domain::model::{Alert, Approval, ApprovalStatus, Matter, Wanted, Watch};
 
 use super::rule;
 use super::tracker::InstanceTracker;

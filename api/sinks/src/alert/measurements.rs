@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{Alert, Matter, Watch};
 use only1mcp_domain::ledger::{LimitId, limit_of_account};
+use only1mcp_domain::model::{Alert, Matter, Watch};
 
 use super::rule;
 use crate::inspect::lag;

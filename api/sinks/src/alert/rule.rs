@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use only1mcp_domain::apply::{Alert, Matter, Watch, fill_template};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::{Alert, Matter, Watch, fill_template};
 
 use crate::batch::DAY_MS;
 use crate::form::{cut, or, time};

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use only1mcp_domain::apply::{Alert, AlertStep, Matter, Watch};
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::limits;
+use only1mcp_domain::model::{Alert, AlertStep, Matter, Watch};
 
 use super::rule::{self, HOUR_MS};
 use crate::form::cut;

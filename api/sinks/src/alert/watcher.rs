@@ -6,11 +6,11 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use only1mcp_domain::State;
-use only1mcp_domain::apply::{Alert, AlertStep, Findings, Matter, Watch};
 use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, RecordId};
 use only1mcp_domain::limits;
+use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Watch};
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant, sleep};
 

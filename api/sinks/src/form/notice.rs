@@ -1,7 +1,7 @@
 //! Reads the notification of an alert from its event.
 
-use only1mcp_domain::apply::AlertStep;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome, Severity, event_digest};
+use only1mcp_domain::model::AlertStep;
 
 use super::{Json as _, cut, parsed};
 

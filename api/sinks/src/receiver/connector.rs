@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use only1mcp_domain::apply::{AlertStep, Sink, SinkType};
 use only1mcp_domain::audit::{AuditEvent, Severity};
+use only1mcp_domain::model::{AlertStep, Sink, SinkType};
 use serde_json::Value;
 use tokio::sync::OnceCell;
 

@@ -1,8 +1,8 @@
 //! Per receiver type: its guarantee, how to send to it, and whether it can be queried.
 
 use futures_util::FutureExt as _;
-use only1mcp_domain::apply::Sink;
-use only1mcp_domain::apply::SinkType::*;
+use only1mcp_domain::model::Sink;
+use only1mcp_domain::model::SinkType::*;
 
 use super::{
     Connector, beats, chat, datadog, elastic, file, jira, mail_sms, otlp, pagerduty, postgres, s3,

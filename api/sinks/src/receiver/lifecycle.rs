@@ -1,7 +1,7 @@
 //! Keeps a sink's own rule in a bucket's lifecycle configuration, and leaves all else in it unchanged.
 
 use http::Method;
-use only1mcp_domain::apply::Sink;
+use only1mcp_domain::model::Sink;
 
 use super::bucket::Bucket;
 use super::xml::{elements, values};

@@ -2,7 +2,7 @@
 
 use futures_util::future::join_all;
 use http::{Request, Response, StatusCode};
-use only1mcp_domain::apply::Sender;
+use only1mcp_domain::model::Sender;
 use only1mcp_senders::{Mail, MailClient, SendError, Sms};
 use tokio::time::{Duration, timeout};
 

@@ -1,7 +1,7 @@
 //! The PagerDuty Events API v2. The alert instance key is the deduplication key.
 
-use only1mcp_domain::apply::AlertStep;
 use only1mcp_domain::audit::Severity;
+use only1mcp_domain::model::AlertStep;
 use serde_json::json;
 
 use super::Connector;

@@ -2,8 +2,8 @@
 //! receiver closes it.
 //! Source: RFC 5424; RFC 5425 (TLS), RFC 6587 (TCP), RFC 5426 (UDP).
 
-use only1mcp_domain::apply::Sink;
 use only1mcp_domain::audit::Severity;
+use only1mcp_domain::model::Sink;
 use tokio::io::AsyncWriteExt as _;
 use tokio::net::{UdpSocket, lookup_host};
 use tokio::time::{Duration, sleep, timeout};

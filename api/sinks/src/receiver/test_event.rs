@@ -1,11 +1,11 @@
 //! `ctl sink test`: sends an event with index 0, or an alert instance that fires and resolves, through the normal
 //! delivery path.
 
-use only1mcp_domain::apply::SinkType;
 use only1mcp_domain::audit::{
     AuditEvent, EventActor, EventKind, EventOutcome, EventResource, SealedEvent, Severity, event_digest,
 };
 use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::model::SinkType;
 use only1mcp_domain::time::TimestampMs;
 
 use super::{Connector, s3};

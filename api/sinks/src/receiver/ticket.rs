@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::apply::AlertStep;
+use only1mcp_domain::model::AlertStep;
 use serde_json::Value;
 
 use super::Connector;

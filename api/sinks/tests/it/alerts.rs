@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{AccessOffer, Alert, Watch};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, RecordId, RoleId, TenantId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, MATTERS_PER_ALERT_MAX};
-use only1mcp_domain::model::{ApprovalChange, ApprovalStep, Approvers, Budget, TimeWindow, Wanted, Weekdays};
+use only1mcp_domain::model::{
+    AccessOffer, Alert, ApprovalChange, ApprovalStep, Approvers, Budget, TimeWindow, Wanted, Watch, Weekdays,
+};
 use only1mcp_sinks::ports::Member;
 use tokio::time::{Duration, sleep};
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_cluster::{Resend, SinksPort as _};
-use only1mcp_domain::apply::{Sink, SinkType};
+use only1mcp_domain::model::{Sink, SinkType};
 
 use crate::memory::Memory;
 use crate::node::{MINUTE_MS, sink};

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use only1mcp_domain::apply::{Sender, Sink, SinkType};
 use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::model::{Sender, Sink, SinkType};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};

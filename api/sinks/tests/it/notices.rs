@@ -2,9 +2,8 @@
 
 use std::sync::{Arc, Mutex};
 
-use only1mcp_domain::apply::{Sink, SinkType};
 use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::model::Principal;
+use only1mcp_domain::model::{Principal, Sink, SinkType};
 use serde_json::json;
 
 use crate::memory::{Memory, eventually};

@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{Sink, SinkType};
 use only1mcp_domain::command::{Command, DutyProgress};
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::TenantStatus;
+use only1mcp_domain::model::{Sink, SinkType, TenantStatus};
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;

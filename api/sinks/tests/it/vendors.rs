@@ -1,7 +1,7 @@
 //! Sinks against loopback receivers that behave as their vendors document. `VENDORS.md` has the sources.
 
 use only1mcp_cluster::SinksPort as _;
-use only1mcp_domain::apply::{Sink, SinkType};
+use only1mcp_domain::model::{Sink, SinkType};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;

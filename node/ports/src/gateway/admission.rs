@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::apply::Mask;
 use only1mcp_domain::ids::{CallId, UpstreamId};
+use only1mcp_domain::model::Mask;
 use only1mcp_domain::price::Metering;
 use only1mcp_enforcer::{Admitted, CallFacts, RouteKey};
 use only1mcp_gateway::ports::{

@@ -3,10 +3,9 @@
 use std::net::IpAddr;
 
 use futures_util::future::BoxFuture;
-use only1mcp_domain::apply::Protocol;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{ApiKey, NodeRole, PrincipalKind, TokenRule};
+use only1mcp_domain::model::{ApiKey, NodeRole, PrincipalKind, Protocol, TokenRule};
 use only1mcp_gateway::ports::{Authentication, Identity, Login, TokenRefused};
 use only1mcp_identity::{Token, TokenError};
 use only1mcp_login::without_server;

@@ -1,9 +1,10 @@
 //! Finds the records in a command that hold data to be encrypted.
 
-use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::command::{Command, RecordCommand, RecordWrite};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::{ApprovalStep, Confidential, Principal, Provisioned, Tenant, Upstream};
+use only1mcp_domain::model::{
+    AnyRecord, ApprovalStep, Confidential, Principal, Provisioned, Tenant, Upstream,
+};
 
 #[derive(Default)]
 pub(super) struct Encryptable<'c> {

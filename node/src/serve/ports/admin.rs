@@ -12,13 +12,12 @@ use only1mcp_admin::ports::{
 };
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{AuditRead, ItemKind, Refusal};
-use only1mcp_domain::apply::{Provider, Sender};
 use only1mcp_domain::audit::SealedEvent;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{ApiKeyId, AuditIndex, NodeId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::LimitId;
-use only1mcp_domain::model::{NodeRole, Upstream};
+use only1mcp_domain::model::{NodeRole, Provider, Sender, Upstream};
 use only1mcp_domain::row::RowKey;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;

@@ -1,6 +1,6 @@
 //! Masks and access offers.
 
-use only1mcp_domain::apply::{AccessOffer, Mask};
+use only1mcp_domain::model::{AccessOffer, Mask};
 
 use crate::codec::messages::messages;
 use crate::model;

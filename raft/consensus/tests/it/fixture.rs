@@ -14,7 +14,6 @@ use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{
     Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal,
 };
-use only1mcp_domain::apply::{AnyRecord, LoginPolicy, Note, Provider, Sender};
 use only1mcp_domain::audit::{Expired, RetentionClass, SealedEvent, Verifier};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite, Secret32, Via};
 use only1mcp_domain::decide::Reason;
@@ -25,10 +24,10 @@ use only1mcp_domain::ids::{
 use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, Charge, LimitId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    ApiKey, Budget, BudgetScope, Confidential, Counter, DutyId, Glob, Held, Kept, Login, Measure, Method,
-    NewLogin, Offer, PeriodKind, Personal, Principal, PrincipalKind, Proof, Provision, Provisioned, Renewal,
-    Reset, RetentionDays, RunAs, SealMode, Slot, Step, TenantKey, TokenRule, ToolRestriction, Webhook,
-    WebhookEvent, WrappedKey,
+    AnyRecord, ApiKey, Budget, BudgetScope, Confidential, Counter, DutyId, Glob, Held, Kept, Login,
+    LoginPolicy, Measure, Method, NewLogin, Note, Offer, PeriodKind, Personal, Principal, PrincipalKind,
+    Proof, Provider, Provision, Provisioned, Renewal, Reset, RetentionDays, RunAs, SealMode, Sender, Slot,
+    Step, TenantKey, TokenRule, ToolRestriction, Webhook, WebhookEvent, WrappedKey,
 };
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{Engine, FileRaftLog, FileSegments, RaftLogOptions, SledEngine};

@@ -2,10 +2,10 @@
 //! failed logins, and settings of providers, senders and sinks.
 
 use only1mcp_domain::activity::{Batch, Record, Unauthenticated};
-use only1mcp_domain::apply::{AnyRecord, Provider, Sender, Sink, SinkType};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{Digest, NodeId, RecordId, RuleId, TenantId, UpstreamId};
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, Provider, Sender, Sink, SinkType};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::world::{START_MS, World};

@@ -1,10 +1,10 @@
 //! Adds to the fixture what feature level 17 introduced: conditions on calls, a mask, an offer, approvals, and with their
 //! changes the past of the policy.
 
-use only1mcp_domain::apply::{AccessOffer, AnyRecord, Mask, Project};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{Digest, NodeId, RecordId, RoleId, RuleId, TenantId};
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AccessOffer, AnyRecord, Mask, Project};
 
 use crate::world::World;
 

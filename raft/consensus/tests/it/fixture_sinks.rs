@@ -1,8 +1,8 @@
 //! Adds to the fixture what feature level 15 introduced: a sink, and a firing alert.
 
-use only1mcp_domain::apply::{Alert, AlertStep, Findings, Matter, Sink, SinkType, Watch};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{NodeId, RecordId, TenantId};
+use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Sink, SinkType, Watch};
 
 use crate::world::{START_MS, World};
 

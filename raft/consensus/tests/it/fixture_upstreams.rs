@@ -1,11 +1,11 @@
 //! Adds to the fixture what feature levels 13 and 14 introduced: the handling of an upstream, its pins and logins, a virtual
 //! server, and a catalogue.
 
-use only1mcp_domain::apply::{Catalogue, VirtualServer};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite, Via};
 use only1mcp_domain::ids::{NodeId, RecordId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{Catalogue, VirtualServer};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::world::{START_MS, World};

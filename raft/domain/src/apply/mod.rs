@@ -43,11 +43,3 @@ pub use holdings::Holdings;
 pub use kinds::upstream::header_values;
 pub use records::NamedRecords;
 pub use rows::StateHasher;
-
-// Former paths of the record types. Import them from `model`.
-pub use crate::model::{
-    AccessOffer, Alert, AlertStep, AnyRecord, Catalogue, Credential, Findings, Link, LoginPolicy, Mask,
-    Matter, NotKept, Note, Past, PastRow, PlainRecords, Preset, Project, Protocol, Provider, RecordName,
-    Rewind, ScimGroup, ScimUser, Sender, Sink, SinkType, ToolPin, UpstreamLogin, Version, VirtualServer, Was,
-    Watch, fill_template,
-};

@@ -1,9 +1,9 @@
 //! Roles and tools that people ask for under an offer, and break-glass.
 
 use only1mcp_domain::Rejection;
-use only1mcp_domain::apply::AccessOffer;
 use only1mcp_domain::audit::{EventKind, Severity};
 use only1mcp_domain::limits::*;
+use only1mcp_domain::model::AccessOffer;
 use only1mcp_domain::model::*;
 use only1mcp_domain::time::TimestampMs;
 

@@ -1,10 +1,10 @@
 //! Approvals of calls: who parks and decides them, what they bind, and how they end.
 
 use only1mcp_domain::activity::{Admission, Record, RulesMet};
-use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::command::{Actor, Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::*;
 use only1mcp_domain::limits::*;
+use only1mcp_domain::model::AnyRecord;
 use only1mcp_domain::model::*;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{Outcome, Rejection};

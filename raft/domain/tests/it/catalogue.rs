@@ -1,10 +1,11 @@
 //! Pins, people's tokens for upstreams, and what records of feature level 14 refuse.
 
-use only1mcp_domain::apply::{Catalogue, Required, ToolPin, VirtualServer, required};
+use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{Catalogue, ToolPin, VirtualServer};
 
 use crate::apply_world::*;
 use crate::login_policy::pass_ms;

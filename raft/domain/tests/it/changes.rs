@@ -1,10 +1,9 @@
 //! Tests of several changes in one entry, and of the sources that make records.
 
-use only1mcp_domain::apply::{AnyRecord, Note, RecordName};
 use only1mcp_domain::command::{Actor, Changes, Command, RecordChange, RecordCommand, RecordWrite};
 use only1mcp_domain::ids::{RecordId, SourceId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ClusterSettings, Permission};
+use only1mcp_domain::model::{AnyRecord, ClusterSettings, Note, Permission, RecordName};
 use only1mcp_domain::outcome::{Applied, Rejection};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;

@@ -115,7 +115,7 @@ fn helpdesk_does_not_give_an_expected_administrator_its_own_address() {
         world.submit(&by_key("acme", "bot"), put(ann)).outcome.is_ok()
     };
     assert!(change(&mut world, true), "nobody is known by address yet");
-    world.must(put(only1mcp_domain::apply::Provider {
+    world.must(put(only1mcp_domain::model::Provider {
         mail_domains: vec!["acme.example".to_owned()],
         ..provider()
     }));

@@ -2,12 +2,12 @@
 
 use only1mcp_domain::Rejection;
 use only1mcp_domain::activity::{Record, Unauthenticated};
-use only1mcp_domain::apply::{AnyRecord, Provider, Sender, Sink, SinkType};
 use only1mcp_domain::audit::FieldFilter;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::limits::{FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_POLICY};
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, Provider, Sender, Sink, SinkType};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 

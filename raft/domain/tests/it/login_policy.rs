@@ -1,13 +1,13 @@
 //! What a tenant's login policy binds, and the types of providers, from feature level 11 on.
 
 use only1mcp_domain::activity::Record;
-use only1mcp_domain::apply::{AnyRecord, LoginPolicy, Provider};
 use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::{Action, CompiledPolicy, Context, Decision, Reason, Request};
 use only1mcp_domain::ids::{NodeId, RecordId};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, LoginPolicy, Provider};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;

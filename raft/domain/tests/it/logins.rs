@@ -1,13 +1,13 @@
 //! Logins through identity providers, from feature level 10 on.
 
 use only1mcp_domain::Rejection;
-use only1mcp_domain::apply::{AnyRecord, Provider};
 use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite};
 use only1mcp_domain::decide::{Action, CompiledPolicy, Context, Decision, Reason, Request};
 use only1mcp_domain::ids::{PrincipalId, RecordId};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, Provider};
 use only1mcp_domain::standing::CallerId;
 use only1mcp_domain::time::TimestampMs;
 

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::apply::{Mask, Project};
 use only1mcp_domain::decide::{
     Action, Arguments, CallContext, CompiledPolicy, Context, Decision, Hints, Reason, Request,
 };
 use only1mcp_domain::ids::{PrincipalId, RecordId, RuleId, TenantId};
 use only1mcp_domain::model::{
-    ArgumentCondition, CallConditions, DenyRule, DenySubject, Environment, Glob, Permission, ToolRestriction,
+    ArgumentCondition, CallConditions, DenyRule, DenySubject, Environment, Glob, Mask, Permission, Project,
+    ToolRestriction,
 };
 use only1mcp_domain::time::TimestampMs;
 

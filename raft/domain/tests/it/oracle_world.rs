@@ -2,14 +2,13 @@
 //! records are broken on purpose.
 
 use only1mcp_domain::State;
-use only1mcp_domain::apply::{LoginPolicy, Mask, Project, Provider};
 use only1mcp_domain::ids::{
     ApiKeyId, PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
 };
 use only1mcp_domain::model::{
-    ApiKey, Constraints, DenyRule, DenySubject, Environment, Glob, Grant, Login, Permission, Principal,
-    PrincipalKind, Role, SealMode, StandingApproval, Tenant, TenantStatus, TimeWindow, ToolRestriction,
-    Upstream, Weekdays, built_in_roles,
+    ApiKey, Constraints, DenyRule, DenySubject, Environment, Glob, Grant, Login, LoginPolicy, Mask,
+    Permission, Principal, PrincipalKind, Project, Provider, Role, SealMode, StandingApproval, Tenant,
+    TenantStatus, TimeWindow, ToolRestriction, Upstream, Weekdays, built_in_roles,
 };
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};

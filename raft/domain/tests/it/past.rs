@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use only1mcp_domain::State;
-use only1mcp_domain::apply::{AnyRecord, Catalogue, LoginPolicy, NotKept, PastRow, Project, Version, Was};
 use only1mcp_domain::command::{BeginEpoch, Command, EpochCause, RecordCommand, Restored, Secret32};
 use only1mcp_domain::decide::{Ability, CompiledPolicy, could_during, principals_during};
 use only1mcp_domain::ids::{Digest, RecordId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, FORGET_PER_ENTRY_MAX};
 use only1mcp_domain::limits::{PAST_BYTES_PER_TENANT_MAX, PAST_MS_MAX, PAST_VERSION_BYTES};
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, Catalogue, LoginPolicy, NotKept, PastRow, Project, Version, Was};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use only1mcp_domain::Rejection;
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record, RulesMet};
-use only1mcp_domain::apply::{AnyRecord, Mask};
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::decide::{CompiledPolicy, Decision, Reason};
 use only1mcp_domain::ids::{CallId, Digest, RecordId};
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
+use only1mcp_domain::model::{AnyRecord, Mask};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::{

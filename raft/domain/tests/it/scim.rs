@@ -1,10 +1,10 @@
 //! What a provider tells by SCIM takes effect in the same entry.
 
 use only1mcp_domain::Rejection;
-use only1mcp_domain::apply::Provider;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
 use only1mcp_domain::ids::RecordId;
 use only1mcp_domain::limits::*;
+use only1mcp_domain::model::Provider;
 use only1mcp_domain::model::*;
 use only1mcp_domain::state::{State, Versioned};
 

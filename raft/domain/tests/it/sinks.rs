@@ -1,9 +1,9 @@
 //! What sinks and alerts refuse, and that a notice is given once.
 
-use only1mcp_domain::apply::{Alert, AlertStep, Findings, Matter, Sink, SinkType, Watch};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, RecordId};
 use only1mcp_domain::limits::*;
+use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Sink, SinkType, Watch};
 
 use crate::apply_world::*;
 use crate::logins::{at_level, put};

@@ -3,10 +3,9 @@
 use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 
-use only1mcp_domain::apply::{AnyRecord, RecordName};
 use only1mcp_domain::decide::CompiledPolicy;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{CallConditions, DenyRule, Glob, ToolRestriction};
+use only1mcp_domain::model::{AnyRecord, CallConditions, DenyRule, Glob, RecordName, ToolRestriction};
 use only1mcp_domain::state::State;
 
 use super::known::KnownTargets;

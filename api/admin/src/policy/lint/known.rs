@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use only1mcp_domain::apply::AnyRecord;
 use only1mcp_domain::decide::{split_item, upstream_in};
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{CallConditions, Constraints, Glob, Permission};
+use only1mcp_domain::model::{AnyRecord, CallConditions, Constraints, Glob, Permission};
 use only1mcp_domain::price::PriceSubject;
 use only1mcp_domain::state::State;
 

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_domain::apply::RecordName;
 use only1mcp_domain::ids::RoleId;
-use only1mcp_domain::model::{Constraints, DenySubject, Glob, Grant, Permission, Role, Tenant};
+use only1mcp_domain::model::{Constraints, DenySubject, Glob, Grant, Permission, RecordName, Role, Tenant};
 
 use super::check::{Code, Lint, LintFinding, covers};
 use super::conditions::{conflict, excluded_upstream, steps};

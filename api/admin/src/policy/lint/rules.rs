@@ -1,10 +1,9 @@
 //! Warnings about denies and restrictions that never decide anything, and about approvals that nobody can give.
 
-use only1mcp_domain::apply::RecordName;
 use only1mcp_domain::decide::{Action, CallContext, Context, Request, Unknown};
 use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::model::{
-    Approvers, CallConditions, DenyRule, DenySubject, Glob, Permission, ToolRestriction,
+    Approvers, CallConditions, DenyRule, DenySubject, Glob, Permission, RecordName, ToolRestriction,
 };
 
 use super::check::{Code, Lint, LintFinding, covers};
