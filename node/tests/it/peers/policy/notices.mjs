@@ -102,7 +102,7 @@ async function linkInMail() {
   assert.equal(await statusOf(byMail), 'waiting');
 
   assert.match((await boss.send(approval)).html, /You have approved/);
-  assert.match((await ann.go(link)).html, /This call is approved.*notices\/boss.*agreed/);
+  assert.match((await ann.go(link)).html, /This call is approved.*Decided by.*boss@example\.com.*agreed/);
   assert.equal(said(await call(table)), `dropped ${table}`);
   assert.match((await mailed(/^Over: ann/, byMail)).text, /^Approved by notices\/boss\. agreed/);
   return () => boss.go(at(3, `/t/${tenant}/approvals/${standing}`));
