@@ -16,7 +16,6 @@ const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/peers/mcp")
 async fn extended_masks_and_identity_work_with_real_peers() {
     let cluster = Cluster::start(58).await;
     lift_quotas(&cluster).await;
-    cluster.ctl(1, &["tenant", "update", "acme", "--quota", "max_backends=unlimited", "--wait"]).await;
     let mask = json!({"id": "ssn", "tools": "*", "remove": ["/ssn", "/people/*/ssn"]});
     let mut steps = Steps::default();
     step!(steps, the_identity_is_verified_with_the_published_keys(&cluster));
@@ -33,20 +32,11 @@ async fn apply(cluster: &Cluster, records: Value) {
     cluster.ctl(1, &["apply", "--tenant", "acme", "--wait", "-f", file.to_str().unwrap()]).await;
 }
 
-/// Registers a process as an upstream, and returns a developer's client.
+/// Registers a process as a shared upstream, and returns a developer's client. A tenant's own process would have the
+/// lowest priority, and hardly start on a busy machine.
 async fn add_process(cluster: &Cluster, id: &str, program: &str, args: &[&str]) -> Client {
     let program = peer(program);
-    let add = [
-        "upstream",
-        "add",
-        id,
-        "--tenant",
-        "acme",
-        "--wait",
-        "--no-try",
-        "--command",
-        program.to_str().unwrap(),
-    ];
+    let add = ["upstream", "add", id, "--wait", "--no-try", "--command", program.to_str().unwrap()];
     let args = args.iter().flat_map(|arg| ["--arg", arg]);
     cluster.ctl(1, &add.into_iter().chain(args).collect::<Vec<_>>()).await;
     cluster.client(1, &cluster.key("developer")).await

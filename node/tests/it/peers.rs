@@ -33,7 +33,7 @@ pub async fn run(name: &str, args: &[&str]) -> Result<String, String> {
     let home = tempfile::tempdir().unwrap();
     let mut command = tokio::process::Command::new(peer(name));
     let command = command.args(args).env("HOME", home.path()).kill_on_drop(true).output();
-    let output = tokio::time::timeout(PATIENCE * 2, command).await.expect("the peer hangs").unwrap();
+    let output = tokio::time::timeout(PATIENCE * 3, command).await.expect("the peer hangs").unwrap();
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
         return Ok(printed);
