@@ -8,6 +8,7 @@
 //! `raft_log.rs`, `journal.rs`, `segments.rs`. Every store except segments closes itself at its first failure. Each
 //! later call returns `StorageError::Closed`, and the node must stop.
 
+pub mod blob;
 pub mod directory;
 pub mod engine;
 pub mod error;
