@@ -23,7 +23,7 @@ impl std::fmt::Display for Life {
 
 /// An admitted call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Call {
+pub struct ObservedCall {
     pub life: Life,
     /// The admission's place in the chain according to the receipt, once the answer was released.
     pub sealed: Option<(AuditIndex, Digest)>,
@@ -87,7 +87,7 @@ impl Granted {
 /// Everything that clients and the scenario know about a world.
 #[derive(Debug, Default)]
 pub struct Oracle {
-    pub calls: BTreeMap<CallId, Call>,
+    pub calls: BTreeMap<CallId, ObservedCall>,
     pub refused: Vec<RefusedCall>,
     pub grants: BTreeMap<GrantId, Granted>,
     pub tenants: BTreeMap<TenantId, Register<TenantStatus>>,
@@ -152,7 +152,7 @@ pub struct Oracle {
 
 impl Oracle {
     pub fn admitted(&mut self, life: Life, call: CallId) -> Result<(), String> {
-        match self.calls.insert(call, Call { life, sealed: None, withheld: false, used: None }) {
+        match self.calls.insert(call, ObservedCall { life, sealed: None, withheld: false, used: None }) {
             None => Ok(()),
             Some(other) => Err(format!("call {call} was admitted by {life} and before by {}", other.life)),
         }
@@ -226,7 +226,7 @@ impl Oracle {
     /// be there. This includes calls of earlier runs: the lost journal may have carried their records over, and the
     /// restored copy may contain those calls again.
     pub fn may_be_missing(&self, call: &CallId) -> bool {
-        let Some(Call { life, .. }) = self.calls.get(call) else { return false };
+        let Some(ObservedCall { life, .. }) = self.calls.get(call) else { return false };
         self.lost_journals.iter().any(|upto| life.node == upto.node && life.number <= upto.number)
     }
 

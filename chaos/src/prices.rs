@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use only1mcp_cluster::Used;
+use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::State;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{MeteringId, PriceId, TenantId};
@@ -83,10 +83,10 @@ pub fn draw(rng: &mut Rng) -> Option<u64> {
 }
 
 /// Converts the use as the gateway reports it.
-pub fn reported_usage(tokens: Option<u64>) -> Used {
+pub fn reported_usage(tokens: Option<u64>) -> ReportedUsage {
     let counted = Counted { duration: Duration::ZERO, result_bytes: RESULT_BYTES }.amounts();
     let amounts = tokens.map_or(counted, |tokens| counted.with(Meter::Output, tokens));
-    Used { amounts, model: None }
+    ReportedUsage { amounts, model: None }
 }
 
 /// Returns the commands that store the price and the metering.

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{ChainFault, ChainHead, SealedEvent, Verifier};
+use only1mcp_domain::audit::{ChainError, ChainHead, ChainedEvent, Verifier};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::row::{RowKey, RowValue, Table};
 use prost::Message as _;
@@ -17,7 +17,7 @@ pub const FORMAT: u32 = 2;
 
 /// The reason why frames are not a valid image.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum ImageFault {
+pub enum ImageError {
     #[error("the snapshot is cut off after {frames} frames")]
     Cut { frames: usize },
     #[error("frame {frame}: {problem}")]
@@ -25,7 +25,7 @@ pub enum ImageFault {
     #[error("the snapshot's {what} is not what its header or trailer says")]
     Mismatch { what: &'static str },
     #[error(transparent)]
-    Chain(#[from] ChainFault),
+    Chain(#[from] ChainError),
 }
 
 /// An image with all frames checked.
@@ -45,8 +45,8 @@ pub fn encode_frame(part: wire::frame::Part) -> Bytes {
 }
 
 /// Decodes frame `number`. Errors: `Frame`.
-pub fn decode_frame(number: usize, frame: &Bytes) -> Result<wire::frame::Part, ImageFault> {
-    let problem = |problem: String| ImageFault::Frame { frame: number, problem };
+pub fn decode_frame(number: usize, frame: &Bytes) -> Result<wire::frame::Part, ImageError> {
+    let problem = |problem: String| ImageError::Frame { frame: number, problem };
     let mut bytes = frame.clone();
     let decoded =
         wire::Frame::decode_length_delimited(&mut bytes).map_err(|error| problem(error.to_string()))?;
@@ -89,9 +89,9 @@ impl ImageCheck {
     }
 
     /// Checks the next frame. Errors: the image is invalid, and no part of it may be used.
-    pub fn take(&mut self, frame: &Bytes) -> Result<(), ImageFault> {
+    pub fn take(&mut self, frame: &Bytes) -> Result<(), ImageError> {
         let number = self.frames;
-        let problem = |problem: &str| ImageFault::Frame { frame: number, problem: problem.into() };
+        let problem = |problem: &str| ImageError::Frame { frame: number, problem: problem.into() };
         if self.content.is_some() {
             return Err(problem("it follows the trailer"));
         }
@@ -110,7 +110,7 @@ impl ImageCheck {
             wire::frame::Part::Trailer(trailer) if number > 0 => {
                 let digest: [u8; 32] = self.digest.clone().finalize().into();
                 if trailer.rows != self.rows || trailer.digest.as_ref() != digest.as_slice() {
-                    return Err(ImageFault::Mismatch { what: "content" });
+                    return Err(ImageError::Mismatch { what: "content" });
                 }
                 self.content = Some(Digest(digest));
             }
@@ -121,11 +121,11 @@ impl ImageCheck {
         Ok(())
     }
 
-    fn problem(&self, problem: impl ToString) -> ImageFault {
-        ImageFault::Frame { frame: self.frames, problem: problem.to_string() }
+    fn problem(&self, problem: impl ToString) -> ImageError {
+        ImageError::Frame { frame: self.frames, problem: problem.to_string() }
     }
 
-    fn segment(&mut self, segment: wire::Segment) -> Result<(), ImageFault> {
+    fn segment(&mut self, segment: wire::Segment) -> Result<(), ImageError> {
         let hash = segment.hash.as_ref().try_into();
         let hash = hash.map(Digest).map_err(|_| self.problem("a segment's hash is not 32 bytes long"))?;
         if segment.address.len() != 32 {
@@ -141,7 +141,7 @@ impl ImageCheck {
         Ok(())
     }
 
-    fn row(&mut self, row: &wire::Row) -> Result<(), ImageFault> {
+    fn row(&mut self, row: &wire::Row) -> Result<(), ImageError> {
         if self.rows > 0 && row.key.as_ref() <= self.last_key.as_slice() {
             return Err(self.problem("its keys do not ascend"));
         }
@@ -159,7 +159,7 @@ impl ImageCheck {
         Ok(())
     }
 
-    fn event(&mut self, row: &wire::Row, event: &SealedEvent) -> Result<(), ImageFault> {
+    fn event(&mut self, row: &wire::Row, event: &ChainedEvent) -> Result<(), ImageError> {
         if row.key.as_ref() != RowKey::audit(event.index).0.as_slice() {
             return Err(self.problem("not the audit event its key names"));
         }
@@ -168,25 +168,25 @@ impl ImageCheck {
 
     /// Makes the checks that need the whole image, and builds the state.
     // INVARIANT: P3 (the chain that arrives is the chain the state names)
-    pub fn finish(self) -> Result<Image, ImageFault> {
+    pub fn finish(self) -> Result<Image, ImageError> {
         let frames = self.frames;
         let (Some((header, state_digest)), Some(content)) = (self.header, self.content) else {
-            return Err(ImageFault::Cut { frames });
+            return Err(ImageError::Cut { frames });
         };
         let state = State::from_rows(self.values)
-            .map_err(|fault| ImageFault::Frame { frame: frames, problem: fault.to_string() })?;
+            .map_err(|fault| ImageError::Frame { frame: frames, problem: fault.to_string() })?;
         if state.digest(codec::encode_row) != state_digest {
-            return Err(ImageFault::Mismatch { what: "state" });
+            return Err(ImageError::Mismatch { what: "state" });
         }
         if self.chain.head() != state.chain {
-            return Err(ImageFault::Mismatch { what: "audit chain" });
+            return Err(ImageError::Mismatch { what: "audit chain" });
         }
         Ok(Image { header, state, segments: self.segments, content })
     }
 }
 
-fn check_header(header: wire::Header) -> Result<(wire::Header, Digest), ImageFault> {
-    let problem = |problem: String| ImageFault::Frame { frame: 0, problem };
+fn check_header(header: wire::Header) -> Result<(wire::Header, Digest), ImageError> {
+    let problem = |problem: String| ImageError::Frame { frame: 0, problem };
     if header.format != FORMAT {
         return Err(problem(format!("format {} is not known here", header.format)));
     }

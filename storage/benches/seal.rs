@@ -11,23 +11,23 @@ use std::time::Instant;
 use bytes::Bytes;
 use only1mcp_domain::ids::Digest;
 use only1mcp_storage::{
-    Engine, FileRaftLog, Key32, LogPosition, LogRecord, MemDisk, MemOptions, RaftLog, RaftLogOptions,
-    SealedEngine, SealedLog, SealedSegments, Sealer, SealerKeys, SegmentCopy, Segments,
+    EncryptedEngine, EncryptedLog, EncryptedSegments, EncryptionKeys, Encryptor, Engine, FileRaftLog, Key32,
+    LogPosition, LogRecord, MemDisk, MemOptions, RaftLog, RaftLogOptions, SegmentCopy, Segments,
 };
 
 const APPENDS: u64 = 20_000;
 const IN_FLIGHT: u64 = 64;
 
-fn sealer() -> Arc<Sealer> {
+fn encryptor() -> Arc<Encryptor> {
     let key = |byte| Key32::take(&mut [byte; 32]);
-    let keys = SealerKeys {
+    let keys = EncryptionKeys {
         ring: [7; 16],
         data: [(1, key(1))].into(),
         current: 1,
         names: key(2),
         generations: Default::default(),
     };
-    Arc::new(Sealer::with_system_randomness(keys).unwrap())
+    Arc::new(Encryptor::with_system_randomness(keys).unwrap())
 }
 
 fn print_times(name: &str, bytes: usize, begun: Instant, count: u64) {
@@ -48,13 +48,13 @@ fn main() {
                 .unwrap()
         };
         appends("log in the clear, 64 in flight", &open("plain"));
-        appends("log sealed, 64 in flight", &SealedLog::new(open("sealed"), sealer()));
+        appends("log sealed, 64 in flight", &EncryptedLog::new(open("sealed"), encryptor()));
     }
 }
 
 fn rows() {
     let disk = MemDisk::new(MemOptions::default());
-    let (plain, sealed) = (disk.engine(), SealedEngine::new(disk.engine(), sealer()));
+    let (plain, sealed) = (disk.engine(), EncryptedEngine::new(disk.engine(), encryptor()));
     for size in [100, 1_000, 16_000] {
         let measure = |name: &str, engine: &dyn Engine| {
             let begun = Instant::now();
@@ -75,7 +75,7 @@ fn rows() {
 
 fn segments() {
     let disk = MemDisk::new(MemOptions::default());
-    let files = SealedSegments::new(disk.segments(), sealer());
+    let files = EncryptedSegments::new(disk.segments(), encryptor());
     let (address, step) = (Digest([1; 32]), vec![7; 256 << 10]);
     let begun = Instant::now();
     for i in 0..256u64 {

@@ -20,12 +20,12 @@ const SEALED_BYTES: CheckedFile = CheckedFile { kind: "sealed-bytes", version: 1
 /// `signing-key`, `sealed-bytes`, `checkpoints` and the directories `log/`, `state/`, `journal/` and `segments/`. The
 /// lock is held until this value is dropped.
 #[derive(Debug)]
-pub struct DataFolder {
+pub struct DataDirectory {
     root: PathBuf,
     _lock: File,
 }
 
-impl DataFolder {
+impl DataDirectory {
     /// Opens and locks the directory, which is created if it does not exist.
     /// Errors: `Locked` when another process uses it, `Version`, `Io`.
     pub fn open(root: impl AsRef<Path>) -> Result<Self, StorageError> {
@@ -150,7 +150,7 @@ impl DataFolder {
         KEY_RING.write(&self.root.join("key-ring"), content)
     }
 
-    /// Returns a data key's id and the number of bytes encrypted under it, as [`DataFolder::write_sealed_bytes`] stored
+    /// Returns a data key's id and the number of bytes encrypted under it, as [`DataDirectory::write_sealed_bytes`] stored
     /// them.
     pub fn sealed_bytes(&self) -> Result<Option<(u32, u64)>, StorageError> {
         let path = self.root.join("sealed-bytes");

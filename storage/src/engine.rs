@@ -54,14 +54,14 @@ pub trait Engine: Send + Sync + 'static {
 
     /// Re-encrypts, under the current data key, those of the next `limit` rows after `after` that are under an older
     /// one. The result is durable only after [`Engine::sync`]. A store without encryption has nothing to do.
-    fn reseal(&self, after: &[u8], limit: usize) -> Result<Resealed, StorageError> {
+    fn reencrypt(&self, after: &[u8], limit: usize) -> Result<Reencrypted, StorageError> {
         let _ = (after, limit);
-        Ok(Resealed::default())
+        Ok(Reencrypted::default())
     }
 
     /// Returns the data keys that encrypt the next `limit` rows after `after`. The last step includes the key of the
     /// tally of rows.
-    fn sealed_under(&self, after: &[u8], limit: usize) -> Result<SealedUnder, StorageError> {
+    fn sealed_under(&self, after: &[u8], limit: usize) -> Result<KeysInUse, StorageError> {
         let _ = (after, limit);
         Err(data_keys_unavailable("row store"))
     }
@@ -74,7 +74,7 @@ pub trait Engine: Send + Sync + 'static {
 
 /// One step of listing the data keys that encrypt rows.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct SealedUnder {
+pub struct KeysInUse {
     /// The row key after which the next step begins; `None` at the end.
     pub next: Option<Vec<u8>>,
     /// The number of rows examined.
@@ -84,7 +84,7 @@ pub struct SealedUnder {
 
 /// One step of re-encrypting rows under the current data key.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Resealed {
+pub struct Reencrypted {
     /// The row key after which the next step begins; `None` at the end.
     pub next: Option<Vec<u8>>,
     /// The number of rows examined.

@@ -10,6 +10,7 @@ use only1mcp_domain::limits::{
     JOURNAL_QUEUE_BYTES_MAX, JOURNAL_QUEUE_RECORDS_MAX, JOURNAL_RECORD_BYTES_MAX, JOURNAL_SEGMENT_BYTES,
 };
 
+use crate::encryption::SEALED_BYTES;
 use crate::error::StorageError;
 use crate::files::CheckedFile;
 use crate::journal::{Journal, JournalPosition};
@@ -17,7 +18,6 @@ use crate::journal_files::{create, open, read_segment, recover, reserve};
 use crate::journal_writer::{Queue, Shared, Writer};
 use crate::panic_safety::lock;
 use crate::raft_log::Flushed;
-use crate::seal::SEALED_BYTES;
 
 /// The file that marks a journal as begun, written when the first journal file is durable. With it, an empty
 /// directory is damage and not a new journal.
@@ -51,7 +51,7 @@ pub struct FileJournal {
 
 impl FileJournal {
     /// Opens the journal in `directory`, or creates one. An unfinished write at its end is cut off and reported by
-    /// [`Journal::cut_at_open`].
+    /// [`Journal::truncated_at_open`].
     /// Errors: `Corrupt` on any other damage.
     pub fn open(directory: impl AsRef<Path>, options: JournalOptions) -> Result<Self, StorageError> {
         let directory = directory.as_ref().to_path_buf();
@@ -161,7 +161,7 @@ impl Journal for FileJournal {
         self.shared.wants_new_file.store(true, Ordering::Release);
     }
 
-    fn cut_at_open(&self) -> Option<String> {
+    fn truncated_at_open(&self) -> Option<String> {
         self.cut.clone()
     }
 }

@@ -9,13 +9,13 @@ use std::time::Duration;
 use only1mcp_domain::limits::{LOG_CACHE_BYTES_MAX, LOG_CHUNK_BYTES, LOG_RECORD_BYTES_MAX};
 use raft_log::api::raft_log_writer::RaftLogWriter as _;
 
+use crate::encryption::SEALED_BYTES;
 use crate::error::StorageError;
 use crate::files::CheckedFile;
 use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
 use crate::raft_log_codec::{LogTypes, Position, Vote};
 use crate::raft_log_groups::Groups;
 use crate::raft_log_scan::{payload_of, scan_and_cut, scrub_file};
-use crate::seal::SEALED_BYTES;
 
 pub(crate) type Log = raft_log::RaftLog<LogTypes>;
 
@@ -46,7 +46,7 @@ pub struct FileRaftLog {
 
 impl FileRaftLog {
     /// Opens the log in `directory`, or creates one. An unfinished write at its end is cut off and reported by
-    /// [`RaftLog::cut_at_open`].
+    /// [`RaftLog::truncated_at_open`].
     /// Errors: `Corrupt` on any other damage. This node's vote is lost then.
     pub fn open(directory: impl AsRef<Path>, options: RaftLogOptions) -> Result<Self, StorageError> {
         let format = directory.as_ref().join("format");
@@ -214,7 +214,7 @@ impl RaftLog for FileRaftLog {
         Ok(found.map(|(start, _)| start))
     }
 
-    fn cut_at_open(&self) -> Option<String> {
+    fn truncated_at_open(&self) -> Option<String> {
         self.cut.clone()
     }
 }

@@ -38,5 +38,5 @@ pub trait Journal: Send + Sync + 'static {
     }
 
     /// Describes what opening the journal cut off as an unfinished write; `None` if nothing.
-    fn cut_at_open(&self) -> Option<String>;
+    fn truncated_at_open(&self) -> Option<String>;
 }

@@ -2,20 +2,20 @@
 //! trail, and the data directory that holds them. For simulations there are versions of all four stores in memory,
 //! which keep only what was synced.
 //!
-//! Everything can be encrypted at rest: see `seal/`.
+//! Everything can be encrypted at rest: see `encryption/`.
 //!
 //! This crate makes no decisions and contains none of Raft's rules. Start at the interfaces: `engine.rs`,
 //! `raft_log.rs`, `journal.rs`, `segments.rs`. Every store except segments closes itself at its first failure. Each
 //! later call returns `StorageError::Closed`, and the node must stop.
 
 pub mod directory;
+pub mod encryption;
 pub mod engine;
 pub mod error;
 pub mod files;
 pub mod journal;
 pub mod memory;
 pub mod raft_log;
-pub mod seal;
 pub mod segments;
 pub mod stores;
 
@@ -41,8 +41,12 @@ mod sled_rows;
 mod sled_store;
 mod torn_write;
 
-pub use directory::DataFolder;
-pub use engine::{Engine, Resealed, Row, Rows, SealedUnder};
+pub use directory::DataDirectory;
+pub use encryption::{
+    CiphertextHeader, EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, EncryptionKeys,
+    Encryptor, Key32, RowGuard, SEALED_BYTES, STORED_ROW_BYTES_MAX,
+};
+pub use engine::{Engine, KeysInUse, Reencrypted, Row, Rows};
 pub use error::StorageError;
 pub use file_journal::{FileJournal, JournalOptions};
 pub use file_raft_log::{FileRaftLog, RaftLogOptions};
@@ -55,10 +59,6 @@ pub use mem_log::MemRaftLog;
 pub use mem_segments::MemSegments;
 pub use memory::{Fault, MemCopy, MemDisk, MemOptions};
 pub use raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
-pub use seal::{
-    Key32, RowGuard, SEALED_BYTES, STORED_ROW_BYTES_MAX, SealedEngine, SealedHead, SealedJournal, SealedLog,
-    SealedSegments, Sealer, SealerKeys,
-};
 pub use segment::{
     SegmentCheck, SegmentDraft, SegmentPlan, SegmentWriter, read_segment, segment_exists, segment_range,
 };

@@ -5,11 +5,11 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use only1mcp_domain::limits::{JOURNAL_QUEUE_BYTES_MAX, JOURNAL_QUEUE_RECORDS_MAX, JOURNAL_RECORD_BYTES_MAX};
 
+use crate::encryption::SEALED_BYTES;
 use crate::error::StorageError;
 use crate::journal::{Journal, JournalPosition};
 use crate::memory::{Calls, Handle, SplitMix, flip_bit};
 use crate::raft_log::Flushed;
-use crate::seal::SEALED_BYTES;
 
 /// The number of records that are discarded together, as files are. So readers see some discarded records again.
 const GROUP_RECORDS: u64 = 16;
@@ -167,7 +167,7 @@ impl Journal for MemJournal {
         })
     }
 
-    fn cut_at_open(&self) -> Option<String> {
+    fn truncated_at_open(&self) -> Option<String> {
         self.cut.clone()
     }
 }

@@ -2,11 +2,11 @@
 
 use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
 
+use crate::encryption::SEALED_BYTES;
 use crate::error::StorageError;
 use crate::mem_log_content::{Change, Content, check_follows};
 use crate::memory::{Calls, Handle, Inner, SplitMix, flip_bit};
 use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
-use crate::seal::SEALED_BYTES;
 
 /// The Raft log on a [`MemDisk`](crate::MemDisk).
 #[derive(Default)]
@@ -200,7 +200,7 @@ impl RaftLog for MemRaftLog {
         self.write(|disk| disk.log.write(Change::Purge(upto), None))
     }
 
-    fn cut_at_open(&self) -> Option<String> {
+    fn truncated_at_open(&self) -> Option<String> {
         self.cut.clone()
     }
 }

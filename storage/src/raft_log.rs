@@ -83,5 +83,5 @@ pub trait RaftLog: Send + Sync + 'static {
         Err(data_keys_unavailable("log"))
     }
     /// Describes what opening the log cut off as an unfinished write; `None` if nothing.
-    fn cut_at_open(&self) -> Option<String>;
+    fn truncated_at_open(&self) -> Option<String>;
 }

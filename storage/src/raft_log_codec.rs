@@ -11,8 +11,8 @@ use bytes::Bytes;
 use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
 use raft_log::codeq::{Decode, Encode};
 
+use crate::encryption::SEALED_BYTES;
 use crate::raft_log::{LogPosition, SavedVote};
-use crate::seal::SEALED_BYTES;
 
 pub(crate) type Record = raft_log::RaftLogRecord<LogTypes>;
 

@@ -3,7 +3,7 @@
 //! Only a segment's table and a few records are held in memory. Checking goes in steps, so that other work on the same
 //! thread can run in between.
 
-use only1mcp_domain::audit::{ChainHead, Expired, SealedEvent, Verifier, event_digest};
+use only1mcp_domain::audit::{ChainHead, ChainedEvent, Expired, Verifier, event_digest};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits::SEGMENT_EVENTS_MAX;
 use sha3::{Digest as _, Sha3_256};
@@ -70,7 +70,7 @@ impl SegmentDraft {
 
     /// Adds the next event.
     /// Errors: `Refused` when the event is not the next of the chain.
-    pub fn add(&mut self, event: &SealedEvent) -> Result<(), StorageError> {
+    pub fn add(&mut self, event: &ChainedEvent) -> Result<(), StorageError> {
         let mark = check_event(&mut self.verifier, event, self.marks.is_some())
             .map_err(|detail| StorageError::Refused { operation: "seal segment", detail })?;
         self.marks = self.marks.map(|found| found || mark);
@@ -79,7 +79,7 @@ impl SegmentDraft {
 
     /// Adds the next event, whose hashes this process computed itself and which has not left its memory since.
     /// Errors: `Refused` when the event has another index than the next.
-    pub fn add_own(&mut self, event: &SealedEvent) -> Result<(), StorageError> {
+    pub fn add_own(&mut self, event: &ChainedEvent) -> Result<(), StorageError> {
         if event.index.0 != self.verifier.head().index.0.saturating_add(1) {
             return self.add(event);
         }
@@ -87,7 +87,7 @@ impl SegmentDraft {
         self.push(event)
     }
 
-    fn push(&mut self, event: &SealedEvent) -> Result<(), StorageError> {
+    fn push(&mut self, event: &ChainedEvent) -> Result<(), StorageError> {
         self.record.clear();
         encode_record(event, &mut self.record)?;
         self.hasher.update(&self.record);
@@ -125,7 +125,7 @@ impl SegmentDraft {
 
 /// Checks that the event is the next of the chain and matches its digest. Where the payload was dropped, only the
 /// event's place in the chain can be checked. Returns whether that is so.
-fn check_event(verifier: &mut Verifier, event: &SealedEvent, marks: bool) -> Result<bool, String> {
+fn check_event(verifier: &mut Verifier, event: &ChainedEvent, marks: bool) -> Result<bool, String> {
     let mark = marks && Expired::parse(&event.bytes).is_some();
     if !mark && event_digest(&event.bytes) != event.digest {
         return Err(format!("event {} does not match its digest", event.index));
@@ -164,7 +164,7 @@ impl<'a> SegmentWriter<'a> {
         Ok(Self { files, plan, buffer, written: 0, steps: Vec::new() })
     }
 
-    pub fn add(&mut self, event: &SealedEvent) -> Result<(), StorageError> {
+    pub fn add(&mut self, event: &ChainedEvent) -> Result<(), StorageError> {
         encode_record(event, &mut self.buffer)?;
         if self.buffer.len() >= STEP_BYTES { self.flush() } else { Ok(()) }
     }
@@ -245,7 +245,7 @@ impl Records {
     }
 
     /// Returns the next event and the bytes of its record; `None` at the end.
-    fn next(&mut self, files: &dyn Segments) -> Result<Option<(SealedEvent, Vec<u8>)>, StorageError> {
+    fn next(&mut self, files: &dyn Segments) -> Result<Option<(ChainedEvent, Vec<u8>)>, StorageError> {
         let at = self.position();
         if at >= self.end {
             return Ok(None);
@@ -304,7 +304,7 @@ pub fn read_segment(
     name: &SegmentName,
     from: AuditIndex,
     limit: usize,
-) -> Result<Vec<SealedEvent>, StorageError> {
+) -> Result<Vec<ChainedEvent>, StorageError> {
     if !name.holds(from) {
         let detail = format!("event {from} is not in {} to {}", name.first, name.last);
         return Err(StorageError::Refused { operation: "read segment", detail });

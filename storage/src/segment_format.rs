@@ -13,7 +13,7 @@
 //! The address is the SHA3-256 of the inner bytes. They depend on the events alone, so they are equal on every node.
 //! The table gives access to a record without reading those before it, and can be computed again from the records.
 
-use only1mcp_domain::audit::{ChainHead, SealedEvent};
+use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits::{ROW_BYTES_MAX, SEGMENT_EVENTS_MAX};
 
@@ -167,7 +167,7 @@ pub(crate) fn parse_inner_head(bytes: &[u8]) -> Option<(u64, u32, Digest)> {
 
 /// Appends an event to `out` as a record.
 /// Errors: `TooLarge`.
-pub(crate) fn encode_record(event: &SealedEvent, out: &mut Vec<u8>) -> Result<(), StorageError> {
+pub(crate) fn encode_record(event: &ChainedEvent, out: &mut Vec<u8>) -> Result<(), StorageError> {
     let too_large = StorageError::TooLarge { what: "segment record", max: ROW_BYTES_MAX };
     if event.bytes.len() > ROW_BYTES_MAX {
         return Err(too_large);
@@ -194,7 +194,7 @@ pub(crate) fn body_bytes(head: &[u8]) -> Option<usize> {
 }
 
 /// Decodes one whole record; `None` when its checksum does not match.
-pub(crate) fn decode_record(record: &[u8]) -> Option<SealedEvent> {
+pub(crate) fn decode_record(record: &[u8]) -> Option<ChainedEvent> {
     let mut front = Front(record);
     let length = usize::try_from(u32::from_be_bytes(front.take()?)).ok()?;
     let crc = u32::from_be_bytes(front.take()?);
@@ -203,7 +203,7 @@ pub(crate) fn decode_record(record: &[u8]) -> Option<SealedEvent> {
     }
     let index = AuditIndex(u64::from_be_bytes(front.take()?));
     let [digest, hash] = [Digest(front.take()?), Digest(front.take()?)];
-    Some(SealedEvent { index, bytes: front.0.to_vec(), digest, hash })
+    Some(ChainedEvent { index, bytes: front.0.to_vec(), digest, hash })
 }
 
 pub(crate) fn encode_table(offsets: &[u64]) -> Vec<u8> {

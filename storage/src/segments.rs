@@ -48,7 +48,7 @@ pub trait Segments: Send + Sync + 'static {
 
     /// Re-encrypts a whole copy if it is under an older data key; durable on return. Returns the number of bytes
     /// written, 0 if there was nothing to do.
-    fn reseal(&self, address: &Digest) -> Result<u64, StorageError> {
+    fn reencrypt(&self, address: &Digest) -> Result<u64, StorageError> {
         let _ = address;
         Ok(0)
     }
@@ -95,8 +95,8 @@ impl<S: Segments + ?Sized> Segments for std::sync::Arc<S> {
         (**self).addresses()
     }
 
-    fn reseal(&self, address: &Digest) -> Result<u64, StorageError> {
-        (**self).reseal(address)
+    fn reencrypt(&self, address: &Digest) -> Result<u64, StorageError> {
+        (**self).reencrypt(address)
     }
 
     fn parts(&self) -> Result<Vec<Digest>, StorageError> {

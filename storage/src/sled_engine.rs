@@ -11,11 +11,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
 
+use crate::encryption::RowGuard;
 use crate::engine::{Engine, Row, Rows};
 use crate::error::StorageError;
 use crate::files::{CheckedFile, sync_directory};
 use crate::panic_safety::lock;
-use crate::seal::RowGuard;
 use crate::sled_rows::{TALLY_KEY, Tally, check_row, checked_rows, open_value, stored_key, stored_value};
 use crate::sled_store::Store;
 

@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 
 use only1mcp_domain::limits::ROW_KEY_BYTES_MAX;
 
+use crate::encryption::{RowGuard, STORED_ROW_BYTES_MAX};
 use crate::engine::Rows;
 use crate::error::StorageError;
-use crate::seal::{RowGuard, STORED_ROW_BYTES_MAX};
 
 /// The first byte of a row's key in the tree.
 const ROW: u8 = b'r';

@@ -19,10 +19,10 @@ use std::time::Duration;
 
 use only1mcp_domain::limits::ENGINE_CACHE_BYTES_MAX;
 
+use crate::encryption::RowGuard;
 use crate::engine::Row;
 use crate::error::StorageError;
 use crate::files::sync_directory;
-use crate::seal::RowGuard;
 use crate::sled_rows::{TALLY_KEY, Tally, open_value, rows_end, stored_key};
 
 /// This is persisted in sled's configuration file, and cannot be changed for existing data.

@@ -4,18 +4,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::{
-    DataFolder, Engine, FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, RaftLog,
-    RaftLogOptions, RowGuard, SealedEngine, SealedJournal, SealedLog, SealedSegments, Sealer, Segments,
-    SledEngine, StorageError,
+    DataDirectory, EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Encryptor, Engine,
+    FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, RaftLog, RaftLogOptions, RowGuard,
+    Segments, SledEngine, StorageError,
 };
 
 /// The directory's keys; `None` if nothing is encrypted.
-pub type Keys<'a> = Option<&'a Arc<Sealer>>;
+pub type Keys<'a> = Option<&'a Arc<Encryptor>>;
 
 pub fn log(directory: impl AsRef<Path>, keys: Keys<'_>) -> Result<Arc<dyn RaftLog>, StorageError> {
     let log = FileRaftLog::open(directory, RaftLogOptions::default())?;
     Ok(match keys {
-        Some(sealer) => Arc::new(SealedLog::new(log, sealer.clone())),
+        Some(encryptor) => Arc::new(EncryptedLog::new(log, encryptor.clone())),
         None => Arc::new(log),
     })
 }
@@ -23,27 +23,27 @@ pub fn log(directory: impl AsRef<Path>, keys: Keys<'_>) -> Result<Arc<dyn RaftLo
 pub fn journal(directory: impl AsRef<Path>, keys: Keys<'_>) -> Result<Arc<dyn Journal>, StorageError> {
     let journal = FileJournal::open(directory, JournalOptions::default())?;
     Ok(match keys {
-        Some(sealer) => Arc::new(SealedJournal::new(journal, sealer.clone())),
+        Some(encryptor) => Arc::new(EncryptedJournal::new(journal, encryptor.clone())),
         None => Arc::new(journal),
     })
 }
 
 pub fn segments(files: FileSegments, keys: Keys<'_>) -> Arc<dyn Segments> {
     match keys {
-        Some(sealer) => Arc::new(SealedSegments::new(files, sealer.clone())),
+        Some(encryptor) => Arc::new(EncryptedSegments::new(files, encryptor.clone())),
         None => Arc::new(files),
     }
 }
 
 fn guard(keys: Keys<'_>) -> RowGuard {
-    keys.map_or_else(RowGuard::plain, |sealer| RowGuard::keyed(sealer.clone()))
+    keys.map_or_else(RowGuard::plain, |encryptor| RowGuard::keyed(encryptor.clone()))
 }
 
 /// Opens the rows as they are.
 pub fn rows(directory: impl AsRef<Path>, keys: Keys<'_>) -> Result<Box<dyn Engine>, StorageError> {
     let rows = SledEngine::open_guarded(directory, guard(keys))?;
     Ok(match keys {
-        Some(sealer) => Box::new(SealedEngine::new(rows, sealer.clone())),
+        Some(encryptor) => Box::new(EncryptedEngine::new(rows, encryptor.clone())),
         None => Box::new(rows),
     })
 }
@@ -51,7 +51,7 @@ pub fn rows(directory: impl AsRef<Path>, keys: Keys<'_>) -> Result<Box<dyn Engin
 /// Opens the rows for a running node. Damaged rows are discarded, and rebuilt from the log or another member's
 /// snapshot.
 /// INVARIANT: P6
-pub fn engine(directory: &DataFolder, keys: Keys<'_>) -> Result<Arc<dyn Engine>, StorageError> {
+pub fn engine(directory: &DataDirectory, keys: Keys<'_>) -> Result<Arc<dyn Engine>, StorageError> {
     let open = || rows(directory.state(), keys).map(Arc::from);
     match open() {
         Err(StorageError::Corrupt { what, detail }) => {

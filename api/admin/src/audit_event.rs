@@ -1,6 +1,6 @@
 //! Converts audit events to API messages, with their content or with their place in the chain alone.
 
-use only1mcp_domain::audit::{self, AuditEvent, Expired, SealedEvent};
+use only1mcp_domain::audit::{self, AuditEvent, ChainedEvent, Expired};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
@@ -8,24 +8,24 @@ use crate::core::Core;
 use crate::subjects::open_event;
 
 /// Builds the record of an event with its content.
-pub(crate) fn full_record(core: &Core, sealed: &SealedEvent, event: &AuditEvent) -> pb::AuditRecord {
+pub(crate) fn full_record(core: &Core, sealed: &ChainedEvent, event: &AuditEvent) -> pb::AuditRecord {
     let event = open_event(core, &core.ports.cluster.view().state, event);
     pb::AuditRecord { sealed: Some(sealed.into()), event: Some(event), expired: None }
 }
 
 /// Builds the record of an event whose bytes cannot be decoded.
-pub(crate) fn unreadable_record(sealed: &SealedEvent) -> pb::AuditRecord {
+pub(crate) fn unreadable_record(sealed: &ChainedEvent) -> pb::AuditRecord {
     pb::AuditRecord { sealed: Some(sealed.into()), event: None, expired: None }
 }
 
 /// Builds the record of an event's place in the chain, without its content.
-pub(crate) fn place_record(sealed: &SealedEvent) -> pb::AuditRecord {
+pub(crate) fn place_record(sealed: &ChainedEvent) -> pb::AuditRecord {
     let place = m::SealedEvent { canonical: Default::default(), ..sealed.into() };
     pb::AuditRecord { sealed: Some(place), event: None, expired: None }
 }
 
 /// Decodes a sealed event. `None` if its payload was dropped, or if its bytes cannot be read, which is logged.
-pub(crate) fn decode_event(sealed: &SealedEvent) -> Option<AuditEvent> {
+pub(crate) fn decode_event(sealed: &ChainedEvent) -> Option<AuditEvent> {
     if Expired::parse(&sealed.bytes).is_some() {
         return None;
     }

@@ -7,7 +7,7 @@ use crate::rpc::AUTHORITY;
 
 /// The authority an RPC needs.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Need {
+pub enum RequiredAuthority {
     /// Valid credentials, nothing more.
     Authenticated,
     /// The permission in the tenant that the request is about.
@@ -23,19 +23,22 @@ pub enum Need {
 pub(crate) const REFLECTION: &str = "Reflection/ServerReflectionInfo";
 
 /// The authority needed to ask about another principal's rights.
-pub static OTHERS_RIGHTS: Need = Need::InTenant(Permission::GlobalRead);
+pub static OTHERS_RIGHTS: RequiredAuthority = RequiredAuthority::InTenant(Permission::GlobalRead);
 
 /// Returns the authority that `method` needs. `None` if the table lacks the method, which is then refused (P5).
-pub fn need(method: &str) -> Option<&'static Need> {
+pub fn need(method: &str) -> Option<&'static RequiredAuthority> {
     methods().find(|(name, _)| *name == method).map(|(_, need)| need)
 }
 
 /// Lists every method of the table with the authority it needs.
-pub fn methods() -> impl Iterator<Item = (&'static str, &'static Need)> {
-    AUTHORITY.iter().map(|(name, need)| (*name, need)).chain([(REFLECTION, &Need::Authenticated)])
+pub fn methods() -> impl Iterator<Item = (&'static str, &'static RequiredAuthority)> {
+    AUTHORITY
+        .iter()
+        .map(|(name, need)| (*name, need))
+        .chain([(REFLECTION, &RequiredAuthority::Authenticated)])
 }
 
-impl Need {
+impl RequiredAuthority {
     /// Returns the permission that a request about `target` needs, and the tenant in which it must be held. `None` if
     /// valid credentials suffice.
     pub fn resolve(&self, target: &TenantId) -> Option<(&Permission, TenantId)> {

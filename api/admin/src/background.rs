@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::error::AdminError;
 
 /// The questions that a process works on at once. Everybody may ask, so they do not share the places of backups and
@@ -15,7 +15,7 @@ static PLACES: Semaphore = Semaphore::const_new(4);
 /// Runs `work`, which gets a function that says whether its answer is still wanted.
 /// Errors: those of `work`; `Overloaded` if no place became free before the deadline.
 pub(crate) async fn in_background<T: Send + 'static>(
-    call: &Call,
+    call: &AdminCall,
     work: impl FnOnce(&dyn Fn() -> bool) -> Result<T, AdminError> + Send + 'static,
 ) -> Result<T, AdminError> {
     let deadline = call.deadline;
@@ -47,12 +47,12 @@ mod tests {
     async fn question_beyond_the_places_waits_until_its_deadline() {
         let principal = PrincipalId::new("ann").unwrap();
         let identity = Identity { tenant: TenantId::system(), principal, key: None, mfa: false };
-        let call = Call::new("Policy/TestPolicy", identity, None, &MetadataMap::new(), String::new());
+        let call = AdminCall::new("Policy/TestPolicy", identity, None, &MetadataMap::new(), String::new());
         let _three = PLACES.acquire_many(3).await.unwrap();
         assert_eq!(in_background(&call, |_| Ok(PLACES.available_permits())).await.unwrap(), 0);
 
         let _fourth = PLACES.acquire().await.unwrap();
-        let call = Call { deadline: Instant::now() + Duration::from_millis(10), ..call };
+        let call = AdminCall { deadline: Instant::now() + Duration::from_millis(10), ..call };
         assert!(matches!(in_background(&call, |_| Ok(())).await, Err(AdminError::Overloaded)));
     }
 }

@@ -29,7 +29,7 @@ pub struct Identity {
 
 /// An authenticated request.
 #[derive(Clone, Debug)]
-pub struct Call {
+pub struct AdminCall {
     /// `Service/Method`.
     pub method: &'static str,
     pub identity: Identity,
@@ -41,7 +41,7 @@ pub struct Call {
     pub(crate) request_digest: Option<only1mcp_domain::ids::Digest>,
 }
 
-impl Call {
+impl AdminCall {
     pub(crate) fn new(
         method: &'static str,
         identity: Identity,

@@ -13,8 +13,8 @@ use only1mcp_proto::admin as pb;
 use tokio::sync::Semaphore;
 use tonic::Request;
 
-use crate::authority::{self, Need};
-use crate::call::{Call, Identity};
+use crate::authority::{self, RequiredAuthority};
+use crate::call::{AdminCall, Identity};
 use crate::credential::Credentials;
 use crate::error::AdminError;
 use crate::long_read::LongReads;
@@ -60,7 +60,7 @@ impl Core {
         &self,
         method: &'static str,
         request: Request<T>,
-    ) -> Result<(Call, T), AdminError> {
+    ) -> Result<(AdminCall, T), AdminError> {
         let (metadata, extensions, mut message) = request.into_parts();
         let call = self.open_any(method, Request::from_parts(metadata, extensions, ()), &mut message).await?;
         Ok((call, message))
@@ -71,7 +71,7 @@ impl Core {
         method: &'static str,
         head: Request<()>,
         message: &'a mut (dyn std::any::Any + Send),
-    ) -> futures_util::future::BoxFuture<'a, Result<Call, AdminError>> {
+    ) -> futures_util::future::BoxFuture<'a, Result<AdminCall, AdminError>> {
         Box::pin(async move {
             let mut call = self.authenticate(method, &head).await?;
             self.resolve_people(&mut call, message).await?;
@@ -84,7 +84,7 @@ impl Core {
         &self,
         method: &'static str,
         request: &Request<()>,
-    ) -> Result<Call, AdminError> {
+    ) -> Result<AdminCall, AdminError> {
         let given = request.extensions().get::<SourceAddress>().map(|source| source.0);
         let ip = given.or_else(|| request.remote_addr().map(|address| address.ip()));
         match self.credentials.check(&self.ports, &self.mail_index, request).await {
@@ -92,7 +92,7 @@ impl Core {
                 if let Some(key) = &identity.key {
                     self.ports.host.key_used(key);
                 }
-                Ok(Call::new(method, identity, ip, request.metadata(), self.random_id().to_string()))
+                Ok(AdminCall::new(method, identity, ip, request.metadata(), self.random_id().to_string()))
             }
             Err(error) => {
                 self.ports.host.unauthenticated(ip);
@@ -104,7 +104,7 @@ impl Core {
     /// Reads a state of the requested consistency, and authorizes the call's method in `tenant` by it.
     pub(crate) async fn read(
         &self,
-        call: &Call,
+        call: &AdminCall,
         consistency: Option<pb::Consistency>,
         tenant: &TenantId,
     ) -> Result<View, AdminError> {
@@ -116,7 +116,7 @@ impl Core {
     /// Reads a state of the requested consistency. The calling function must authorize the request.
     pub(crate) async fn view(
         &self,
-        call: &Call,
+        call: &AdminCall,
         consistency: Option<pb::Consistency>,
     ) -> Result<View, AdminError> {
         let consistency = self.consistency(consistency.unwrap_or_default())?;
@@ -159,11 +159,16 @@ impl Core {
     }
 
     /// Authorizes the call in `tenant` by the authority that its method needs.
-    pub(crate) fn authorize(&self, call: &Call, view: &View, tenant: &TenantId) -> Result<(), AdminError> {
+    pub(crate) fn authorize(
+        &self,
+        call: &AdminCall,
+        view: &View,
+        tenant: &TenantId,
+    ) -> Result<(), AdminError> {
         self.authorize_need(call, view, tenant, self.need(call)?)
     }
 
-    pub(crate) fn need(&self, call: &Call) -> Result<&'static Need, AdminError> {
+    pub(crate) fn need(&self, call: &AdminCall) -> Result<&'static RequiredAuthority, AdminError> {
         authority::need(call.method)
             .ok_or(AdminError::Internal { detail: "a method without a line in the authority table" })
     }
@@ -171,7 +176,7 @@ impl Core {
     /// Authorizes a write's command by the domain's own table.
     pub(crate) fn authorize_command(
         &self,
-        call: &Call,
+        call: &AdminCall,
         view: &View,
         command: &Command,
     ) -> Result<(), AdminError> {
@@ -181,7 +186,7 @@ impl Core {
     /// Authorizes the call by the authority that the domain asks for.
     pub(crate) fn authorize_required(
         &self,
-        call: &Call,
+        call: &AdminCall,
         view: &View,
         needed: Required,
     ) -> Result<(), AdminError> {
@@ -190,13 +195,19 @@ impl Core {
     }
 
     /// Returns whether the call has the authority that the domain asks for. Nothing is recorded.
-    pub(crate) fn has_required(&self, call: &Call, view: &View, needed: Required) -> bool {
+    pub(crate) fn has_required(&self, call: &AdminCall, view: &View, needed: Required) -> bool {
         let (tenant, need) = place_of(call, needed);
         self.may(call, view, &tenant, &need)
     }
 
     /// Returns whether `authorize_need` would allow the call. Nothing is recorded.
-    pub(crate) fn may(&self, call: &Call, view: &View, tenant: &TenantId, need: &Need) -> bool {
+    pub(crate) fn may(
+        &self,
+        call: &AdminCall,
+        view: &View,
+        tenant: &TenantId,
+        need: &RequiredAuthority,
+    ) -> bool {
         match need.resolve(tenant) {
             Some((permission, tenant)) => {
                 !matches!(self.decide(call, view, &tenant, permission), Decision::Deny(_))
@@ -209,10 +220,10 @@ impl Core {
     /// Errors: `Denied`, after the refusal was recorded (P3).
     pub(crate) fn authorize_need(
         &self,
-        call: &Call,
+        call: &AdminCall,
         view: &View,
         tenant: &TenantId,
-        need: &Need,
+        need: &RequiredAuthority,
     ) -> Result<(), AdminError> {
         let Some((permission, tenant)) = need.resolve(tenant) else {
             return self.check_identity(call, view);
@@ -242,7 +253,7 @@ impl Core {
     /// Returns the evaluator's decision, without recording a refusal.
     pub(crate) fn decide(
         &self,
-        call: &Call,
+        call: &AdminCall,
         view: &View,
         tenant: &TenantId,
         permission: &Permission,
@@ -266,7 +277,7 @@ impl Core {
     }
 
     /// Checks that the caller's principal, tenant and key are still valid, for methods that need no permission.
-    fn check_identity(&self, call: &Call, view: &View) -> Result<(), AdminError> {
+    fn check_identity(&self, call: &AdminCall, view: &View) -> Result<(), AdminError> {
         let Identity { tenant, principal, key, .. } = &call.identity;
         let caller = CallerId { tenant, principal, key: key.as_ref() };
         let checked = view.policy.check_caller(caller, view.now);
@@ -293,13 +304,15 @@ impl Core {
 }
 
 /// Translates the authority that the domain asks for to that of an RPC, with the tenant in which it must be held.
-fn place_of(call: &Call, needed: Required) -> (TenantId, Need) {
+fn place_of(call: &AdminCall, needed: Required) -> (TenantId, RequiredAuthority) {
     match needed {
-        Required::Permission { tenant, permission } => (tenant, Need::InTenant(permission)),
-        Required::Member { tenant } if tenant == call.identity.tenant => (tenant, Need::Authenticated),
+        Required::Permission { tenant, permission } => (tenant, RequiredAuthority::InTenant(permission)),
+        Required::Member { tenant } if tenant == call.identity.tenant => {
+            (tenant, RequiredAuthority::Authenticated)
+        }
         // No RPC makes the commands of nodes or of a host's administrator.
         Required::Member { .. } | Required::Node { .. } | Required::Host | Required::LocalSocket => {
-            (TenantId::system(), Need::InSystem(Permission::GlobalAdmin))
+            (TenantId::system(), RequiredAuthority::InSystem(Permission::GlobalAdmin))
         }
     }
 }

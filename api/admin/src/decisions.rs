@@ -9,7 +9,7 @@ use only1mcp_proto::admin as pb;
 
 use self::question::AccessQuery;
 use crate::background::in_background;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -20,7 +20,7 @@ const QUESTIONS_MAX: usize = 1_000;
 /// Parses a question about one action, and reads a state by which the caller is authorized to ask it.
 async fn open_question(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     consistency: Option<pb::Consistency>,
     question: Option<pb::Question>,
 ) -> Result<(View, AccessQuery), AdminError> {
@@ -32,7 +32,7 @@ async fn open_question(
 
 pub(crate) async fn check(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CheckRequest,
 ) -> Result<pb::CheckResponse, AdminError> {
     let (view, asked) = open_question(core, call, message.consistency, message.question).await?;
@@ -47,7 +47,7 @@ pub(crate) async fn check(
 
 pub(crate) async fn explain(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ExplainRequest,
 ) -> Result<pb::ExplainResponse, AdminError> {
     let (view, asked) = open_question(core, call, message.consistency, message.question).await?;
@@ -58,7 +58,7 @@ pub(crate) async fn explain(
 
 pub(crate) async fn check_many(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CheckManyRequest,
 ) -> Result<pb::CheckManyResponse, AdminError> {
     if message.questions.len() > QUESTIONS_MAX {

@@ -289,7 +289,7 @@ fn rejection_code(rejection: &Rejection) -> Code {
         | Rejection::TenantClosed { .. }
         | Rejection::RetentionTooEarly { .. }
         | Rejection::OtherSource { .. }
-        | Rejection::DutyFenced { .. } => Code::FailedPrecondition,
+        | Rejection::JobFenced { .. } => Code::FailedPrecondition,
         Rejection::PartRefused { by, .. } => rejection_code(by),
     }
 }

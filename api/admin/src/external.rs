@@ -14,7 +14,7 @@ use only1mcp_proto::admin as pb;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -46,9 +46,9 @@ impl ExternalAuthorizer {
     /// Errors: `Stale`, `Overloaded`, and those of `work`.
     pub(crate) async fn answer<T: Send + 'static>(
         &self,
-        call: Call,
+        call: AdminCall,
         length: Length,
-        work: impl FnOnce(&Core, &Call, &View) -> Result<T, AdminError> + Send + 'static,
+        work: impl FnOnce(&Core, &AdminCall, &View) -> Result<T, AdminError> + Send + 'static,
     ) -> Result<T, AdminError> {
         let threads = match length {
             Length::Single => self.single.clone(),
@@ -67,7 +67,7 @@ impl ExternalAuthorizer {
     }
 
     /// Returns a state within the staleness bound, and waits for one as long as a call does. INVARIANT: P4
-    async fn fresh_view(&self, call: &Call) -> Result<View, AdminError> {
+    async fn fresh_view(&self, call: &AdminCall) -> Result<View, AdminError> {
         let local = pb::Consistency { level: pb::consistency::Level::Local.into(), ..Default::default() };
         let state = self.core.ports.cluster.view().state;
         let wait_ms = state.cluster.as_ref().map_or(0, |cluster| cluster.settings.value.stale_wait_ms_max);

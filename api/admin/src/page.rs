@@ -11,7 +11,7 @@ use only1mcp_domain::secret;
 use only1mcp_domain::state::State;
 use sha3::{Digest as _, Sha3_256};
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::error::AdminError;
 use crate::hex;
 use crate::ports::View;
@@ -49,7 +49,7 @@ impl Pins {
 }
 
 /// Returns a digest of a list's method, caller's tenant and filters. A page token is valid only for the same digest.
-pub(crate) fn filter_digest(call: &Call, parts: &[&str]) -> [u8; FILTER_BYTES] {
+pub(crate) fn filter_digest(call: &AdminCall, parts: &[&str]) -> [u8; FILTER_BYTES] {
     let mut hasher = Sha3_256::new();
     for part in [call.method, call.identity.tenant.as_str()].iter().chain(parts) {
         hasher.update((part.len() as u64).to_be_bytes());
@@ -132,7 +132,7 @@ impl Listing {
     /// Errors: an invalid page size or token, or a token whose state is not kept any more.
     pub(crate) fn start(
         pins: &Pins,
-        call: &Call,
+        call: &AdminCall,
         view: View,
         requested_size: u32,
         token: &str,

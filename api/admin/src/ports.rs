@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 pub use only1mcp_cluster::{
-    Committed, MembershipError, NotSealed, Opened, PersonalPort, ProposeError, ReadError, Recalled,
-    RetentionDue, Scrub, TrailFailure,
+    AuditReadError, Committed, MembershipError, NotEncrypted, Opened, PersonalPort, ProposeError, ReadError,
+    Recalled, RetentionDue, Scrub,
 };
 use only1mcp_domain::activity::{AuditRead, Caller};
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::command::Entry;
-pub use only1mcp_domain::cost::CostPlace;
+pub use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::decide::{CompiledPolicy, Reason};
 use only1mcp_domain::ids::{
@@ -84,12 +84,12 @@ pub enum WriteFailure {
     MembershipRefused { detail: String },
 }
 
-impl From<NotSealed> for WriteFailure {
-    fn from(why: NotSealed) -> Self {
+impl From<NotEncrypted> for WriteFailure {
+    fn from(why: NotEncrypted) -> Self {
         match why {
-            NotSealed::Elsewhere { region } => Self::WrongRegion { region },
-            NotSealed::TenantKey { detail } => Self::TenantKey { detail },
-            NotSealed::NoKey => ProposeError::NotReady.into(),
+            NotEncrypted::Elsewhere { region } => Self::WrongRegion { region },
+            NotEncrypted::TenantKey { detail } => Self::TenantKey { detail },
+            NotEncrypted::NoKey => ProposeError::NotReady.into(),
         }
     }
 }
@@ -105,7 +105,7 @@ impl From<MembershipError> for WriteFailure {
 
 /// The result of a dry run of record changes.
 #[derive(Clone, Debug)]
-pub struct Rehearsal {
+pub struct DryRun {
     /// The state after the changes.
     pub state: Arc<State>,
     pub outcome: Result<Outcome, Rejection>,
@@ -173,14 +173,14 @@ pub trait ClusterPort: Send + Sync + 'static {
 
     fn propose(&self, entry: Entry, deadline: Instant) -> BoxFuture<'_, Result<Committed, WriteFailure>>;
 
-    /// Applies an entry with record changes to a copy of the state. The actor's authority is checked only if `judged`
+    /// Applies an entry with record changes to a copy of the state. The actor's authority is checked only if `authorize`
     /// is set. Nothing is proposed.
-    fn rehearse(
+    fn dry_run(
         &self,
         entry: Entry,
-        judged: bool,
+        authorize: bool,
         deadline: Instant,
-    ) -> BoxFuture<'_, Result<Rehearsal, WriteFailure>>;
+    ) -> BoxFuture<'_, Result<DryRun, WriteFailure>>;
 
     /// Waits until every node has applied `log_index` or is fenced (P4). Returns false if the deadline came first.
     fn wait_until_applied_by_all(&self, log_index: u64, deadline: Instant) -> BoxFuture<'_, bool>;
@@ -193,11 +193,11 @@ pub trait ClusterPort: Send + Sync + 'static {
         to: AuditIndex,
         limit: usize,
         reverse: bool,
-    ) -> BoxFuture<'_, Result<Vec<SealedEvent>, TrailFailure>>;
+    ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>>;
 
     /// Finds the first segment at or after `from` from which retention would drop payloads now.
     /// Errors: as `audit_scan`.
-    fn retention_due(&self, from: AuditIndex) -> BoxFuture<'_, Result<Option<RetentionDue>, TrailFailure>>;
+    fn retention_due(&self, from: AuditIndex) -> BoxFuture<'_, Result<Option<RetentionDue>, AuditReadError>>;
 
     /// Reads the cost records of `tenant` that this node has applied, from `from` on and posted before `to`, at most
     /// `limit`, in the order of their places.
@@ -205,7 +205,7 @@ pub trait ClusterPort: Send + Sync + 'static {
     fn cost_scan(
         &self,
         tenant: &TenantId,
-        from: CostPlace,
+        from: CostPosition,
         to: TimestampMs,
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>>;
@@ -265,15 +265,15 @@ pub struct UpstreamHealth {
 
 /// The result of a trial connection to an upstream.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Trial {
+pub struct UpstreamTest {
     /// The upstream's tools, by the names that the upstream gives them.
-    pub tools: Result<Vec<String>, TrialFailure>,
+    pub tools: Result<Vec<String>, UpstreamTestFailure>,
     /// As in [`UpstreamHealth`].
     pub left_out: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct TrialFailure {
+pub struct UpstreamTestFailure {
     /// Continues a sentence that begins with the upstream's name: `cannot be reached (…)`.
     pub error: String,
     /// The suggested fix.
@@ -334,17 +334,17 @@ pub trait HostPort: Send + Sync + 'static {
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>>;
 
     /// Connects once to `upstream`, whose secrets are readable, and lists its tools.
-    fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, Trial>;
+    fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest>;
 
     /// Asks an identity provider whether people could log in there. Returns what is wrong.
     fn try_provider(&self, provider: Provider) -> BoxFuture<'_, only1mcp_identity::Diagnosis>;
 
     /// Errors: why the mail was not taken, as text for the caller.
-    fn send_mail(&self, sender: Sender, letter: Letter) -> BoxFuture<'_, Result<(), String>>;
+    fn send_mail(&self, sender: Sender, letter: Email) -> BoxFuture<'_, Result<(), String>>;
 }
 
 /// A mail to one person.
-pub struct Letter {
+pub struct Email {
     pub to: String,
     pub subject: String,
     pub text: String,
@@ -368,12 +368,12 @@ pub trait ProofPort: Send + Sync + 'static {
     fn newest(&self) -> Option<(String, u64)>;
 
     /// Returns the path from an event to the root of the tree of `size` events.
-    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, TrailFailure>;
+    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, AuditReadError>;
 
     /// Proves that the tree of `size` events continues the tree of `old` events.
-    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, TrailFailure>;
+    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, AuditReadError>;
 
-    fn frontier(&self, size: u64) -> Result<Frontier, TrailFailure>;
+    fn frontier(&self, size: u64) -> Result<Frontier, AuditReadError>;
 
     fn sign_export(&self, message: &[u8]) -> ExportSignature;
 }

@@ -3,12 +3,12 @@
 use only1mcp_cluster::Resend;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::RecordId;
-use only1mcp_domain::model::{Duty, Sink};
+use only1mcp_domain::model::{SingletonJob, Sink};
 use only1mcp_proto::admin as pb;
 use tokio::time::timeout_at;
 
 use crate::audit::read_record::record_read;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
@@ -16,7 +16,7 @@ use crate::wire;
 const TIMED_OUT: &str = "exceeded the request's deadline";
 
 /// Returns the sink and its cursor.
-async fn find(core: &Core, call: &Call, tenant: &str, id: &str) -> Result<(Sink, u64), AdminError> {
+async fn find(core: &Core, call: &AdminCall, tenant: &str, id: &str) -> Result<(Sink, u64), AdminError> {
     let tenant = call.tenant(tenant)?;
     let (state, id): (_, RecordId) = (core.read(call, None, &tenant).await?.state, wire::id("sink", id)?);
     let sink = &state
@@ -29,12 +29,12 @@ async fn find(core: &Core, call: &Call, tenant: &str, id: &str) -> Result<(Sink,
     if !sink.enabled {
         return Err(AdminError::invalid("sink", "is disabled: set `enabled: true`"));
     }
-    Ok((sink.clone(), state.duties.get(&sink.duty()).map_or(0, |duty| duty.cursor.0)))
+    Ok((sink.clone(), state.singleton_jobs.get(&sink.job()).map_or(0, |job| job.cursor.0)))
 }
 
 pub(crate) async fn list_sinks(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListSinksRequest,
 ) -> Result<pb::ListSinksResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -49,7 +49,8 @@ pub(crate) async fn list_sinks(
         .collect();
     let mut sinks = Vec::new();
     for sink in own {
-        let duty = view.state.duties.get(&sink.duty()).cloned().unwrap_or_else(Duty::unassigned);
+        let job =
+            view.state.singleton_jobs.get(&sink.job()).cloned().unwrap_or_else(SingletonJob::unassigned);
         let lag = core.ports.sinks.lag(sink).await.map_err(|_| AdminError::AuditUnreadable)?;
         let personal = match (sink.form(), sink.personal.as_str()) {
             ("export", _) => "sealed",
@@ -62,12 +63,12 @@ pub(crate) async fn list_sinks(
             enabled: sink.enabled,
             personal: personal.to_owned(),
             guarantee: core.ports.sinks.guarantee(sink).to_owned(),
-            node: duty.node.map_or(0, |node| node.0),
-            cursor: duty.cursor.0,
+            node: job.node.map_or(0, |node| node.0),
+            cursor: job.cursor.0,
             lag: lag.events,
             lag_ms: lag.ms,
-            attempts: duty.attempts,
-            last_error: duty.last_error,
+            attempts: job.attempts,
+            last_error: job.last_error,
         });
     }
     Ok(pb::ListSinksResponse { read: core.read_info(&view), sinks })
@@ -75,7 +76,7 @@ pub(crate) async fn list_sinks(
 
 pub(crate) async fn test_sink(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::TestSinkRequest,
 ) -> Result<pb::TestSinkResponse, AdminError> {
     let ((sink, _), port) = (find(core, call, &message.tenant, &message.sink).await?, &core.ports.sinks);
@@ -90,7 +91,7 @@ pub(crate) async fn test_sink(
 
 pub(crate) async fn reconcile_sink(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ReconcileSinkRequest,
 ) -> Result<pb::ReconcileSinkResponse, AdminError> {
     let (sink, cursor) = find(core, call, &message.tenant, &message.sink).await?;
@@ -109,7 +110,7 @@ pub(crate) async fn reconcile_sink(
         call,
         AuditReadKind::Query,
         (sink.tenant.clone(), !sink.tenants.is_empty()),
-        format!("reconcile {}", sink.duty()),
+        format!("reconcile {}", sink.job()),
         0,
     )?;
     let compared = core.ports.sinks.reconcile(&sink, message.from_index..=to_index, message.from_ms, resend);

@@ -10,7 +10,7 @@ use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::not_enforced;
@@ -56,7 +56,7 @@ pub(crate) fn with_defaults(mut tenant: m::Tenant) -> m::Tenant {
 
 pub(crate) async fn create_tenant(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CreateTenantRequest,
 ) -> Result<pb::CreateTenantResponse, AdminError> {
     let tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
@@ -69,7 +69,7 @@ pub(crate) async fn create_tenant(
 
 pub(crate) async fn get_tenant(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetTenantRequest,
 ) -> Result<pb::GetTenantResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -81,7 +81,7 @@ pub(crate) async fn get_tenant(
 
 pub(crate) async fn list_tenants(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListTenantsRequest,
 ) -> Result<pb::ListTenantsResponse, AdminError> {
     let view = core.read(call, message.consistency, &TenantId::system()).await?;
@@ -100,7 +100,7 @@ pub(crate) async fn list_tenants(
 
 pub(crate) async fn update_tenant(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::UpdateTenantRequest,
 ) -> Result<pb::UpdateTenantResponse, AdminError> {
     let tenant: Tenant = wire::record("tenant", message.tenant.clone().map(with_defaults))?;
@@ -116,7 +116,7 @@ pub(crate) async fn update_tenant(
 
 pub(crate) async fn set_tenant_status(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::SetTenantStatusRequest,
 ) -> Result<pb::SetTenantStatusResponse, AdminError> {
     let tenant = wire::id("tenant", &message.tenant)?;
@@ -130,7 +130,7 @@ pub(crate) async fn set_tenant_status(
 
 pub(crate) async fn list_templates(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     _: pb::ListTemplatesRequest,
 ) -> Result<pb::ListTemplatesResponse, AdminError> {
     use pb::list_templates_response::Template;

@@ -9,14 +9,14 @@ use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
 
 /// Builds upstream records for one caller, by the policy of `view`.
 pub(crate) struct RecordBuilder<'a> {
     pub(crate) core: &'a Core,
-    pub(crate) call: &'a Call,
+    pub(crate) call: &'a AdminCall,
     pub(crate) view: &'a View,
 }
 
@@ -45,8 +45,8 @@ impl RecordBuilder<'_> {
             // The upstream's own error texts may repeat secrets that it was sent.
             let readable = self.core.ports.personal.upstream(&self.view.state, upstream);
             let secrets = Secrets::all(readable.as_ref().unwrap_or(upstream));
-            health.detail = secrets.take_out(&health.detail);
-            health.left_out.iter_mut().for_each(|item| *item = secrets.take_out(item));
+            health.detail = secrets.redact(&health.detail);
+            health.left_out.iter_mut().for_each(|item| *item = secrets.redact(item));
         }
         let upstream = upstream.with_redacted_addresses();
         pb::UpstreamRecord { upstream: Some(m::Upstream::redacted(&upstream)), revision, health }

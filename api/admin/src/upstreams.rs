@@ -8,11 +8,11 @@ use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
-use crate::ports::{Trial, TrialFailure};
+use crate::ports::{UpstreamTest, UpstreamTestFailure};
 use crate::records::{RecordContext, delete_handler};
 use crate::upstream_record::{RecordBuilder, unchanged_put};
 use crate::wire;
@@ -46,7 +46,7 @@ fn visible_upstreams(state: &State, tenant: &TenantId) -> Result<UpstreamTable, 
 }
 
 /// Fills in the defaults of an upstream for fields that the request leaves empty.
-pub(crate) fn with_defaults(call: &Call, mut upstream: m::Upstream) -> m::Upstream {
+pub(crate) fn with_defaults(call: &AdminCall, mut upstream: m::Upstream) -> m::Upstream {
     // The proposing node seals the secrets.
     upstream.secrets = None;
     if upstream.tenant.is_empty() {
@@ -73,7 +73,7 @@ pub(crate) fn key_of(upstream: &m::Upstream) -> Result<(TenantId, UpstreamId), A
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutUpstreamRequest,
 ) -> Result<pb::PutUpstreamResponse, AdminError> {
     let requested = message.upstream.clone().ok_or_else(|| AdminError::invalid("upstream", "is missing"))?;
@@ -88,7 +88,7 @@ pub(crate) async fn put(
 
 pub(crate) async fn get_upstream(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetUpstreamRequest,
 ) -> Result<pb::GetUpstreamResponse, AdminError> {
     let key = (call.tenant(&message.tenant)?, wire::id("upstream", &message.upstream)?);
@@ -102,7 +102,7 @@ pub(crate) async fn get_upstream(
 
 pub(crate) async fn list_upstreams(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListUpstreamsRequest,
 ) -> Result<pb::ListUpstreamsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -125,7 +125,7 @@ delete_handler! { delete_upstream(DeleteUpstreamRequest) -> DeleteUpstreamRespon
 
 pub(crate) async fn set_upstream_enabled(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::SetUpstreamEnabledRequest,
 ) -> Result<pb::SetUpstreamEnabledResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -138,7 +138,7 @@ pub(crate) async fn set_upstream_enabled(
 
 pub(crate) async fn set_tool_enabled(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::SetToolEnabledRequest,
 ) -> Result<pb::SetToolEnabledResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -152,7 +152,7 @@ pub(crate) async fn set_tool_enabled(
 
 pub(crate) async fn try_upstream(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::TryUpstreamRequest,
 ) -> Result<pb::TryUpstreamResponse, AdminError> {
     let key = (call.tenant(&message.tenant)?, wire::id("upstream", &message.upstream)?);
@@ -176,7 +176,7 @@ pub(crate) async fn try_upstream(
             ..Default::default()
         });
     };
-    let Trial { tools, left_out } = core.ports.host.try_upstream(upstream, call.deadline).await;
+    let UpstreamTest { tools, left_out } = core.ports.host.try_upstream(upstream, call.deadline).await;
     Ok(match tools {
         Ok(names) => pb::TryUpstreamResponse {
             works: true,
@@ -185,7 +185,7 @@ pub(crate) async fn try_upstream(
             left_out,
             ..Default::default()
         },
-        Err(TrialFailure { error, advice }) => {
+        Err(UpstreamTestFailure { error, advice }) => {
             pb::TryUpstreamResponse { left_out, error, advice, ..Default::default() }
         }
     })

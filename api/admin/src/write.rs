@@ -9,8 +9,8 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use sha3::{Digest as _, Sha3_256};
 
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
 use crate::ports::{Committed, Consistency, View, WriteFailure};
@@ -107,7 +107,7 @@ impl Core {
     /// if the request asks for that.
     pub(crate) fn write<'a>(
         &'a self,
-        call: &'a Call,
+        call: &'a AdminCall,
         message: &'a dyn Write,
         tenant: TenantId,
         build: impl FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send + 'a,
@@ -118,7 +118,7 @@ impl Core {
     pub(crate) fn write_by<'a>(
         &'a self,
         route: WriteRoute,
-        call: &'a Call,
+        call: &'a AdminCall,
         message: &'a dyn Write,
         tenant: TenantId,
         build: impl FnOnce(&Draft, &View) -> Result<Command, AdminError> + Send + 'a,
@@ -130,7 +130,7 @@ impl Core {
     async fn run_write(
         &self,
         route: WriteRoute,
-        call: &Call,
+        call: &AdminCall,
         message: &dyn Write,
         tenant: TenantId,
         build: Build<'_>,
@@ -141,7 +141,7 @@ impl Core {
         if let Some(log_index) = self.earlier_outcome(call, message, &draft, &view, &tenant)? {
             return self.finish(call, &draft, log_index).await;
         }
-        if !matches!(self.need(call)?, Need::OfCommand(_)) {
+        if !matches!(self.need(call)?, RequiredAuthority::OfCommand(_)) {
             self.authorize(call, &view, &tenant)?;
         }
         let command = match build(&draft, &view) {
@@ -171,7 +171,12 @@ impl Core {
         self.finish(call, &draft, log_index).await
     }
 
-    async fn submit(&self, route: WriteRoute, call: &Call, entry: Entry) -> Result<Committed, WriteFailure> {
+    async fn submit(
+        &self,
+        route: WriteRoute,
+        call: &AdminCall,
+        entry: Entry,
+    ) -> Result<Committed, WriteFailure> {
         let cluster = &self.ports.cluster;
         match route {
             WriteRoute::Propose => cluster.propose(entry, call.deadline).await,
@@ -180,7 +185,12 @@ impl Core {
         }
     }
 
-    pub(crate) fn draft(&self, call: &Call, message: &dyn Write, view: &View) -> Result<Draft, AdminError> {
+    pub(crate) fn draft(
+        &self,
+        call: &AdminCall,
+        message: &dyn Write,
+        view: &View,
+    ) -> Result<Draft, AdminError> {
         let options = message.options().cloned().unwrap_or_default();
         if options.if_revision.is_some() && !message.is_conditional() {
             return Err(AdminError::invalid("options.if_revision", "means nothing for this write"));
@@ -206,7 +216,7 @@ impl Core {
     /// `apply`, which rejects it.
     pub(crate) fn earlier_outcome(
         &self,
-        call: &Call,
+        call: &AdminCall,
         message: &dyn Write,
         draft: &Draft,
         view: &View,
@@ -216,7 +226,7 @@ impl Core {
         let Some(seen) = seen.filter(|seen| seen.request_digest == draft.request_digest) else {
             return Ok(None);
         };
-        self.authorize_need(call, view, &call.identity.tenant, &Need::Authenticated)?;
+        self.authorize_need(call, view, &call.identity.tenant, &RequiredAuthority::Authenticated)?;
         seen.outcome.clone().map_err(|refused| AdminError::refused(refused, tenant))?;
         match message.secret_id(draft.command_id) {
             Some(id) => Err(Rejection::SecretNotRecoverable { id: id.to_string() }.into()),
@@ -224,7 +234,7 @@ impl Core {
         }
     }
 
-    pub(crate) async fn finish(&self, call: &Call, draft: &Draft, log_index: u64) -> WriteResult {
+    pub(crate) async fn finish(&self, call: &AdminCall, draft: &Draft, log_index: u64) -> WriteResult {
         use pb::write_result::Wait;
         let wait = if !draft.wait {
             Wait::NotAsked
@@ -240,7 +250,7 @@ impl Core {
 
 /// Returns a digest of the caller, the method and the request's fields. Generated values and the option to wait are not
 /// part of it.
-pub(crate) fn request_digest(call: &Call, message: &dyn Write, if_revision: Option<u64>) -> Digest {
+pub(crate) fn request_digest(call: &AdminCall, message: &dyn Write, if_revision: Option<u64>) -> Digest {
     let options = if_revision.map(|r| pb::WriteOptions { if_revision: Some(r), ..Default::default() });
     let mut hasher = Sha3_256::new();
     for part in [call.method, call.identity.tenant.as_str(), call.identity.principal.as_str()] {

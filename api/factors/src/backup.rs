@@ -24,7 +24,7 @@ impl BackupCodes {
     /// Returns what is stored, and the codes to be shown once.
     pub fn new(count: usize) -> Result<(Self, Vec<String>), FactorError> {
         if count > CODES_MAX {
-            return Err(FactorError::Unfit(format!("Ask for at most {CODES_MAX} backup codes.")));
+            return Err(FactorError::Invalid(format!("Ask for at most {CODES_MAX} backup codes.")));
         }
         let salt = BASE64_URL_SAFE_NO_PAD.encode(random::<16>()?);
         let codes = (0..count).map(|_| code()).collect::<Result<Vec<_>, _>>()?;

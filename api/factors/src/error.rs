@@ -7,7 +7,7 @@ pub enum FactorError {
     Wrong,
     /// The value cannot be used as a factor; the message says what to do.
     #[error("{0}")]
-    Unfit(String),
+    Invalid(String),
     /// Nothing was verified, so this does not count as a failed attempt.
     #[error("This cannot be done right now. Try again in a moment.")]
     Busy,

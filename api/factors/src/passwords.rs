@@ -40,7 +40,7 @@ impl Passwords {
     /// What is stored for a new password.
     /// Shape: a PHC string, which names its own costs.
     pub async fn hash(&self, password: &str) -> Result<String, FactorError> {
-        fit(password).map_err(FactorError::Unfit)?;
+        fit(password).map_err(FactorError::Invalid)?;
         let password = password.to_owned();
         self.in_turn(move || hashed(&password)).await
     }

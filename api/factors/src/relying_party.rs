@@ -57,7 +57,7 @@ impl RelyingParty {
         known: &[Passkey],
     ) -> Result<Ceremony, FactorError> {
         if known.len() >= KEYS_MAX {
-            return Err(FactorError::Unfit("Remove a passkey before you add another.".to_owned()));
+            return Err(FactorError::Invalid("Remove a passkey before you add another.".to_owned()));
         }
         let name = shown(name, "account");
         // Only the browser gets the known keys, so that the state does not grow with them.
@@ -83,7 +83,7 @@ impl RelyingParty {
         let made = self.webauthn.finish_passkey_registration(&answer, &parsed(state)?);
         let made = made.map_err(|_| FactorError::Wrong)?;
         Passkey::keep(&made.into(), &json!(answer.response.transports)).ok_or_else(|| {
-            FactorError::Unfit(
+            FactorError::Invalid(
                 "This passkey cannot be kept here. Use another device or security key.".to_owned(),
             )
         })

@@ -6,7 +6,7 @@ use only1mcp_proto::admin as pb;
 use pb::policy_case::{Action, Annotations};
 use serde_json::{Map, Value as Json, json};
 
-use crate::fault::Position;
+use crate::error::Position;
 use crate::nearest::did_you_mean;
 use crate::read::Reader;
 use crate::section::{items, take};

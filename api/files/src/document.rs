@@ -6,7 +6,7 @@ use std::sync::Arc;
 use only1mcp_proto::admin as pb;
 
 use crate::cases::Case;
-use crate::fault::{Fault, Position};
+use crate::error::{FileError, Position};
 use crate::read::{Sources, read, read_cases};
 
 /// Extensions of the files that are read from a directory.
@@ -18,7 +18,7 @@ const FILES_MAX: usize = 10_000;
 
 /// A record of a file.
 #[derive(Clone, PartialEq, Debug)]
-pub struct Wanted {
+pub struct DesiredRecord {
     pub record: pb::Record,
     pub file: Arc<str>,
     /// Where it begins.
@@ -32,7 +32,7 @@ pub struct Wanted {
 pub struct Document {
     /// The source that applies the records, if a file names one.
     pub source: Option<String>,
-    pub records: Vec<Wanted>,
+    pub records: Vec<DesiredRecord>,
     /// The cases under `tests:`. They are never applied.
     pub cases: Vec<Case>,
     /// Warnings about content that is reinterpreted or ignored, each with its position.
@@ -44,25 +44,25 @@ pub struct Document {
 impl Document {
     /// Reads a file, or recursively every `.yaml`, `.yml` and `.json` file of a directory. Hidden files are skipped.
     /// Errors: up to twenty for each file.
-    pub fn load(path: &Path, tenant: &str, sources: &dyn Sources) -> Result<Self, Vec<Fault>> {
+    pub fn load(path: &Path, tenant: &str, sources: &dyn Sources) -> Result<Self, Vec<FileError>> {
         Self::load_by(path, |name, text| read(name, text, tenant, sources))
     }
 
     /// Reads the same files as [`Self::load`], but only their cases.
-    pub fn load_cases(path: &Path, tenant: &str, sources: &dyn Sources) -> Result<Self, Vec<Fault>> {
+    pub fn load_cases(path: &Path, tenant: &str, sources: &dyn Sources) -> Result<Self, Vec<FileError>> {
         Self::load_by(path, |name, text| read_cases(name, text, tenant, sources))
     }
 
     fn load_by(
         path: &Path,
-        read: impl Fn(&str, &str) -> Result<Self, Vec<Fault>>,
-    ) -> Result<Self, Vec<Fault>> {
+        read: impl Fn(&str, &str) -> Result<Self, Vec<FileError>>,
+    ) -> Result<Self, Vec<FileError>> {
         let files = files_of(path).map_err(|fault| vec![fault])?;
         let (mut all, mut faults) = (Self::default(), Vec::new());
         for file in files {
             let name = file.display().to_string();
             let text = only1mcp_text::read_large_file(&file);
-            let text = text.map_err(|error| vec![Fault::of_file(&*name, error.to_string())]);
+            let text = text.map_err(|error| vec![FileError::of_file(&*name, error.to_string())]);
             match text.and_then(|text| read(&name, &text)).map(|one| all.add(&name, one)) {
                 Ok(Ok(())) => {}
                 Ok(Err(fault)) => faults.push(fault),
@@ -73,11 +73,11 @@ impl Document {
     }
 
     /// Adds what another file holds. Errors: it names another source.
-    pub fn add(&mut self, file: &str, other: Self) -> Result<(), Fault> {
+    pub fn add(&mut self, file: &str, other: Self) -> Result<(), FileError> {
         match (&self.source, other.source) {
             (Some(one), Some(another)) if *one != another => {
                 let problem = format!("names the source {another:?}, another file {one:?}");
-                return Err(Fault::of_file(file, problem));
+                return Err(FileError::of_file(file, problem));
             }
             (None, Some(source)) => self.source = Some(source),
             _ => {}
@@ -91,15 +91,15 @@ impl Document {
 
     /// Checks that pruning by this document is meant. A generator that fails leaves an empty file, and all records that
     /// the source made from it would be deleted.
-    pub fn check_for_prune(&self) -> Result<(), Fault> {
+    pub fn check_for_prune(&self) -> Result<(), FileError> {
         let problem = "is empty, so pruning would delete whatever it used to hold: restore it, remove it, or write `{}` into \
                        it if it is meant to hold nothing (PRUNE_EMPTY)";
-        self.empty_files.first().map_or(Ok(()), |file| Err(Fault::of_file(file, problem)))
+        self.empty_files.first().map_or(Ok(()), |file| Err(FileError::of_file(file, problem)))
     }
 
     /// The request that applies these records.
     pub fn request(&self) -> pb::ApplyRequest {
-        let wanted = |wanted: &Wanted| pb::WantedRecord {
+        let wanted = |wanted: &DesiredRecord| pb::WantedRecord {
             record: Some(wanted.record.clone()),
             only_if_missing: wanted.only_if_missing,
         };
@@ -112,7 +112,7 @@ impl Document {
 }
 
 /// Returns the file itself, or those of a directory in the order of their names.
-fn files_of(path: &Path) -> Result<Vec<PathBuf>, Fault> {
+fn files_of(path: &Path) -> Result<Vec<PathBuf>, FileError> {
     let mut files = Vec::new();
     if !path.is_dir() {
         return Ok(vec![path.to_owned()]);
@@ -120,18 +120,18 @@ fn files_of(path: &Path) -> Result<Vec<PathBuf>, Fault> {
     collect(path, 0, &mut files)?;
     if files.is_empty() {
         let problem = format!("holds no file that ends with .{}", ENDINGS.join(", ."));
-        return Err(Fault::of_file(path.display().to_string(), problem));
+        return Err(FileError::of_file(path.display().to_string(), problem));
     }
     files.sort();
     Ok(files)
 }
 
-fn collect(folder: &Path, depth: usize, files: &mut Vec<PathBuf>) -> Result<(), Fault> {
-    let fault = |problem: String| Fault::of_file(folder.display().to_string(), problem);
+fn collect(directory: &Path, depth: usize, files: &mut Vec<PathBuf>) -> Result<(), FileError> {
+    let fault = |problem: String| FileError::of_file(directory.display().to_string(), problem);
     if depth > DEPTH_MAX {
         return Err(fault(format!("is nested more than {DEPTH_MAX} deep")));
     }
-    let entries = std::fs::read_dir(folder).map_err(|error| fault(format!("cannot be read: {error}")))?;
+    let entries = std::fs::read_dir(directory).map_err(|error| fault(format!("cannot be read: {error}")))?;
     for entry in entries {
         let path = entry.map_err(|error| fault(format!("cannot be read: {error}")))?.path();
         let is_hidden = path.file_name().is_none_or(|name| name.to_string_lossy().starts_with('.'));

@@ -6,23 +6,23 @@ use std::collections::BTreeMap;
 use only1mcp_text::next_json_token;
 use serde_json::value::RawValue;
 
-use crate::fault::{Fault, Position};
+use crate::error::{FileError, Position};
 use crate::tree::{DEPTH_MAX, Key, Node, VALUES_MAX, Value};
 
 /// Checks that the text is one or more JSON documents.
 /// Errors: the syntax error, in JSON's terms.
-pub(crate) fn check(file: &str, text: &str) -> Result<(), Fault> {
+pub(crate) fn check(file: &str, text: &str) -> Result<(), FileError> {
     let mut documents = serde_json::Deserializer::from_str(text).into_iter::<&RawValue>();
     documents.try_for_each(|document| document.map(drop)).map_err(|error| {
         let at = Position { line: error.line(), column: error.column().max(1) };
         let message = error.to_string();
         let problem = message.split(" at line ").next().unwrap_or_default();
-        Fault { file: file.to_owned(), at, problem: format!("is not valid JSON: {problem}") }
+        FileError { file: file.to_owned(), at, problem: format!("is not valid JSON: {problem}") }
     })
 }
 
 /// Returns the documents of a text that has passed [`check`].
-pub(crate) fn parse(file: &str, text: &str) -> Result<Vec<Node>, Fault> {
+pub(crate) fn parse(file: &str, text: &str) -> Result<Vec<Node>, FileError> {
     let mut tokens = Tokens { file, rest: text, at: Position { line: 1, column: 1 }, values: 0 };
     let mut documents = Vec::new();
     while let Some(first) = tokens.next() {
@@ -56,16 +56,16 @@ impl<'t> Tokens<'t> {
         }
     }
 
-    fn fault(&self, at: Position, problem: String) -> Fault {
-        Fault { file: self.file.to_owned(), at, problem }
+    fn fault(&self, at: Position, problem: String) -> FileError {
+        FileError { file: self.file.to_owned(), at, problem }
     }
 
-    fn string(&self, (token, at): Token<'_>) -> Result<String, Fault> {
+    fn string(&self, (token, at): Token<'_>) -> Result<String, FileError> {
         serde_json::from_str(token)
             .map_err(|_| self.fault(at, "is not valid JSON: half a surrogate pair".to_owned()))
     }
 
-    fn node(&mut self, (token, at): Token<'t>, depth: usize) -> Result<Node, Fault> {
+    fn node(&mut self, (token, at): Token<'t>, depth: usize) -> Result<Node, FileError> {
         self.values += 1;
         if depth > DEPTH_MAX {
             return Err(self.fault(at, format!("is nested more than {DEPTH_MAX} deep")));
@@ -89,7 +89,7 @@ impl<'t> Tokens<'t> {
         Ok(Node::new(at, value))
     }
 
-    fn members(&mut self, depth: usize) -> Result<Vec<(Key, Node)>, Fault> {
+    fn members(&mut self, depth: usize) -> Result<Vec<(Key, Node)>, FileError> {
         let (mut members, mut seen) = (Vec::new(), BTreeMap::new());
         while let Some(name) = self.next().filter(|(token, _)| *token != "}") {
             let key = Key { at: name.1, text: self.string(name)? };

@@ -11,8 +11,8 @@ use prost_reflect::{
     DynamicMessage, FieldDescriptor, MapKey, MessageDescriptor, ReflectMessage as _, Value as Wire,
 };
 
-use crate::document::{Document, Wanted};
-use crate::fault::{Fault, Position};
+use crate::document::{DesiredRecord, Document};
+use crate::error::{FileError, Position};
 use crate::form::{
     DEFAULTS, Form, Shape, choice_number, choices, fields, is_decimal, is_named_value, may_be_file,
 };
@@ -37,7 +37,7 @@ pub trait Sources {
 
 /// Reads the records of a file. Those that name no tenant belong to the file's tenant, or else to `tenant`.
 /// Errors: up to twenty, each with its position.
-pub fn read(file: &str, text: &str, tenant: &str, sources: &dyn Sources) -> Result<Document, Vec<Fault>> {
+pub fn read(file: &str, text: &str, tenant: &str, sources: &dyn Sources) -> Result<Document, Vec<FileError>> {
     read_by(file, text, sources, |reader, document| reader.document(document, tenant))
 }
 
@@ -47,7 +47,7 @@ pub fn read_cases(
     text: &str,
     tenant: &str,
     sources: &dyn Sources,
-) -> Result<Document, Vec<Fault>> {
+) -> Result<Document, Vec<FileError>> {
     read_by(file, text, sources, |reader, document| reader.cases(document, tenant))
 }
 
@@ -56,7 +56,7 @@ fn read_by(
     text: &str,
     sources: &dyn Sources,
     read: impl Fn(&mut Reader<'_>, &Node),
-) -> Result<Document, Vec<Fault>> {
+) -> Result<Document, Vec<FileError>> {
     let documents = parse(file, text).map_err(|fault| vec![fault])?;
     let mut reader =
         Reader { file, name: file.into(), sources, faults: Vec::new(), out: Document::default() };
@@ -75,13 +75,13 @@ pub(crate) struct Reader<'r> {
     file: &'r str,
     name: Arc<str>,
     pub(crate) sources: &'r dyn Sources,
-    faults: Vec<Fault>,
+    faults: Vec<FileError>,
     out: Document,
 }
 
 impl Reader<'_> {
-    fn fault(&self, at: Position, problem: impl Into<String>) -> Fault {
-        Fault { file: self.file.to_owned(), at, problem: problem.into() }
+    fn fault(&self, at: Position, problem: impl Into<String>) -> FileError {
+        FileError { file: self.file.to_owned(), at, problem: problem.into() }
     }
 
     pub(crate) fn report(&mut self, at: Position, problem: impl Into<String>) {
@@ -162,7 +162,7 @@ impl Reader<'_> {
     /// Reads a record and keeps it.
     pub(crate) fn record(&mut self, kind: &Kind, node: &Node, tenant: &str, only_if_missing: bool) {
         match self.build(kind, node, tenant) {
-            Ok(record) => self.out.records.push(Wanted {
+            Ok(record) => self.out.records.push(DesiredRecord {
                 record,
                 file: self.name.clone(),
                 at: node.at,
@@ -173,7 +173,7 @@ impl Reader<'_> {
         }
     }
 
-    fn build(&self, kind: &Kind, node: &Node, tenant: &str) -> Result<pb::Record, Fault> {
+    fn build(&self, kind: &Kind, node: &Node, tenant: &str) -> Result<pb::Record, FileError> {
         if !matches!(node.value, Value::Map(_)) {
             return Err(
                 self.fault(node.at, format!("is {}; a record is a mapping with its fields", node.what()))
@@ -214,7 +214,7 @@ impl Reader<'_> {
         }
     }
 
-    fn message(&self, message: &MessageDescriptor, node: &Node) -> Result<DynamicMessage, Fault> {
+    fn message(&self, message: &MessageDescriptor, node: &Node) -> Result<DynamicMessage, FileError> {
         let mut out = DynamicMessage::new(message.clone());
         let mut set = |field: &FieldDescriptor, value: Wire| {
             let other =
@@ -279,7 +279,7 @@ impl Reader<'_> {
     }
 
     /// Reads the value of a field; `None` if the file holds nothing there.
-    fn value(&self, field: &FieldDescriptor, node: &Node) -> Result<Option<Wire>, Fault> {
+    fn value(&self, field: &FieldDescriptor, node: &Node) -> Result<Option<Wire>, FileError> {
         if matches!(node.value, Value::Null) {
             return Ok(None);
         }
@@ -291,7 +291,7 @@ impl Reader<'_> {
             let pairs = entries
                 .iter()
                 .map(|(key, node)| Ok((MapKey::String(key.text.clone()), self.one(&of, node)?)));
-            return Ok(Some(Wire::Map(pairs.collect::<Result<HashMap<_, _>, Fault>>()?)));
+            return Ok(Some(Wire::Map(pairs.collect::<Result<HashMap<_, _>, FileError>>()?)));
         }
         if !field.is_list() {
             // A bound that is not there.
@@ -303,17 +303,17 @@ impl Reader<'_> {
         let items = match (&node.value, Form::of(field)) {
             (Value::Map(entries), Form::Message(message)) if is_named_value(&message) => {
                 let item = |(key, node): &(Key, Node)| self.named_value(&message, key, node);
-                entries.iter().map(item).collect::<Result<Vec<_>, Fault>>()?
+                entries.iter().map(item).collect::<Result<Vec<_>, FileError>>()?
             }
             (Value::List(items), _) => {
-                items.iter().map(|item| self.one(field, item)).collect::<Result<Vec<_>, Fault>>()?
+                items.iter().map(|item| self.one(field, item)).collect::<Result<Vec<_>, FileError>>()?
             }
             _ => return Err(wrong("a list")),
         };
         Ok(Some(Wire::List(items)))
     }
 
-    fn named_value(&self, message: &MessageDescriptor, key: &Key, node: &Node) -> Result<Wire, Fault> {
+    fn named_value(&self, message: &MessageDescriptor, key: &Key, node: &Node) -> Result<Wire, FileError> {
         let mut out = DynamicMessage::new(message.clone());
         for field in message.fields() {
             let value = match field.name() {
@@ -328,7 +328,7 @@ impl Reader<'_> {
     }
 
     /// Reads one value, or one item of a list.
-    fn one(&self, field: &FieldDescriptor, node: &Node) -> Result<Wire, Fault> {
+    fn one(&self, field: &FieldDescriptor, node: &Node) -> Result<Wire, FileError> {
         let form = Form::of(field);
         if let Form::Message(message) = &form {
             return self.message(message, node).map(Wire::Message);
@@ -378,7 +378,7 @@ impl Reader<'_> {
         node: &Node,
         value: &T,
         field: &FieldDescriptor,
-    ) -> Result<Wire, Fault> {
+    ) -> Result<Wire, FileError> {
         let unreadable = || self.fault(node.at, "cannot be read");
         let prost_reflect::Kind::Message(message) = field.kind() else { return Err(unreadable()) };
         let mut out = DynamicMessage::new(message);
@@ -397,13 +397,13 @@ impl Reader<'_> {
     }
 
     /// Returns the text of a value, with what it names: `${NAME}`, and `file:PATH` for a secret or document.
-    fn text(&self, node: &Node, may_be_file: bool) -> Result<String, Fault> {
+    fn text(&self, node: &Node, may_be_file: bool) -> Result<String, FileError> {
         let Value::Text(text) = &node.value else {
             return Err(self.fault(node.at, format!("is {}, not a text", node.what())));
         };
         if let Some(path) = text.strip_prefix("file:").filter(|_| may_be_file) {
-            let folder = Path::new(self.file).parent().unwrap_or(Path::new(""));
-            let content = self.sources.file(&folder.join(path.trim()));
+            let directory = Path::new(self.file).parent().unwrap_or(Path::new(""));
+            let content = self.sources.file(&directory.join(path.trim()));
             return content
                 .map(|text| text.trim_end().to_owned())
                 .map_err(|problem| self.fault(node.at, problem));

@@ -1,6 +1,6 @@
 //! Helpers for the readers that rewrite the specification's sections as records.
 
-use crate::fault::Position;
+use crate::error::Position;
 use crate::kind::{Kind, kinds};
 use crate::nearest::did_you_mean;
 use crate::read::Reader;

@@ -7,7 +7,7 @@ use only1mcp_text::{
 };
 use saphyr_parser::{Event, Parser, ScalarStyle, Span};
 
-use crate::fault::{Fault, Position};
+use crate::error::{FileError, Position};
 use crate::json_tree;
 
 /// The most values of one file, with those that aliases repeat.
@@ -72,18 +72,18 @@ fn position(span: Span) -> Position {
 }
 
 /// Returns the documents of a text.
-pub(crate) fn parse(file: &str, text: &str) -> Result<Vec<Node>, Fault> {
+pub(crate) fn parse(file: &str, text: &str) -> Result<Vec<Node>, FileError> {
     match looks_like_json(text).then(|| json_tree::check(file, text)) {
         Some(Ok(())) => json_tree::parse(file, text),
         // YAML also reads JSON with comments or trailing commas.
         Some(Err(as_json)) => parse_yaml(file, text)
             .map_err(|as_yaml| if as_yaml.problem.starts_with(NO_YAML) { as_json } else { as_yaml }),
         None => parse_yaml(file, text)
-            .map_err(|fault| Fault { problem: yaml_fault(text, &fault.problem), ..fault }),
+            .map_err(|fault| FileError { problem: yaml_fault(text, &fault.problem), ..fault }),
     }
 }
 
-fn parse_yaml(file: &str, text: &str) -> Result<Vec<Node>, Fault> {
+fn parse_yaml(file: &str, text: &str) -> Result<Vec<Node>, FileError> {
     // JSON may be indented with tabs, which YAML does not take.
     let is_json = text.trim_start().starts_with(['{', '[']);
     let spaced = is_json.then(|| text.replace('\t', " "));
@@ -120,11 +120,11 @@ struct Builder<'t> {
 }
 
 impl<'t> Builder<'t> {
-    fn fault(&self, at: Position, problem: impl Into<String>) -> Fault {
-        Fault { file: self.file.to_owned(), at, problem: problem.into() }
+    fn fault(&self, at: Position, problem: impl Into<String>) -> FileError {
+        FileError { file: self.file.to_owned(), at, problem: problem.into() }
     }
 
-    fn next(&mut self) -> Result<(Event<'t>, Span), Fault> {
+    fn next(&mut self) -> Result<(Event<'t>, Span), FileError> {
         match self.events.next() {
             Some(Ok(event)) => Ok(event),
             Some(Err(error)) => {
@@ -136,7 +136,7 @@ impl<'t> Builder<'t> {
         }
     }
 
-    fn count(&mut self, more: usize, at: Position) -> Result<(), Fault> {
+    fn count(&mut self, more: usize, at: Position) -> Result<(), FileError> {
         self.values = self.values.saturating_add(more);
         if self.values > VALUES_MAX {
             return Err(self.fault(at, format!("more than {VALUES_MAX} values")));
@@ -145,7 +145,7 @@ impl<'t> Builder<'t> {
     }
 
     /// Must be called before the copy is made.
-    fn count_copy(&mut self, bytes: usize, at: Position) -> Result<(), Fault> {
+    fn count_copy(&mut self, bytes: usize, at: Position) -> Result<(), FileError> {
         self.copied_bytes = self.copied_bytes.saturating_add(bytes);
         if self.copied_bytes > YAML_EXPANSION_BYTES_MAX {
             Err(self.fault(at, YAML_TOO_LARGE))
@@ -154,7 +154,7 @@ impl<'t> Builder<'t> {
         }
     }
 
-    fn node(&mut self, event: Event<'t>, span: Span, depth: usize) -> Result<Node, Fault> {
+    fn node(&mut self, event: Event<'t>, span: Span, depth: usize) -> Result<Node, FileError> {
         let at = position(span);
         if depth > DEPTH_MAX {
             return Err(self.fault(at, format!("is nested more than {DEPTH_MAX} deep")));
@@ -202,7 +202,7 @@ impl<'t> Builder<'t> {
         Ok(node)
     }
 
-    fn entries(&mut self, depth: usize) -> Result<Vec<(Key, Node)>, Fault> {
+    fn entries(&mut self, depth: usize) -> Result<Vec<(Key, Node)>, FileError> {
         let mut entries: Vec<(Key, Node)> = Vec::new();
         loop {
             let (event, span) = self.next()?;

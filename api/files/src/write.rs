@@ -14,7 +14,7 @@ use crate::values;
 
 /// The placeholder for secrets, which the server never returns.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum SecretsAs {
+pub enum SecretPlaceholder {
     /// `${UPSTREAM_HEADER}`: the variable must be set when the file is applied.
     Variables,
     /// Nothing: the stored secret stays.
@@ -22,11 +22,15 @@ pub enum SecretsAs {
 }
 
 /// Returns a record as a file holds it, with the name of its group. `None` if it is of no known kind.
-pub fn to_value(record: &pb::Record, secrets: SecretsAs) -> Option<(&'static str, Value)> {
+pub fn to_value(record: &pb::Record, secrets: SecretPlaceholder) -> Option<(&'static str, Value)> {
     written(record, secrets, false)
 }
 
-fn written(record: &pb::Record, secrets: SecretsAs, is_read_again: bool) -> Option<(&'static str, Value)> {
+fn written(
+    record: &pb::Record,
+    secrets: SecretPlaceholder,
+    is_read_again: bool,
+) -> Option<(&'static str, Value)> {
     let mut message = DynamicMessage::new(record_message()?);
     message.transcode_from(record).ok()?;
     let (kind, message) = innermost(message)?;
@@ -63,7 +67,7 @@ fn innermost(record: DynamicMessage) -> Option<(&'static Kind, DynamicMessage)> 
 }
 
 /// Returns a file with these records. A tenant that all have is said once.
-pub fn to_yaml(records: &[pb::Record], secrets: SecretsAs) -> Result<String, serde_norway::Error> {
+pub fn to_yaml(records: &[pb::Record], secrets: SecretPlaceholder) -> Result<String, serde_norway::Error> {
     let mut groups: BTreeMap<&str, Vec<Value>> = BTreeMap::new();
     for (group, value) in records.iter().filter_map(|record| written(record, secrets, true)) {
         groups.entry(group).or_default().push(value);
@@ -90,7 +94,7 @@ pub fn to_yaml(records: &[pb::Record], secrets: SecretsAs) -> Result<String, ser
 
 struct Writer<'w> {
     id: &'w str,
-    secrets: SecretsAs,
+    secrets: SecretPlaceholder,
     is_read_again: bool,
 }
 
@@ -145,8 +149,8 @@ impl Writer<'_> {
             }
             one => match (Form::of(field), self.secrets) {
                 (Form::Secret, secrets) if one.as_str() == Some(HIDDEN_SECRET) => match secrets {
-                    SecretsAs::Nothing => Value::Null,
-                    SecretsAs::Variables => json!(format!("${{{}}}", self.variable(field.name()))),
+                    SecretPlaceholder::Nothing => Value::Null,
+                    SecretPlaceholder::Variables => json!(format!("${{{}}}", self.variable(field.name()))),
                 },
                 (form, _) => self.one(&form, one),
             },
@@ -164,8 +168,8 @@ impl Writer<'_> {
             let name = text("name").unwrap_or_default();
             let value = match (text("value"), self.secrets) {
                 (Some(value), _) => self.text(&value),
-                (None, SecretsAs::Nothing) => Value::Null,
-                (None, SecretsAs::Variables) => json!(format!("${{{}}}", self.variable(&name))),
+                (None, SecretPlaceholder::Nothing) => Value::Null,
+                (None, SecretPlaceholder::Variables) => json!(format!("${{{}}}", self.variable(&name))),
             };
             out.insert(name, value);
         }

@@ -10,7 +10,7 @@ use only1mcp_domain::model::{SessionMode, Upstream};
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
-use crate::call::{Admitter, Call, Running, Target, run};
+use crate::call::{Admitter, GatewayCall, Running, Target, run};
 use crate::catalogue::{CALL_TOOL, Catalogue, FIND_TOOLS, LOG_IN};
 use crate::config::{Config, ms};
 use crate::json::{
@@ -240,7 +240,7 @@ impl Dispatcher {
         self.start(sender, &id.clone(), |sink, flight| {
             run(
                 self.clone(),
-                Call { caller, session, id, target, sink, flight, is_leaving, is_sessionless, client },
+                GatewayCall { caller, session, id, target, sink, flight, is_leaving, is_sessionless, client },
             )
         })
     }

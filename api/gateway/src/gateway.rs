@@ -14,7 +14,7 @@ use crate::adoption::{Adopter, share_copies};
 use crate::catalogue::Catalogue;
 use crate::config::Config;
 use crate::dispatch::Dispatcher;
-use crate::http::{Frontend, OwnCluster, answer, handle_forwarded, named_in, router};
+use crate::http::{DedicatedCluster, Frontend, answer, handle_forwarded, named_in, router};
 use crate::metrics::{CallsByName, MetricsSnapshot};
 use crate::placement::Placement;
 use crate::pool::UpstreamPool;
@@ -91,12 +91,12 @@ impl Gateway {
     }
 
     /// Returns the cluster of the tenant that the request names, if that has one of its own.
-    pub fn own_cluster_of(&self, request: &Request) -> Option<OwnCluster> {
-        self.frontend.own_cluster_of(request)
+    pub fn dedicated_cluster_of(&self, request: &Request) -> Option<DedicatedCluster> {
+        self.frontend.dedicated_cluster_of(request)
     }
 
     /// Proxies the request to that cluster.
-    pub fn lead_on(&self, cluster: OwnCluster, request: Request) -> BoxFuture<'static, Response> {
+    pub fn proxy(&self, cluster: DedicatedCluster, request: Request) -> BoxFuture<'static, Response> {
         let answer = self.frontend.clone().proxy(cluster, request);
         Box::pin(async move { answer.await.unwrap_or_else(|refusal| refusal) })
     }

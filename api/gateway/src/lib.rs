@@ -35,7 +35,7 @@ mod trace;
 mod upstream;
 mod waiting;
 
-pub use self::http::OwnCluster;
+pub use self::http::DedicatedCluster;
 pub use config::{Collector, Config};
 pub use gateway::Gateway;
 pub use metrics::{CallsByName, LATENCY_BUCKETS_MS, MetricsSnapshot, TenantCalls, ToolCalls, UpstreamCalls};

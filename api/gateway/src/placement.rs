@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use only1mcp_domain::State;
 use only1mcp_domain::ids::{NodeId, TenantId};
-use only1mcp_domain::placement::Place;
+use only1mcp_domain::placement::TenantPlacement;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::ports::ClusterView;
@@ -14,7 +14,7 @@ use crate::shared::Shared;
 /// The most concurrent requests that a node proxies to one tenant's dedicated cluster.
 pub(crate) const PROXIED_MAX: usize = 1_024;
 
-type ByTenant = Arc<BTreeMap<TenantId, Place>>;
+type ByTenant = Arc<BTreeMap<TenantId, TenantPlacement>>;
 
 #[derive(Default)]
 pub(crate) struct ProxyPermits(Mutex<BTreeMap<TenantId, Arc<Semaphore>>>);

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use bytestring::ByteString;
 use futures_util::future::BoxFuture;
 
-pub use only1mcp_cluster::{Challenge, NoToken, Receipt, Refused, TokenRequest, Used};
+pub use only1mcp_cluster::{Challenge, NoToken, Receipt, Refused, ReportedUsage, TokenRequest};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::{
@@ -24,12 +24,12 @@ use only1mcp_domain::model::{Mask, Tags, Upstream, VirtualServer};
 use only1mcp_domain::price::Metering;
 
 pub use self::admission::{Admission, Route};
-pub use self::authentication::{Authentication, Login, TokenRefused};
+pub use self::authentication::{Authentication, LoginMetadata, TokenRefused};
 pub use self::cluster::ClusterView;
 pub use self::policy::CallPolicy;
 pub use self::sessions::{SessionControl, SessionPermit};
-pub use self::upstreams::{Confinement, UpstreamAccess, UpstreamDirectory};
-pub use crate::waiting::{Approvals, NotParked, Parking, Pending, Verdict};
+pub use self::upstreams::{ProcessLimits, UpstreamAccess, UpstreamDirectory};
+pub use crate::waiting::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Verdict};
 
 /// All ports to the local node. Each component of the gateway holds only those that it uses.
 pub trait NodePorts:
@@ -112,14 +112,14 @@ pub struct CallRequest {
 
 /// How a call ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Ending {
+pub struct CallCompletion {
     pub outcome: CallOutcome,
     /// SHA3-256 of the result as the upstream sent it. Zero if there was none.
     pub result_digest: Digest,
     pub result_bytes: u64,
-    pub used: Used,
+    pub used: ReportedUsage,
     /// What masks removed, named by their rules, with counts.
-    pub taken_out: Vec<(String, u64)>,
+    pub masked: Vec<(String, u64)>,
 }
 
 /// An admitted call. Dropping it without `complete` records the call as cancelled.
@@ -148,7 +148,7 @@ pub trait AdmittedCall: Send + Sync {
 
     /// Records how the call ended. Only the first call counts. In `completion` mode the future resolves when that
     /// record is committed, otherwise immediately.
-    fn complete(&self, ending: Ending) -> BoxFuture<'_, Result<(), Refused>>;
+    fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>>;
 }
 
 /// An HTTP request that is forwarded to the session's home node.

@@ -1,4 +1,4 @@
-//! Which hosts a request may reach. An address that a stranger names must not lead into the operator's network, so the
+//! Which hosts a request may reach. An untrusted URL must not lead into the operator's network, so the
 //! very lookup that connects leaves such hosts out.
 
 use std::io;

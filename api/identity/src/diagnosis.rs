@@ -12,7 +12,7 @@ use url::Url;
 use crate::directory;
 use crate::error::{ProviderError, reported};
 use crate::issuers::{Fetch, Issuers};
-use crate::providers::{LoginRequest, Providers, Ties, Voucher, return_address};
+use crate::providers::{LoginBinding, LoginRequest, Providers, RedirectProvider, return_address};
 
 /// How far clocks may be apart.
 const CLOCKS_S_MAX: i64 = 60;
@@ -56,7 +56,9 @@ async fn diagnose(
         }
         Protocol::OpenId | Protocol::OAuth | Protocol::Saml => {
             match Providers::new(fetch.clone()).open(provider).await? {
-                Voucher::Saml(saml) => saml.problems(now).map(|found| (found.errors, found.warnings))?,
+                RedirectProvider::Saml(saml) => {
+                    saml.problems(now).map(|found| (found.errors, found.warnings))?
+                }
                 voucher => try_client(provider, &voucher, &*fetch, now).await,
             }
         }
@@ -76,12 +78,12 @@ async fn diagnose(
 /// Returns problems and warnings.
 async fn try_client(
     provider: &Provider,
-    voucher: &Voucher<'_>,
+    voucher: &RedirectProvider<'_>,
     fetch: &dyn Fetch,
     now: TimestampMs,
 ) -> (Vec<String>, Vec<String>) {
     let (mut problems, mut warnings) = (Vec::new(), Vec::new());
-    if let Voucher::OpenId(openid) = voucher {
+    if let RedirectProvider::OpenId(openid) = voucher {
         let listed = &openid.metadata.scopes;
         let unlisted = provider.scopes.iter().filter(|scope| !listed.is_empty() && !listed.contains(scope));
         problems.extend(unlisted.map(|scope| format!("it does not know the scope {scope:?}")));
@@ -91,7 +93,7 @@ async fn try_client(
         problems.extend(openid.verifier().problem().map(str::to_owned));
     }
     let filler = "x".repeat(43);
-    let ties = Ties {
+    let ties = LoginBinding {
         state: filler.clone(),
         nonce: filler.clone(),
         verifier: filler,

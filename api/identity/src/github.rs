@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::error::ProviderError;
 use crate::oauth::OAuth;
 use crate::person::{Person, mapped_attributes};
-use crate::providers::Ties;
+use crate::providers::LoginBinding;
 
 const ISSUER: &str = "https://github.com";
 const API: &str = "https://api.github.com";
@@ -31,7 +31,7 @@ impl GitHub<'_> {
         if has_own { provider.scopes.join(" ") } else { SCOPES.to_owned() }
     }
 
-    pub(crate) fn login_address(&self, ties: &Ties) -> String {
+    pub(crate) fn login_address(&self, ties: &LoginBinding) -> String {
         self.0.ask_for_code(&format!("{ISSUER}/login/oauth/authorize"), &self.scopes(), ties)
     }
 
@@ -41,7 +41,7 @@ impl GitHub<'_> {
         if may { self.get(&format!("{path}?per_page={LISTED_MAX}"), token).await } else { Ok(Value::Null) }
     }
 
-    pub(crate) async fn person(&self, code: &str, ties: &Ties) -> Result<Person, ProviderError> {
+    pub(crate) async fn person(&self, code: &str, ties: &LoginBinding) -> Result<Person, ProviderError> {
         let token_url = format!("{ISSUER}/login/oauth/access_token");
         let token =
             &self.0.token_endpoint(&token_url).exchange(code, ties).await?.access_token.unwrap_or_default();
@@ -144,7 +144,7 @@ mod tests {
     async fn ask(answers: BTreeMap<&'static str, Value>) -> Result<Person, ProviderError> {
         let provider = provider();
         let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(MockGitHub(answers)) });
-        let ties = Ties {
+        let ties = LoginBinding {
             without_optional_scopes: false,
             state: "s".to_owned(),
             nonce: String::new(),
@@ -185,7 +185,7 @@ mod tests {
         let mut answers = answers();
         answers.remove("/user/emails");
         let github = GitHub(OAuth { provider: &provider, fetch: Arc::new(MockGitHub(answers)) });
-        let ties = Ties {
+        let ties = LoginBinding {
             without_optional_scopes: false,
             state: String::new(),
             nonce: String::new(),

@@ -43,8 +43,8 @@ pub use self::issuers::{Fetch, same_issuer};
 use self::keys::KeySet;
 pub use self::own::{ADMINISTRATION, Access, OwnTokens};
 pub use self::person::{Person, mapped_attributes};
-pub use self::providers::{LoginRequest, Providers, Ties, UNFINISHED, Voucher};
-pub use self::recent::Recent;
+pub use self::providers::{LoginBinding, LoginRequest, Providers, RedirectProvider, UNFINISHED};
+pub use self::recent::RecentCache;
 pub use self::saml::{check_service_key, reduce_metadata, service_metadata};
 pub use self::signing::check_jwt_secret;
 use self::token::TokenClaims;
@@ -60,7 +60,7 @@ pub fn check_given_keys(jwks: &str) -> Result<(), String> {
 }
 
 /// The contents of a provider's identity assertion for a user.
-pub struct Vouched {
+pub struct IdentityAssertion {
     pub person: Person,
     pub client_id: String,
     /// The address that the client wants to use.
@@ -156,13 +156,13 @@ impl Tokens {
     }
 
     /// Verifies a provider's identity assertion for a client. `issuer` is the audience that the assertion must name.
-    pub async fn vouched(
+    pub async fn verify_assertion(
         &self,
         provider: &Provider,
         token: &Token<'_>,
         issuer: &str,
         now: TimestampMs,
-    ) -> Result<Vouched, TokenError> {
+    ) -> Result<IdentityAssertion, TokenError> {
         if !same_issuer(token.issuer(), &provider.realm()) || !token.is_of_type("oauth-id-jag+jwt") {
             return Err(TokenError::Untrusted);
         }
@@ -177,7 +177,7 @@ impl Tokens {
         let text = |name: &str| claims.text(name).ok_or_else(|| TokenError::Claim(name.to_owned()));
         let (client_id, resource, id) = (text("client_id")?, text("resource")?, text("jti")?);
         let person = claims.person(provider).map_err(|_| TokenError::Claim("sub".to_owned()))?;
-        Ok(Vouched { person, client_id, resource, id })
+        Ok(IdentityAssertion { person, client_id, resource, id })
     }
 
     async fn verify(

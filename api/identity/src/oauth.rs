@@ -13,7 +13,7 @@ use crate::issuers::Fetch;
 use crate::openid::user_info;
 use crate::person::{self, Person};
 use crate::preset;
-use crate::providers::{Ties, return_address};
+use crate::providers::{LoginBinding, return_address};
 use crate::token_endpoint::{ClientAuth, TokenEndpoint, TokenResponse};
 
 pub struct OAuth<'p> {
@@ -26,19 +26,19 @@ fn form(fields: &[(&str, &str)], more: &[(&str, &str)]) -> String {
 }
 
 impl OAuth<'_> {
-    pub(crate) fn login_address(&self, ties: &Ties) -> String {
+    pub(crate) fn login_address(&self, ties: &LoginBinding) -> String {
         self.ask_for_code(&self.provider.authorize_url, &preset::scopes(self.provider).join(" "), ties)
     }
 
-    pub(crate) async fn person(&self, code: &str, ties: &Ties) -> Result<Person, ProviderError> {
+    pub(crate) async fn person(&self, code: &str, ties: &LoginBinding) -> Result<Person, ProviderError> {
         self.describe(self.token_endpoint(&self.provider.token_url).exchange(code, ties).await?).await
     }
 
-    pub(crate) async fn person_again(&self, token: &mut String) -> Result<Person, ProviderError> {
+    pub(crate) async fn refresh_person(&self, token: &mut String) -> Result<Person, ProviderError> {
         self.describe(self.token_endpoint(&self.provider.token_url).refresh(token).await?).await
     }
 
-    pub(crate) fn ask_for_code(&self, address: &str, scopes: &str, ties: &Ties) -> String {
+    pub(crate) fn ask_for_code(&self, address: &str, scopes: &str, ties: &LoginBinding) -> String {
         let asked = [
             ("response_type", "code"),
             ("client_id", &self.provider.client_id),

@@ -20,7 +20,7 @@ use crate::id_token::Verifier;
 use crate::issuers::{Fetch, get};
 use crate::person::{self, Claims, Person};
 use crate::preset;
-use crate::providers::{Ties, return_address};
+use crate::providers::{LoginBinding, return_address};
 use crate::token_endpoint::{TokenEndpoint, TokenResponse};
 
 /// A provider with recently fetched metadata.
@@ -52,7 +52,7 @@ impl OpenId<'_> {
         scopes
     }
 
-    pub(crate) fn login_address(&self, ties: &Ties) -> Result<String, ProviderError> {
+    pub(crate) fn login_address(&self, ties: &LoginBinding) -> Result<String, ProviderError> {
         let issuer = IssuerUrl::new(self.metadata.issuer.clone()).map_err(unusable)?;
         let client =
             CoreClient::new(ClientId::new(self.provider.client_id.clone()), issuer, JsonWebKeySet::default())
@@ -74,7 +74,7 @@ impl OpenId<'_> {
     pub(crate) async fn person(
         &self,
         code: &str,
-        ties: &Ties,
+        ties: &LoginBinding,
         now: TimestampMs,
     ) -> Result<Person, ProviderError> {
         let tokens = self.token_endpoint().exchange(code, ties).await?;
@@ -93,7 +93,7 @@ impl OpenId<'_> {
         self.describe(tokens, &claims)
     }
 
-    pub(crate) async fn person_again(
+    pub(crate) async fn refresh_person(
         &self,
         token: &mut String,
         now: TimestampMs,

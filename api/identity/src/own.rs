@@ -137,7 +137,7 @@ impl OwnTokens {
 
     /// Signs an identity assertion about a caller for third parties. It names no login, so this cluster does not accept
     /// it.
-    pub fn vouch(
+    pub fn sign_assertion(
         &self,
         state: &State,
         tenant: &TenantId,
@@ -182,7 +182,7 @@ impl OwnTokens {
             let is_ours = |access: &Access| {
                 !keys.is_given() || (id.is_some() && id == token_id(secrets.0, access).map(Sha256::digest))
             };
-            claims.read::<Access>().filter(is_ours).ok_or(TokenError::Forged)
+            claims.read::<Access>().filter(is_ours).ok_or(TokenError::InvalidSignature)
         });
         if let Ok(access) = &access {
             let mut known = self.known();
@@ -251,6 +251,6 @@ mod tests {
         let mut forged = serde_json::to_value(Access { sid: "k2".to_owned(), ..claims(now) }).unwrap();
         forged["jti"] = token_id(&cluster, &claims(now)).into();
         let forged = Keys::new(&cluster, Some(&pem), 1).unwrap().sign(&forged).unwrap();
-        assert_eq!(verify(&pem, &forged), Some(Err(TokenError::Forged)));
+        assert_eq!(verify(&pem, &forged), Some(Err(TokenError::InvalidSignature)));
     }
 }

@@ -16,7 +16,7 @@ use crate::issuers::Fetch;
 use crate::oauth::OAuth;
 use crate::openid::OpenId;
 use crate::person::Person;
-use crate::recent::Recent;
+use crate::recent::RecentCache;
 use crate::saml::{self, Saml};
 
 /// What is wrong with a provider that [`Provider::is_unfinished`].
@@ -25,12 +25,12 @@ pub const UNFINISHED: &str = "nobody can log in there while its issuer holds {te
 
 /// The values that bind a provider's response to the browser's request.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Ties {
+pub struct LoginBinding {
     pub state: String,
     pub nonce: String,
     /// The PKCE verifier: 43 to 128 letters and digits.
     pub verifier: String,
-    /// Set for the second attempt, after the provider rejected a scope. See [`Voucher::has_optional_scopes`].
+    /// Set for the second attempt, after the provider rejected a scope. See [`RedirectProvider::has_optional_scopes`].
     pub without_optional_scopes: bool,
 }
 
@@ -40,16 +40,20 @@ pub(crate) fn return_address(provider: &Provider) -> String {
 }
 
 /// A provider with a browser redirect flow.
-pub enum Voucher<'p> {
+pub enum RedirectProvider<'p> {
     OpenId(OpenId<'p>),
     OAuth(OAuth<'p>),
     GitHub(GitHub<'p>),
     Saml(Saml<'p>),
 }
 
-impl Voucher<'_> {
+impl RedirectProvider<'_> {
     /// Returns the request that takes a browser to the provider's login page.
-    pub fn login_request(&self, ties: &Ties, now: TimestampMs) -> Result<LoginRequest, ProviderError> {
+    pub fn login_request(
+        &self,
+        ties: &LoginBinding,
+        now: TimestampMs,
+    ) -> Result<LoginRequest, ProviderError> {
         match self {
             Self::OpenId(openid) => openid.login_address(ties).map(LoginRequest::Redirect),
             Self::OAuth(oauth) => Ok(LoginRequest::Redirect(oauth.login_address(ties))),
@@ -69,7 +73,12 @@ impl Voucher<'_> {
     }
 
     /// Returns who logged in. `answer` is what the browser brought back: a code, or a SAML response.
-    pub fn person<'a>(&'a self, answer: &'a str, ties: &'a Ties, now: TimestampMs) -> Pending<'a, Person> {
+    pub fn person<'a>(
+        &'a self,
+        answer: &'a str,
+        ties: &'a LoginBinding,
+        now: TimestampMs,
+    ) -> Pending<'a, Person> {
         match self {
             Self::OpenId(openid) => Box::pin(openid.person(answer, ties, now)),
             Self::OAuth(oauth) => Box::pin(oauth.person(answer, ties)),
@@ -95,8 +104,8 @@ pub(crate) type Pending<'a, T> = BoxFuture<'a, Result<T, ProviderError>>;
 /// Opens providers and caches their metadata.
 pub struct Providers {
     fetch: Arc<dyn Fetch>,
-    openid: Recent<Arc<Metadata>>,
-    saml: Recent<Arc<IdentityProvider>>,
+    openid: RecentCache<Arc<Metadata>>,
+    saml: RecentCache<Arc<IdentityProvider>>,
     pub directories: Directories,
 }
 
@@ -104,33 +113,33 @@ impl Providers {
     pub fn new(fetch: Arc<dyn Fetch>) -> Self {
         Self {
             fetch,
-            openid: Recent::default(),
-            saml: Recent::default(),
+            openid: RecentCache::default(),
+            saml: RecentCache::default(),
             directories: Directories::default(),
         }
     }
 
-    pub fn open<'a>(&'a self, provider: &'a Provider) -> Pending<'a, Voucher<'a>> {
+    pub fn open<'a>(&'a self, provider: &'a Provider) -> Pending<'a, RedirectProvider<'a>> {
         Box::pin(self.discover(provider))
     }
 
-    async fn discover<'p>(&self, provider: &'p Provider) -> Result<Voucher<'p>, ProviderError> {
+    async fn discover<'p>(&self, provider: &'p Provider) -> Result<RedirectProvider<'p>, ProviderError> {
         let fetch = self.fetch.clone();
         match provider.protocol() {
             _ if provider.is_unfinished() => Err(ProviderError::Unusable(UNFINISHED.to_owned())),
-            _ if provider.is_github() => Ok(Voucher::GitHub(GitHub(OAuth { provider, fetch }))),
-            Protocol::OAuth => Ok(Voucher::OAuth(OAuth { provider, fetch })),
+            _ if provider.is_github() => Ok(RedirectProvider::GitHub(GitHub(OAuth { provider, fetch }))),
+            Protocol::OAuth => Ok(RedirectProvider::OAuth(OAuth { provider, fetch })),
             Protocol::OpenId => {
                 let issuer = provider.realm();
                 let discovery = async { discovery::discover(&issuer, &*fetch).await.map(Arc::new) };
                 let metadata = self.openid.get(&issuer, discovery).await?;
-                Ok(Voucher::OpenId(OpenId { provider, fetch, metadata }))
+                Ok(RedirectProvider::OpenId(OpenId { provider, fetch, metadata }))
             }
             Protocol::Saml => {
                 let name =
                     if provider.metadata.is_empty() { &provider.metadata_url } else { &provider.metadata };
                 let known = self.saml.get(name, saml::discover(provider, &*fetch)).await?;
-                Ok(Voucher::Saml(Saml { provider, known }))
+                Ok(RedirectProvider::Saml(Saml { provider, known }))
             }
             Protocol::Ldap | Protocol::Password | Protocol::Tokens => {
                 Err(ProviderError::Refused("nobody is sent to that provider".to_owned()))
@@ -141,7 +150,7 @@ impl Providers {
     /// Queries the user again with [`Person::refresh_token`]. Fails with `Refused` if the provider no longer accepts
     /// the user. `token` is replaced as soon as the provider rotates it, even if a later step fails, because the old
     /// one is consumed.
-    pub fn person_again<'a>(
+    pub fn refresh_person<'a>(
         &'a self,
         provider: &'a Provider,
         token: &'a mut String,
@@ -162,9 +171,9 @@ impl Providers {
                 .ok_or_else(|| ProviderError::Refused("the directory knows the person no more".to_owned()));
         }
         match self.open(provider).await? {
-            Voucher::OpenId(openid) => openid.person_again(token, now).await,
-            Voucher::OAuth(oauth) => oauth.person_again(token).await,
-            Voucher::GitHub(_) | Voucher::Saml(_) => {
+            RedirectProvider::OpenId(openid) => openid.refresh_person(token, now).await,
+            RedirectProvider::OAuth(oauth) => oauth.refresh_person(token).await,
+            RedirectProvider::GitHub(_) | RedirectProvider::Saml(_) => {
                 Err(ProviderError::Refused("the provider is another one now".to_owned()))
             }
         }

@@ -9,15 +9,15 @@ const REMEMBERED: Duration = Duration::from_secs(60);
 /// The cache is cleared when it exceeds this number of entries.
 const KNOWN_MAX: usize = 1_000;
 
-pub struct Recent<T>(Mutex<BTreeMap<String, (Instant, T)>>);
+pub struct RecentCache<T>(Mutex<BTreeMap<String, (Instant, T)>>);
 
-impl<T> Default for Recent<T> {
+impl<T> Default for RecentCache<T> {
     fn default() -> Self {
         Self(Mutex::default())
     }
 }
 
-impl<T: Clone> Recent<T> {
+impl<T: Clone> RecentCache<T> {
     /// Returns the cached value for the name, or awaits `fetch`.
     pub async fn get<E>(&self, name: &str, fetch: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         let known = || self.0.lock().unwrap_or_else(PoisonError::into_inner);

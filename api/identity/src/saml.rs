@@ -13,7 +13,7 @@ use tokio::time::{Duration, timeout};
 use crate::error::{ProviderError, unusable};
 use crate::issuers::{Fetch, get};
 use crate::person::{self, Person};
-use crate::providers::{Ties, return_address};
+use crate::providers::{LoginBinding, return_address};
 
 /// Responses are unauthenticated and large ones are CPU-intensive to parse, so a process handles one at a time.
 static VERIFYING: Semaphore = Semaphore::const_new(1);
@@ -78,7 +78,7 @@ pub fn reduce_metadata(xml: &str) -> Result<String, ProviderError> {
     Ok(only1mcp_saml::reduce_metadata(xml)?)
 }
 
-fn request_id(ties: &Ties) -> String {
+fn request_id(ties: &LoginBinding) -> String {
     format!("_{}", ties.nonce)
 }
 
@@ -87,7 +87,11 @@ impl Saml<'_> {
         Ok(as_service(self.provider, |service| Ok(self.known.problems(service, now.0)))?)
     }
 
-    pub(crate) fn login_request(&self, ties: &Ties, now: TimestampMs) -> Result<LoginRequest, ProviderError> {
+    pub(crate) fn login_request(
+        &self,
+        ties: &LoginBinding,
+        now: TimestampMs,
+    ) -> Result<LoginRequest, ProviderError> {
         Ok(as_service(self.provider, |service| {
             self.known.login_request(service, &request_id(ties), &ties.state, now.0)
         })?)
@@ -96,7 +100,7 @@ impl Saml<'_> {
     pub(crate) async fn person(
         &self,
         response: &str,
-        ties: &Ties,
+        ties: &LoginBinding,
         now: TimestampMs,
     ) -> Result<Person, ProviderError> {
         let (response, request) = (response.to_owned(), request_id(ties));

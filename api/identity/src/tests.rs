@@ -157,11 +157,11 @@ async fn token_proves_the_key_whose_rule_it_meets() {
         (with("sub", json!("repo:acme/apple")), Err(wrong("sub"))),
         (with("sub", Value::Null), Err(wrong("sub"))),
         (with("iss", json!("https://other.example")), Err(TokenError::Untrusted)),
-        (with("exp", Value::Null), Err(TokenError::Endless)),
+        (with("exp", Value::Null), Err(TokenError::MissingExpiry)),
         (with("exp", json!(NOW_S - 59)), Ok(())),
         (with("exp", json!(NOW_S - 60)), Err(TokenError::Expired)),
         (with("nbf", json!(NOW_S + 60)), Ok(())),
-        (with("nbf", json!(NOW_S + 61)), Err(TokenError::Early)),
+        (with("nbf", json!(NOW_S + 61)), Err(TokenError::NotYetValid)),
     ] {
         let found = find(&tokens, &own.sign(&claims), &keys).await.map(drop);
         assert_eq!(found, expected, "{claims}");
@@ -182,13 +182,13 @@ async fn forged_tokens_prove_nothing() {
     let by_secret = encode(&header, &claims(), &secret).unwrap();
     let unsigned = format!("eyJhbGciOiJub25lIn0.{}.", parts[1]);
     for (forged, expected) in [
-        (thief.sign(&claims()), TokenError::Forged),
+        (thief.sign(&claims()), TokenError::InvalidSignature),
         (
             format!("{}.{}.{}", parts[0], other_claims.split('.').nth(1).unwrap(), parts[2]),
-            TokenError::Forged,
+            TokenError::InvalidSignature,
         ),
-        (format!("{}.{}.", parts[0], parts[1]), TokenError::Forged),
-        (by_secret, TokenError::Forged),
+        (format!("{}.{}.", parts[0], parts[1]), TokenError::InvalidSignature),
+        (by_secret, TokenError::InvalidSignature),
         (unsigned, TokenError::Untrusted),
         ("a.b.c".to_owned(), TokenError::Untrusted),
     ] {
@@ -203,7 +203,7 @@ async fn given_keys_need_no_network() {
     let (network, tokens) = network(&[&other]);
     let keys = [key("main", &[("sub", "repo:*")], &key_set(&[&own]))];
     assert_eq!(find(&tokens, &own.sign(&claims()), &keys).await.as_deref(), Ok("main"));
-    assert_eq!(find(&tokens, &other.sign(&claims()), &keys).await, Err(TokenError::Forged));
+    assert_eq!(find(&tokens, &other.sign(&claims()), &keys).await, Err(TokenError::InvalidSignature));
     assert_eq!(network.fetched.load(Ordering::SeqCst), 0);
     let useless = [key("main", &[("sub", "repo:*")], r#"{"keys":[{"kty":"oct","k":"c2VjcmV0"}]}"#)];
     let refused = find(&tokens, &own.sign(&claims()), &useless).await.unwrap_err();
@@ -224,7 +224,7 @@ async fn keys_are_fetched_when_they_change_but_not_for_every_stranger() {
     advance(Duration::from_secs(10)).await;
     assert!(find(&tokens, &new.sign(&claims()), &keys).await.is_ok(), "an unknown key is looked for");
     for _ in 0..20 {
-        assert_eq!(find(&tokens, &stranger.sign(&claims()), &keys).await, Err(TokenError::Forged));
+        assert_eq!(find(&tokens, &stranger.sign(&claims()), &keys).await, Err(TokenError::InvalidSignature));
     }
     assert_eq!(fetched(), 2, "a token of a stranger is no reason to ask again at once");
 

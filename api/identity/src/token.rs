@@ -24,15 +24,15 @@ pub enum TokenError {
     #[error("the public keys of its issuer cannot be used: {0}")]
     NoKeys(String),
     #[error("no key of its issuer signed it")]
-    Forged,
+    InvalidSignature,
     #[error("it has no time of expiry")]
-    Endless,
+    MissingExpiry,
     #[error("it has expired")]
     Expired,
     #[error("it is not valid yet")]
-    Early,
+    NotYetValid,
     #[error("the login has ended")]
-    Ended,
+    LoginEnded,
     #[error("its audience is another one")]
     Audience,
     #[error("its claim {0:?} is not as expected")]
@@ -40,9 +40,9 @@ pub enum TokenError {
     #[error("it has none of the scopes {0}")]
     Scope(String),
     #[error("its caller is not let in: {0}")]
-    NotLetIn(String),
+    LoginDenied(String),
     #[error("no majority of the cluster answers")]
-    NotNow,
+    Unavailable,
 }
 
 /// A token that is not verified yet.
@@ -100,14 +100,17 @@ impl<'t> Token<'t> {
     pub(crate) fn verify_signature(&self, keys: &KeySet) -> Result<TokenClaims, TokenError> {
         let algorithm = self.header.alg;
         if matches!(algorithm, Algorithm::HS256 | Algorithm::HS384 | Algorithm::HS512) {
-            return Err(TokenError::Forged);
+            return Err(TokenError::InvalidSignature);
         }
         // The rest is checked below: times by this node's clock, the audience by the rule of each key.
         let mut signature = Validation::new(algorithm);
         signature.required_spec_claims.clear();
         (signature.validate_exp, signature.validate_aud) = (false, false);
         let verified = |key| decode::<Map<String, Value>>(self.text, key, &signature).ok();
-        let token = keys.candidates(self.key_id(), algorithm).find_map(verified).ok_or(TokenError::Forged)?;
+        let token = keys
+            .candidates(self.key_id(), algorithm)
+            .find_map(verified)
+            .ok_or(TokenError::InvalidSignature)?;
         Ok(TokenClaims(token.claims))
     }
 }
@@ -133,12 +136,12 @@ impl TokenClaims {
 
     pub(crate) fn check_times(&self, now: TimestampMs) -> Result<(), TokenError> {
         let now = (now.0 / 1_000) as f64;
-        let expires = self.time("exp").ok_or(TokenError::Endless)?;
+        let expires = self.time("exp").ok_or(TokenError::MissingExpiry)?;
         if now >= expires + LEEWAY_S as f64 {
             return Err(TokenError::Expired);
         }
         if self.time("nbf").is_some_and(|begins| now + (LEEWAY_S as f64) < begins) {
-            return Err(TokenError::Early);
+            return Err(TokenError::NotYetValid);
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use url::form_urlencoded::{self, Serializer};
 
 use crate::error::{ProviderError, reported, unusable};
 use crate::issuers::Fetch;
-use crate::providers::{Ties, return_address};
+use crate::providers::{LoginBinding, return_address};
 
 /// Errors that end a login, because the user must log in again or may not. All others mean that the provider is at
 /// fault. Those that no standard defines are from GitHub and Auth0.
@@ -90,7 +90,11 @@ impl Reply {
 }
 
 impl TokenEndpoint<'_> {
-    pub(crate) async fn exchange(&self, code: &str, ties: &Ties) -> Result<TokenResponse, ProviderError> {
+    pub(crate) async fn exchange(
+        &self,
+        code: &str,
+        ties: &LoginBinding,
+    ) -> Result<TokenResponse, ProviderError> {
         let redirect = return_address(self.provider);
         let grant = [
             ("grant_type", "authorization_code"),

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::{limits, secret};
-use only1mcp_identity::Ties;
+use only1mcp_identity::LoginBinding;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use url::Url;
@@ -67,10 +67,10 @@ impl AuthRequest {
     }
 
     /// Ties the provider's answer to this request. All of it follows from the id, which only this browser has.
-    pub(crate) fn ties(&self, cluster: &Secret32) -> Ties {
+    pub(crate) fn ties(&self, cluster: &Secret32) -> LoginBinding {
         let derived =
             |purpose: &str| secret::mac(cluster, &format!("{purpose} of login {}", self.id)).to_string();
-        Ties {
+        LoginBinding {
             state: self.id.clone(),
             nonce: derived("nonce"),
             verifier: derived("verifier"),

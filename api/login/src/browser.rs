@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 
 use only1mcp_factors::Passwords;
-use only1mcp_identity::{Fetch, Providers, Recent};
+use only1mcp_identity::{Fetch, Providers, RecentCache};
 
 use crate::client_document::ClientDocuments;
 use crate::port::LoginPort;
@@ -19,7 +19,7 @@ pub(crate) struct BrowserFlow {
     pub(crate) documents: ClientDocuments,
     pub(crate) passwords: Passwords,
     /// Failed LDAP password attempts, by name and source address.
-    pub(crate) guesses: Recent<Arc<AtomicU32>>,
+    pub(crate) guesses: RecentCache<Arc<AtomicU32>>,
     pub(crate) port: Arc<dyn LoginPort>,
     pub(crate) providers: Arc<Providers>,
     pub(crate) store: Arc<LoginStore>,
@@ -34,9 +34,9 @@ impl BrowserFlow {
     ) -> Arc<Self> {
         Arc::new(Self {
             fetch: shared.ways.providers.clone(),
-            documents: ClientDocuments::new(shared.ways.strangers.clone()),
+            documents: ClientDocuments::new(shared.ways.untrusted.clone()),
             passwords: Passwords::default(),
-            guesses: Recent::default(),
+            guesses: RecentCache::default(),
             port: shared.port.clone(),
             providers: shared.providers.clone(),
             store: store.clone(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use http::header::{ACCEPT, USER_AGENT};
 use http::{Request, StatusCode};
 use only1mcp_domain::limits;
-use only1mcp_identity::{Fetch, Recent};
+use only1mcp_identity::{Fetch, RecentCache};
 use serde_json::Value;
 use tokio::sync::Semaphore;
 use url::Url;
@@ -20,12 +20,12 @@ const FETCHES_MAX: usize = 16;
 pub(crate) struct ClientDocuments {
     fetch: Arc<dyn Fetch>,
     fetches: Semaphore,
-    known: Recent<Client>,
+    known: RecentCache<Client>,
 }
 
 impl ClientDocuments {
     pub(crate) fn new(fetch: Arc<dyn Fetch>) -> Self {
-        Self { fetch, fetches: Semaphore::new(FETCHES_MAX), known: Recent::default() }
+        Self { fetch, fetches: Semaphore::new(FETCHES_MAX), known: RecentCache::default() }
     }
 
     /// Errors: the reason, phrased to follow a colon.

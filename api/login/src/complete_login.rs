@@ -13,7 +13,7 @@ use crate::auth_request::random;
 use crate::cipher::Cipher;
 use crate::http_request::HttpRequest;
 use crate::people;
-use crate::port::NotProposed;
+use crate::port::ProposalError;
 use crate::provider_session::ProviderSession;
 use crate::store::LoginStore;
 
@@ -62,14 +62,14 @@ impl LoginStore {
             let entry = self.entry(&attempt.provider.tenant, &owner, visit, Command::LogIn(Box::new(login)));
             match self.port.propose(entry).await {
                 Ok(index) => return Ok(index),
-                Err(NotProposed::Rejected(Rejection::AlreadyExists { kind, .. })) if kind != "api key" => {
+                Err(ProposalError::Rejected(Rejection::AlreadyExists { kind, .. })) if kind != "api key" => {
                     self.port.catch_up().await;
                 }
-                Err(NotProposed::Rejected(why)) => {
+                Err(ProposalError::Rejected(why)) => {
                     self.port.failed(Some(attempt.provider), visit.source, &why.to_string());
                     return Err(LoginError::Refused(why.to_string()));
                 }
-                Err(NotProposed::NotNow(why)) => {
+                Err(ProposalError::Unavailable(why)) => {
                     tracing::warn!(code = "LOGIN_WAITS", why, "a login was not committed");
                     break;
                 }
@@ -174,8 +174,8 @@ impl LoginStore {
         let revoke = Command::RevokeApiKey { tenant: key.tenant.clone(), key: key.id.clone() };
         match self.port.propose(self.entry_by(key, visit, revoke)).await {
             // It had ended already.
-            Ok(_) | Err(NotProposed::Rejected(_)) => Ok(()),
-            Err(NotProposed::NotNow(why)) => Err(later(&why)),
+            Ok(_) | Err(ProposalError::Rejected(_)) => Ok(()),
+            Err(ProposalError::Unavailable(why)) => Err(later(&why)),
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{ApiKey, Login, Method, Protocol, Provider, Step};
+use only1mcp_domain::model::{ApiKey, AuthStep, Login, Method, Protocol, Provider};
 use only1mcp_identity::Person;
 
 use crate::account;
@@ -168,7 +168,7 @@ impl PendingLogin<'_> {
             return self.factor_page("");
         }
         if login.waits {
-            let finished = async { self.holder()?.record_step(Step::Finished, None, None).await };
+            let finished = async { self.holder()?.record_step(AuthStep::Finished, None, None).await };
             finished.await.map_err(|stop| stop.answer(site))?;
         }
         let answer = match (self.notice(), &asked.redirect) {

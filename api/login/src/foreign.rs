@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, RoleId, TenantId};
 use only1mcp_domain::model::{Protocol, Provider};
-use only1mcp_identity::{Person, Recent, Token, TokenError, Tokens};
+use only1mcp_identity::{Person, RecentCache, Token, TokenError, Tokens};
 
 use crate::complete_login::{LoginAttempt, LoginError, login_id};
 use crate::http_request::HttpRequest;
@@ -43,7 +43,7 @@ impl Logins {
 /// Maps access tokens of trusted issuers to logins.
 pub(crate) struct ForeignTokens {
     /// Recent rejections and their reasons, so that not every call asks the cluster again.
-    rejected: Recent<String>,
+    rejected: RecentCache<String>,
     port: Arc<dyn LoginPort>,
     tokens: Arc<Tokens>,
     store: Arc<LoginStore>,
@@ -52,7 +52,7 @@ pub(crate) struct ForeignTokens {
 impl ForeignTokens {
     pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>) -> Arc<Self> {
         Arc::new(Self {
-            rejected: Recent::default(),
+            rejected: RecentCache::default(),
             port: shared.port.clone(),
             tokens: shared.tokens.clone(),
             store: store.clone(),
@@ -73,7 +73,7 @@ impl ForeignTokens {
         let owner = people::linked(&state, provider, &person.subject);
         let owner = owner.and_then(|id| state.principals.get(&(provider.tenant.clone(), id.clone())));
         if owner.is_some_and(|owner| !owner.value.enabled) {
-            return Err(TokenError::NotLetIn("it is disabled".to_owned()));
+            return Err(TokenError::LoginDenied("it is disabled".to_owned()));
         }
         let named: Vec<&str> = roles.iter().map(RoleId::as_str).collect();
         let (tenant, realm, Person { subject, second_factor, .. }) =
@@ -109,7 +109,7 @@ impl ForeignTokens {
             .rejected
             .get(id.as_str(), Box::pin(rejection))
             .await
-            .map_or(TokenError::NotNow, TokenError::NotLetIn);
+            .map_or(TokenError::Unavailable, TokenError::LoginDenied);
         self.active_login(provider, subject, &id).unwrap_or(Err(why))
     }
 
@@ -120,6 +120,6 @@ impl ForeignTokens {
         let is_own = key.tenant == provider.tenant
             && people::linked(&state, provider, subject) == Some(&key.principal);
         key.expires_at.filter(|at| now < *at && is_own)?;
-        Some(key.check(now).map(|()| (key.principal.clone(), id.clone())).map_err(|_| TokenError::Ended))
+        Some(key.check(now).map(|()| (key.principal.clone(), id.clone())).map_err(|_| TokenError::LoginEnded))
     }
 }

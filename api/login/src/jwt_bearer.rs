@@ -24,7 +24,7 @@ impl TokenIssuer {
             .login_providers(&site.tenant.id)
             .find(|known| same_issuer(&known.realm(), token.issuer()));
         let provider = provider.ok_or_else(|| invalid("this tenant does not know its issuer"))?;
-        let vouched = self.tokens.vouched(provider, &token, &site.issuer, site.now).await;
+        let vouched = self.tokens.verify_assertion(provider, &token, &site.issuer, site.now).await;
         let vouched = vouched.map_err(|why| {
             self.port.failed(Some(provider), visit.source, &format!("the assertion: {why}"));
             invalid(&why.to_string())

@@ -40,6 +40,6 @@ mod store;
 mod token;
 mod upstream;
 
-pub use self::port::{LoginPort, NotProposed, PolicyView};
-pub use self::routes::{Logins, Ways};
-pub use self::site::without_server;
+pub use self::port::{LoginPort, PolicyView, ProposalError};
+pub use self::routes::{HttpClients, Logins};
+pub use self::site::strip_virtual_server;

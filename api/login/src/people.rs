@@ -61,7 +61,7 @@ impl LoginStore {
         person: &Person,
     ) -> Option<PrincipalId> {
         let address = person.email.as_deref().filter(|address| is_trusted(provider, address))?;
-        self.by_mail(state, provider, address, |id| state.never_came(&provider.tenant, id))
+        self.by_mail(state, provider, address, |id| state.has_never_logged_in(&provider.tenant, id))
     }
 
     /// Returns the first of the `chosen` persons who has that mail address.
@@ -88,7 +88,7 @@ pub(crate) fn provisioned(state: &State, provider: &Provider, person: &Person) -
     let provisioned =
         by_alias.chain(by_mail).flat_map(|(attribute, name)| scim_named(state, provider, attribute, name));
     let is_deleted = |id: &PrincipalId| state.scim_user(provider, id).is_some_and(|user| user.value.deleted);
-    provisioned.filter(|id| state.is_awaited_by(provider, id)).min_by_key(is_deleted)
+    provisioned.filter(|id| state.is_provisioned_by(provider, id)).min_by_key(is_deleted)
 }
 
 /// Whether the provider is trusted for the domain of this email address.

@@ -15,12 +15,12 @@ use only1mcp_domain::time::{TimestampMs, Zones};
 
 /// Why an entry changed nothing.
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
-pub enum NotProposed {
+pub enum ProposalError {
     #[error(transparent)]
     Rejected(#[from] Rejection),
     /// The cluster has no quorum, or personal data cannot be encrypted.
     #[error("{0}")]
-    NotNow(String),
+    Unavailable(String),
 }
 
 /// A state, the evaluator for it, and log time.
@@ -47,7 +47,7 @@ pub trait LoginPort: Send + Sync + 'static {
     fn wait(&self, index: u64) -> BoxFuture<'_, ()>;
 
     /// Encrypts the entry's personal data and commits it. Returns its log index, which this node's state includes.
-    fn propose(&self, entry: Entry) -> BoxFuture<'_, Result<u64, NotProposed>>;
+    fn propose(&self, entry: Entry) -> BoxFuture<'_, Result<u64, ProposalError>>;
 
     /// Waits, with a timeout, until this node's state includes all earlier commits. Returns whether it does.
     fn catch_up(&self) -> BoxFuture<'_, bool>;

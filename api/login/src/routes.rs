@@ -25,18 +25,18 @@ const BODY_BYTES_MAX: usize = 64 << 10;
 const SAML_BYTES_MAX: usize = 1_280 << 10;
 
 /// The HTTP clients for outbound requests.
-pub struct Ways {
+pub struct HttpClients {
     /// For the configured URLs of providers.
     pub providers: Arc<dyn Fetch>,
     /// For upstreams and their configured authorization servers.
     pub upstreams: Arc<dyn Fetch>,
     /// For untrusted URLs. It must reach public hosts only.
-    pub strangers: Arc<dyn Fetch>,
+    pub untrusted: Arc<dyn Fetch>,
 }
 
 /// The dependencies from which components are built. A component keeps only those that it uses.
 pub(crate) struct Shared {
-    pub(crate) ways: Ways,
+    pub(crate) ways: HttpClients,
     pub(crate) port: Arc<dyn LoginPort>,
     pub(crate) providers: Arc<Providers>,
     pub(crate) own: Arc<OwnTokens>,
@@ -54,7 +54,11 @@ pub struct Logins {
 
 impl Logins {
     /// `own` signs the tokens that clients get, `tokens` verifies those of providers.
-    pub fn new(port: Arc<dyn LoginPort>, ways: Ways, (own, tokens): (Arc<OwnTokens>, Arc<Tokens>)) -> Self {
+    pub fn new(
+        port: Arc<dyn LoginPort>,
+        ways: HttpClients,
+        (own, tokens): (Arc<OwnTokens>, Arc<Tokens>),
+    ) -> Self {
         let providers = Arc::new(Providers::new(ways.providers.clone()));
         let shared = Shared { port, ways, providers, own, tokens };
         let store = LoginStore::new(&shared);

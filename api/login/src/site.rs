@@ -56,7 +56,7 @@ impl LoginStore {
 }
 
 /// Returns the tenant's own address for that of one of its virtual servers. A login is good for all of them.
-pub fn without_server(address: &str) -> String {
+pub fn strip_virtual_server(address: &str) -> String {
     let named = address
         .strip_suffix("/mcp")
         .and_then(|rest| rest.rsplit_once("/s/"))
@@ -115,7 +115,7 @@ impl Site {
     /// is none of this tenant.
     pub(crate) fn resource(&self, wanted: &str) -> Option<String> {
         let own = self.providers.first()?.resources(&self.tenant);
-        let wanted = without_server(&canonical(wanted));
+        let wanted = strip_virtual_server(&canonical(wanted));
         let administration = format!("{}{ADMINISTRATION}", self.issuer);
         let mut own = own.into_iter().chain([administration]);
         // Some clients name only the gateway's origin, or the issuer.

@@ -22,7 +22,7 @@ use crate::complete_login::named;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
 use crate::people;
-use crate::port::{LoginPort, NotProposed};
+use crate::port::{LoginPort, ProposalError};
 use crate::provider_session::ProviderSession;
 use crate::routes::Shared;
 use crate::site::Site;
@@ -156,8 +156,8 @@ impl TokenIssuer {
         let command = Command::RenewLogin(Box::new(renewal));
         let entry = self.store.entry(&site.tenant.id, &key.principal, visit, command);
         let index = self.port.propose(entry).await.map_err(|error| match error {
-            NotProposed::Rejected(why) => invalid(&format!("the login cannot be renewed: {why}")),
-            NotProposed::NotNow(why) => later(&why),
+            ProposalError::Rejected(why) => invalid(&format!("the login cannot be renewed: {why}")),
+            ProposalError::Unavailable(why) => later(&why),
         })?;
         // The login ended if the token was an old one, or the provider refused.
         let site = self.store.site(tenant, visit)?;
@@ -246,7 +246,7 @@ impl TokenIssuer {
     ) -> Option<Result<(Option<Vec<String>>, Vec<u8>), ()>> {
         let session = ProviderSession::open(&site.cipher, login);
         let mut token = session.refresh_token?;
-        let groups = match self.providers.person_again(provider, &mut token, site.now).await {
+        let groups = match self.providers.refresh_person(provider, &mut token, site.now).await {
             Ok(person) => {
                 if people::linked(&site.state, provider, &person.subject) != Some(&key.principal) {
                     tracing::warn!(code = "PROVIDER_UNUSABLE", provider = %provider.id, "it answered for another person: the login ends");

@@ -91,7 +91,7 @@ impl From<StoreError> for Problem {
             StoreError::Invalid(_) => (StatusCode::BAD_REQUEST, Some("invalidValue")),
             StoreError::Forbidden(_) => (StatusCode::FORBIDDEN, None),
             // To a directory 409 says "exists already", not "try again".
-            StoreError::Changed | StoreError::NotNow(_) => (StatusCode::SERVICE_UNAVAILABLE, None),
+            StoreError::Changed | StoreError::Unavailable(_) => (StatusCode::SERVICE_UNAVAILABLE, None),
         };
         Self { status, scim_type, detail: error.to_string() }
     }

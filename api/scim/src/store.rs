@@ -43,7 +43,7 @@ pub enum StoreError {
     #[error("{0}")]
     Forbidden(String),
     #[error("{0}")]
-    NotNow(String),
+    Unavailable(String),
 }
 
 /// Set by the store, and handed back to it as it was read.

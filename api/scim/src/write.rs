@@ -33,7 +33,7 @@ pub(crate) async fn write(
     match apply_removals(store, (kind, id), body, method == "PATCH").await {
         Ok(true) => Err(problem.with_note("only the deactivation or the removal of members was applied")),
         // These statuses make the directory retry.
-        Err(error @ (StoreError::Changed | StoreError::NotNow(_))) => Err(error.into()),
+        Err(error @ (StoreError::Changed | StoreError::Unavailable(_))) => Err(error.into()),
         Ok(false) | Err(_) => Err(problem),
     }
 }

@@ -8,7 +8,7 @@ pub enum SendError {
     Refused(String),
     /// Transient. After a timeout or a broken connection the message may still have been sent.
     #[error("{0}")]
-    NotNow(String),
+    Unavailable(String),
 }
 
 pub(crate) fn refused(advice: impl Into<String>) -> SendError {

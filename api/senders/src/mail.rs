@@ -38,7 +38,7 @@ impl Mail<'_> {
         let sent = tokio::time::timeout_at(deadline, Box::pin(smtp::hand_over(self, &message))).await;
         let late =
             "the mail server takes too long: check its port, and whether that is for smtp:// or smtps://";
-        let mut connection = sent.map_err(|_| SendError::NotNow(late.to_owned()))??;
+        let mut connection = sent.map_err(|_| SendError::Unavailable(late.to_owned()))??;
         // The server has accepted the email, so the result of QUIT is irrelevant.
         let _ = tokio::time::timeout_at(deadline, connection.quit()).await;
         Ok(())

@@ -47,7 +47,7 @@ impl MailClient<'_> {
             text("error").chars().filter(|c| c.is_ascii_alphanumeric() || *c == '_').take(64).collect();
         let why = format!("the token endpoint gives no token for mail (status {} {code})", status.as_u16());
         Err(if status.is_server_error() || status.as_u16() == 429 {
-            SendError::NotNow(format!("{why}: try again"))
+            SendError::Unavailable(format!("{why}: try again"))
         } else {
             refused(format!("{why}: check client_id, scope, and the client secret in password"))
         })

@@ -76,7 +76,7 @@ impl Sms<'_> {
         let named = code.map(|code| format!(", error {code}")).unwrap_or_default();
         // Twilio changes its codes, so the status decides and they only choose the advice.
         if matches!(status, 408 | 429 | 500..) {
-            return Err(SendError::NotNow(format!(
+            return Err(SendError::Unavailable(format!(
                 "the SMS service cannot now (status {status}{named}): try again"
             )));
         }

@@ -77,7 +77,9 @@ async fn trust(host: &str, authority: &str) -> Result<TlsParameters, SendError> 
     }
     // This reads the system's certificates from disk.
     let built = tokio::task::spawn_blocking(move || tls.build_rustls()).await;
-    built.map_err(|_| SendError::NotNow("the node is stopping: try again".to_owned()))?.map_err(|_| unfit())
+    built
+        .map_err(|_| SendError::Unavailable("the node is stopping: try again".to_owned()))?
+        .map_err(|_| unfit())
 }
 
 fn failed(step: &'static str, advice: &'static str) -> impl Fn(Error) -> SendError {
@@ -95,7 +97,7 @@ fn failed(step: &'static str, advice: &'static str) -> impl Fn(Error) -> SendErr
             refused(format!("the mail server refuses {step}{code}: {advice}"))
         } else {
             let cause = broken.map_or(code, |broken| format!(" ({broken})"));
-            SendError::NotNow(format!(
+            SendError::Unavailable(format!(
                 "the mail server does not take {step} now{cause}: try again; if it lasts, {advice}"
             ))
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use only1mcp_domain::State;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Duty, DutyId};
+use only1mcp_domain::model::{JobId, SingletonJob};
 
 use crate::attempt::REQUEST_TIMEOUT;
 
@@ -17,7 +17,7 @@ const ROUND_MAX: usize = 64;
 /// An assignment of a singleton job to `node`. It takes effect only if the job's fence is still `after`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Assignment {
-    pub duty: DutyId,
+    pub job: JobId,
     pub node: NodeId,
     pub after: u64,
 }
@@ -33,23 +33,23 @@ pub fn silence(staleness_ms_max: u64) -> Duration {
 pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
     let mut load: BTreeMap<NodeId, usize> = alive.iter().map(|node| (*node, 0)).collect();
     let mut unassigned = Vec::new();
-    let (retention, new_duty) = (DutyId::Retention, Duty::unassigned());
+    let (retention, new_job) = (JobId::Retention, SingletonJob::unassigned());
     let level = state.feature_level();
     // No request creates the retention job. It exists from the feature level at which every node supports it.
-    if level >= limits::FEATURE_LEVEL_RETENTION && !state.duties.contains_key(&retention) {
-        unassigned.push((&retention, &new_duty));
+    if level >= limits::FEATURE_LEVEL_RETENTION && !state.singleton_jobs.contains_key(&retention) {
+        unassigned.push((&retention, &new_job));
     }
-    for (id, duty) in &state.duties {
-        match duty.node.and_then(|node| load.get_mut(&node)) {
+    for (id, job) in &state.singleton_jobs {
+        match job.node.and_then(|node| load.get_mut(&node)) {
             Some(count) => *count += 1,
-            None => unassigned.push((id, duty)),
+            None => unassigned.push((id, job)),
         }
     }
     let mut assignments = Vec::new();
-    for (id, duty) in unassigned.into_iter().take(ROUND_MAX) {
+    for (id, job) in unassigned.into_iter().take(ROUND_MAX) {
         let Some((node, count)) = load.iter_mut().min_by_key(|(_, count)| **count) else { break };
         *count += 1;
-        assignments.push(Assignment { duty: id.clone(), node: *node, after: duty.assigned_at });
+        assignments.push(Assignment { job: id.clone(), node: *node, after: job.assigned_at });
     }
     assignments
 }
@@ -65,15 +65,17 @@ mod tests {
         let mut state = State::default();
         for (at, holder) in holders.iter().enumerate() {
             let webhook = WebhookId::new(format!("w{at:04}")).unwrap();
-            let duty = Duty {
+            let job = SingletonJob {
                 node: holder.map(NodeId),
                 assigned_at: 10 + at as u64,
                 cursor: AuditIndex(0),
                 attempts: 0,
                 last_error: String::new(),
-                told_at: TimestampMs(0),
+                reported_at: TimestampMs(0),
             };
-            state.duties.insert(DutyId::Webhook { tenant: TenantId::new("acme").unwrap(), webhook }, duty);
+            state
+                .singleton_jobs
+                .insert(JobId::Webhook { tenant: TenantId::new("acme").unwrap(), webhook }, job);
         }
         state
     }

@@ -2,10 +2,10 @@
 //! memory.
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{AuditEvent, Expired, SealedEvent, decode};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent, Expired, decode};
 use only1mcp_domain::ids::AuditIndex;
 
-use crate::ports::DutyPort;
+use crate::ports::JobPort;
 
 /// Events read from the trail at one time.
 const READ_MAX: usize = 128;
@@ -16,7 +16,7 @@ pub(crate) const DAY_MS: u64 = 24 * 3_600_000;
 const BYTES_MAX: usize = 4 << 20;
 
 pub(crate) struct Item {
-    pub(crate) sealed: SealedEvent,
+    pub(crate) sealed: ChainedEvent,
     pub(crate) event: AuditEvent,
 }
 
@@ -30,7 +30,7 @@ pub(crate) struct Batch {
 impl Batch {
     /// Reads towards `head`, until it has `items_max` events.
     pub(crate) async fn read(
-        port: &dyn DutyPort,
+        port: &dyn JobPort,
         (after, head): (u64, u64),
         items_max: usize,
         wants: impl Fn(&AuditEvent) -> bool,
@@ -54,7 +54,7 @@ impl Batch {
 }
 
 /// Reads at least one event after `after`, then yields to other tasks.
-pub(crate) async fn page(port: &dyn DutyPort, after: u64, to: u64) -> Result<Vec<SealedEvent>, String> {
+pub(crate) async fn page(port: &dyn JobPort, after: u64, to: u64) -> Result<Vec<ChainedEvent>, String> {
     tokio::task::yield_now().await;
     let limit = usize::try_from(to.saturating_sub(after)).unwrap_or(READ_MAX).min(READ_MAX);
     let events = port
@@ -67,7 +67,7 @@ pub(crate) async fn page(port: &dyn DutyPort, after: u64, to: u64) -> Result<Vec
 }
 
 /// `None` if retention has dropped it.
-fn payload(state: &State, sealed: &SealedEvent) -> Result<Option<AuditEvent>, String> {
+fn payload(state: &State, sealed: &ChainedEvent) -> Result<Option<AuditEvent>, String> {
     if Expired::parse(&sealed.bytes).is_some() || state.expired(sealed).is_some() {
         return Ok(None);
     }
@@ -77,7 +77,7 @@ fn payload(state: &State, sealed: &SealedEvent) -> Result<Option<AuditEvent>, St
 }
 
 /// Returns the index of the last event before a log time, at most `head`. Log time never goes back.
-pub(crate) async fn last_before(port: &dyn DutyPort, at_ms: u64, head: u64) -> Result<u64, String> {
+pub(crate) async fn last_before(port: &dyn JobPort, at_ms: u64, head: u64) -> Result<u64, String> {
     let (mut low, mut high) = (0, head);
     while low < high {
         let middle = low + (high - low) / 2;

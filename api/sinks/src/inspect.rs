@@ -50,7 +50,7 @@ fn without_warnings(tried: AttemptResult, link: &Connector) -> Result<(), String
 pub(crate) async fn lag(link: &Connector) -> Result<Lag, String> {
     let (port, state) = (&*link.shared.port, link.shared.port.state());
     let head = state.chain.index.0;
-    let cursor = state.duties.get(&link.sink.duty()).map_or(head, |duty| duty.cursor.0);
+    let cursor = state.singleton_jobs.get(&link.sink.job()).map_or(head, |job| job.cursor.0);
     let mut batch = Batch::read(port, (cursor, head), 1, |event| link.wants(event)).await?;
     if batch.items.is_empty() {
         // Events beyond one batch were not scanned and may match.

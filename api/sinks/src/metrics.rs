@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dropped_duty_no_longer_counts() {
+    fn dropped_job_no_longer_counts() {
         let metrics = Metrics::default();
         assert_eq!(metrics.snapshot(9), MetricsSnapshot::default());
         let (one, other) = (metrics.hold(), metrics.hold());

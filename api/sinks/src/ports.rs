@@ -11,10 +11,10 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::command::Command;
-use only1mcp_domain::cost::{CostPlace, CostRecord};
+use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::time::{TimestampMs, Zones};
@@ -24,7 +24,7 @@ use rustls::pki_types::CertificateDer;
 use tokio::sync::watch;
 
 /// Access to the cluster, and to this node's clock and randomness.
-pub trait DutyPort: Send + Sync + 'static {
+pub trait JobPort: Send + Sync + 'static {
     fn node(&self) -> NodeId;
 
     /// Returns the state that this node last applied.
@@ -39,7 +39,7 @@ pub trait DutyPort: Send + Sync + 'static {
 
     /// Reads at most `limit` events from `from` on, as this node stores them.
     /// Errors: the reason, for this node's log.
-    fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<SealedEvent>, String>;
+    fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, String>;
 
     /// Proposes a command of this node.
     /// Errors: it is unknown whether the command was applied.
@@ -79,7 +79,7 @@ pub trait NodePort: Send + Sync + 'static {
     fn costs<'a>(
         &'a self,
         tenant: &'a TenantId,
-        from: CostPlace,
+        from: CostPosition,
         to: TimestampMs,
     ) -> BoxFuture<'a, Result<Vec<CostRecord>, String>>;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_domain::model::{Alert, DutyId, Sink, Webhook};
+use only1mcp_domain::model::{Alert, JobId, Sink, Webhook};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::state::State;
 use tokio::task::{AbortHandle, JoinSet};
@@ -11,7 +11,7 @@ use tokio::time::{Duration, sleep};
 
 use crate::budget::{RequestSlots, TenantEvents};
 use crate::metrics::{Metrics, MetricsSnapshot};
-use crate::ports::{DutyPort, HttpPort, NodePort};
+use crate::ports::{HttpPort, JobPort, NodePort};
 use crate::receiver::Connector;
 use crate::selection::is_closed;
 use crate::worker::{Target, Worker};
@@ -21,7 +21,7 @@ const GATHER_PAUSE: Duration = Duration::from_millis(50);
 
 /// The values that all tasks share.
 pub(crate) struct Shared {
-    pub(crate) port: Arc<dyn DutyPort>,
+    pub(crate) port: Arc<dyn JobPort>,
     pub(crate) http: Arc<dyn HttpPort>,
     pub(crate) tenant_events: TenantEvents,
     pub(crate) metrics: Metrics,
@@ -53,7 +53,7 @@ struct RunningTask {
 impl Runner {
     /// The caller must already receive the effects of applied entries, to pass them to [`Runner::note`]. Otherwise some
     /// could be missed.
-    pub fn new(port: Arc<dyn DutyPort>, http: Arc<dyn HttpPort>, node: Arc<dyn NodePort>) -> Self {
+    pub fn new(port: Arc<dyn JobPort>, http: Arc<dyn HttpPort>, node: Arc<dyn NodePort>) -> Self {
         let tenant_events = TenantEvents::new(port.state().last_applied);
         let (metrics, sink_metrics, request_slots) = Default::default();
         Self {
@@ -95,8 +95,8 @@ impl Runner {
         loop {
             applied.borrow_and_update();
             let state = self.shared.port.state();
-            let is_unchanged = followed.as_ref().is_some_and(|(duties, webhooks, sinks, alerts, tenants)| {
-                state.duties.ptr_eq(duties)
+            let is_unchanged = followed.as_ref().is_some_and(|(jobs, webhooks, sinks, alerts, tenants)| {
+                state.singleton_jobs.ptr_eq(jobs)
                     && state.webhooks.ptr_eq(webhooks)
                     && state.plain.sinks.ptr_eq(sinks)
                     && state.plain.alerts.ptr_eq(alerts)
@@ -105,7 +105,7 @@ impl Runner {
             if !is_unchanged {
                 self.follow(&state, &mut tasks, &mut running);
                 followed = Some((
-                    state.duties.clone(),
+                    state.singleton_jobs.clone(),
                     state.webhooks.clone(),
                     state.plain.sinks.clone(),
                     state.plain.alerts.clone(),
@@ -122,12 +122,12 @@ impl Runner {
     }
 
     /// Starts and aborts tasks, so that they match the singleton jobs and records of `state`.
-    fn follow(&self, state: &State, tasks: &mut JoinSet<()>, running: &mut BTreeMap<DutyId, RunningTask>) {
+    fn follow(&self, state: &State, tasks: &mut JoinSet<()>, running: &mut BTreeMap<JobId, RunningTask>) {
         let me = self.shared.port.node();
         let mut previous = std::mem::take(running);
-        for (id, duty) in state.duties.iter().filter(|(_, duty)| duty.node == Some(me)) {
+        for (id, job) in state.singleton_jobs.iter().filter(|(_, job)| job.node == Some(me)) {
             let Some((revision, work)) = work_of(state, id) else { continue };
-            let fence = duty.assigned_at;
+            let fence = job.assigned_at;
             let old = previous.remove(id);
             if let Some(old) = old {
                 if (old.fence, old.revision) == (fence, revision) {
@@ -136,7 +136,7 @@ impl Runner {
                 }
                 old.task.abort();
             }
-            let deliver = |target| Worker::new(self.shared.clone(), id.clone(), duty, target, revision).run();
+            let deliver = |target| Worker::new(self.shared.clone(), id.clone(), job, target, revision).run();
             let task = match work {
                 Work::Budgets(webhook) => tasks.spawn(deliver(Target::Budgets(Box::new(webhook.clone())))),
                 Work::Sink(sink) => {
@@ -159,21 +159,21 @@ enum Work<'s> {
 }
 
 /// Returns the enabled record that a singleton job is done for, and its revision.
-fn work_of<'s>(state: &'s State, id: &DutyId) -> Option<(u64, Work<'s>)> {
+fn work_of<'s>(state: &'s State, id: &JobId) -> Option<(u64, Work<'s>)> {
     match id.clone() {
-        DutyId::Sink { tenant, .. } | DutyId::Watch { tenant, .. } if is_closed(state, &tenant) => None,
-        DutyId::Webhook { tenant, webhook } => {
+        JobId::Sink { tenant, .. } | JobId::Watch { tenant, .. } if is_closed(state, &tenant) => None,
+        JobId::Webhook { tenant, webhook } => {
             let found = state.webhooks.get(&(tenant, webhook))?;
             found.value.enabled.then_some((found.revision, Work::Budgets(&found.value)))
         }
-        DutyId::Sink { tenant, sink } => {
+        JobId::Sink { tenant, sink } => {
             let found = state.plain.sinks.get(&(tenant, sink))?;
             found.value.enabled.then_some((found.revision, Work::Sink(&found.value)))
         }
-        DutyId::Watch { tenant, alert } => {
+        JobId::Watch { tenant, alert } => {
             let found = state.plain.alerts.get(&(tenant, alert))?;
             found.value.enabled.then_some((found.revision, Work::Alert(&found.value)))
         }
-        DutyId::Retention => None,
+        JobId::Retention => None,
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::FieldFilter;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::{TenantStatus, Watch};
+use only1mcp_domain::model::{AlertSource, TenantStatus};
 
 /// The records of a closed tenant cannot be changed, so its sinks and alerts pause automatically.
 pub(crate) fn is_closed(state: &State, tenant: &TenantId) -> bool {
@@ -23,7 +23,7 @@ impl Selection {
     pub(crate) fn new(owner: &TenantId, tenants: &[String], filter: &BTreeMap<String, String>) -> Self {
         let tenants = if tenants.is_empty() { vec![owner.to_string()] } else { tenants.to_vec() };
         // Field names were validated when the record was written.
-        Self { tenants, filter: FieldFilter::parse(filter, &Watch::APPROVAL_FIELDS).ok() }
+        Self { tenants, filter: FieldFilter::parse(filter, &AlertSource::APPROVAL_FIELDS).ok() }
     }
 
     pub(crate) fn has_tenant(&self, tenant: &str) -> bool {

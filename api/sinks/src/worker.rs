@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Duty, DutyId, Webhook};
+use only1mcp_domain::model::{JobId, SingletonJob, Webhook};
 use tokio::time::{Instant, sleep};
 
 use self::refused::Lookahead;
@@ -44,7 +44,7 @@ pub(crate) enum Target {
 /// The delivery to one receiver, under one assignment of its job.
 pub(crate) struct Worker {
     shared: Arc<Shared>,
-    id: DutyId,
+    id: JobId,
     fence: u64,
     target: Target,
     /// Revision of the target's record.
@@ -84,16 +84,22 @@ impl Target {
 }
 
 impl Worker {
-    pub(crate) fn new(shared: Arc<Shared>, id: DutyId, duty: &Duty, target: Target, revision: u64) -> Self {
+    pub(crate) fn new(
+        shared: Arc<Shared>,
+        id: JobId,
+        job: &SingletonJob,
+        target: Target,
+        revision: u64,
+    ) -> Self {
         Self {
             status: target.metrics(&shared).hold(),
             shared,
             id,
-            fence: duty.assigned_at,
+            fence: job.assigned_at,
             revision,
-            cursor: duty.cursor,
-            position: duty.cursor,
-            has_news: duty.attempts > 0,
+            cursor: job.cursor,
+            position: job.cursor,
+            has_news: job.attempts > 0,
             failures: 0,
             lookahead: Lookahead::default(),
             items_max: target.link().map_or(1, Connector::items_max),
@@ -104,12 +110,12 @@ impl Worker {
     }
 
     pub(crate) async fn run(mut self) {
-        tracing::info!(duty = %self.id, fence = self.fence, cursor = self.cursor.0, "delivery started on this node");
+        tracing::info!(job = %self.id, fence = self.fence, cursor = self.cursor.0, "delivery started on this node");
         while let Ok(due_ms) = self.catch_up().await {
             self.status.idle();
             self.wait(due_ms).await;
         }
-        tracing::info!(duty = %self.id, fence = self.fence, "delivery stopped on this node");
+        tracing::info!(job = %self.id, fence = self.fence, "delivery stopped on this node");
     }
 
     async fn wait(&self, due_ms: u64) {
@@ -240,7 +246,7 @@ impl Worker {
         self.failures = self.failures.saturating_add(1);
         self.target.metrics(&self.shared).failed();
         self.status.busy(true, self.position.0);
-        tracing::warn!(duty = %self.id, index = self.position.0 + 1, failures = self.failures, why, "delivery failed");
+        tracing::warn!(job = %self.id, index = self.position.0 + 1, failures = self.failures, why, "delivery failed");
         self.report_failure(self.failures, why).await?;
         if *status == 410 {
             self.disable(why).await?;
@@ -262,6 +268,6 @@ impl Worker {
     fn holds_job(&self) -> bool {
         let state = self.shared.port.state();
         let me = Some(self.shared.port.node());
-        state.duties.get(&self.id).is_some_and(|duty| duty.assigned_at == self.fence && duty.node == me)
+        state.singleton_jobs.get(&self.id).is_some_and(|job| job.assigned_at == self.fence && job.node == me)
     }
 }

@@ -39,7 +39,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{AuditEvent, SealedEvent};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_storage::SavedVote;
 
@@ -68,7 +68,7 @@ impl Watch {
 
 /// The nodes' data after all faults have ended and no work is in progress.
 pub struct Final {
-    pub chains: BTreeMap<NodeId, Vec<SealedEvent>>,
+    pub chains: BTreeMap<NodeId, Vec<ChainedEvent>>,
     /// The longest chain, decoded.
     pub events: Vec<AuditEvent>,
     pub states: BTreeMap<NodeId, Arc<State>>,

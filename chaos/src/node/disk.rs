@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_storage::{
-    Flushed, Journal, JournalPosition, LogPosition, LogRecord, LogState, MemJournal, MemRaftLog, RaftLog,
-    SavedVote, SealedJournal, SealedLog, StorageError,
+    EncryptedJournal, EncryptedLog, Flushed, Journal, JournalPosition, LogPosition, LogRecord, LogState,
+    MemJournal, MemRaftLog, RaftLog, SavedVote, StorageError,
 };
 
 use crate::shared::{Shared, locked};
@@ -16,7 +16,7 @@ use crate::world::Mutant;
 /// A Raft log that reports its writes to the invariants.
 pub struct WatchedLog {
     pub node: NodeId,
-    pub inner: SealedLog<MemRaftLog>,
+    pub inner: EncryptedLog<MemRaftLog>,
     pub shared: Arc<Shared>,
     pub mutant: Mutant,
 }
@@ -91,14 +91,14 @@ impl RaftLog for WatchedLog {
         self.inner.purge(upto)
     }
 
-    fn cut_at_open(&self) -> Option<String> {
-        self.inner.cut_at_open()
+    fn truncated_at_open(&self) -> Option<String> {
+        self.inner.truncated_at_open()
     }
 }
 
 /// A journal that, as a mutant, acknowledges records that it has not synced or stored.
 pub struct WatchedJournal {
-    pub inner: SealedJournal<MemJournal>,
+    pub inner: EncryptedJournal<MemJournal>,
     pub mutant: Mutant,
     pub appended: AtomicU64,
     /// A record that is acknowledged but not written yet. The mutant writes it when the next one comes.
@@ -143,7 +143,7 @@ impl Journal for WatchedJournal {
         self.inner.discard(upto)
     }
 
-    fn cut_at_open(&self) -> Option<String> {
-        self.inner.cut_at_open()
+    fn truncated_at_open(&self) -> Option<String> {
+        self.inner.truncated_at_open()
     }
 }

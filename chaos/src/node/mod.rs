@@ -3,12 +3,12 @@
 mod client_port;
 mod client_protocol;
 mod disk;
+mod encryption;
 mod host;
 mod monotonic_skew;
 mod network;
 pub mod observer;
 mod repeats;
-mod sealing;
 mod setup;
 mod software;
 

@@ -8,8 +8,8 @@ use only1mcp_consensus::{Consensus, Handlers, Options, Seed, StartError, Stores}
 use only1mcp_domain::ids::NodeId;
 use only1mcp_enforcer::{Parts, Service, SystemZones};
 use only1mcp_storage::{
-    Engine as _, Journal as _, JournalPosition, MemEngine, RaftLog, SealedEngine, SealedJournal, SealedLog,
-    SealedSegments, Sealer, StorageError,
+    EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Encryptor, Engine as _, Journal as _,
+    JournalPosition, MemEngine, RaftLog, StorageError,
 };
 use turmoil::net::TcpListener;
 
@@ -18,7 +18,7 @@ use super::disk::{WatchedJournal, WatchedLog};
 use super::journal_port::JournalFile;
 use super::network::{SimConnector, peers};
 use super::repeats::RepeatingPort;
-use super::{CLIENT_PORT, PEER_PORT, RunningNode, SimHost, client_port, observer, sealing, setup};
+use super::{CLIENT_PORT, PEER_PORT, RunningNode, SimHost, client_port, encryption, observer, setup};
 use crate::faults::{Part, ROW_ROT};
 use crate::fixtures;
 use crate::oracle::Life;
@@ -78,8 +78,8 @@ fn check_readable<T>(host: &SimHost, part: Part, read: Result<T, StorageError>) 
 }
 
 /// Opens the rows as `only1mcp serve` does, and reads all of them. If one is damaged, all are discarded and rebuilt.
-fn open_rows(host: &SimHost, sealer: &Arc<Sealer>) -> Result<SealedEngine<MemEngine>, StorageError> {
-    let open = || SealedEngine::new(host.disk.engine(), sealer.clone());
+fn open_rows(host: &SimHost, encryptor: &Arc<Encryptor>) -> Result<EncryptedEngine<MemEngine>, StorageError> {
+    let open = || EncryptedEngine::new(host.disk.engine(), encryptor.clone());
     let engine = open();
     match engine.scan(&[], END_OF_ROWS, usize::MAX) {
         Ok(_) => Ok(engine),
@@ -95,15 +95,15 @@ fn open_rows(host: &SimHost, sealer: &Arc<Sealer>) -> Result<SealedEngine<MemEng
 
 async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
-    let sealer = sealing::sealer(life).map_err(|error| text(&error))?;
+    let encryptor = encryption::encryptor(life).map_err(|error| text(&error))?;
     let log = WatchedLog {
         node: host.node,
-        inner: SealedLog::new(host.disk.log(), sealer.clone()),
+        inner: EncryptedLog::new(host.disk.log(), encryptor.clone()),
         shared: host.shared.clone(),
         mutant: host.mutant,
     };
     let journal = WatchedJournal {
-        inner: SealedJournal::new(host.disk.journal(), sealer.clone()),
+        inner: EncryptedJournal::new(host.disk.journal(), encryptor.clone()),
         mutant: host.mutant,
         appended: AtomicU64::new(0),
         late: Mutex::new(None),
@@ -112,8 +112,8 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     let vote = check_readable(host, Part::Vote, log.state())?.vote;
     check_readable(host, Part::Log, log.read(0, u64::MAX))?;
     check_readable(host, Part::Journal, journal.read_after(JournalPosition(0)))?;
-    let engine = open_rows(host, &sealer).map_err(|error| text(&error))?;
-    if log.cut_at_open().is_some() {
+    let engine = open_rows(host, &encryptor).map_err(|error| text(&error))?;
+    if log.truncated_at_open().is_some() {
         host.report_damage(CUT);
     }
     log.opened();
@@ -132,7 +132,7 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     let stores = Stores {
         log: Arc::new(log),
         engine: Arc::new(engine),
-        segments: Arc::new(SealedSegments::new(host.disk.segments(), sealer)),
+        segments: Arc::new(EncryptedSegments::new(host.disk.segments(), encryptor)),
     };
     let connector = Arc::new(SimConnector { name: host.name.clone() });
     let consensus = loop {
@@ -162,7 +162,7 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
         clock: host.clock.clone(),
         entropy: host.entropy.clone(),
         zones: Arc::new(SystemZones),
-        personal: Arc::new(only1mcp_cluster::NoSealing),
+        personal: Arc::new(only1mcp_cluster::NoEncryption),
     };
     let mut service = Service::start(parts).await?;
     let enforcer = service.enforcer();

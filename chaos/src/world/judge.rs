@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{SealedEvent, decode};
+use only1mcp_domain::audit::{ChainedEvent, decode};
 use only1mcp_domain::ids::AuditIndex;
 
 use super::World;
@@ -88,7 +88,7 @@ fn gather(hosts: &[Arc<SimHost>]) -> Result<Final, String> {
     let mut states = BTreeMap::new();
     for host in hosts {
         let running = host.running().ok_or_else(|| format!("{} is down", host.name))?;
-        let mut chain: Vec<SealedEvent> = Vec::new();
+        let mut chain: Vec<ChainedEvent> = Vec::new();
         loop {
             let from = chain.last().map_or(1, |event| event.index.0.saturating_add(1));
             let events = running.handle.audit_events(AuditIndex(from), EVENTS_STEP);

@@ -45,7 +45,7 @@ pub fn bench(args: &BenchArgs) -> Result<ExitCode> {
     }
     let mut command = Cmd::new(workspace::cargo())
         .args(["bench", "--package", &target.package, "--bench", &target.name])
-        .env("ONLY1MCP_PEERS", peers::folder()?);
+        .env("ONLY1MCP_PEERS", peers::directory()?);
     if let Some((_, feature)) = FEATURES.iter().find(|(bench, _)| target.name == *bench) {
         command = command.args(["--features", *feature]);
     }

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 
 use crate::run::{Cmd, say};
-use crate::{house, scripts, workspace};
+use crate::{layout, scripts, workspace};
 
 #[derive(Args)]
 pub struct CheckArgs {
@@ -37,12 +37,12 @@ pub fn check(args: &CheckArgs) -> Result<ExitCode> {
             failed.push(name);
         }
     }
-    let broken = house::broken_rules(&workspace::root()?)?;
+    let broken = layout::broken_rules(&workspace::root()?)?;
     for line in &broken {
-        say(&format!("house rule: {line}"));
+        say(&format!("layout rule: {line}"));
     }
     if !broken.is_empty() {
-        failed.push("house rules");
+        failed.push("layout rules");
     }
     if !failed.is_empty() {
         bail!(
@@ -50,7 +50,7 @@ pub fn check(args: &CheckArgs) -> Result<ExitCode> {
             failed.join(", ")
         );
     }
-    say(&format!("check: {} and house rules are in order", names.join(", ")));
+    say(&format!("check: {} and layout rules are in order", names.join(", ")));
     Ok(ExitCode::SUCCESS)
 }
 

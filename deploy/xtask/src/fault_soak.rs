@@ -128,7 +128,7 @@ fn seconds_now() -> u64 {
     UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs())
 }
 
-/// The folder with the result and the measurements of each test.
+/// The directory with the result and the measurements of each test.
 fn results_folder() -> Result<PathBuf> {
     Ok(workspace::root()?.join("target/soak-faults"))
 }

@@ -9,7 +9,7 @@ mod dist;
 mod docs;
 mod fault_soak;
 mod fault_tools;
-mod house;
+mod layout;
 mod measurement;
 mod membership;
 mod peers;

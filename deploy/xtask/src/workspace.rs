@@ -32,7 +32,7 @@ pub fn cargo() -> String {
     env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned())
 }
 
-/// Returns the path of the product's debug binary, which is in the same build folder as xtask.
+/// Returns the path of the product's debug binary, which is in the same build directory as xtask.
 pub fn product_binary() -> Result<PathBuf> {
     let own_path = env::current_exe().context("cannot find the path of xtask itself")?;
     let profile = own_path.parent().context("xtask's own path has no folder")?;

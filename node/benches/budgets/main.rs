@@ -31,7 +31,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use cluster::Cluster;
-use common::{Args, Table, memory_mib, temp_folder};
+use common::{Args, Table, memory_mib, temp_dir};
 use paired::{PAIRS, Paired};
 use redis::Redis;
 
@@ -49,22 +49,22 @@ const USER_PAIRS: usize = 3;
 #[tokio::main]
 async fn main() {
     let args = Args::parse("bench budgets: what limits cost a call and the log, beside Redis", &[]);
-    let folder = temp_folder();
+    let directory = temp_dir();
     tokio::select! {
-        () = measure(&args, folder.path()) => {}
+        () = measure(&args, directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
 }
 
-async fn measure(args: &Args, folder: &Path) {
+async fn measure(args: &Args, directory: &Path) {
     let extra_us = {
         let echo = echo::start().await;
-        let cluster = Cluster::start(folder, 3, echo, CLIENTS).await;
+        let cluster = Cluster::start(directory, 3, echo, CLIENTS).await;
         let extra_us = calls(&cluster, args).await;
         entries(&cluster, args).await;
         extra_us
     };
-    beside_redis(folder, args, extra_us).await;
+    beside_redis(directory, args, extra_us).await;
 }
 
 /// Measures the CPU time of a call on all nodes together. Returns how much the limits add. Units: microseconds.
@@ -152,11 +152,11 @@ fn limit_users(cluster: &Cluster, limited: bool) {
     }
 }
 
-async fn beside_redis(folder: &Path, args: &Args, extra_us: f64) {
+async fn beside_redis(directory: &Path, args: &Args, extra_us: f64) {
     let mut table =
         Table::new(&["redis", "clients", "pairs/s", "p50 ms", "p99 ms", "CPU µs/pair", "ours / its CPU"]);
     for appendfsync in ["no", "always"] {
-        let redis = Redis::start(folder, appendfsync).await;
+        let redis = Redis::start(directory, appendfsync).await;
         for clients in [1, CLIENTS] {
             eprintln!("redis, appendfsync {appendfsync}, {clients} clients …");
             let mut sample = redis.run(clients, ACCOUNTS, args).await;

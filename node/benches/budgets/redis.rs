@@ -45,8 +45,8 @@ pub struct Sample {
 impl Redis {
     /// Starts Redis. With `appendfsync` at `always`, each script is on disk before its answer, as each hold is on a
     /// node. With `no`, nothing is written.
-    pub async fn start(folder: &Path, appendfsync: &str) -> Self {
-        let dir = folder.join(format!("redis-{appendfsync}"));
+    pub async fn start(directory: &Path, appendfsync: &str) -> Self {
+        let dir = directory.join(format!("redis-{appendfsync}"));
         std::fs::create_dir_all(&dir).unwrap();
         let port = pick_ports(1);
         let log = if appendfsync == "no" { "no" } else { "yes" };

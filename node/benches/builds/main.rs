@@ -33,7 +33,7 @@ use tempfile::TempDir;
 use tokio::task::block_in_place;
 
 use cluster::{BINARY, Cluster, Protection};
-use common::{Args, Table, temp_folder};
+use common::{Args, Table, temp_dir};
 use load::{Client, PING, Target};
 
 const FLAGS: [(&str, &str, &str); 2] = [
@@ -113,7 +113,7 @@ fn megabytes(path: &Path) -> f64 {
 
 impl Build {
     async fn start(program: &str, upstream: SocketAddr, calls: usize) -> Self {
-        let dir = temp_folder();
+        let dir = temp_dir();
         let cluster = Cluster::start_with(program, dir.path(), 1, upstream, CLIENTS, Protection::All).await;
         cluster.set_limits();
         join_all(cluster.targets.iter().map(|target| async move {

@@ -13,17 +13,17 @@ pub struct Etcd {
 }
 
 impl Etcd {
-    pub fn start(folder: &Path) -> Self {
+    pub fn start(directory: &Path) -> Self {
         let first = pick_ports(6);
         let client = |number: u16| format!("127.0.0.1:{}", first + 2 * number);
         let peer = |number: u16| format!("http://127.0.0.1:{}", first + 2 * number + 1);
         let cluster: Vec<String> = (0..3).map(|number| format!("m{number}={}", peer(number))).collect();
         let start = |number: u16| {
-            let log = std::fs::File::create(folder.join(format!("etcd-{number}.log"))).unwrap();
+            let log = std::fs::File::create(directory.join(format!("etcd-{number}.log"))).unwrap();
             Guard::start(
                 Command::new(program("etcd"))
                     .args(["--name", &format!("m{number}"), "--data-dir"])
-                    .arg(folder.join(format!("etcd-{number}")))
+                    .arg(directory.join(format!("etcd-{number}")))
                     .args(["--listen-client-urls", &format!("http://{}", client(number))])
                     .args(["--advertise-client-urls", &format!("http://{}", client(number))])
                     .args([

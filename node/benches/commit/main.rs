@@ -23,7 +23,7 @@ mod server;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use common::{Args, Latencies, Table, cpu, memory_mib, temp_folder};
+use common::{Args, Latencies, Table, cpu, memory_mib, temp_dir};
 use etcd_api::Client;
 
 const CLIENTS: [u32; 3] = [1, 32, 128];
@@ -52,27 +52,27 @@ impl Row {
 async fn main() {
     let mut words = std::env::args().skip(1);
     if words.next().as_deref() == Some("--serve") {
-        let folder = words.next().unwrap();
-        return server::serve(Path::new(&folder)).await;
+        let directory = words.next().unwrap();
+        return server::serve(Path::new(&directory)).await;
     }
     let args = Args::parse("bench commit: one 256-byte append for each request, ours against etcd's", &[]);
-    let folder = temp_folder();
+    let directory = temp_dir();
     tokio::select! {
-        rows = measure(&args, folder.path()) => print(rows, &args),
+        rows = measure(&args, directory.path()) => print(rows, &args),
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
 }
 
-async fn measure(args: &Args, folder: &Path) -> Vec<Row> {
+async fn measure(args: &Args, directory: &Path) -> Vec<Row> {
     let mut rows = Vec::new();
     {
-        let mut etcd = etcd::Etcd::start(folder);
+        let mut etcd = etcd::Etcd::start(directory);
         let leader = etcd.leader().await;
         for clients in CLIENTS {
             rows.push(run("etcd", &leader, clients, args, &etcd.pids()).await);
         }
     }
-    let (process, address) = server::start(folder);
+    let (process, address) = server::start(directory);
     for clients in CLIENTS {
         rows.push(run("only1mcp", &address, clients, args, &[process.pid()]).await);
     }

@@ -32,7 +32,7 @@ fn deadline() -> Instant {
 }
 
 impl Members {
-    pub async fn start(folder: &Path) -> Self {
+    pub async fn start(directory: &Path) -> Self {
         let mut listeners = Vec::new();
         for number in 1..=3 {
             listeners.push((number, TcpListener::bind("127.0.0.1:0").await.unwrap()));
@@ -52,7 +52,7 @@ impl Members {
             if number > 1 {
                 members.register(number, address).await;
             }
-            let dir = folder.join(name(number));
+            let dir = directory.join(name(number));
             // Each member has the threads of a node, until the process ends.
             let (threads, runtimes) = Threads::start().unwrap();
             std::mem::forget(runtimes);
@@ -93,7 +93,7 @@ impl Members {
                 clock: Arc::new(HostClock),
                 entropy: Arc::new(HostEntropy),
                 zones: Arc::new(SystemZones),
-                personal: Arc::new(only1mcp_cluster::NoSealing),
+                personal: Arc::new(only1mcp_cluster::NoEncryption),
             };
             members.services.push(run_on(consensus, Service::start(parts)).await.unwrap());
         }

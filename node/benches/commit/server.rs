@@ -26,10 +26,10 @@ use crate::records::{root, root_key, upstream_id};
 const ADMIT_WITHIN: Duration = Duration::from_secs(10);
 
 /// Starts this program again as the server, and returns the address on which it listens.
-pub fn start(folder: &Path) -> (Guard, String) {
+pub fn start(directory: &Path) -> (Guard, String) {
     let me = std::env::current_exe().unwrap();
     let mut command = Command::new(me);
-    command.arg("--serve").arg(folder).stdin(Stdio::piped()).stdout(Stdio::piped());
+    command.arg("--serve").arg(directory).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut process = Guard::start(&mut command);
     let mut line = String::new();
     BufReader::new(process.child().stdout.take().unwrap()).read_line(&mut line).unwrap();
@@ -38,8 +38,8 @@ pub fn start(folder: &Path) -> (Guard, String) {
 }
 
 /// Runs the server until it gets a signal to end or its standard input closes.
-pub async fn serve(folder: &Path) {
-    let members = Members::start(folder).await;
+pub async fn serve(directory: &Path) {
+    let members = Members::start(directory).await;
     let append = Append(members.leader());
     append.one(vec![b'x'; 256]).await.unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -7,5 +7,5 @@ mod table;
 
 pub use args::Args;
 pub use latency::Latencies;
-pub use process::{Guard, cpu, memory_mib, pick_ports, program, temp_folder};
+pub use process::{Guard, cpu, memory_mib, pick_ports, program, temp_dir};
 pub use table::Table;

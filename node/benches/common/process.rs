@@ -79,8 +79,8 @@ pub fn pick_ports(count: u16) -> u16 {
         .unwrap_or_else(|| panic!("no {count} free ports in a row from {from}"))
 }
 
-/// Creates a temporary folder on the disk of the build folder. `/tmp` may be in memory, where fsync costs nothing.
-pub fn temp_folder() -> tempfile::TempDir {
+/// Creates a temporary directory on the disk of the build directory. `/tmp` may be in memory, where fsync costs nothing.
+pub fn temp_dir() -> tempfile::TempDir {
     tempfile::Builder::new().prefix("bench-").tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap()
 }
 

@@ -18,14 +18,14 @@ pub struct Beside {
 
 impl Beside {
     /// Runs `command` in a shell, and waits until it listens.
-    pub async fn start(command: &str, folder: &Path, upstream: SocketAddr) -> Self {
+    pub async fn start(command: &str, directory: &Path, upstream: SocketAddr) -> Self {
         let address = SocketAddr::from(([127, 0, 0, 1], pick_ports(1)));
-        let log = folder.join("beside.log");
+        let log = directory.join("beside.log");
         let file = std::fs::File::create(&log).unwrap();
         let process = Guard::start(
             Command::new("sh")
                 .args(["-c", command])
-                // Cargo runs benchmarks in their package's folder.
+                // Cargo runs benchmarks in their package's directory.
                 .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
                 .env("UPSTREAM", format!("http://{upstream}/mcp"))
                 .env("PORT", address.port().to_string())

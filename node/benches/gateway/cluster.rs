@@ -38,19 +38,19 @@ const UNSIGNED: u32 = only1mcp_domain::limits::FEATURE_LEVEL_SIGNING - 1;
 
 impl Cluster {
     #[allow(dead_code, reason = "not every benchmark measures this build alone")]
-    pub async fn start(folder: &Path, nodes: u16, upstream: SocketAddr, clients: usize) -> Self {
-        Self::start_with(BINARY, folder, nodes, upstream, clients, Protection::All).await
+    pub async fn start(directory: &Path, nodes: u16, upstream: SocketAddr, clients: usize) -> Self {
+        Self::start_with(BINARY, directory, nodes, upstream, clients, Protection::All).await
     }
 
     pub async fn start_with(
         program: &str,
-        folder: &Path,
+        directory: &Path,
         nodes: u16,
         upstream: SocketAddr,
         clients: usize,
         protection: Protection,
     ) -> Self {
-        let dir: PathBuf = folder.join(format!("cluster-{nodes}-{protection:?}"));
+        let dir: PathBuf = directory.join(format!("cluster-{nodes}-{protection:?}"));
         let log = dir.with_extension("log");
         let file = std::fs::File::create(&log).unwrap();
         let mut command = Command::new(program);

@@ -27,7 +27,7 @@ use std::path::Path;
 
 use beside::Beside;
 use cluster::{BINARY, Cluster, Protection};
-use common::{Args, Table, memory_mib, temp_folder};
+use common::{Args, Table, memory_mib, temp_dir};
 use load::{Sample, Target};
 use nginx::Nginx;
 
@@ -78,9 +78,9 @@ impl Row {
 async fn main() {
     let about = "bench gateway: tools/call direct, through nginx, through one node and through three";
     let mut run = Run { args: Args::parse(about, &FLAGS), rows: Vec::new(), stages: Vec::new(), sizes: None };
-    let folder = temp_folder();
+    let directory = temp_dir();
     tokio::select! {
-        () = run.measure(folder.path()) => {}
+        () = run.measure(directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
     print(run.rows, &run.args);
@@ -112,34 +112,34 @@ impl Run {
         self.numbers("--clients", "1,32,128")
     }
 
-    async fn measure(&mut self, folder: &Path) {
+    async fn measure(&mut self, directory: &Path) {
         let (echo, most) = (echo::start().await, self.clients().into_iter().max().unwrap());
         let plain =
             |address| vec![Target { address, path: "/mcp", tool: "echo", key: None, session: None }; most];
         self.add_rows("direct", &plain(echo), &[], None).await;
-        let nginx = Nginx::start(folder, echo).await;
+        let nginx = Nginx::start(directory, echo).await;
         self.add_rows("nginx", &plain(nginx.address), &[nginx.pid()], None).await;
         if let Some(idle @ 1..) = self.numbers("--idle", "100000").pop() {
-            self.sizes = Some(Box::pin(sizes::measure(folder, echo, &nginx, idle, &self.args)).await);
+            self.sizes = Some(Box::pin(sizes::measure(directory, echo, &nginx, idle, &self.args)).await);
         }
         drop(nginx);
         if let Some(command) = self.args.own.get("--beside") {
-            let beside = Beside::start(command, folder, echo).await;
+            let beside = Beside::start(command, directory, echo).await;
             self.add_rows(BESIDE, &beside.targets(most).await, &beside.pids(), None).await;
         }
         let before = self.args.own.get("--before").cloned();
         for nodes in self.numbers("--nodes", "1,3") {
             for (program, label) in before.iter().map(|path| (&**path, ", before")).chain([(BINARY, "")]) {
-                let (folder, size) = (temp_folder(), u16::try_from(nodes).unwrap());
+                let (directory, size) = (temp_dir(), u16::try_from(nodes).unwrap());
                 let cluster =
-                    Cluster::start_with(program, folder.path(), size, echo, most, Protection::All).await;
+                    Cluster::start_with(program, directory.path(), size, echo, most, Protection::All).await;
                 let route = format!("{nodes} node{}{label}", if nodes == 1 { "" } else { "s" });
-                self.measure_cluster(&cluster, &route, folder.path()).await;
+                self.measure_cluster(&cluster, &route, directory.path()).await;
             }
         }
     }
 
-    async fn measure_cluster(&mut self, cluster: &Cluster, route: &str, folder: &Path) {
+    async fn measure_cluster(&mut self, cluster: &Cluster, route: &str, directory: &Path) {
         cluster.set_limits();
         cluster.seal_mode("sealed").await;
         let pids = cluster.pids();
@@ -147,7 +147,7 @@ impl Run {
         let staged = self.numbers("--stages", "1,32");
         for clients in self.clients().into_iter().filter(|clients| staged.contains(clients)) {
             eprintln!("{route}, {clients} clients, by stage …");
-            let table = stages::measure(&cluster.targets[..clients], &pids, &self.args, folder).await;
+            let table = stages::measure(&cluster.targets[..clients], &pids, &self.args, directory).await;
             self.stages.push((format!("{route}, {clients} clients"), table));
         }
     }

@@ -13,8 +13,8 @@ pub struct Nginx {
 }
 
 impl Nginx {
-    pub async fn start(folder: &Path, upstream: SocketAddr) -> Self {
-        let dir = folder.join("nginx");
+    pub async fn start(directory: &Path, upstream: SocketAddr) -> Self {
+        let dir = directory.join("nginx");
         std::fs::create_dir_all(&dir).unwrap();
         let address = SocketAddr::from(([127, 0, 0, 1], pick_ports(1)));
         let config = dir.join("nginx.conf");

@@ -60,9 +60,9 @@ pub struct Recording {
 }
 
 impl Recording {
-    pub fn start(measure: Measure, pid: u32, folder: &Path) -> Result<Self, String> {
+    pub fn start(measure: Measure, pid: u32, directory: &Path) -> Result<Self, String> {
         output_of(Command::new("perf").arg("version"))?;
-        let file = folder.join(format!("{pid}.perf"));
+        let file = directory.join(format!("{pid}.perf"));
         let process = Guard::start(
             Command::new("perf")
                 .args(["record", "--call-graph", "dwarf,49152", "--mmap-pages", "64M", "--no-buildid"])

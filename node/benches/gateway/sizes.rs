@@ -11,8 +11,8 @@ use crate::nginx::Nginx;
 const UPSTREAMS: usize = 50;
 const AT_WORK: usize = 1_000;
 
-pub async fn measure(folder: &Path, echo: SocketAddr, nginx: &Nginx, idle: usize, args: &Args) -> Table {
-    let cluster = Cluster::start(folder, 1, echo, 1).await;
+pub async fn measure(directory: &Path, echo: SocketAddr, nginx: &Nginx, idle: usize, args: &Args) -> Table {
+    let cluster = Cluster::start(directory, 1, echo, 1).await;
     cluster.set_limits();
     cluster.ctl(&["tenant", "update", "acme", "--quota", "max_connections=unlimited"]);
     cluster.ctl(&["upstream", "remove", "demo"]);

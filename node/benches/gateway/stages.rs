@@ -1,4 +1,4 @@
-//! Where a call's time goes: processor time, wake-ups, syncs, allocations and written bytes, by stage.
+//! Where a call's time goes: CPU time, wake-ups, syncs, allocations and written bytes, by stage.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -40,11 +40,11 @@ fn stage_of(names: &str) -> Option<&'static str> {
 type ByStage = BTreeMap<&'static str, f64>;
 
 /// Runs the load once for each measure. One that the kernel does not allow stays empty, and the reason is printed.
-pub async fn measure(targets: &[Target], pids: &[u32], args: &Args, folder: &Path) -> Table {
+pub async fn measure(targets: &[Target], pids: &[u32], args: &Args, directory: &Path) -> Table {
     let args = Args { warm_up: Duration::ZERO, ..args.clone() };
     let mut columns = Vec::new();
     for measure in Measure::ALL {
-        let sampled = sample(measure, targets, pids, &args, folder).await;
+        let sampled = sample(measure, targets, pids, &args, directory).await;
         let sampled =
             sampled.inspect_err(|why| eprintln!("stages need `perf` and the right to use it: {why}"));
         columns.push(match measure {
@@ -83,9 +83,9 @@ async fn sample(
     targets: &[Target],
     pids: &[u32],
     args: &Args,
-    folder: &Path,
+    directory: &Path,
 ) -> Result<ByStage, String> {
-    let recordings = pids.iter().map(|pid| Recording::start(measure, *pid, folder));
+    let recordings = pids.iter().map(|pid| Recording::start(measure, *pid, directory));
     let recordings: Vec<_> = recordings.collect::<Result<_, _>>()?;
     tokio::time::sleep(ATTACHING).await;
     let calls = run(targets, args).await;

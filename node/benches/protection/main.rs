@@ -27,7 +27,7 @@ mod paired;
 mod rotation;
 
 use cluster::{Cluster, Protection};
-use common::{Args, temp_folder};
+use common::{Args, temp_dir};
 use paired::{PAIRS, Paired};
 
 const CLIENTS: usize = 32;
@@ -40,22 +40,23 @@ async fn main() {
         "bench protection: processor time of a call with encryption, signatures and proofs, and without",
         &[],
     );
-    let folder = temp_folder();
+    let directory = temp_dir();
     tokio::select! {
-        () = measure(&args, folder.path()) => {}
+        () = measure(&args, directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
 }
 
-async fn measure(args: &Args, folder: &std::path::Path) {
+async fn measure(args: &Args, directory: &std::path::Path) {
     let echo = echo::start().await;
     println!(
         "processor time of a call, all nodes together, {CLIENTS} clients, {PAIRS} pairs of {:?}",
         args.measured
     );
     for nodes in [1, 3] {
-        let all = Cluster::start(folder, nodes, echo, CLIENTS).await;
-        let none = Cluster::start_with(cluster::BINARY, folder, nodes, echo, CLIENTS, Protection::None).await;
+        let all = Cluster::start(directory, nodes, echo, CLIENTS).await;
+        let none =
+            Cluster::start_with(cluster::BINARY, directory, nodes, echo, CLIENTS, Protection::None).await;
         for cluster in [&all, &none] {
             cluster.set_limits();
             cluster.seal_mode("sealed").await;
@@ -69,5 +70,5 @@ async fn measure(args: &Args, folder: &std::path::Path) {
         println!("  ratio     {paired}");
     }
     let quick = args.measured < std::time::Duration::from_secs(1);
-    rotation::measure(folder, echo, args, if quick { STORED_MIB_QUICK } else { STORED_MIB }).await;
+    rotation::measure(directory, echo, args, if quick { STORED_MIB_QUICK } else { STORED_MIB }).await;
 }

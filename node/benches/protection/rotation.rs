@@ -17,13 +17,13 @@ const CALLERS: usize = 4;
 const FILL_STEP: Duration = Duration::from_secs(10);
 
 /// Fills the audit trail up to `mebibytes` in sealed segments, then changes the key.
-pub async fn measure(folder: &Path, echo: SocketAddr, args: &Args, mebibytes: u64) {
-    let folder = folder.join("rotation");
-    std::fs::create_dir(&folder).unwrap();
-    let cluster = Cluster::start(&folder, 1, echo, FILLERS).await;
+pub async fn measure(directory: &Path, echo: SocketAddr, args: &Args, mebibytes: u64) {
+    let directory = directory.join("rotation");
+    std::fs::create_dir(&directory).unwrap();
+    let cluster = Cluster::start(&directory, 1, echo, FILLERS).await;
     cluster.set_limits();
     cluster.seal_mode("sealed").await;
-    let own = folder.join("cluster-1-All");
+    let own = directory.join("cluster-1-All");
     let filling =
         Args { measured: FILL_STEP.min(args.measured * 4), warm_up: Duration::ZERO, ..args.clone() };
     loop {
@@ -65,8 +65,8 @@ async fn callers(cluster: &Cluster, args: &Args, done: impl AsyncFn() -> bool) -
     all
 }
 
-/// Returns the size of all files in a folder. Units: bytes.
-fn size(folder: &Path) -> u64 {
-    let Ok(files) = std::fs::read_dir(folder) else { return 0 };
+/// Returns the size of all files in a directory. Units: bytes.
+fn size(directory: &Path) -> u64 {
+    let Ok(files) = std::fs::read_dir(directory) else { return 0 };
     files.flatten().filter_map(|file| file.metadata().ok()).map(|about| about.len()).sum()
 }

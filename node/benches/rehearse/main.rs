@@ -29,7 +29,7 @@ use tokio::task::block_in_place;
 use tokio::time::{Duration, Instant, sleep};
 
 use cluster::Cluster;
-use common::{Args, Latencies, Table, temp_folder};
+use common::{Args, Latencies, Table, temp_dir};
 use load::{Client, Target};
 
 const NODES: u16 = 3;
@@ -42,15 +42,15 @@ const CHANGE: &str = "denies: [{id: no-echo, tools: bench__echo, subject: everyo
 #[tokio::main]
 async fn main() {
     let args = Args::parse("bench rehearse: calls on three nodes, with and without a rehearsal", &[]);
-    let folder = temp_folder();
+    let directory = temp_dir();
     tokio::select! {
-        () = measure(&args, folder.path()) => {}
+        () = measure(&args, directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
 }
 
-async fn measure(args: &Args, folder: &std::path::Path) {
-    let cluster = Cluster::start(folder, NODES, echo::start().await, PAST.0).await;
+async fn measure(args: &Args, directory: &std::path::Path) {
+    let cluster = Cluster::start(directory, NODES, echo::start().await, PAST.0).await;
     cluster.set_limits();
     eprintln!("making {} calls to rehearse …", PAST.0 * PAST.1);
     join_all(cluster.targets.iter().map(|target| async move {
@@ -60,7 +60,7 @@ async fn measure(args: &Args, folder: &std::path::Path) {
         }
     }))
     .await;
-    let (tenant, file) = (cluster.about["tenants"][0]["id"].as_str().unwrap(), folder.join("change.yaml"));
+    let (tenant, file) = (cluster.about["tenants"][0]["id"].as_str().unwrap(), directory.join("change.yaml"));
     std::fs::write(&file, CHANGE).unwrap();
     let rehearse = ["policy", "rehearse", "--tenant", tenant, "--summary", "-f", file.to_str().unwrap()];
 

@@ -31,7 +31,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Duration, Instant, sleep};
 
 use cluster::{Cluster, Protection};
-use common::{Args, Latencies, Table, temp_folder};
+use common::{Args, Latencies, Table, temp_dir};
 use load::{Client, Target};
 use operator::Operator;
 
@@ -52,19 +52,19 @@ async fn main() {
             ("--rounds", "N", "revocations for each row (600), in place of --seconds"),
         ],
     );
-    let folder = temp_folder();
+    let directory = temp_dir();
     tokio::select! {
-        () = measure(&args, folder.path()) => {}
+        () = measure(&args, directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
 }
 
-async fn measure(args: &Args, folder: &std::path::Path) {
+async fn measure(args: &Args, directory: &std::path::Path) {
     let program = args.own.get("--program").map_or(cluster::BINARY, String::as_str);
     let by_default = if args.measured < Duration::from_secs(1) { QUICK_ROUNDS } else { ROUNDS };
     let rounds = args.own.get("--rounds").map_or(by_default, |rounds| rounds.parse().unwrap());
     let echo = echo::start().await;
-    let cluster = Cluster::start_with(program, folder, 3, echo, LOAD_CLIENTS, Protection::All).await;
+    let cluster = Cluster::start_with(program, directory, 3, echo, LOAD_CLIENTS, Protection::All).await;
     cluster.set_limits();
     let tenant = cluster.about["tenants"][0]["id"].as_str().unwrap();
     let permission = ["--permission", "ToolExecute(bench__echo)", "--wait"];

@@ -27,7 +27,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use abuse::{Abuse, Abuser};
 use cluster::{Cluster, Protection};
-use common::{Args, Latencies, Table, temp_folder};
+use common::{Args, Latencies, Table, temp_dir};
 use load::{Client, Target};
 
 const NEIGHBOUR_CLIENTS: usize = 3;
@@ -41,17 +41,17 @@ async fn main() {
         "bench tenants: how much a tenant at ten times its quotas slows another",
         &[("--program", "FILE", "measure this build of only1mcp"), ("--only", "QUOTA", "this row alone")],
     );
-    let folder = temp_folder();
+    let directory = temp_dir();
     tokio::select! {
-        () = measure(&args, folder.path()) => {}
+        () = measure(&args, directory.path()) => {}
         () = only1mcp_node::serve::signals::ended() => eprintln!("ended early"),
     }
 }
 
-async fn measure(args: &Args, folder: &std::path::Path) {
+async fn measure(args: &Args, directory: &std::path::Path) {
     let program = args.own.get("--program").map_or(cluster::BINARY, String::as_str);
     let echo = echo::start().await;
-    let cluster = Cluster::start_with(program, folder, 3, echo, NEIGHBOUR_CLIENTS, Protection::All).await;
+    let cluster = Cluster::start_with(program, directory, 3, echo, NEIGHBOUR_CLIENTS, Protection::All).await;
     cluster.set_limits();
     let mut table = Table::new(&[
         "ten times",

@@ -4,7 +4,7 @@ use anyhow::{Context as _, ensure};
 use clap::{Args, ValueEnum};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_files::{SecretsAs, to_value};
+use only1mcp_files::{SecretPlaceholder, to_value};
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -111,7 +111,8 @@ fn readable<T>(answer: Result<T, Status>) -> Result<Option<T>, Status> {
 }
 
 async fn list(session: &Session, kind: &str, tenant: &str) -> Result<Option<Vec<Value>>, Status> {
-    let value = |known: &pb::KnownRecord| Some(to_value(known.record.as_ref()?, SecretsAs::Nothing)?.1);
+    let value =
+        |known: &pb::KnownRecord| Some(to_value(known.record.as_ref()?, SecretPlaceholder::Nothing)?.1);
     Ok(readable(records::list(session, kind, tenant).await)?
         .map(|all| all.iter().filter_map(value).collect()))
 }

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use only1mcp_cluster::{Receipt, Refused, Used};
+use only1mcp_cluster::{Receipt, Refused, ReportedUsage};
 use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::decide::Reason;
@@ -91,7 +91,7 @@ impl Admitted {
     }
 
     /// Records what masks removed, for the call's completion. Lines above the limit are omitted.
-    pub fn took_out(&self, mut lines: Vec<(String, u64)>) {
+    pub fn record_masked(&self, mut lines: Vec<(String, u64)>) {
         lines.truncate(limits::TAKEN_OUT_MAX);
         lines.iter_mut().for_each(|(what, _)| truncate(what, 2 * limits::CONDITION_TEXT_BYTES_MAX));
         let _ = self.taken_out.set(lines);
@@ -163,7 +163,7 @@ impl Admitted {
         result_digest: Digest,
         result_bytes: u64,
     ) -> Result<(), Refused> {
-        self.settle(outcome, result_digest, result_bytes, &Used::default()).await
+        self.settle(outcome, result_digest, result_bytes, &ReportedUsage::default()).await
     }
 
     /// Records how the call ended. Only the first call of this function counts. In `completion` mode it resolves once
@@ -173,7 +173,7 @@ impl Admitted {
         outcome: CallOutcome,
         result_digest: Digest,
         result_bytes: u64,
-        used: &Used,
+        used: &ReportedUsage,
     ) -> Result<(), Refused> {
         if self.completed.swap(true, Ordering::AcqRel) {
             return Ok(());
@@ -196,7 +196,7 @@ impl Admitted {
         outcome: CallOutcome,
         result_digest: Digest,
         result_bytes: u64,
-        used: &Used,
+        used: &ReportedUsage,
     ) -> Record {
         let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         let (charges, cost) = held.charge(&self.admission, used);
@@ -228,8 +228,11 @@ impl Admitted {
 impl Drop for Admitted {
     fn drop(&mut self) {
         if !self.completed.swap(true, Ordering::AcqRel) {
-            let used =
-                if self.handed_out.load(Ordering::Relaxed) { Used::default() } else { Used::nothing() };
+            let used = if self.handed_out.load(Ordering::Relaxed) {
+                ReportedUsage::default()
+            } else {
+                ReportedUsage::nothing()
+            };
             let record = self.completion(CallOutcome::Cancelled, Digest::default(), 0, &used);
             self.enforcer.intake.submit_required(record, false);
         }

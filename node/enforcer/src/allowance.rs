@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use only1mcp_cluster::Used;
+use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Admission, Hold, Record};
 use only1mcp_domain::cost::Cost;
@@ -13,7 +13,7 @@ use only1mcp_domain::ids::{CallId, TenantId};
 use only1mcp_domain::ledger::Charge;
 use tokio::time::Instant;
 
-use crate::call::{Call, NotAdmitted};
+use crate::call::{CallToAdmit, NotAdmitted};
 use crate::enforcer::Enforcer;
 use crate::local_allowances::{LocalAllowances, Need, QueueGuard};
 use crate::needs::{Plan, Terms};
@@ -34,7 +34,11 @@ pub(crate) struct Held {
 
 impl Held {
     /// Returns the charges for what the call used, and its cost record.
-    pub(crate) fn charge(&mut self, admission: &Admission, used: &Used) -> (Vec<Charge>, Option<Box<Cost>>) {
+    pub(crate) fn charge(
+        &mut self,
+        admission: &Admission,
+        used: &ReportedUsage,
+    ) -> (Vec<Charge>, Option<Box<Cost>>) {
         self.charged = true;
         let Plan { priced, touched } = &self.plan;
         (priced.taken(&used.amounts).charges(touched), priced.cost(admission, used))
@@ -71,7 +75,7 @@ impl Enforcer {
     /// Holds the call's maximum cost on every account it touches, or on none.
     pub(crate) async fn hold(
         &self,
-        call: &Call<'_>,
+        call: &CallToAdmit<'_>,
         evidence: &Evidence,
         deadline: Instant,
     ) -> Result<Held, NotAdmitted> {

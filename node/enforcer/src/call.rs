@@ -10,11 +10,11 @@ use only1mcp_domain::ids::{
 };
 use only1mcp_domain::ledger::{AccountKey, LimitId};
 use only1mcp_domain::model::Tags;
-use only1mcp_domain::price::{CostError, QuoteFault};
+use only1mcp_domain::price::{CostError, QuoteError};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::local_allowances::Shortage;
-use crate::routes::{Route, RouteKey};
+use crate::routes::{CompiledRoute, RouteKey};
 
 /// What the gateway knows about one request.
 #[derive(Clone, Debug)]
@@ -73,13 +73,13 @@ impl CallFacts {
 
 /// A call to be admitted.
 #[derive(Clone, Copy)]
-pub(crate) struct Call<'a> {
+pub(crate) struct CallToAdmit<'a> {
     pub(crate) id: CallId,
     pub(crate) facts: &'a CallFacts,
     pub(crate) kind: ItemKind,
     pub(crate) item: &'a str,
     pub(crate) upstream: &'a UpstreamId,
-    pub(crate) route: &'a Route,
+    pub(crate) route: &'a CompiledRoute,
     pub(crate) argument_digest: Digest,
 }
 
@@ -123,11 +123,11 @@ impl From<Shortage> for NotAdmitted {
     }
 }
 
-impl From<QuoteFault> for NotAdmitted {
-    fn from(fault: QuoteFault) -> Self {
+impl From<QuoteError> for NotAdmitted {
+    fn from(fault: QuoteError) -> Self {
         let reason = match fault {
-            QuoteFault::NoPrice { .. } | QuoteFault::NoRate { .. } => Reason::NoPrice,
-            QuoteFault::NoBound { .. } => Reason::NoBound,
+            QuoteError::NoPrice { .. } | QuoteError::NoRate { .. } => Reason::NoPrice,
+            QuoteError::NoBound { .. } => Reason::NoBound,
         };
         Self { detail: Some(fault.to_string()), ..reason.into() }
     }

@@ -20,7 +20,7 @@ use crate::allowance::Held;
 use crate::approvals::CallApprovals;
 use crate::audit_reads::AuditReads;
 use crate::batcher::{Intake, Progress};
-use crate::call::{Call, CallFacts, NotAdmitted};
+use crate::call::{CallFacts, CallToAdmit, NotAdmitted};
 use crate::freshness::{Freshness, NotFresh, stale_wait, staleness_ms_max};
 use crate::judge::Evaluator;
 use crate::key_use::UsedThisMinute;
@@ -29,7 +29,7 @@ use crate::metrics::Metrics;
 use crate::pace::Paces;
 use crate::ports::Parts;
 use crate::refusals::RefusalAggregator;
-use crate::routes::Route;
+use crate::routes::CompiledRoute;
 use crate::truncate::ITEM_BYTES_MAX;
 use crate::view::{View, ViewCell};
 
@@ -186,7 +186,7 @@ impl Enforcer {
     /// Admits as [`Enforcer::admit`] does, on a route that the caller has looked up. It may be outdated by now.
     pub async fn admit_on(
         self: &Arc<Self>,
-        route: &Route,
+        route: &CompiledRoute,
         facts: &CallFacts,
         kind: ItemKind,
         argument_digest: Digest,
@@ -198,7 +198,8 @@ impl Enforcer {
             return Err(self.refuse(facts, kind, item, Reason::BrokenRule, None));
         }
         let (argument_digest, digest_key) = self.keyed_digest(facts, item, argument_digest);
-        let call = Call { id: CallId(self.random()), facts, kind, item, upstream, route, argument_digest };
+        let call =
+            CallToAdmit { id: CallId(self.random()), facts, kind, item, upstream, route, argument_digest };
         let (held, evidence, approvals) = match self.allow(&call, deadline).await {
             Ok(allowed) => allowed,
             Err(why) => return Err(Box::pin(self.refuse_admission(facts, kind, item, why)).await),
@@ -222,7 +223,7 @@ impl Enforcer {
     /// Waits for a fresh view, decides on it, and holds what the call needs. Also returns the approvals that it uses up.
     async fn allow(
         &self,
-        call: &Call<'_>,
+        call: &CallToAdmit<'_>,
         deadline: Instant,
     ) -> Result<(Held, Evidence, Vec<RecordId>), NotAdmitted> {
         self.takes_calls(call.item)?;
@@ -243,7 +244,7 @@ impl Enforcer {
 
     fn admission(
         &self,
-        call: &Call<'_>,
+        call: &CallToAdmit<'_>,
         held: &Held,
         evidence: &Evidence,
         approvals: Vec<RecordId>,

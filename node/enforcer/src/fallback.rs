@@ -7,7 +7,7 @@ use only1mcp_domain::limits;
 use tokio::time::Instant;
 
 use crate::allowance::Held;
-use crate::call::{Call, NotAdmitted};
+use crate::call::{CallToAdmit, NotAdmitted};
 use crate::enforcer::Enforcer;
 use crate::judge::Evaluator;
 
@@ -39,7 +39,7 @@ impl Enforcer {
     pub(crate) async fn hold_by_any_path(
         &self,
         judge: &Evaluator<'_>,
-        call: &Call<'_>,
+        call: &CallToAdmit<'_>,
         decided: Evidence,
         deadline: Instant,
     ) -> Result<(Held, Evidence), NotAdmitted> {

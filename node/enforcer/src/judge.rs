@@ -3,7 +3,7 @@
 
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::decide::{
-    Action, Arguments, CallContext, Context, Decision, Denial, Evidence, Found, Reason, Request,
+    Action, Arguments, CallContext, Context, Decision, Denial, Evidence, Reason, Request, ResolvedRequest,
 };
 use only1mcp_domain::ids::RuleId;
 use only1mcp_domain::limits;
@@ -27,7 +27,7 @@ pub(crate) struct Evaluator<'a> {
 
 impl<'a> Evaluator<'a> {
     /// Decides by policy, after checking that this node may serve the tenant.
-    pub(crate) fn decide(&self, action: Action<'a>, found: Option<&Found>) -> Decision {
+    pub(crate) fn decide(&self, action: Action<'a>, found: Option<&ResolvedRequest>) -> Decision {
         if let Err(reason) = self.personal.serves(&self.view.state, &self.facts.tenant) {
             let revision = self.view.policy.revision();
             return Decision::Deny(Denial { reason, revision, rule: None, path: None, clause: None });
@@ -42,7 +42,11 @@ impl<'a> Evaluator<'a> {
     }
 
     /// Returns the role path by which the caller may execute `item` with input of this size.
-    pub(crate) fn may_execute(&self, item: &'a str, found: &Found) -> Result<Evidence, NotAdmitted> {
+    pub(crate) fn may_execute(
+        &self,
+        item: &'a str,
+        found: &ResolvedRequest,
+    ) -> Result<Evidence, NotAdmitted> {
         let evidence = match self.decide(Action::Execute(item), Some(found)) {
             Decision::Allow(evidence) => evidence,
             Decision::Deny(denial) => return Err(denial.into()),

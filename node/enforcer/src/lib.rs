@@ -51,7 +51,7 @@ pub use freshness::Freshness;
 pub use metrics::{Buckets, BucketsSnapshot, Metrics, MetricsSnapshot};
 pub use ports::{Clock, ClusterPort, Entropy, Flushed, JournalPort, JournalRecordAt, Parts};
 pub use recall::RecallUnknown;
-pub use routes::{Route, RouteKey};
+pub use routes::{CompiledRoute, RouteKey};
 pub use service::Service;
 pub use session_permit::SessionPermit;
 pub use view::View;

@@ -15,7 +15,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{TimestampMs, Zones};
 
-use crate::call::{Call, NotAdmitted};
+use crate::call::{CallToAdmit, NotAdmitted};
 use crate::local_allowances::Need;
 use crate::priced::{Priced, PricedCall, TagSources, Touched, UTC};
 use crate::routes::Accounts;
@@ -38,7 +38,7 @@ pub(crate) struct Plan {
 
 impl Terms<'_> {
     /// Returns what `call` needs if it is allowed by the path of `evidence`.
-    pub(crate) fn plan(&self, call: &Call<'_>, evidence: &Evidence) -> Result<Plan, NotAdmitted> {
+    pub(crate) fn plan(&self, call: &CallToAdmit<'_>, evidence: &Evidence) -> Result<Plan, NotAdmitted> {
         let (state, facts) = (self.state, call.facts);
         let cost_center = state.tenants.get(&facts.tenant).map_or("", |tenant| &tenant.value.cost_center);
         let find = || self.accounts(call, evidence, cost_center);
@@ -87,7 +87,7 @@ impl Terms<'_> {
         Ok(Plan { priced, touched })
     }
 
-    fn accounts(&self, call: &Call<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
+    fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
         let (state, facts) = (self.state, call.facts);
         let metering = self.view.prices.metering(&facts.tenant, call.item).cloned();
         let limits = uses(

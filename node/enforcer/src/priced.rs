@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_cluster::Used;
+use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Admission, Hold};
 use only1mcp_domain::cost::{Cost, CostSource};
@@ -11,7 +11,7 @@ use only1mcp_domain::ledger::{Charge, LimitId, TouchedLimit};
 use only1mcp_domain::limits::{self, NAME_BYTES_MAX};
 use only1mcp_domain::model::{Measure, Tags};
 use only1mcp_domain::price::{
-    Amounts, CostError, Metering, PriceBook, Quote, QuoteFault, QuoteLine, QuoteRequest,
+    Amounts, CostError, Metering, PriceBook, Quote, QuoteError, QuoteLine, QuoteRequest,
 };
 use only1mcp_domain::time::TimestampMs;
 
@@ -60,7 +60,7 @@ impl Priced {
         call: PricedCall<'_>,
         metering: Option<Arc<Metering>>,
         touched: &[TouchedLimit],
-    ) -> Result<Self, QuoteFault> {
+    ) -> Result<Self, QuoteError> {
         let PricedCall { state, book, tenant, item, cost_center, tag_sources, month, at } = call;
         let raised = metering.as_ref().and_then(|of| state.raised.get(&(tenant.clone(), of.id.clone())));
         let touches =
@@ -85,7 +85,7 @@ impl Priced {
         if touches(Measure::Tokens)
             && let Some(line) = tokens_of(&quote).find(|line| line.bound.is_none())
         {
-            return Err(QuoteFault::NoBound { meter: line.meter });
+            return Err(QuoteError::NoBound { meter: line.meter });
         }
         // A free call whose usage is not measured needs no quote and no cost record. Every call is one where nothing
         // was priced.
@@ -127,7 +127,7 @@ impl Priced {
     }
 
     /// Returns the cost record of the call.
-    pub(crate) fn cost(&self, admission: &Admission, used: &Used) -> Option<Box<Cost>> {
+    pub(crate) fn cost(&self, admission: &Admission, used: &ReportedUsage) -> Option<Box<Cost>> {
         let quote = self.quote.as_ref()?;
         let source = CostSource {
             admission,

@@ -71,11 +71,11 @@ fn touch(measure: Measure, hard: bool) -> TouchedLimit {
     TouchedLimit { account, limit }
 }
 
-fn priced(book: &PriceBook, touched: &[TouchedLimit]) -> Result<Priced, QuoteFault> {
+fn priced(book: &PriceBook, touched: &[TouchedLimit]) -> Result<Priced, QuoteError> {
     priced_on(&State::default(), book, touched)
 }
 
-fn priced_on(state: &State, book: &PriceBook, touched: &[TouchedLimit]) -> Result<Priced, QuoteFault> {
+fn priced_on(state: &State, book: &PriceBook, touched: &[TouchedLimit]) -> Result<Priced, QuoteError> {
     let (tenant, month) = (&acme(), TimestampMs(0));
     let call = PricedCall {
         state,
@@ -137,14 +137,14 @@ fn hard_limit_needs_a_price_and_a_bound() {
     let cost = [touch(Measure::Cost, true)];
     let tokens = [touch(Measure::Tokens, true)];
     let unpriced = book(Some(price(&[(Meter::Output, "1")], Vec::new())), Some(metering(bounds())));
-    let fault = QuoteFault::NoPrice { meter: Meter::Reasoning };
+    let fault = QuoteError::NoPrice { meter: Meter::Reasoning };
     assert_eq!(priced(&unpriced, &cost).unwrap_err(), fault);
     assert_eq!(NotAdmitted::from(fault).reason, Reason::NoPrice);
     let unbounded = Amounts::default().with(Meter::Output, 10);
     let unbounded = book(Some(model_price()), Some(metering(unbounded)));
     for touched in [&cost, &tokens] {
         let fault = priced(&unbounded, touched).unwrap_err();
-        assert_eq!(fault, QuoteFault::NoBound { meter: Meter::Reasoning });
+        assert_eq!(fault, QuoteError::NoBound { meter: Meter::Reasoning });
         assert_eq!(NotAdmitted::from(fault).reason, Reason::NoBound);
     }
     // A limit on tokens asks for no price, and a soft one for nothing.

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
-use only1mcp_domain::decide::{Found, RolePath};
+use only1mcp_domain::decide::{ResolvedRequest, RolePath};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::TouchedLimit;
 use only1mcp_domain::model::Upstream;
@@ -33,12 +33,12 @@ type OpenedUpstream = Arc<OnceLock<Arc<Upstream>>>;
 
 /// The cached data for one caller's calls to one item.
 #[derive(Debug)]
-pub struct Route {
+pub struct CompiledRoute {
     caller: (Option<ApiKeyId>, TenantId, PrincipalId, Option<ProjectId>),
     called: (TenantId, UpstreamId, Box<str>),
     /// The log index of the [`Routes`] that it belongs to.
     compiled_at: u64,
-    pub(crate) found: Found,
+    pub(crate) found: ResolvedRequest,
     pub upstream: OpenedUpstream,
     /// The accounts, once a call was allowed.
     pub(crate) accounts: OnceLock<Accounts>,
@@ -52,7 +52,7 @@ pub(crate) struct Accounts {
     pub(crate) limits: Vec<TouchedLimit>,
 }
 
-impl Route {
+impl CompiledRoute {
     pub(crate) fn key(&self) -> RouteKey<'_> {
         let ((key, caller_tenant, principal, project), (tenant, upstream, item)) =
             (&self.caller, &self.called);
@@ -79,7 +79,7 @@ pub(crate) struct Routes {
 #[derive(Debug, Default)]
 struct Known {
     /// By the hash of their key, so that no key is copied to look for one.
-    routes: HashMap<u64, Arc<Route>>,
+    routes: HashMap<u64, Arc<CompiledRoute>>,
     upstreams: HashMap<(TenantId, UpstreamId), OpenedUpstream>,
 }
 
@@ -98,14 +98,14 @@ impl Routes {
             && PriceBook::is_current(records, state)
     }
 
-    pub(crate) fn have(&self, route: &Route) -> bool {
+    pub(crate) fn have(&self, route: &CompiledRoute) -> bool {
         route.compiled_at == self.records.last_applied
     }
 }
 
 impl View {
     /// Returns the route for `key`, which is compiled if there is none.
-    pub fn route(&self, key: RouteKey<'_>) -> Arc<Route> {
+    pub fn route(&self, key: RouteKey<'_>) -> Arc<CompiledRoute> {
         let Routes { records, hasher, known } = &*self.routes;
         let hash = hasher.hash_one(key);
         let found = known.read().unwrap_or_else(PoisonError::into_inner).routes.get(&hash).cloned();
@@ -117,7 +117,7 @@ impl View {
         let mut known = known.write().unwrap_or_else(PoisonError::into_inner);
         // Compiling takes microseconds, so a caller that fills the table costs others little. INVARIANT: P7
         let full = (known.routes.len() >= limits::ROUTES_MAX).then(|| std::mem::take(&mut *known));
-        let route = Arc::new(Route {
+        let route = Arc::new(CompiledRoute {
             caller: (key.cloned(), caller_tenant.clone(), principal.clone(), project.cloned()),
             called: (tenant.clone(), upstream.clone(), item.into()),
             compiled_at: records.last_applied,

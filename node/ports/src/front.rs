@@ -17,14 +17,14 @@ use tower::ServiceExt as _;
 use crate::threads::{Threads, run_on};
 
 /// What is served once the node is a member: MCP, and all routes.
-pub type Later = Arc<OnceLock<(Gateway, Router)>>;
+pub type DeferredRoutes = Arc<OnceLock<(Gateway, Router)>>;
 
 /// The HTTP port. Health is served from the start, and until `later` is there, `why_not` says what the node waits for. MCP
 /// is answered in place, the rest in the background.
 pub fn http_port(
     health: Router,
     why_not: impl Fn() -> String + Clone + Send + Sync + 'static,
-    later: Later,
+    later: DeferredRoutes,
     threads: Threads,
 ) -> Handler {
     let mcp = later.clone();
@@ -40,8 +40,8 @@ pub fn http_port(
     };
     let routes = Handler::from(health.fallback(member));
     Handler::new(move |mut request, from| match mcp.get() {
-        Some((gateway, _)) if let Some(cluster) = gateway.own_cluster_of(&request) => {
-            gateway.lead_on(cluster, request)
+        Some((gateway, _)) if let Some(cluster) = gateway.dedicated_cluster_of(&request) => {
+            gateway.proxy(cluster, request)
         }
         Some((gateway, _)) if Gateway::answers(request.uri().path()) => {
             gateway.answer(request, from.remote.ip())

@@ -31,7 +31,7 @@ impl JournalPort for JournalFile {
     }
 
     fn is_whole(&self) -> bool {
-        self.0.cut_at_open().is_none()
+        self.0.truncated_at_open().is_none()
     }
 
     fn discard(&self, upto: u64) {

@@ -10,7 +10,7 @@ mod login;
 mod threads;
 
 pub use cluster::ConsensusPort;
-pub use front::{Later, http_port, peer_port};
+pub use front::{DeferredRoutes, http_port, peer_port};
 pub use gateway::GatewayPort;
 pub use home::{ForwardService, PeerHomes};
 pub use journal::JournalFile;

@@ -13,7 +13,7 @@ use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_enforcer::{ClusterPort, Enforcer, SystemZones};
-use only1mcp_login::{LoginPort, NotProposed, PolicyView};
+use only1mcp_login::{LoginPort, PolicyView, ProposalError};
 use tokio::time::{Duration, Instant, timeout};
 
 /// The longest wait for a majority, and for this node to follow.
@@ -56,9 +56,9 @@ impl LoginPort for LoginCluster {
         })
     }
 
-    fn propose(&self, mut entry: Entry) -> BoxFuture<'_, Result<u64, NotProposed>> {
+    fn propose(&self, mut entry: Entry) -> BoxFuture<'_, Result<u64, ProposalError>> {
         Box::pin(async move {
-            let not_now = |why: String| NotProposed::NotNow(why);
+            let not_now = |why: String| ProposalError::Unavailable(why);
             self.personal.seal_entry(&mut entry).await.map_err(|why| not_now(why.to_string()))?;
             let outcome = self.cluster.propose(entry, Instant::now() + DEADLINE).await;
             match outcome.map_err(|why| not_now(why.to_string()))?? {

@@ -16,7 +16,7 @@ pub struct Threads {
     pub calls: Handle,
     /// Batches, Raft, its connections and `apply`: one thread, which never waits for a disk.
     pub consensus: Handle,
-    /// Everything else: administration, logins, segments, rows, proofs, duties.
+    /// Everything else: administration, logins, segments, rows, proofs, singleton jobs.
     pub background: Handle,
 }
 

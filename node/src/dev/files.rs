@@ -44,7 +44,7 @@ fn certificates(dir: &Path, names: &[String]) -> anyhow::Result<()> {
             std::fs::rename(&path, aside)?;
         }
     }
-    let directory = pki::PkiFolder::new(&path);
+    let directory = pki::PkiDirectory::new(&path);
     if !path.exists() {
         directory.save_authority(&pki::Authority::create(validity)?, pki::Overwrite::Refuse)?;
     }
@@ -59,7 +59,7 @@ fn certificates(dir: &Path, names: &[String]) -> anyhow::Result<()> {
             ips: vec![IpAddr::V4(Ipv4Addr::LOCALHOST)],
         };
         // The key is written first, so a key without its certificate was never used.
-        pki::PkiFolder::save_issued(
+        pki::PkiDirectory::save_issued(
             &path,
             name,
             &authority.issue_node(&subject, validity)?,

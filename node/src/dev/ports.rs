@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use only1mcp_storage::{DataFolder, StorageError};
+use only1mcp_storage::{DataDirectory, StorageError};
 use tokio::time::{Duration, Instant, sleep};
 
 use crate::dev::plan;
@@ -88,7 +88,7 @@ impl Ports {
 }
 
 fn is_node_running(data: &Path) -> bool {
-    matches!(DataFolder::existing(data), Err(StorageError::Locked { .. }))
+    matches!(DataDirectory::existing(data), Err(StorageError::Locked { .. }))
 }
 
 #[cfg(test)]

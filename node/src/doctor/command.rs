@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use clap::{Args, ValueEnum};
 use only1mcp_keys::{KeyRing, RingError};
-use only1mcp_storage::{DataFolder, Sealer, StorageError};
+use only1mcp_storage::{DataDirectory, Encryptor, StorageError};
 
 use super::examine::examine;
 use super::report::{Part, Report};
@@ -66,9 +66,9 @@ enum Output {
 }
 
 /// `None` for a directory that has no key ring.
-async fn keys(args: &DoctorArgs, directory: &Path) -> anyhow::Result<Option<Arc<Sealer>>> {
+async fn keys(args: &DoctorArgs, directory: &Path) -> anyhow::Result<Option<Arc<Encryptor>>> {
     // An error here is not reported: the examination finds it again and reports it.
-    let Ok(view) = DataFolder::existing(directory) else { return Ok(None) };
+    let Ok(view) = DataDirectory::existing(directory) else { return Ok(None) };
     let Some(ring) = KeyRing::read(&view)? else { return Ok(None) };
     let configured = match (&args.config, &args.keys) {
         (Some(config), _) => NodeConfig::load(config)?.keys,
@@ -78,7 +78,7 @@ async fn keys(args: &DoctorArgs, directory: &Path) -> anyhow::Result<Option<Arc<
     let source = source
         .context("the directory is encrypted: pass the node's --config, or its key file with --keys")?;
     let keys = ring.open(source.provider.as_ref()).await?;
-    Ok(Some(Arc::new(Sealer::with_system_randomness(keys)?)))
+    Ok(Some(Arc::new(Encryptor::with_system_randomness(keys)?)))
 }
 
 const LOST_RING: &str = "this directory cannot be decrypted without its key ring: restore `key-ring` from a backup, or remove the \

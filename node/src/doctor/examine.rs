@@ -5,9 +5,9 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use only1mcp_consensus::{InspectFault, inspect};
+use only1mcp_consensus::{InspectError, inspect};
 use only1mcp_storage::{
-    DataFolder, FileSegments, Journal, JournalPosition, RaftLog, SegmentCheck, Segments, StorageError,
+    DataDirectory, FileSegments, Journal, JournalPosition, RaftLog, SegmentCheck, Segments, StorageError,
     free_bytes,
 };
 
@@ -39,7 +39,7 @@ const LOST_CHECKPOINTS: &str = "the record of what this key signed is lost: move
 /// Errors: the directory could not be examined, or a node runs on it.
 pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Report> {
     let mut report = Report::default();
-    let view = match DataFolder::existing(root) {
+    let view = match DataDirectory::existing(root) {
         Ok(view) => view,
         Err(StorageError::Locked { .. }) => {
             anyhow::bail!("a node runs on {}: stop it first", root.display());
@@ -55,8 +55,8 @@ pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Re
     report.sound(Part::Folder, "its format version is supported, and no node is using it");
     identity(&view, &mut report);
     let copy = ScratchCopy::of(&view, scratch)?;
-    if let Some(sealer) = keys {
-        report.sound(Part::Keys, format!("its key ring opens; data key {} is active", sealer.current()));
+    if let Some(encryptor) = keys {
+        report.sound(Part::Keys, format!("its key ring opens; data key {} is active", encryptor.current()));
     }
     generations(&view, &mut report);
     signing(&view, keys, &mut report);
@@ -70,7 +70,7 @@ pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Re
     Ok(report)
 }
 
-fn identity(view: &DataFolder, report: &mut Report) {
+fn identity(view: &DataDirectory, report: &mut Report) {
     match (view.node_id(), view.identity()) {
         (Err(error), _) | (_, Err(error)) => report.damaged(Part::Identity, error.to_string(), IDENTITY),
         (Ok(_), Ok(None)) => report.note(Part::Identity, "the node never joined a cluster", ""),
@@ -86,7 +86,7 @@ fn identity(view: &DataFolder, report: &mut Report) {
 
 /// Checks the file with the generation keys. It exists only where nothing is encrypted; otherwise they are in the
 /// ring.
-fn generations(view: &DataFolder, report: &mut Report) {
+fn generations(view: &DataDirectory, report: &mut Report) {
     match plain_generations(view) {
         Ok(keys) if keys.is_empty() => {}
         Ok(keys) => report.sound(Part::Keys, format!("keys of {} generations, unencrypted", keys.len())),
@@ -95,7 +95,7 @@ fn generations(view: &DataFolder, report: &mut Report) {
 }
 
 /// Checks the signing key, and the record of the last checkpoint signed.
-fn signing(view: &DataFolder, keys: Keys<'_>, report: &mut Report) {
+fn signing(view: &DataDirectory, keys: Keys<'_>, report: &mut Report) {
     match proofs::stored_seed(view, keys) {
         Ok(None) => report.note(Part::Proofs, "the node has no signing key", "it generates one at startup"),
         Ok(Some(_)) => report.sound(Part::Proofs, "its signing key opens"),
@@ -127,7 +127,7 @@ fn report_damage<T>(
 
 /// Checks that log and journal exist and reach as far as the rows. Applied rows came from the log, so a log that is new
 /// or ends before them has lost entries.
-fn check_reach(view: &DataFolder, applied: u64, end: Option<u64>, report: &mut Report) {
+fn check_reach(view: &DataDirectory, applied: u64, end: Option<u64>, report: &mut Report) {
     for (part, directory, advice) in
         [(Part::Log, view.log(), LOST_LOG), (Part::Journal, view.journal(), LOST_JOURNAL)]
     {
@@ -147,7 +147,7 @@ fn check_reach(view: &DataFolder, applied: u64, end: Option<u64>, report: &mut R
 fn log(directory: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<Option<u64>> {
     let opened = stores::log(directory, keys);
     let Some(log) = report_damage(opened, report, (Part::Log, LOST_LOG))? else { return Ok(None) };
-    if let Some(cut) = RaftLog::cut_at_open(&*log) {
+    if let Some(cut) = RaftLog::truncated_at_open(&*log) {
         let advice =
             "expected after a crash; the node truncates the tail at startup, and catches up before it votes";
         report.note(Part::Log, cut, advice);
@@ -175,7 +175,7 @@ fn log(directory: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<
 fn journal(directory: &Path, keys: Keys<'_>, report: &mut Report) -> anyhow::Result<()> {
     let opened = stores::journal(directory, keys);
     let Some(journal) = report_damage(opened, report, (Part::Journal, LOST_JOURNAL))? else { return Ok(()) };
-    if let Some(cut) = Journal::cut_at_open(&*journal) {
+    if let Some(cut) = Journal::truncated_at_open(&*journal) {
         report.note(Part::Journal, cut, "expected after a crash; the node truncates the tail at startup");
     }
     let read = journal.read_after(JournalPosition(0));
@@ -202,18 +202,18 @@ fn rows(
     let inspected = inspect(&*engine, files);
     for fault in &inspected.faults {
         let (part, advice) = match fault {
-            InspectFault::Rows { .. } => (Part::Rows, REBUILT),
-            InspectFault::Segment { .. } => (Part::Segments, FETCHED),
-            InspectFault::Chain { .. } => (Part::Chain, REBUILT),
+            InspectError::Rows { .. } => (Part::Rows, REBUILT),
+            InspectError::Segment { .. } => (Part::Segments, FETCHED),
+            InspectError::Chain { .. } => (Part::Chain, REBUILT),
         };
         report.damaged(part, fault.to_string(), advice);
     }
-    let faulty = |wanted: fn(&InspectFault) -> bool| inspected.faults.iter().any(wanted);
-    if !faulty(|fault| matches!(fault, InspectFault::Rows { .. })) {
+    let faulty = |wanted: fn(&InspectError) -> bool| inspected.faults.iter().any(wanted);
+    if !faulty(|fault| matches!(fault, InspectError::Rows { .. })) {
         let applied = inspected.applied.map_or("nothing".to_owned(), |index| format!("up to entry {index}"));
         report.sound(Part::Rows, format!("applied {applied}"));
     }
-    if !faulty(|fault| matches!(fault, InspectFault::Segment { .. })) {
+    if !faulty(|fault| matches!(fault, InspectError::Segment { .. })) {
         let bytes: u64 = inspected.segments.iter().map(|name| name.bytes).sum();
         report.sound(Part::Segments, format!("{} in {bytes} bytes", inspected.segments.len()));
     }
@@ -244,7 +244,7 @@ struct ScratchCopy {
 }
 
 impl ScratchCopy {
-    fn of(view: &DataFolder, scratch: &Path) -> anyhow::Result<Self> {
+    fn of(view: &DataDirectory, scratch: &Path) -> anyhow::Result<Self> {
         let parts = [("log", view.log()), ("journal", view.journal()), ("state", view.state())];
         let needed: u64 = parts.iter().map(|(_, from)| bytes_in(from)).sum::<std::io::Result<u64>>()?;
         let free = free_bytes(scratch)?;
@@ -317,7 +317,7 @@ mod tests {
     #[test]
     fn copy_is_private_and_removed_when_dropped() {
         let (root, scratch) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let directory = DataFolder::open(root.path()).unwrap();
+        let directory = DataDirectory::open(root.path()).unwrap();
         std::fs::write(directory.journal().join("secret"), b"secret").unwrap();
         let copy = ScratchCopy::of(&directory, scratch.path()).unwrap();
         let mode = std::fs::metadata(&copy.root).unwrap().permissions().mode();

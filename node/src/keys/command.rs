@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use only1mcp_keys::{KeyFile, KeyRing, RecoveryKey};
-use only1mcp_storage::{DataFolder, StorageError};
+use only1mcp_storage::{DataDirectory, StorageError};
 
 use super::{Source, source};
 use crate::config::NodeConfig;
@@ -138,9 +138,9 @@ pub async fn run(args: KeysArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataFolder, KeyRing)> {
+fn directory_of(node: &NodeArgs) -> anyhow::Result<(NodeConfig, DataDirectory, KeyRing)> {
     let config = NodeConfig::load(&node.config)?;
-    let directory = match DataFolder::existing(&config.data_dir) {
+    let directory = match DataDirectory::existing(&config.data_dir) {
         Err(StorageError::Locked { path }) => anyhow::bail!("a node runs on {path}: stop it first"),
         other => other?,
     };
@@ -178,7 +178,7 @@ async fn read_keys(
 }
 
 fn is_running(config: &NodeConfig) -> bool {
-    matches!(DataFolder::existing(&config.data_dir), Err(StorageError::Locked { .. }))
+    matches!(DataDirectory::existing(&config.data_dir), Err(StorageError::Locked { .. }))
 }
 
 async fn show(node: &NodeArgs) -> anyhow::Result<()> {

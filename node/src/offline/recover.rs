@@ -11,7 +11,7 @@ use only1mcp_domain::command::EpochCause;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proofs::SigningKey;
-use only1mcp_storage::DataFolder;
+use only1mcp_storage::DataDirectory;
 use serde_json::json;
 
 use super::restore::Output;
@@ -58,7 +58,7 @@ pub async fn recover(args: &RecoverArgs) -> anyhow::Result<()> {
     if config.peer.tls.cert.exists() {
         check_certificate(&config)?;
     }
-    let directory = DataFolder::existing(&config.data_dir).with_context(|| {
+    let directory = DataDirectory::existing(&config.data_dir).with_context(|| {
         format!("{}: a node runs on it, or it is not a data directory", config.data_dir.display())
     })?;
     let begun = stores::unfinished(&directory)?;

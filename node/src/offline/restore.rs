@@ -10,12 +10,14 @@ use only1mcp_domain::command::{AdoptKeys, Command, EpochCause, Restored, Secret3
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::{RecoveryKey, generation_check};
-use only1mcp_storage::{DataFolder, Key32, SegmentCheck, SegmentCopy, SegmentName, Segments as _};
+use only1mcp_storage::{DataDirectory, Key32, SegmentCheck, SegmentCopy, SegmentName, Segments as _};
 use serde_json::json;
 
 use super::{single_node, stores};
 use crate::config::NodeConfig;
-use crate::ctl::backup::{Checked, KeyTable, Manifest, Protection, Seal, Target, UNSEALED, check};
+use crate::ctl::backup::{
+    CheckedBackup, KeyTable, Manifest, ManifestMac, Protection, Target, UNSEALED, check,
+};
 use crate::host::HostEntropy;
 use crate::keys::table_context;
 use crate::print;
@@ -149,7 +151,7 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
 /// Returns the backup of that name. Its time is not checked, because the operator chose it by name.
 fn named(target: &Target, name: &str) -> anyhow::Result<Manifest> {
     let found = target.manifest(name)?;
-    if found.seal == Seal::Missing {
+    if found.seal == ManifestMac::Missing {
         print::progress(format!("the time of backup {name} is not authenticated ({UNSEALED})"));
     }
     Ok(found.manifest)
@@ -191,13 +193,13 @@ async fn begin(
 
 /// Opens the data directory, after removing what an interrupted restore left in it.
 /// Errors: it contains anything else.
-fn empty_directory(path: &Path) -> anyhow::Result<DataFolder> {
+fn empty_directory(path: &Path) -> anyhow::Result<DataDirectory> {
     let is_empty = !path.exists() || std::fs::read_dir(path)?.next().is_none();
     if is_empty {
-        return Ok(DataFolder::open(path)?);
+        return Ok(DataDirectory::open(path)?);
     }
     let refused = || format!("{} is not empty: a restore needs an empty data directory", path.display());
-    let found = DataFolder::existing(path).with_context(refused)?;
+    let found = DataDirectory::existing(path).with_context(refused)?;
     ensure!(stores::unfinished(&found)?.as_deref() == Some(COMMAND), refused());
     print::progress("restarting an interrupted restore");
     for part in [found.log(), found.state(), found.journal(), found.segments()] {
@@ -206,11 +208,11 @@ fn empty_directory(path: &Path) -> anyhow::Result<DataFolder> {
         }
     }
     drop(found);
-    Ok(DataFolder::open(path)?)
+    Ok(DataDirectory::open(path)?)
 }
 
 /// Copies the segments that the image names, and reads each back.
-fn segments(target: &Target, checked: &Checked, stores: &Stores) -> anyhow::Result<()> {
+fn segments(target: &Target, checked: &CheckedBackup, stores: &Stores) -> anyhow::Result<()> {
     let files = &*stores.segments;
     let mut before = Digest::default();
     for (done, name) in checked.segments.iter().enumerate() {

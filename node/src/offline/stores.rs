@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anyhow::{Context as _, ensure};
 use only1mcp_consensus::Stores;
 use only1mcp_keys::KeyRing;
-use only1mcp_storage::{DataFolder, FileSegments, Key32, Sealer};
+use only1mcp_storage::{DataDirectory, Encryptor, FileSegments, Key32};
 
 use crate::config::NodeConfig;
 use crate::host::HostClock;
@@ -17,12 +17,12 @@ use only1mcp_storage::stores::{self as files, Keys};
 /// The file that marks unfinished work. While it exists, the directory is in no usable state.
 const MARK: &str = "unfinished";
 
-fn mark(directory: &DataFolder) -> PathBuf {
+fn mark(directory: &DataDirectory) -> PathBuf {
     directory.root().join(MARK)
 }
 
 /// Returns the command that was begun and not finished in this directory, if any.
-pub fn unfinished(directory: &DataFolder) -> anyhow::Result<Option<String>> {
+pub fn unfinished(directory: &DataDirectory) -> anyhow::Result<Option<String>> {
     match std::fs::read_to_string(mark(directory)) {
         Ok(text) => Ok(Some(text.trim().to_owned())),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
@@ -31,7 +31,7 @@ pub fn unfinished(directory: &DataFolder) -> anyhow::Result<Option<String>> {
 }
 
 /// Errors: work on the directory was begun and not finished, so no node may start on it.
-pub fn refuse_unfinished(directory: &DataFolder) -> anyhow::Result<()> {
+pub fn refuse_unfinished(directory: &DataDirectory) -> anyhow::Result<()> {
     let begun = unfinished(directory)?;
     let begun_text = begun.clone().unwrap_or_default();
     ensure!(begun.is_none(), "`{begun_text}` did not finish in this directory: run it again first");
@@ -39,7 +39,7 @@ pub fn refuse_unfinished(directory: &DataFolder) -> anyhow::Result<()> {
 }
 
 /// Marks the directory as being worked on by `what`. Durable on return.
-pub fn begin(directory: &DataFolder, what: &str) -> anyhow::Result<()> {
+pub fn begin(directory: &DataDirectory, what: &str) -> anyhow::Result<()> {
     std::fs::write(mark(directory), what)?;
     File::open(mark(directory))?.sync_all()?;
     File::open(directory.root())?.sync_all()?;
@@ -47,7 +47,7 @@ pub fn begin(directory: &DataFolder, what: &str) -> anyhow::Result<()> {
 }
 
 /// Removes the mark. Durable on return.
-pub fn end(directory: &DataFolder) -> anyhow::Result<()> {
+pub fn end(directory: &DataDirectory) -> anyhow::Result<()> {
     std::fs::remove_file(mark(directory))?;
     File::open(directory.root())?.sync_all()?;
     Ok(())
@@ -55,7 +55,7 @@ pub fn end(directory: &DataFolder) -> anyhow::Result<()> {
 
 /// Opens the directory's keys, as configured. An empty directory gets a key ring. Returns `None` if nothing is
 /// encrypted.
-pub async fn keys(config: &NodeConfig, directory: &DataFolder) -> anyhow::Result<Option<Arc<Sealer>>> {
+pub async fn keys(config: &NodeConfig, directory: &DataDirectory) -> anyhow::Result<Option<Arc<Encryptor>>> {
     let Some(source) = crate::keys::source(&config.keys).await.context("keys")? else {
         let encrypted =
             "the data directory is encrypted, but the configuration says `keys: { plaintext: true }`";
@@ -64,13 +64,13 @@ pub async fn keys(config: &NodeConfig, directory: &DataFolder) -> anyhow::Result
     };
     let owner = crate::keys::owner(config);
     let opened = crate::keys::open(directory, &source, &owner, HostClock.now_ms()).await?;
-    Ok(Some(opened.sealer))
+    Ok(Some(opened.encryptor))
 }
 
 /// Stores a generation key in the directory, in the same place as the running node.
 pub async fn keep_generation(
     config: &NodeConfig,
-    directory: &DataFolder,
+    directory: &DataDirectory,
     generation: u32,
     key: &Key32,
 ) -> anyhow::Result<()> {
@@ -83,7 +83,7 @@ pub async fn keep_generation(
 }
 
 /// Opens the stores in the same way as the running node.
-pub fn open(directory: &DataFolder, keys: Keys<'_>) -> anyhow::Result<Stores> {
+pub fn open(directory: &DataDirectory, keys: Keys<'_>) -> anyhow::Result<Stores> {
     Ok(Stores {
         log: files::log(directory.log(), keys)?,
         engine: Arc::from(files::rows(directory.state(), keys)?),

@@ -19,10 +19,11 @@ use only1mcp_gateway::Gateway;
 use only1mcp_identity::{OwnTokens, Tokens};
 use only1mcp_keys::TenantKeys;
 use only1mcp_ports::{
-    ConsensusPort, ForwardService, GatewayPort, JournalFile, Later, LoginCluster, PeerHomes, Threads, run_on,
+    ConsensusPort, DeferredRoutes, ForwardService, GatewayPort, JournalFile, LoginCluster, PeerHomes,
+    Threads, run_on,
 };
 use only1mcp_proofs::SigningKey;
-use only1mcp_storage::{DataFolder, Engine, FileSegments, Journal, Key32, RaftLog, Segments, free_bytes};
+use only1mcp_storage::{DataDirectory, Engine, FileSegments, Journal, Key32, RaftLog, Segments, free_bytes};
 use rustls::pki_types::CertificateDer;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
@@ -50,7 +51,7 @@ use crate::serve::members::recall::RecallService;
 use crate::serve::members::timing_change;
 use crate::serve::ports::admin::{AdminCluster, AdminHost};
 use crate::serve::ports::backup::{LastBackup, NodeBackup};
-use crate::serve::ports::issuers::FromIssuers;
+use crate::serve::ports::issuers::IssuerClient;
 use crate::serve::ports::sinks::SinksNode;
 use crate::serve::ports::wall_clock::WallClock;
 use crate::serve::proofs::{self, Checkpoints};
@@ -59,7 +60,8 @@ use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
 use crate::serve::watch::singleton_jobs;
 use crate::tls::{
-    self, AcceptLimits, ClientCertificate, ConnectionInfo, Expect, Keeper, NodeConnector, ServerTls,
+    self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, ExpectedPeer, NodeConnector,
+    ServerTls,
 };
 use only1mcp_storage::stores;
 
@@ -77,8 +79,11 @@ impl Connector for TlsConnector {
     fn connect(&self, target: PeerTarget) -> BoxFuture<'static, std::io::Result<Box<dyn PeerIo>>> {
         let connector = self.0.clone();
         Box::pin(async move {
-            let expect =
-                if target.name.is_empty() { Expect::AnyNode } else { Expect::Node(target.name.clone()) };
+            let expect = if target.name.is_empty() {
+                ExpectedPeer::AnyNode
+            } else {
+                ExpectedPeer::Node(target.name.clone())
+            };
             let stream = connector.connect(&target.address, &expect).await.map_err(std::io::Error::other)?;
             let stream: Box<dyn PeerIo> = Box::new(stream);
             Ok(stream)
@@ -87,20 +92,20 @@ impl Connector for TlsConnector {
 }
 
 /// Loads the certificates of a port, and reloads them when their files change.
-pub async fn keeper(
+pub async fn cert_store(
     port: &'static str,
     files: &TlsFiles,
     certificates: &Certificates,
     stop: &CancellationToken,
-) -> anyhow::Result<Arc<Keeper>> {
-    let keeper = Keeper::load(tls::TlsFiles {
+) -> anyhow::Result<Arc<CertificateStore>> {
+    let cert_store = CertificateStore::load(tls::TlsFiles {
         certificate: files.cert.clone(),
         key: files.key.clone(),
         ca: files.ca.clone(),
     })?;
-    tokio::spawn(keeper.clone().watch(stop.clone()));
-    certificates.add(port, keeper.clone());
-    Ok(keeper)
+    tokio::spawn(cert_store.clone().watch(stop.clone()));
+    certificates.add(port, cert_store.clone());
+    Ok(cert_store)
 }
 
 /// Provides the node's own figures for its status.
@@ -183,21 +188,23 @@ impl Joined {
     /// Opens the stores, starts consensus and serves the peer port.
     pub async fn start(
         config: &NodeConfig,
-        directory: &Arc<DataFolder>,
+        directory: &Arc<DataDirectory>,
         keys: stores::Keys<'_>,
         (store, generations): (GenerationStore, BTreeMap<u32, Key32>),
         identity: &mut Identity,
-        (peer_keeper, certificates): (&Arc<Keeper>, &Certificates),
+        (peer_keeper, certificates): (&Arc<CertificateStore>, &Certificates),
         (threads, stop): (&Threads, &CancellationToken),
     ) -> anyhow::Result<Self> {
         let engine = stores::engine(directory, keys)?;
         let log = stores::log(directory.log(), keys)?;
         let journal = stores::journal(directory.journal(), keys)?;
-        for cut in [RaftLog::cut_at_open(&*log), Journal::cut_at_open(&*journal)].into_iter().flatten() {
+        for cut in
+            [RaftLog::truncated_at_open(&*log), Journal::truncated_at_open(&*journal)].into_iter().flatten()
+        {
             tracing::warn!(%cut, "truncated a torn write at startup");
         }
         refuse_lost_log(identity, &*log)?;
-        let log_was_cut = RaftLog::cut_at_open(&*log).is_some();
+        let log_was_cut = RaftLog::truncated_at_open(&*log).is_some();
         let connector = Arc::new(TlsConnector(NodeConnector::new(peer_keeper.clone(), CONNECT_MS_MAX)));
         let segments = stores::segments(FileSegments::open(directory.segments())?, keys);
         let stores = Stores { log: log.clone(), engine: engine.clone(), segments: segments.clone() };
@@ -254,8 +261,8 @@ impl Joined {
         mut self,
         config: &NodeConfig,
         readiness: &Readiness,
-        later: &Later,
-        admin_keeper: &Arc<Keeper>,
+        later: &DeferredRoutes,
+        admin_keeper: &Arc<CertificateStore>,
         authorities: Authorities,
     ) -> anyhow::Result<Member> {
         let cluster = ConsensusPort::new(self.handle.clone());
@@ -283,19 +290,20 @@ impl Joined {
         readiness.watch(enforcer.clone());
 
         let outside = only1mcp_gateway::Outbound::new(OUTBOUND_CONNECT_TIMEOUT, &authorities.webhooks);
-        let (issuers, own) = (Arc::new(FromIssuers(outside.clone())), Arc::new(OwnTokens::default()));
+        let (issuers, own) = (Arc::new(IssuerClient(outside.clone())), Arc::new(OwnTokens::default()));
         let login = LoginCluster {
             enforcer: enforcer.clone(),
             cluster: cluster.clone(),
             personal: self.personal.clone(),
         };
         let tokens = Arc::new(Tokens::new(issuers.clone()));
-        let strangers = Arc::new(FromIssuers(only1mcp_gateway::Outbound::public(OUTBOUND_CONNECT_TIMEOUT)));
-        let upstreams = Arc::new(FromIssuers(only1mcp_gateway::Outbound::new(
+        let strangers = Arc::new(IssuerClient(only1mcp_gateway::Outbound::public(OUTBOUND_CONNECT_TIMEOUT)));
+        let upstreams = Arc::new(IssuerClient(only1mcp_gateway::Outbound::new(
             OUTBOUND_CONNECT_TIMEOUT,
             &authorities.upstreams,
         )));
-        let ways = only1mcp_login::Ways { providers: issuers.clone(), upstreams, strangers };
+        let ways =
+            only1mcp_login::HttpClients { providers: issuers.clone(), upstreams, untrusted: strangers };
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
         let login = logins.router();
         let gateway_port = Arc::new(GatewayPort::new(
@@ -377,7 +385,7 @@ impl Joined {
         let routes = metrics::beside_administration(routes, sources);
         serve_admin(config, routes, admin_keeper, &self.ports_stop, &mut self.tasks).await?;
         self.tasks.spawn(clock_watch::run(self.handle.clone(), enforcer.clone()));
-        let mark = disk_watch::Mark { low: config.disk_low_bytes };
+        let mark = disk_watch::LowDiskThreshold { low: config.disk_low_bytes };
         let directory = config.data_dir.clone();
         self.tasks.spawn(disk_watch::run(self.handle.clone(), enforcer.clone(), directory, mark));
         self.tasks.spawn(update_node_record(config.clone(), self.handle.clone()));
@@ -402,7 +410,7 @@ impl Joined {
 
 impl Member {
     /// Returns everything that this node stores under its data keys.
-    pub fn stored(&self, directory: Arc<DataFolder>) -> Stored {
+    pub fn stored(&self, directory: Arc<DataDirectory>) -> Stored {
         Stored {
             engine: self.engine.clone(),
             segments: self.segments.clone(),
@@ -466,7 +474,7 @@ fn for_calls(deadline: Instant) -> Instant {
 /// Starts consensus with the cluster's replicated timing, even if this node remembers an older one.
 async fn start_consensus(
     config: &NodeConfig,
-    directory: &DataFolder,
+    directory: &DataDirectory,
     identity: &mut Identity,
     stores: Stores,
     (connector, signer): (Arc<dyn Connector>, Arc<SigningKey>),
@@ -528,14 +536,14 @@ fn refuse_lost_log(identity: &Identity, log: &dyn RaftLog) -> anyhow::Result<()>
 async fn serve_admin(
     config: &NodeConfig,
     routes: Routes,
-    keeper: &Arc<Keeper>,
+    cert_store: &Arc<CertificateStore>,
     stop: &CancellationToken,
     tasks: &mut JoinSet<()>,
 ) -> anyhow::Result<()> {
     let listener = listen(config.admin.listen, "admin").await?;
     let clients =
         if config.admin.tls.ca.is_some() { ClientCertificate::Optional } else { ClientCertificate::None };
-    let server_tls = ServerTls::new(keeper.clone(), clients, &["h2", "http/1.1"])?;
+    let server_tls = ServerTls::new(cert_store.clone(), clients, &["h2", "http/1.1"])?;
     let incoming =
         tls::accept(listener, Some(server_tls), Arc::new(|_| true), AcceptLimits::default(), stop.clone());
     let routes = routes.into_axum_router();

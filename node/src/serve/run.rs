@@ -7,8 +7,8 @@ use tokio::sync::mpsc;
 use tokio::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 
-use only1mcp_ports::{Later, Threads};
-use only1mcp_storage::{DataFolder, StorageError};
+use only1mcp_ports::{DeferredRoutes, Threads};
+use only1mcp_storage::{DataDirectory, StorageError};
 
 use crate::config::NodeConfig;
 use crate::offline;
@@ -23,7 +23,7 @@ use crate::serve::http::certificates::Certificates;
 use crate::serve::http::front::Front;
 use crate::serve::http::readiness::{Phase, Readiness};
 use crate::serve::listed::{certificate, first_key, seek};
-use crate::serve::member::{Authorities, Joined, Member, TlsConnector, keeper, listen};
+use crate::serve::member::{Authorities, Joined, Member, TlsConnector, cert_store, listen};
 use crate::serve::members::first_entry;
 use crate::serve::members::form;
 use crate::serve::members::identity::Identity;
@@ -32,7 +32,7 @@ use crate::serve::members::leave;
 use crate::serve::members::timing_change;
 use crate::serve::signals;
 use crate::telemetry;
-use crate::tls::{Keeper, NodeConnector};
+use crate::tls::{CertificateStore, NodeConnector};
 
 mod founding;
 
@@ -76,7 +76,7 @@ fn add_doctor_hint(error: anyhow::Error, directory: &Path) -> anyhow::Error {
 }
 
 async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool) -> anyhow::Result<Next> {
-    let directory = DataFolder::open(&config.data_dir)?;
+    let directory = DataDirectory::open(&config.data_dir)?;
     offline::refuse_unfinished(&directory)?;
     certificate::make(&config)?;
     tokio::spawn(certificate::renew(config.clone()));
@@ -111,16 +111,16 @@ async fn run_node(config: NodeConfig, threads: Threads, until_stdin_closes: bool
 
 struct Node {
     config: NodeConfig,
-    directory: Arc<DataFolder>,
+    directory: Arc<DataDirectory>,
     /// Set once the directory is open, if it is encrypted.
     rotation: Option<Arc<Rotation>>,
     stop: CancellationToken,
     readiness: Readiness,
-    later: Later,
+    later: DeferredRoutes,
     front: Front,
     threads: Threads,
-    peer_keeper: Arc<Keeper>,
-    admin_keeper: Arc<Keeper>,
+    peer_keeper: Arc<CertificateStore>,
+    admin_keeper: Arc<CertificateStore>,
     authorities: Authorities,
     asked: mpsc::Receiver<PendingRequest>,
     _socket: ControlSocket,
@@ -129,18 +129,18 @@ struct Node {
 impl Node {
     async fn open(
         config: NodeConfig,
-        directory: DataFolder,
+        directory: DataDirectory,
         threads: Threads,
         stop: CancellationToken,
     ) -> anyhow::Result<Self> {
         let authorities = Authorities::read(&config)?;
         let certificates = Certificates::default();
-        let peer_keeper = keeper("peer", &config.peer.tls, &certificates, &stop).await?;
-        let admin_keeper = keeper("admin", &config.admin.tls, &certificates, &stop).await?;
+        let peer_keeper = cert_store("peer", &config.peer.tls, &certificates, &stop).await?;
+        let admin_keeper = cert_store("admin", &config.admin.tls, &certificates, &stop).await?;
         let (sender, asked) = mpsc::channel(ASKED_MAX);
         let socket = ControlSocket::open(&config.control_socket(), sender)?;
         let readiness = Readiness::new(Phase::Starting, certificates.clone());
-        let later = Later::default();
+        let later = DeferredRoutes::default();
         let front = Front::open(&config, &readiness, &later, &threads, &stop).await?;
         tokio::spawn(certificates.watch());
         Ok(Self {

@@ -29,10 +29,12 @@ async fn account(cluster: &Cluster, node: usize) -> (i128, i128) {
     (number("posted"), number("outstanding"))
 }
 
-async fn back_up(cluster: &Cluster, folder: &Path) -> Value {
+async fn back_up(cluster: &Cluster, directory: &Path) -> Value {
     let keys = cluster.path("node-1.yaml");
     let protected = ["--keys", keys.to_str().unwrap()];
-    cluster.ctl(1, &[&["backup", "create", "--to", folder.to_str().unwrap()], &protected[..]].concat()).await
+    cluster
+        .ctl(1, &[&["backup", "create", "--to", directory.to_str().unwrap()], &protected[..]].concat())
+        .await
 }
 
 async fn token(cluster: &Cluster, number: usize) {
@@ -89,19 +91,19 @@ async fn spend(cluster: &Cluster, node: usize) -> i128 {
 async fn destroyed_cluster_is_restored_from_its_backup() {
     let mut cluster = Cluster::start(70).await;
     budget(&cluster).await;
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let load = Load::start(&cluster, &[1, 2, 3], 1).await;
     load.more(20).await;
-    let first = back_up(&cluster, folder.path()).await;
+    let first = back_up(&cluster, directory.path()).await;
     load.more(20).await;
-    let second = back_up(&cluster, folder.path()).await;
+    let second = back_up(&cluster, directory.path()).await;
     assert!(second["log_index"].as_u64() > first["log_index"].as_u64(), "{first} {second}");
     let leader = cluster.leader().await;
     assert_ne!(second["node"], leader, "a follower must send the backup: {second}");
     load.more(10).await;
     let answers = load.end().await;
     assert_eq!(answers.refused, Vec::<String>::new());
-    let at = folder.path().to_str().unwrap();
+    let at = directory.path().to_str().unwrap();
     let config = cluster.path("node-1.yaml");
     let keys = config.to_str().unwrap();
     let (valid, output) = run(&["ctl", "backup", "verify", "--from", at, "--keys", keys]).await;
@@ -148,8 +150,8 @@ async fn destroyed_cluster_is_restored_from_its_backup() {
     {
         assert!(chain.contains(expected), "the chain lacks {expected}");
     }
-    // The new cluster can back up into the same folder.
-    let third = back_up(&cluster, folder.path()).await;
+    // The new cluster can back up into the same directory.
+    let third = back_up(&cluster, directory.path()).await;
     assert_eq!(third["epoch"], 2, "{third}");
     let (valid, output) = run(&["ctl", "backup", "verify", "--from", at, "--keys", keys]).await;
     assert!(valid, "{output}");
@@ -166,7 +168,7 @@ async fn extended_last_of_three_nodes_recovers_the_cluster() {
     for number in 1..=3 {
         cluster.kill(number);
     }
-    // Node 2 comes back later, so its folder is kept.
+    // Node 2 comes back later, so its directory is kept.
     std::fs::rename(cluster.path("node-2"), cluster.path("kept-2")).unwrap();
     std::fs::remove_dir_all(cluster.path("node-3")).unwrap();
     cluster.restart_demo().await;

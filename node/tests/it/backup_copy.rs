@@ -1,4 +1,4 @@
-//! Backups with segments: a backup sends only what its folder lacks, an interrupted one resumes, damage is found, and
+//! Backups with segments: a backup sends only what its directory lacks, an interrupted one resumes, damage is found, and
 //! only an intact one is restored.
 
 use std::path::Path;
@@ -14,7 +14,9 @@ use only1mcp_consensus::{Consensus, Handle, Options, Stores, Timing};
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::{Digest, NodeId};
 use only1mcp_domain::model::NodeRole;
-use only1mcp_node::ctl::backup::{Copied, Fault, Origin, Protection, Replaced, Source, Target, check, copy};
+use only1mcp_node::ctl::backup::{
+    BackupDefect, CopySummary, Origin, Protection, Replaced, Source, Target, check, copy,
+};
 use only1mcp_storage::{FileRaftLog, FileSegments, RaftLogOptions, SegmentName, SledEngine};
 use tokio::time::Instant;
 
@@ -43,21 +45,23 @@ fn soon() -> Instant {
 
 impl Node {
     pub async fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let mut options = Options::new(NodeId(1), "n1", "127.0.0.1:1", Arc::new(FixedClock));
         options.timing = Timing::default();
         options.segment_events = 4;
         let stores = Stores {
-            log: Arc::new(FileRaftLog::open(folder.path().join("log"), RaftLogOptions::default()).unwrap()),
-            engine: Arc::new(SledEngine::open(folder.path().join("state")).unwrap()),
-            segments: Arc::new(FileSegments::open(folder.path().join("segments")).unwrap()),
+            log: Arc::new(
+                FileRaftLog::open(directory.path().join("log"), RaftLogOptions::default()).unwrap(),
+            ),
+            engine: Arc::new(SledEngine::open(directory.path().join("state")).unwrap()),
+            segments: Arc::new(FileSegments::open(directory.path().join("segments")).unwrap()),
         };
         let consensus = Consensus::start(options, stores, Arc::new(NoPeers)).await.unwrap();
         let handle = consensus.handle();
         handle.form(entry(form(), Via::LocalSocket), soon()).await.unwrap().outcome.unwrap();
         let left = Arc::new(AtomicUsize::new(usize::MAX));
         let (sent, images, replaced) = Default::default();
-        Self { handle, _folder: folder, left, sent, images, replaced }
+        Self { handle, _folder: directory, left, sent, images, replaced }
     }
 
     /// Adds `count` events and waits until every full segment is sealed.
@@ -74,8 +78,8 @@ impl Node {
         }
     }
 
-    pub async fn back_up(&self, folder: &Path, protection: &Protection) -> anyhow::Result<Copied> {
-        let target = Target::create(folder.to_str().unwrap(), protection).await?;
+    pub async fn back_up(&self, directory: &Path, protection: &Protection) -> anyhow::Result<CopySummary> {
+        let target = Target::create(directory.to_str().unwrap(), protection).await?;
         copy(self, &target, |_| {}).await
     }
 }
@@ -134,22 +138,22 @@ impl Source for Node {
 async fn interrupted_backup_resumes_where_it_stopped() {
     let node = Node::start().await;
     node.events(21).await;
-    let folder = tempfile::tempdir().unwrap();
-    let at = folder.path().to_str().unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let at = directory.path().to_str().unwrap();
     let clear = &Protection::Plaintext;
     // The connection breaks in the middle of the second segment.
     node.left.store(8, Ordering::SeqCst);
-    assert!(node.back_up(folder.path(), clear).await.is_err());
+    assert!(node.back_up(directory.path(), clear).await.is_err());
     let sent = node.sent.load(Ordering::SeqCst);
     assert!(sent > 0);
     let (valid, output) = run(&["ctl", "backup", "verify", "--from", at]).await;
     assert!(!valid && output.contains("incomplete"), "{output}");
     let (restored, output) =
-        run(&["restore", "--from", at, "--plaintext", "--config", &config(folder.path())]).await;
+        run(&["restore", "--from", at, "--plaintext", "--config", &config(directory.path())]).await;
     assert!(!restored && output.contains("no complete backup"), "{output}");
 
     node.left.store(usize::MAX, Ordering::SeqCst);
-    let copied = node.back_up(folder.path(), clear).await.unwrap();
+    let copied = node.back_up(directory.path(), clear).await.unwrap();
     let all: u64 = copied.manifest.segments.iter().map(|segment| segment.bytes).sum();
     assert_eq!(node.sent.load(Ordering::SeqCst), all, "bytes were sent twice");
     let (valid, output) = run(&["ctl", "backup", "verify", "--from", at]).await;
@@ -157,11 +161,11 @@ async fn interrupted_backup_resumes_where_it_stopped() {
 
     // The next backup sends only new segments.
     node.events(8).await;
-    let further = node.back_up(folder.path(), clear).await.unwrap();
+    let further = node.back_up(directory.path(), clear).await.unwrap();
     assert_eq!(further.segments_sent, 2);
     let now: u64 = further.manifest.segments.iter().map(|segment| segment.bytes).sum();
     assert_eq!((further.segment_bytes_sent, node.sent.load(Ordering::SeqCst)), (now - all, now));
-    let again = node.back_up(folder.path(), clear).await.unwrap();
+    let again = node.back_up(directory.path(), clear).await.unwrap();
     assert_eq!(again.segments_sent, 0);
     let (listed, output) = run(&["ctl", "--output", "json", "backup", "list", "--from", at]).await;
     let listed_now: serde_json::Value = serde_json::from_str(&output).unwrap();
@@ -173,34 +177,34 @@ async fn interrupted_backup_resumes_where_it_stopped() {
 async fn replaced_segment_restarts_the_backup() {
     let node = Node::start().await;
     node.events(21).await;
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let clear = &Protection::Plaintext;
     node.replaced.store(1, Ordering::SeqCst);
-    let copied = node.back_up(folder.path(), clear).await.unwrap();
+    let copied = node.back_up(directory.path(), clear).await.unwrap();
     assert_eq!(node.images.load(Ordering::SeqCst), 2);
     let all: u64 = copied.manifest.segments.iter().map(|segment| segment.bytes).sum();
     assert_eq!((copied.segments_sent, copied.segment_bytes_sent), (copied.manifest.segments.len(), all));
-    let target = Target::existing(folder.path().to_str().unwrap(), clear).await.unwrap();
+    let target = Target::existing(directory.path().to_str().unwrap(), clear).await.unwrap();
     assert!(check(&target, &copied.manifest).is_ok());
     // The backup fails when segments are replaced again and again.
     node.events(4).await;
     node.replaced.store(usize::MAX, Ordering::SeqCst);
-    let error = node.back_up(folder.path(), clear).await.unwrap_err();
+    let error = node.back_up(directory.path(), clear).await.unwrap_err();
     assert!(error.is::<Replaced>() && error.to_string().contains("SEGMENT_REPLACED"), "{error:#}");
     assert_eq!(node.images.load(Ordering::SeqCst), 2 + 5);
     node.handle.shutdown().await.unwrap();
 }
 
-/// Writes the configuration of a node with an encrypted data folder beside the backups. Returns its path.
-pub fn config(folder: &Path) -> String {
-    let file = folder.join("node.yaml");
-    let keys = folder.join("node.keys");
+/// Writes the configuration of a node with an encrypted data directory beside the backups. Returns its path.
+pub fn config(directory: &Path) -> String {
+    let file = directory.join("node.yaml");
+    let keys = directory.join("node.keys");
     only1mcp_keys::KeyFile::create(&keys).unwrap();
     let tls = "{ cert: c.pem, key: k.pem, ca: ca.pem }";
     let text = format!(
         "name: n1\ndata_dir: {}\npeer: {{ listen: '127.0.0.1:1', tls: {tls} }}\n\
          admin: {{ listen: '127.0.0.1:2', tls: {tls} }}\nhttp: {{ listen: '127.0.0.1:3' }}\nkeys: {{ file: {} }}\n",
-        folder.join("data").display(),
+        directory.join("data").display(),
         keys.display()
     );
     std::fs::write(&file, text).unwrap();
@@ -211,17 +215,17 @@ pub fn config(folder: &Path) -> String {
 async fn only_an_intact_backup_is_restored() {
     let node = Node::start().await;
     node.events(17).await;
-    let folder = tempfile::tempdir().unwrap();
-    let (at, config) = (folder.path().to_str().unwrap(), config(folder.path()));
+    let directory = tempfile::tempdir().unwrap();
+    let (at, config) = (directory.path().to_str().unwrap(), config(directory.path()));
     let keys = &Protection::load(Path::new(&config)).unwrap();
-    let copied = node.back_up(folder.path(), keys).await.unwrap();
+    let copied = node.back_up(directory.path(), keys).await.unwrap();
     let target = Target::existing(at, keys).await.unwrap();
 
     // A flipped bit in any file.
     let name = copied.manifest.name();
-    let image = std::fs::read_dir(folder.path().join("images")).unwrap().next().unwrap().unwrap().path();
-    let mut files = vec![image, folder.path().join(format!("manifests/{name}.json"))];
-    files.extend(copied.manifest.segments.iter().map(|s| folder.path().join("segments").join(&s.address)));
+    let image = std::fs::read_dir(directory.path().join("images")).unwrap().next().unwrap().unwrap().path();
+    let mut files = vec![image, directory.path().join(format!("manifests/{name}.json"))];
+    files.extend(copied.manifest.segments.iter().map(|s| directory.path().join("segments").join(&s.address)));
     for file in &files {
         let good = std::fs::read(file).unwrap();
         for place in [0, good.len() / 3, good.len() / 2, good.len() - 2] {
@@ -230,7 +234,7 @@ async fn only_an_intact_backup_is_restored() {
             std::fs::write(file, bad).unwrap();
             let (restored, output) = run(&["restore", "--from", at, "--config", &config]).await;
             assert!(!restored, "{}, byte {place}: {output}", file.display());
-            assert!(!folder.path().join("data").exists(), "a data folder was created: {output}");
+            assert!(!directory.path().join("data").exists(), "a data folder was created: {output}");
         }
         std::fs::write(file, &good[..good.len() - 2]).unwrap();
         let cut = target.newest().map(|manifest| check(&target, &manifest).is_ok());
@@ -239,8 +243,8 @@ async fn only_an_intact_backup_is_restored() {
     }
     std::fs::remove_file(&files[2]).unwrap();
     let faults = check(&target, &copied.manifest).unwrap_err();
-    assert!(matches!(faults[..], [Fault::Segment { first: 1, .. }]), "{faults:?}");
-    let again = node.back_up(folder.path(), keys).await.unwrap();
+    assert!(matches!(faults[..], [BackupDefect::Segment { first: 1, .. }]), "{faults:?}");
+    let again = node.back_up(directory.path(), keys).await.unwrap();
     assert_eq!(again.segments_sent, 1, "the missing segment is sent again");
 
     let (restored, output) = run(&["restore", "--from", at, "--config", &config, "--output", "json"]).await;
@@ -248,7 +252,7 @@ async fn only_an_intact_backup_is_restored() {
     let json = &output[output.find('{').unwrap()..=output.rfind('}').unwrap()];
     let restore: serde_json::Value = serde_json::from_str(json).unwrap();
     assert_eq!((&restore["epoch"], &restore["node"]), (&2.into(), &1001.into()), "{restore}");
-    let data = folder.path().join("data");
+    let data = directory.path().join("data");
     let (sound, output) = run(&["doctor", data.to_str().unwrap(), "--config", &config]).await;
     assert!(sound, "{output}");
     let events = copied.manifest.audit_index;
@@ -258,7 +262,7 @@ async fn only_an_intact_backup_is_restored() {
 
     let (over, output) = run(&["restore", "--from", at, "--config", &config]).await;
     assert!(!over && output.contains("is not empty"), "{output}");
-    // After an interrupted restore no node starts on the folder, and the next restore starts over.
+    // After an interrupted restore no node starts on the directory, and the next restore starts over.
     std::fs::write(data.join("unfinished"), "only1mcp restore").unwrap();
     std::fs::remove_file(data.join("identity")).unwrap();
     let (served, output) = run(&["serve", "--config", &config]).await;

@@ -1,20 +1,20 @@
-//! Tampering by somebody who can write to the folder of backups: an old state passed off as the newest, files that are
+//! Tampering by somebody who can write to the directory of backups: an old state passed off as the newest, files that are
 //! swapped, copied from elsewhere, truncated or edited, and an encrypted backup replaced by a plain one. `verify` and
-//! `restore` refuse each with a stable code. They cannot detect that the whole folder was replaced by an older copy of
+//! `restore` refuse each with a stable code. They cannot detect that the whole directory was replaced by an older copy of
 //! it.
 
 use std::path::{Path, PathBuf};
 
 use only1mcp_domain::audit::event_digest;
-use only1mcp_node::ctl::backup::{Manifest, Protection, Seal, Target};
+use only1mcp_node::ctl::backup::{Manifest, ManifestMac, Protection, Target};
 use serde_json::Value;
 
 use crate::backup_copy::{Node, config};
 use crate::cluster::run;
 
-/// Two backups in one encrypted folder, and further folders of backups to copy files from.
+/// Two backups in one encrypted directory, and further directories of backups to copy files from.
 struct World {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     config: String,
     old: Manifest,
     new: Manifest,
@@ -92,13 +92,13 @@ fn strip(file: &Path) {
 
 impl World {
     async fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let config = config(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let config = config(directory.path());
         let keys = Protection::load(Path::new(&config)).unwrap();
         let node = Node::start().await;
         node.events(9).await;
         let back_up = async |place: &str, protection: &Protection| {
-            node.back_up(&folder.path().join(place), protection).await.unwrap().manifest
+            node.back_up(&directory.path().join(place), protection).await.unwrap().manifest
         };
         let old = back_up("good", &keys).await;
         node.events(8).await;
@@ -106,14 +106,14 @@ impl World {
         back_up("other", &keys).await;
         back_up("clear", &Protection::Plaintext).await;
         node.handle.shutdown().await.unwrap();
-        Self { folder, config, old, new }
+        Self { directory, config, old, new }
     }
 
     fn place(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
-    /// Copies the intact folder of backups and tampers with the copy.
+    /// Copies the intact directory of backups and tampers with the copy.
     fn tampered(&self, tamper: impl FnOnce(&Self, &Path)) -> PathBuf {
         let place = self.place("bad");
         if place.exists() {
@@ -208,7 +208,7 @@ async fn unsealed_manifest_is_used_only_when_named() {
         });
         let target = Target::existing(place.to_str().unwrap(), &keys).await.unwrap();
         assert_eq!(target.newest().unwrap(), world.new, "raised: {raised}");
-        assert_eq!(target.manifest(&world.old.name()).unwrap().seal, Seal::Missing);
+        assert_eq!(target.manifest(&world.old.name()).unwrap().seal, ManifestMac::Missing);
         let (valid, output) = world.verify(&place, &[]).await;
         assert_eq!((valid, output.contains("MANIFEST_UNSEALED")), (!raised, true), "{output}");
         let listed = run(&["ctl", "backup", "list", "--from", place.to_str().unwrap()]).await;

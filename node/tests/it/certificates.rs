@@ -5,7 +5,7 @@ use std::process::Command;
 
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_node::host::HostClock;
-use only1mcp_node::pki::{NodeSubject, Overwrite, PkiFolder, Validity};
+use only1mcp_node::pki::{NodeSubject, Overwrite, PkiDirectory, Validity};
 use serde_json::Value;
 
 use crate::cluster::{BINARY, Cluster, eventually, run};
@@ -15,16 +15,16 @@ const DAY_MS: u64 = 24 * 3_600_000;
 
 /// Issues node 3 a certificate that became valid `days_ago` and is valid for `days`.
 fn issue(cluster: &Cluster, days_ago: u64, days: u32) {
-    let folder = cluster.path("pki");
+    let directory = cluster.path("pki");
     let began = TimestampMs(HostClock.now_ms() - days_ago * DAY_MS);
     let subject = NodeSubject {
         name: "node-3".to_owned(),
         dns: vec!["localhost".to_owned()],
         ips: vec!["127.0.0.1".parse().unwrap()],
     };
-    let authority = PkiFolder::new(&folder).authority().unwrap();
+    let authority = PkiDirectory::new(&directory).authority().unwrap();
     let issued = authority.issue_node(&subject, Validity::new(began, days).unwrap()).unwrap();
-    PkiFolder::save_issued(&folder, "node-3", &issued, Overwrite::Replace).unwrap();
+    PkiDirectory::save_issued(&directory, "node-3", &issued, Overwrite::Replace).unwrap();
 }
 
 async fn days_left(cluster: &Cluster, asked: usize) -> Value {

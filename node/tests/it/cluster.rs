@@ -1,4 +1,4 @@
-//! A cluster of real processes in a temporary folder. `only1mcp dev` starts it, `ctl` administers it, and signals break
+//! A cluster of real processes in a temporary directory. `only1mcp dev` starts it, `ctl` administers it, and signals break
 //! it. All processes end with the test, even a failed one.
 
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ const POLL: Duration = Duration::from_millis(30);
 
 /// Nodes are numbered from 1, as in their names.
 pub struct Cluster {
-    folder: TempDir,
+    directory: TempDir,
     base_port: u16,
     /// The content of `dev.json` when the cluster was ready.
     pub file: Value,
@@ -51,11 +51,11 @@ impl Cluster {
 
     /// Starts a cluster on the hundred ports from `base_port` on.
     pub async fn start_at(base_port: u16, args: &[&str], variables: &[(&str, &str)]) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let log = std::fs::File::create(folder.path().join("dev.log")).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let log = std::fs::File::create(directory.path().join("dev.log")).unwrap();
         let dev = Command::new(BINARY)
             .args(["dev", "--base-port", &base_port.to_string(), "--dir"])
-            .arg(folder.path())
+            .arg(directory.path())
             .args(args)
             .envs(variables.iter().copied())
             .stdin(Stdio::null())
@@ -64,7 +64,7 @@ impl Cluster {
             .spawn()
             .unwrap();
         let mut cluster =
-            Self { folder, base_port, file: Value::Null, dev: Some(dev), nodes: Vec::new(), demo: None };
+            Self { directory, base_port, file: Value::Null, dev: Some(dev), nodes: Vec::new(), demo: None };
         cluster.wait_for_file().await;
         cluster
     }
@@ -86,7 +86,7 @@ impl Cluster {
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     pub fn log(&self, name: &str) -> String {

@@ -18,7 +18,7 @@ pub async fn last_administrator_key_is_kept(cluster: &Cluster) {
     cluster.ctl(1, &["whoami"]).await;
 }
 
-pub async fn new_tenant_is_told_its_quotas_and_own_tools(cluster: &Cluster) {
+pub async fn new_tenant_output_lists_its_quotas_and_own_tools(cluster: &Cluster) {
     let output = cluster.ctl_text("tenant create initech").await;
     assert!(output.contains("its quotas: ") && output.contains("max_users="), "{output}");
     let demo = cluster.ctl(1, &["upstream", "show", "demo"]).await;

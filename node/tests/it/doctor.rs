@@ -17,7 +17,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_node::doctor::{Part, Report, Verdict, examine};
 use only1mcp_proto::codec::encode_row;
 use only1mcp_storage::{
-    DataFolder, Engine as _, FileJournal, FileRaftLog, FileSegments, Journal as _, JournalOptions,
+    DataDirectory, Engine as _, FileJournal, FileRaftLog, FileSegments, Journal as _, JournalOptions,
     RaftLogOptions, SledEngine,
 };
 use tokio::time::Instant;
@@ -118,19 +118,19 @@ pub fn form() -> Command {
     })
 }
 
-/// Runs a single node with segments of four events, and leaves its files in the folder.
-async fn run_node(folder: &DataFolder) {
-    folder.write_node_id(1).unwrap();
+/// Runs a single node with segments of four events, and leaves its files in the directory.
+async fn run_node(directory: &DataDirectory) {
+    directory.write_node_id(1).unwrap();
     let identity = serde_json::json!({
         "format": 1, "node": 1, "cluster_name": "examined", "heartbeat_ms": 100, "election_ms_min": 500,
         "election_ms_max": 1_000, "seeds": [],
     });
-    folder.write_identity(identity.to_string().as_bytes()).unwrap();
-    folder.write_signing_key(&[7; 32]).unwrap();
-    folder.write_checkpoints(b"{}").unwrap();
+    directory.write_identity(identity.to_string().as_bytes()).unwrap();
+    directory.write_signing_key(&[7; 32]).unwrap();
+    directory.write_checkpoints(b"{}").unwrap();
     let generations = serde_json::json!({"1": Digest([3; 32]).to_string()});
-    folder.write_generations(generations.to_string().as_bytes()).unwrap();
-    let journal = FileJournal::open(folder.journal(), JournalOptions::default()).unwrap();
+    directory.write_generations(generations.to_string().as_bytes()).unwrap();
+    let journal = FileJournal::open(directory.journal(), JournalOptions::default()).unwrap();
     for record in [b"first record of the journal".as_slice(), b"second record"] {
         let (sender, flushed) = channel();
         let done = Box::new(move |result| drop(sender.send(result)));
@@ -141,9 +141,9 @@ async fn run_node(folder: &DataFolder) {
     options.timing = Timing::default();
     options.segment_events = 4;
     let stores = Stores {
-        log: Arc::new(FileRaftLog::open(folder.log(), RaftLogOptions::default()).unwrap()),
-        engine: Arc::new(SledEngine::open(folder.state()).unwrap()),
-        segments: Arc::new(FileSegments::open(folder.segments()).unwrap()),
+        log: Arc::new(FileRaftLog::open(directory.log(), RaftLogOptions::default()).unwrap()),
+        engine: Arc::new(SledEngine::open(directory.state()).unwrap()),
+        segments: Arc::new(FileSegments::open(directory.segments()).unwrap()),
     };
     let consensus = Consensus::start(options, stores, Arc::new(NoPeers)).await.unwrap();
     let handle = consensus.handle();
@@ -162,11 +162,11 @@ async fn run_node(folder: &DataFolder) {
     handle.shutdown().await.unwrap();
 }
 
-/// Fills the folder with the files of a node that has run and stopped.
+/// Fills the directory with the files of a node that has run and stopped.
 fn leave_files(root: &Path) {
-    let folder = DataFolder::open(root).unwrap();
+    let directory = DataDirectory::open(root).unwrap();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    runtime.block_on(run_node(&folder));
+    runtime.block_on(run_node(&directory));
     drop(runtime);
 }
 
@@ -188,7 +188,7 @@ fn content(root: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     out
 }
 
-/// Runs `doctor` on the folder and asserts that it wrote nothing.
+/// Runs `doctor` on the directory and asserts that it wrote nothing.
 fn examine_unchanged(root: &Path) -> Report {
     let scratch = tempfile::tempdir().unwrap();
     let before = content(root);
@@ -204,9 +204,9 @@ fn damage(report: &Report, part: Part) -> String {
     found.map(|f| format!("{} ({})", f.detail, f.advice)).collect::<Vec<_>>().join("\n")
 }
 
-/// The first file of the folder whose name ends in `suffix`.
-fn first_file(folder: &Path, suffix: &str) -> PathBuf {
-    let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+/// The first file of the directory whose name ends in `suffix`.
+fn first_file(directory: &Path, suffix: &str) -> PathBuf {
+    let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     files.filter(|path| path.to_str().unwrap().ends_with(suffix)).min().unwrap()
 }
 
@@ -311,7 +311,7 @@ fn doctor_exit_code_shows_sound_damaged_or_in_use() {
     assert_eq!(sound.status.code(), Some(0), "{}", String::from_utf8_lossy(&sound.stderr));
     assert!(String::from_utf8(sound.stdout).unwrap().ends_with("The directory is sound.\n"));
 
-    let running = DataFolder::open(root.path()).unwrap();
+    let running = DataDirectory::open(root.path()).unwrap();
     let refused = doctor(&[path]);
     assert_eq!(refused.status.code(), Some(2));
     assert!(String::from_utf8(refused.stderr).unwrap().contains("stop it first"));
@@ -319,9 +319,9 @@ fn doctor_exit_code_shows_sound_damaged_or_in_use() {
     assert_eq!(doctor(&[root.path().join("log").to_str().unwrap()]).status.code(), Some(2));
 
     // An unreadable key ring is damage. Nothing else can be examined without it.
-    let folder = DataFolder::open(root.path()).unwrap();
-    folder.write_key_ring(b"{\"format\": 1}").unwrap();
-    drop(folder);
+    let directory = DataDirectory::open(root.path()).unwrap();
+    directory.write_key_ring(b"{\"format\": 1}").unwrap();
+    drop(directory);
     let ring = root.path().join("key-ring");
     let good = std::fs::read(&ring).unwrap();
     let mut bad = good.clone();

@@ -6,7 +6,7 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use only1mcp_keys::{KeyFile, KeyRing};
-use only1mcp_storage::DataFolder;
+use only1mcp_storage::DataDirectory;
 use serde_json::json;
 
 use crate::cluster::{Cluster, eventually, run, run_in};
@@ -23,8 +23,8 @@ impl PlantedTexts {
     }
 }
 
-fn every_file(folder: &Path, each: &mut dyn FnMut(&Path, &[u8])) {
-    for entry in std::fs::read_dir(folder).unwrap() {
+fn every_file(directory: &Path, each: &mut dyn FnMut(&Path, &[u8])) {
+    for entry in std::fs::read_dir(directory).unwrap() {
         let entry = entry.unwrap();
         let (path, kind) = (entry.path(), entry.file_type().unwrap());
         if kind.is_dir() {
@@ -114,7 +114,7 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     let refused = cluster.try_ctl(1, &cluster.root_key(), &to).await.unwrap_err();
     assert!(refused.contains("--plaintext"), "{refused}");
     cluster.ctl(1, &[&to[..], &["--keys", config.to_str().unwrap()]].concat()).await;
-    let segments = |folder: &Path| std::fs::read_dir(folder).map_or(0, Iterator::count);
+    let segments = |directory: &Path| std::fs::read_dir(directory).map_or(0, Iterator::count);
     assert!(segments(&cluster.path("node-1/segments")) > 3, "the trail is sealed into segments");
     every_file(&backups, &mut |path, content| {
         let found = planted.found_in(content);
@@ -157,9 +157,9 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     }
     let (mut files, mut bytes) = (0, 0);
     for number in 1..=3 {
-        let folder = cluster.path(&format!("node-{number}"));
-        assert!(folder.join("key-ring").is_file());
-        every_file(&folder, &mut |path, content| {
+        let directory = cluster.path(&format!("node-{number}"));
+        assert!(directory.join("key-ring").is_file());
+        every_file(&directory, &mut |path, content| {
             files += 1;
             bytes += content.len();
             let found = planted.found_in(content);
@@ -190,20 +190,20 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     assert!(files > 30 && bytes > 200_000, "{files} files of {bytes} bytes were looked at");
 
     // `doctor` needs the keys, and says so without them.
-    let (folder, config) = (cluster.path("node-1"), cluster.path("node-1.yaml"));
-    let (folder, config) = (folder.to_str().unwrap(), config.to_str().unwrap());
-    let (sound, output) = run(&["doctor", folder, "--config", config]).await;
+    let (directory, config) = (cluster.path("node-1"), cluster.path("node-1.yaml"));
+    let (directory, config) = (directory.to_str().unwrap(), config.to_str().unwrap());
+    let (sound, output) = run(&["doctor", directory, "--config", config]).await;
     assert!(
         sound && output.contains("The directory is sound.") && output.contains("its key ring opens"),
         "{output}"
     );
     let keys = cluster.path("keys/node-1.json");
-    let (sound, output) = run(&["doctor", folder, "--keys", keys.to_str().unwrap()]).await;
+    let (sound, output) = run(&["doctor", directory, "--keys", keys.to_str().unwrap()]).await;
     assert!(sound, "{output}");
-    let (sound, output) = run(&["doctor", folder]).await;
+    let (sound, output) = run(&["doctor", directory]).await;
     assert!(!sound && output.contains("--config"), "{output}");
     let others = cluster.path("keys/node-2.json");
-    let (sound, output) = run(&["doctor", folder, "--keys", others.to_str().unwrap()]).await;
+    let (sound, output) = run(&["doctor", directory, "--keys", others.to_str().unwrap()]).await;
     assert!(!sound && output.contains("holds no key"), "{output}");
 
     // Rewrap the node's keys with a new key-encryption key.
@@ -224,7 +224,7 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     .await;
     cluster.kill(1);
     std::fs::write(&keys, kept).unwrap();
-    // An encrypted folder opens neither with a plaintext configuration nor without its key ring.
+    // An encrypted directory opens neither with a plaintext configuration nor without its key ring.
     let text = std::fs::read_to_string(config).unwrap();
     std::fs::write(config, text.replace("keys:\n  file: keys/node-1.json", "keys:\n  plaintext: true"))
         .unwrap();
@@ -233,7 +233,7 @@ async fn node_files_contain_no_secrets_in_plaintext() {
     assert_eq!(cluster.exit_code(1).await, Some(1));
     assert!(cluster.log("node-1.log").contains("the data directory is encrypted"));
     std::fs::write(config, &text).unwrap();
-    let ring = Path::new(folder).join("key-ring");
+    let ring = Path::new(directory).join("key-ring");
     let kept = std::fs::read(&ring).unwrap();
     std::fs::remove_file(&ring).unwrap();
     cluster.spawn(1);
@@ -253,9 +253,9 @@ fn current_key(file: &Path) -> String {
 
 /// Every key in the key ring of a stopped node: raw, in base64 and in hexadecimal.
 async fn keys_of(cluster: &Cluster, number: usize) -> Vec<(&'static str, Vec<u8>)> {
-    let folder = DataFolder::existing(cluster.path(&format!("node-{number}"))).unwrap();
+    let directory = DataDirectory::existing(cluster.path(&format!("node-{number}"))).unwrap();
     let file = KeyFile::open(&cluster.path(&format!("keys/node-{number}.json"))).unwrap();
-    let keys = KeyRing::read(&folder).unwrap().unwrap().open(&file).await.unwrap();
+    let keys = KeyRing::read(&directory).unwrap().unwrap().open(&file).await.unwrap();
     let all: Vec<_> = keys.data.values().chain(keys.generations.values()).chain([&keys.names]).collect();
     assert!(all.len() >= 3, "a data key, one for names, and a generation");
     let forms = all.into_iter().flat_map(|key| {
@@ -355,8 +355,8 @@ async fn back_up_to_s3_and_restore(cluster: &Cluster, moto: &Moto, keys: &[(&str
     let restore = ["restore", "--from", at, "--config", fresh.to_str().unwrap()];
     let (restored, output) = run_in(&restore, &environment).await;
     assert!(restored, "{output}");
-    let folder = cluster.path("fresh");
-    let doctor = ["doctor", folder.to_str().unwrap(), "--config", fresh.to_str().unwrap()];
+    let directory = cluster.path("fresh");
+    let doctor = ["doctor", directory.to_str().unwrap(), "--config", fresh.to_str().unwrap()];
     let (sound, output) = run_in(&doctor, &environment).await;
     assert!(sound, "{output}");
 }

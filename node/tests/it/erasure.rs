@@ -100,8 +100,8 @@ async fn erased_person_disappears_from_trail_and_backups() {
     let own = std::fs::read_to_string(file).unwrap();
     assert!(own.contains(MAIL) && own.contains("tools/call") && !own.contains("Robert"));
 
-    let folder = tempfile::tempdir().unwrap();
-    let at = folder.path().to_str().unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let at = directory.path().to_str().unwrap();
     let config = cluster.path("node-1.yaml");
     cluster.ctl(1, &["backup", "create", "--to", at, "--keys", config.to_str().unwrap()]).await;
     let (private, public) = (cluster.path("recovery.key"), cluster.path("recovery.pub"));
@@ -182,7 +182,7 @@ async fn erased_person_disappears_from_trail_and_backups() {
     assert!(![NAME, MAIL, "Robert Staying", "robert.staying"].iter().any(|word| trail.contains(word)));
 }
 
-/// The recovery key opens the data folder, although it was added after the node's first keys. The generation's key
+/// The recovery key opens the data directory, although it was added after the node's first keys. The generation's key
 /// comes from another member.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_recovered_node_reads_personal_data_again() {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use only1mcp_storage::DataFolder;
+use only1mcp_storage::DataDirectory;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -11,14 +11,14 @@ use crate::cluster::{BINARY, eventually, run};
 
 /// A host with one node on three ports from `port` on. Each test has ports of its own.
 struct Host {
-    folder: TempDir,
+    directory: TempDir,
     port: u16,
     node: Option<Child>,
 }
 
 impl Host {
     async fn new(port: u16) -> Self {
-        let host = Self { folder: tempfile::tempdir().unwrap(), port, node: None };
+        let host = Self { directory: tempfile::tempdir().unwrap(), port, node: None };
         host.pki(&["ca"], "pki").await;
         host.pki(&["node", "node-1", "--ip", "127.0.0.1"], "pki").await;
         host.only1mcp(&["keys", "init", "--file", &host.text("node.keys")]).await.unwrap();
@@ -27,7 +27,7 @@ impl Host {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     fn text(&self, name: &str) -> String {
@@ -53,9 +53,9 @@ impl Host {
         if succeeded { Ok(output) } else { Err(output) }
     }
 
-    async fn pki(&self, args: &[&str], folder: &str) {
-        let folder = self.text(folder);
-        self.only1mcp(&[&["pki"][..], args, &["--dir", folder.as_str()]].concat()).await.unwrap();
+    async fn pki(&self, args: &[&str], directory: &str) {
+        let directory = self.text(directory);
+        self.only1mcp(&[&["pki"][..], args, &["--dir", directory.as_str()]].concat()).await.unwrap();
     }
 
     async fn with_config(&self, args: &[&str]) -> Result<String, String> {
@@ -135,7 +135,7 @@ async fn node_interrupted_during_init_waits_for_init_again() {
         "format": 1, "node": 1, "cluster_name": "only1mcp", "heartbeat_ms": 100, "election_ms_min": 500,
         "election_ms_max": 1_000, "seeds": [], "promised_ms_max": 1_000, "took_part": false,
     });
-    DataFolder::open(host.path("data")).unwrap().write_identity(identity.to_string().as_bytes()).unwrap();
+    DataDirectory::open(host.path("data")).unwrap().write_identity(identity.to_string().as_bytes()).unwrap();
     host.start();
     host.waits_for_init().await;
     host.with_config(&["init"]).await.unwrap();
@@ -145,9 +145,9 @@ async fn node_interrupted_during_init_waits_for_init_again() {
     host.is_ready().await;
 }
 
-fn files(folder: &Path) -> Vec<PathBuf> {
+fn files(directory: &Path) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> =
-        std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     found.sort();
     found
 }
@@ -155,10 +155,10 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn check_finds_the_errors_that_prevent_a_start() {
     let host = Host::new(27_720).await;
-    let before = files(host.folder.path());
+    let before = files(host.directory.path());
     let good = host.check().await.unwrap();
     assert!(good.contains("The node can start.") && !good.contains("WRONG"), "{good}");
-    assert_eq!(files(host.folder.path()), before, "the check wrote a file");
+    assert_eq!(files(host.directory.path()), before, "the check wrote a file");
 
     host.configure("node-2", "");
     let wrong = [host.check().await.unwrap_err(), host.with_config(&["serve"]).await.unwrap_err()];
@@ -246,9 +246,9 @@ async fn node_files_may_have_any_text_encoding() {
     assert!(output.contains("line 4 is indented with a tab"), "{output}");
 }
 
-/// A run of `only1mcp dev` in a temporary folder.
+/// A run of `only1mcp dev` in a temporary directory.
 struct Dev {
-    folder: TempDir,
+    directory: TempDir,
     child: Option<Child>,
 }
 
@@ -258,13 +258,13 @@ impl Dev {
         let _ = std::fs::remove_file(self.path("dev.json"));
         let log = std::fs::OpenOptions::new().create(true).append(true).open(self.path("dev.log")).unwrap();
         let mut command = Command::new(BINARY);
-        command.args(["dev", "--dir"]).arg(self.folder.path()).args(args);
+        command.args(["dev", "--dir"]).arg(self.directory.path()).args(args);
         command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         self.child = Some(command.spawn().unwrap());
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     async fn wait(&mut self, what: &str, holds: impl Fn(&Self) -> bool) {
@@ -290,7 +290,7 @@ impl Dev {
     }
 
     async fn refused(&self, args: &[&str]) -> String {
-        let dir = self.folder.path().to_str().unwrap();
+        let dir = self.directory.path().to_str().unwrap();
         let (succeeded, output) = run(&[&["dev", "--dir", dir][..], args].concat()).await;
         assert!(!succeeded, "{args:?}: {output}");
         output
@@ -307,7 +307,7 @@ impl Drop for Dev {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_interrupted_dev_continues_with_its_cluster() {
-    let mut dev = Dev { folder: tempfile::tempdir().unwrap(), child: None };
+    let mut dev = Dev { directory: tempfile::tempdir().unwrap(), child: None };
     let port = ["--base-port", "27800"];
     let has_key = |dev: &Dev, what: &str| {
         std::fs::read_to_string(dev.path("dev-keys.json")).is_ok_and(|text| text.contains(what))
@@ -356,7 +356,7 @@ async fn extended_interrupted_dev_continues_with_its_cluster() {
 
 #[tokio::test]
 async fn dev_refuses_a_foreign_certificate_authority() {
-    let dev = Dev { folder: tempfile::tempdir().unwrap(), child: None };
+    let dev = Dev { directory: tempfile::tempdir().unwrap(), child: None };
     let dir = dev.path("pki");
     let (made, output) = run(&["pki", "ca", "--dir", dir.to_str().unwrap()]).await;
     assert!(made, "{output}");

@@ -18,14 +18,14 @@ const SECRETS: [(&str, &str); 3] = [
 
 /// A single node, which is killed when dropped.
 struct Node {
-    folder: TempDir,
+    directory: TempDir,
     child: Option<Child>,
 }
 
 impl Node {
     async fn prepare(keys: &str) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let pki = folder.path().join("pki");
+        let directory = tempfile::tempdir().unwrap();
+        let pki = directory.path().join("pki");
         let pki = pki.to_str().unwrap();
         let (made, output) = run(&["pki", "ca", "--dir", pki]).await;
         assert!(made, "{output}");
@@ -39,12 +39,12 @@ impl Node {
             PORT + 1,
             PORT + 2,
         );
-        std::fs::write(folder.path().join("node.yaml"), config).unwrap();
-        Self { folder, child: None }
+        std::fs::write(directory.path().join("node.yaml"), config).unwrap();
+        Self { directory, child: None }
     }
 
     fn path(&self, name: &str) -> String {
-        self.folder.path().join(name).to_str().unwrap().to_owned()
+        self.directory.path().join(name).to_str().unwrap().to_owned()
     }
 
     fn start(&mut self) {

@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::cluster::BINARY;
 
-/// A folder in which a person imports files.
+/// A directory in which a person imports files.
 struct Desk(tempfile::TempDir);
 
 impl Desk {

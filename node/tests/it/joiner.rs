@@ -22,9 +22,9 @@ const SEGMENTS_MIN: usize = 100;
 const LOAD_STEPS: usize = 12;
 const POLL: Duration = Duration::from_millis(1);
 
-/// The complete segments of the folder by name, each with its inode.
-fn complete_segments(folder: &Path) -> BTreeMap<String, u64> {
-    let Ok(files) = std::fs::read_dir(folder) else { return BTreeMap::new() };
+/// The complete segments of the directory by name, each with its inode.
+fn complete_segments(directory: &Path) -> BTreeMap<String, u64> {
+    let Ok(files) = std::fs::read_dir(directory) else { return BTreeMap::new() };
     let named = files.flatten().filter_map(|file| {
         let name = file.file_name().into_string().unwrap();
         // Shorter names are those of partial files.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use only1mcp_consensus::{Connector, PeerIo, PeerTarget, ask_to_join};
-use only1mcp_node::tls::{Expect, Keeper, NodeConnector, TlsFiles};
+use only1mcp_node::tls::{CertificateStore, ExpectedPeer, NodeConnector, TlsFiles};
 use only1mcp_proto::peer::{JoinRequest, NodeAddresses};
 use serde_json::Value;
 use tokio::time::Instant;
@@ -180,7 +180,7 @@ impl Connector for AsNode {
     fn connect(&self, target: PeerTarget) -> BoxFuture<'static, std::io::Result<Box<dyn PeerIo>>> {
         let connector = self.0.clone();
         Box::pin(async move {
-            let stream = connector.connect(&target.address, &Expect::AnyNode).await;
+            let stream = connector.connect(&target.address, &ExpectedPeer::AnyNode).await;
             Ok(Box::new(stream.map_err(std::io::Error::other)?) as Box<dyn PeerIo>)
         })
     }
@@ -193,12 +193,12 @@ async fn interrupted_join_is_completed_by_a_retry() {
     let used = token(&cluster).await;
     prepare(&cluster, 4, "node-4", "pki", &used).await;
     let file = |name: &str| cluster.path("certificates-4").join(name);
-    let keeper = Keeper::load(TlsFiles {
+    let cert_store = CertificateStore::load(TlsFiles {
         certificate: file("node-4.pem"),
         key: file("node-4-key.pem"),
         ca: Some(cluster.path("pki/ca.pem")),
     });
-    let connector = Arc::new(AsNode(NodeConnector::new(keeper.unwrap(), 5_000)));
+    let connector = Arc::new(AsNode(NodeConnector::new(cert_store.unwrap(), 5_000)));
     let peer_port = |number: usize| format!("127.0.0.1:{}", cluster.http_port(number) + 1);
     let request = JoinRequest {
         token: used,

@@ -8,9 +8,9 @@ use crate::peers::{peer, succeed};
 
 async fn play(script: &str) {
     let script = format!("{}/tests/it/peers/kubernetes/{script}.py", env!("CARGO_MANIFEST_DIR"));
-    let (python, folder) = (peer("kubernetes-python"), tempfile::tempdir().unwrap());
+    let (python, directory) = (peer("kubernetes-python"), tempfile::tempdir().unwrap());
     let kit = python.ancestors().nth(2).unwrap().to_str().unwrap();
-    let args = ["-B", &script, kit, BINARY, folder.path().to_str().unwrap()];
+    let args = ["-B", &script, kit, BINARY, directory.path().to_str().unwrap()];
     eprintln!("{}", succeed("kubernetes-python", &args).await);
 }
 

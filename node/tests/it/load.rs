@@ -65,7 +65,7 @@ impl Load {
                             None => {
                                 let what = format!("node {node}: {} {}", exchange.status, exchange.answer);
                                 shared.refused.lock().unwrap().push(what);
-                                // Repeating at once would take processor time from the nodes.
+                                // Repeating at once would take CPU time from the nodes.
                                 tokio::time::sleep(PAUSE).await;
                             }
                         }

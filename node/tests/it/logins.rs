@@ -149,9 +149,9 @@ impl Company<'_> {
 
     async fn log_in(&self, name: &str) -> Tokens {
         let arguments = self.arguments(name);
-        let told = succeed("mcp-python", &arguments.each_ref().map(String::as_str)).await;
-        let told: Value = serde_json::from_str(&told).unwrap();
-        let text = |name: &str| told[name].as_str().unwrap().to_owned();
+        let output = succeed("mcp-python", &arguments.each_ref().map(String::as_str)).await;
+        let output: Value = serde_json::from_str(&output).unwrap();
+        let text = |name: &str| output[name].as_str().unwrap().to_owned();
         Tokens { access: text("access"), refresh: text("refresh"), client: text("client") }
     }
 
@@ -161,8 +161,8 @@ impl Company<'_> {
         let url = format!("{}/t/acme/token", self.cluster.http_url(node));
         let headers = [("content-type", "application/x-www-form-urlencoded")];
         let answer = http::send(Method::POST, &url, &headers, form).await.unwrap();
-        let told = answer.json();
-        let text = |name: &str| told[name].as_str().unwrap_or_default().to_owned();
+        let output = answer.json();
+        let text = |name: &str| output[name].as_str().unwrap_or_default().to_owned();
         match answer.status {
             200 => Ok(Tokens {
                 access: text("access_token"),
@@ -256,8 +256,8 @@ impl Company<'_> {
         let text = format!("providers: [{{id: wrong, client_secret: other, scopes: [wheels], {common}}}]");
         std::fs::write(&file, text).unwrap();
         self.cluster.ctl(1, &["apply", "-f", &file, "--tenant", "acme", "--wait"]).await;
-        let told = test("wrong").await.unwrap_err();
-        assert!(told.contains("does not know the scope") && told.contains("client_secret"), "{told}");
+        let output = test("wrong").await.unwrap_err();
+        assert!(output.contains("does not know the scope") && output.contains("client_secret"), "{output}");
         self.cluster.ctl(1, &["delete", "provider", "wrong", "--tenant", "acme", "--wait"]).await;
     }
 

@@ -49,21 +49,21 @@ fn dist(dir: &Path, umask: &str) -> (bool, String) {
 
 /// Writes an advisory, in RustSec's form, for the versions of a crate below `patched`.
 fn advise(dir: &Path, id: &str, name: &str, patched: &str) {
-    let folder = dir.join("advisories/crates").join(name);
-    fs::create_dir_all(&folder).unwrap();
+    let directory = dir.join("advisories/crates").join(name);
+    fs::create_dir_all(&directory).unwrap();
     let text = format!(
         "```toml\n[advisory]\nid = \"{id}\"\npackage = \"{name}\"\ndate = \"2023-11-22\"\n\n\
          [versions]\npatched = [\">= {patched}\"]\n```\n\n# Made up for a test\n\nNothing is wrong.\n"
     );
-    fs::write(folder.join(format!("{id}.md")), text).unwrap();
+    fs::write(directory.join(format!("{id}.md")), text).unwrap();
 }
 
 fn packed(umask: &str) -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    advise(folder.path(), "RUSTSEC-2023-9001", "tokio", "1.0.0");
-    let (done, said) = dist(folder.path(), umask);
+    let directory = tempfile::tempdir().unwrap();
+    advise(directory.path(), "RUSTSEC-2023-9001", "tokio", "1.0.0");
+    let (done, said) = dist(directory.path(), umask);
     assert!(done && said.contains("against 1 advisories"), "{said}");
-    folder
+    directory
 }
 
 fn json_of(file: PathBuf) -> Value {
@@ -72,8 +72,8 @@ fn json_of(file: PathBuf) -> Value {
 
 #[tokio::test]
 async fn extended_packages_are_whole_and_the_image_answers_a_call() {
-    let folder = packed("077");
-    let dir = folder.path();
+    let directory = packed("077");
+    let dir = directory.path();
     let checked = sh(&dir.join("dist"), "sha256sum --check SHA256SUMS");
     for ending in [".tar.gz", ".deb", ".oci.tar", ".cdx.json"] {
         assert!(
@@ -174,8 +174,8 @@ async fn the_image_answers_a_call(dir: &Path) {
 
 #[test]
 fn a_known_vulnerability_stops_the_release() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path();
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path();
     fs::create_dir_all(dir.join("advisories/crates")).unwrap();
     let (done, said) = dist(dir, "022");
     assert!(!done && said.contains("holds no advisories"), "an empty database checks nothing: {said}");

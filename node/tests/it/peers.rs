@@ -9,7 +9,7 @@ use crate::steps::{Steps, step};
 /// The path of the program that starts a peer.
 pub fn peer(name: &str) -> PathBuf {
     let kit = match std::env::var_os("ONLY1MCP_PEERS") {
-        Some(folder) => PathBuf::from(folder),
+        Some(directory) => PathBuf::from(directory),
         None => PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../.peers"),
     };
     let path = kit.join("bin").join(name);
@@ -29,7 +29,7 @@ pub async fn succeed(name: &str, args: &[&str]) -> String {
 /// Runs a peer to its end. Returns its output.
 /// Errors: it failed, with the output of both streams.
 pub async fn run(name: &str, args: &[&str]) -> Result<String, String> {
-    // A home folder of its own keeps the peer away from the user's settings.
+    // A home directory of its own keeps the peer away from the user's settings.
     let home = tempfile::tempdir().unwrap();
     let mut command = tokio::process::Command::new(peer(name));
     let command = command.args(args).env("HOME", home.path()).kill_on_drop(true).output();

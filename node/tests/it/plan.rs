@@ -18,26 +18,26 @@ const DEPLOY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy");
 
 #[derive(Debug)]
 struct Planned {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     report: Value,
 }
 
 impl Planned {
     fn new(file: impl AsRef<[u8]>, args: &[&str]) -> Result<Self, String> {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("ha.yaml"), file).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("ha.yaml"), file).unwrap();
         let mut command = std::process::Command::new(BINARY);
         command.args(["plan", "-f", "ha.yaml", "--dir", "plan", "--output", "json"]).args(args);
-        let output = command.current_dir(&folder).output().unwrap();
+        let output = command.current_dir(&directory).output().unwrap();
         if !output.status.success() {
-            assert!(!folder.path().join("plan").exists());
+            assert!(!directory.path().join("plan").exists());
             return Err(String::from_utf8(output.stderr).unwrap());
         }
-        Ok(Self { folder, report: serde_json::from_slice(&output.stdout).unwrap() })
+        Ok(Self { directory, report: serde_json::from_slice(&output.stdout).unwrap() })
     }
 
     fn path(&self, name: &str) -> String {
-        format!("{}/plan/{name}", self.folder.path().display())
+        format!("{}/plan/{name}", self.directory.path().display())
     }
 
     fn read(&self, name: &str) -> String {

@@ -1,4 +1,4 @@
-//! Records as files: the specification's file applies as it stands, and a node follows a folder.
+//! Records as files: the specification's file applies as it stands, and a node follows a directory.
 
 use std::fs;
 
@@ -87,16 +87,17 @@ pub async fn records_are_exported_edited_and_deleted(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn followed_folder_applies_changes_and_tells_of_others() {
+async fn followed_directory_applies_changes_and_reports_drift() {
     let mut cluster = Cluster::start_with(127, &["--nodes", "1"]).await;
-    let folder = cluster.path("followed");
-    fs::create_dir(&folder).unwrap();
-    let write = |text: &str| fs::write(folder.join("notes.yaml"), text).unwrap();
+    let directory = cluster.path("followed");
+    fs::create_dir(&directory).unwrap();
+    let write = |text: &str| fs::write(directory.join("notes.yaml"), text).unwrap();
     write("notes: [{id: a, title: one}, {id: b, title: one}]");
     fs::write(cluster.path("follower.key"), cluster.key("admin")).unwrap();
     let config = cluster.path("node-1.yaml");
     let text = fs::read_to_string(&config).unwrap();
-    fs::write(&config, text + "\napply: {folder: followed, key_file: follower.key, prune: true}\n").unwrap();
+    fs::write(&config, text + "\napply: {directory: followed, key_file: follower.key, prune: true}\n")
+        .unwrap();
     cluster.signal(1, "TERM");
     cluster.wait_ended(1).await;
     cluster.restart(1).await;

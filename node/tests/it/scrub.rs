@@ -12,8 +12,8 @@ use crate::load::Load;
 const SMALL_SEGMENTS: [(&str, &str); 1] = [("ONLY1MCP_TEST_SEGMENT_EVENTS", "8")];
 const VICTIM: usize = 3;
 
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+fn files(directory: &Path) -> Vec<PathBuf> {
+    let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<PathBuf> = files.filter(|path| path.is_file()).collect();
     files.sort();
     files
@@ -28,8 +28,8 @@ fn flip(path: &Path, at: usize) {
 }
 
 async fn doctor(cluster: &Cluster) -> (bool, String) {
-    let (folder, config) = (cluster.path("node-3"), cluster.path("node-3.yaml"));
-    run(&["doctor", folder.to_str().unwrap(), "--config", config.to_str().unwrap()]).await
+    let (directory, config) = (cluster.path("node-3"), cluster.path("node-3.yaml"));
+    run(&["doctor", directory.to_str().unwrap(), "--config", config.to_str().unwrap()]).await
 }
 
 /// Sets how fast node 3 reads its files to find damage.

@@ -73,7 +73,7 @@ async fn people_digests_and_command_reports() {
     step!(steps, call_digests::digests_are_keyed_and_checkable_until_erasure(&cluster));
     step!(steps, command_reports::leaked_key_is_revoked_without_repeating_it(&cluster));
     step!(steps, command_reports::last_administrator_key_is_kept(&cluster));
-    step!(steps, command_reports::new_tenant_is_told_its_quotas_and_own_tools(&cluster));
+    step!(steps, command_reports::new_tenant_output_lists_its_quotas_and_own_tools(&cluster));
     step!(steps, command_reports::untouched_trail_has_no_missing_signatures(&cluster));
     step!(steps, command_reports::write_without_an_answer_can_be_repeated_safely(&cluster));
 }

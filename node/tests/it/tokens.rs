@@ -27,11 +27,11 @@ impl Provider {
     /// `back` is where people who log in for the gateway are sent back to.
     pub async fn start(port: u16, back: &str) -> Self {
         let node = peer("node");
-        let folder = node.parent().unwrap().parent().unwrap().join("oidc-provider");
+        let directory = node.parent().unwrap().parent().unwrap().join("oidc-provider");
         let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/peers/provider.mjs");
         let mut process = Command::new(node)
             .arg(script)
-            .arg(folder)
+            .arg(directory)
             .arg(port.to_string())
             .arg(back)
             .stdout(Stdio::piped())
@@ -115,15 +115,15 @@ async fn workloads_call_tools_with_tokens_of_their_provider(cluster: &Cluster, p
         (format!("{}/t/system/mcp", cluster.http_url(2)), good.clone(), "takes no tokens of that issuer"),
         (cluster.mcp_url(2), good.clone(), "send it to the address of its tenant"),
     ] {
-        let told = refused(&url, token).await;
-        assert!(told.contains(why), "{told}");
+        let output = refused(&url, token).await;
+        assert!(output.contains(why), "{output}");
     }
 
     // INVARIANT: P4
     cluster.ctl(3, &["key", "revoke", "--tenant", "acme", id, "--wait"]).await;
     for node in 1..=3 {
-        let told = refused(&url(node), good.clone()).await;
-        assert!(told.contains("takes no tokens of that issuer"), "{told}");
+        let output = refused(&url(node), good.clone()).await;
+        assert!(output.contains("takes no tokens of that issuer"), "{output}");
     }
 }
 
@@ -136,9 +136,9 @@ async fn person_logs_in_with_the_official_client(cluster: &Cluster, provider: &P
     let rule = ["--token-issuer", &issuer, "--token-audience", &url, "--token-claim", "sub=ann"];
     own(&[&["key", "create", "--principal", "ann"][..], &rule].concat()).await;
 
-    let told = succeed("mcp-python", &[LOGIN, &url, "ann"]).await;
-    let told: serde_json::Value = serde_json::from_str(&told).unwrap();
-    let token = told["access"].as_str().unwrap();
+    let output = succeed("mcp-python", &[LOGIN, &url, "ann"]).await;
+    let output: serde_json::Value = serde_json::from_str(&output).unwrap();
+    let token = output["access"].as_str().unwrap();
     // Whoever else logs in there gets a token, and no access.
     let refused = run("mcp-python", &[LOGIN, &url, "bob"]).await.unwrap_err();
     assert!(refused.contains("the token proves no key"), "{refused}");

@@ -27,11 +27,11 @@ fn tear_journal(path: &Path) {
     write_partially(path, end as u64, b"O1JF");
 }
 
-/// The newest file in the folder whose name ends in `suffix`.
-fn newest(folder: &Path, suffix: &str) -> PathBuf {
-    let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+/// The newest file in the directory whose name ends in `suffix`.
+fn newest(directory: &Path, suffix: &str) -> PathBuf {
+    let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let named = files.filter(|path| path.to_str().unwrap().ends_with(suffix));
-    named.max().unwrap_or_else(|| panic!("no *{suffix} in {}", folder.display()))
+    named.max().unwrap_or_else(|| panic!("no *{suffix} in {}", directory.display()))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

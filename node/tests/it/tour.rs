@@ -4,8 +4,8 @@ use crate::cluster::run;
 
 #[tokio::test]
 async fn every_step_of_the_tour_succeeds() {
-    let folder = tempfile::tempdir().unwrap();
-    let dir = folder.path().to_str().unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path().to_str().unwrap();
     let (succeeded, output) = run(&["dev", "--tour", "--base-port", "20100", "--dir", dir]).await;
     assert!(succeeded, "{output}");
     assert!(output.contains("Every step came out as expected."), "{output}");

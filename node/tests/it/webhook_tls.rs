@@ -15,20 +15,22 @@ use crate::cluster::{Cluster, eventually};
 use crate::webhooks::{LEVELS, Receiver, delivery, set_at, spend};
 
 /// Creates an authority and its certificate for 127.0.0.1, with the commands that operators use.
-async fn authority(cluster: &Cluster, folder: &Path) {
-    let folder = folder.to_str().unwrap();
-    for args in
-        [&["pki", "ca", "--dir", folder][..], &["pki", "node", "hook", "--dir", folder, "--ip", "127.0.0.1"]]
-    {
+async fn authority(cluster: &Cluster, directory: &Path) {
+    let directory = directory.to_str().unwrap();
+    for args in [
+        &["pki", "ca", "--dir", directory][..],
+        &["pki", "node", "hook", "--dir", directory, "--ip", "127.0.0.1"],
+    ] {
         let (made, output) = cluster.run(args).await;
         assert!(made, "{args:?}: {output}");
     }
 }
 
-/// Starts a receiver with the certificate in the folder. Returns its port.
-async fn listen(receiver: &Receiver, folder: &Path) -> u16 {
-    let chain = CertificateDer::pem_file_iter(folder.join("hook.pem")).unwrap().map(Result::unwrap).collect();
-    let key = PrivateKeyDer::from_pem_file(folder.join("hook-key.pem")).unwrap();
+/// Starts a receiver with the certificate in the directory. Returns its port.
+async fn listen(receiver: &Receiver, directory: &Path) -> u16 {
+    let chain =
+        CertificateDer::pem_file_iter(directory.join("hook.pem")).unwrap().map(Result::unwrap).collect();
+    let key = PrivateKeyDer::from_pem_file(directory.join("hook-key.pem")).unwrap();
     let config = ServerConfig::builder_with_provider(default_provider().into())
         .with_safe_default_protocol_versions()
         .unwrap()
@@ -51,10 +53,10 @@ async fn listen(receiver: &Receiver, folder: &Path) -> u16 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_webhook_is_delivered_only_to_a_trusted_receiver() {
     let mut cluster = Cluster::start(103).await;
-    let folder = cluster.path("hooks");
-    authority(&cluster, &folder).await;
+    let directory = cluster.path("hooks");
+    authority(&cluster, &directory).await;
     let receiver = Receiver::default();
-    let port = listen(&receiver, &folder).await;
+    let port = listen(&receiver, &directory).await;
     let secret = set_at(&cluster, &format!("https://127.0.0.1:{port}/budgets")).await;
     spend(&cluster, 2).await;
     for node in 1..=3 {

@@ -1,6 +1,6 @@
 //! Approvals, and their steps in the log.
 
-use only1mcp_domain::model::{Approval, ApprovalChange, ApprovalStatus, ApprovalStep, Wanted};
+use only1mcp_domain::model::{Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject};
 use only1mcp_domain::time::TimestampMs;
 
 use super::error::DecodeError;
@@ -8,15 +8,18 @@ use super::parts::{Decoded, Raw as _, Text as _, optional_text, raw, record, req
 use crate::log::approval_change::{Ask, Decide, End, Park, Step};
 use crate::{log, model};
 
-impl From<&Wanted> for model::Wanted {
-    fn from(wanted: &Wanted) -> Self {
-        let digest =
-            if let Wanted::Call { digest, .. } = wanted { digest.to_wire() } else { Default::default() };
+impl From<&ApprovalSubject> for model::Wanted {
+    fn from(wanted: &ApprovalSubject) -> Self {
+        let digest = if let ApprovalSubject::Call { digest, .. } = wanted {
+            digest.to_wire()
+        } else {
+            Default::default()
+        };
         Self { kind: wanted.kind().to_owned(), name: wanted.name().to_owned(), digest }
     }
 }
 
-impl TryFrom<model::Wanted> for Wanted {
+impl TryFrom<model::Wanted> for ApprovalSubject {
     type Error = DecodeError;
 
     fn try_from(wire: model::Wanted) -> Decoded<Self> {
@@ -78,8 +81,8 @@ impl TryFrom<model::Approval> for Approval {
 }
 
 impl From<&ApprovalChange> for log::ApprovalChange {
-    fn from(told: &ApprovalChange) -> Self {
-        let step = match told.step.clone() {
+    fn from(change: &ApprovalChange) -> Self {
+        let step = match change.step.clone() {
             ApprovalStep::Park { item, digest, rule, secrets } => Step::Park(Park {
                 item,
                 digest: digest.to_wire(),
@@ -97,7 +100,7 @@ impl From<&ApprovalChange> for log::ApprovalChange {
             }),
             ApprovalStep::End => Step::End(End {}),
         };
-        Self { tenant: told.tenant.to_wire(), id: told.id.to_wire(), step: Some(step) }
+        Self { tenant: change.tenant.to_wire(), id: change.id.to_wire(), step: Some(step) }
     }
 }
 

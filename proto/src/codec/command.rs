@@ -56,7 +56,7 @@ fn write(command: &Command) -> Kind {
         Command::Tick { node } => Kind::Tick(log::Tick { node: node.0 }),
         Command::OpenIncarnation { node } => Kind::OpenIncarnation(log::OpenIncarnation { node: node.0 }),
         Command::Activity(batch) => Kind::Activity(batch.into()),
-        Command::SealJournal { node } => Kind::SealJournal(log::SealJournal { node: node.0 }),
+        Command::CloseJournal { node } => Kind::SealJournal(log::SealJournal { node: node.0 }),
         Command::Record(RecordCommand::CreateTenant(tenant)) => Kind::CreateTenant((&**tenant).into()),
         Command::Record(RecordCommand::UpdateTenant { tenant, if_revision }) => {
             Kind::UpdateTenant(log::UpdateTenant {
@@ -97,13 +97,13 @@ fn write(command: &Command) -> Kind {
         Command::RecoverAdmin { key } => Kind::RecoverAdmin(key.into()),
         Command::LogIn(login) => Kind::LogIn((&**login).into()),
         Command::RenewLogin(renewal) => Kind::RenewLogin((&**renewal).into()),
-        Command::ReportFindings(found) => Kind::ReportFindings((&**found).into()),
-        Command::SeeTools(seen) => Kind::SeeTools(seen.into()),
-        Command::Approval(told) => Kind::Approval((&**told).into()),
-        Command::KeepTokens(told) => Kind::KeepTokens((&**told).into()),
+        Command::ReportAlertEvaluation(found) => Kind::ReportFindings((&**found).into()),
+        Command::RecordTools(seen) => Kind::SeeTools(seen.into()),
+        Command::Approval(change) => Kind::Approval((&**change).into()),
+        Command::KeepTokens(change) => Kind::KeepTokens((&**change).into()),
         Command::Prove(proof) => Kind::Prove((&**proof).into()),
         Command::ResetCredential(reset) => Kind::ResetCredential(reset.into()),
-        Command::Provision(told) => Kind::Provision((&**told).into()),
+        Command::Provision(change) => Kind::Provision((&**change).into()),
         Command::Record(RecordCommand::PutRole { role, if_revision }) => {
             Kind::PutRole(log::PutRole { role: Some(role.into()), if_revision: *if_revision })
         }
@@ -184,16 +184,16 @@ fn write(command: &Command) -> Kind {
         Command::Record(RecordCommand::DeleteWebhook { tenant, webhook }) => {
             Kind::DeleteWebhook(log::DeleteWebhook { tenant: tenant.to_wire(), webhook: webhook.to_wire() })
         }
-        Command::AssignDuty { duty, node, after } => {
-            Kind::AssignDuty(log::AssignDuty { duty: Some(duty.into()), node: node.0, after: *after })
+        Command::AssignJob { job, node, after } => {
+            Kind::AssignDuty(log::AssignDuty { duty: Some(job.into()), node: node.0, after: *after })
         }
-        Command::AdvanceDuty(progress) => Kind::AdvanceDuty(progress.into()),
+        Command::AdvanceJob(progress) => Kind::AdvanceDuty(progress.into()),
         Command::AddSubjectKeys(keys) => Kind::AddSubjectKeys(subject::write_keys(keys)),
         Command::OfferGeneration(offer) => Kind::OfferGeneration(offer.into()),
         Command::BeginGeneration { generation } => {
             Kind::BeginGeneration(log::BeginGeneration { generation: *generation })
         }
-        Command::TellGenerations { node, held } => Kind::TellGenerations(subject::write_held(*node, held)),
+        Command::ReportGenerations { node, held } => Kind::TellGenerations(subject::write_held(*node, held)),
         Command::RewrapSubjects(keys) => Kind::RewrapSubjects(subject::write_keys(keys)),
         Command::EraseSubject { tenant, principal } => {
             Kind::EraseSubject(log::SubjectName { tenant: tenant.to_wire(), principal: principal.to_wire() })
@@ -265,8 +265,8 @@ impl TryFrom<log::Command> for Command {
             Kind::Change(c) => Self::Change(c.try_into()?),
             Kind::LogIn(c) => Self::LogIn(Box::new(c.try_into()?)),
             Kind::RenewLogin(c) => Self::RenewLogin(Box::new(c.try_into()?)),
-            Kind::ReportFindings(c) => Self::ReportFindings(Box::new(c.try_into()?)),
-            Kind::SeeTools(c) => Self::SeeTools(c.try_into()?),
+            Kind::ReportFindings(c) => Self::ReportAlertEvaluation(Box::new(c.try_into()?)),
+            Kind::SeeTools(c) => Self::RecordTools(c.try_into()?),
             Kind::Approval(c) => Self::Approval(Box::new(c.try_into()?)),
             Kind::KeepTokens(c) => Self::KeepTokens(Box::new(c.try_into()?)),
             Kind::Prove(c) => Self::Prove(Box::new(c.try_into()?)),
@@ -289,18 +289,18 @@ impl TryFrom<log::Command> for Command {
                 tenant: text("DeleteWebhook.tenant", &c.tenant)?,
                 webhook: text("DeleteWebhook.webhook", &c.webhook)?,
             }),
-            Kind::AssignDuty(c) => Self::AssignDuty {
-                duty: record("AssignDuty.duty", c.duty)?,
+            Kind::AssignDuty(c) => Self::AssignJob {
+                job: record("AssignDuty.duty", c.duty)?,
                 node: NodeId(c.node),
                 after: c.after,
             },
-            Kind::AdvanceDuty(c) => Self::AdvanceDuty(c.try_into()?),
+            Kind::AdvanceDuty(c) => Self::AdvanceJob(c.try_into()?),
             Kind::AddSubjectKeys(c) => Self::AddSubjectKeys(subject::read_keys(c)?),
             Kind::OfferGeneration(c) => Self::OfferGeneration(c.try_into()?),
             Kind::BeginGeneration(c) => Self::BeginGeneration { generation: c.generation },
             Kind::TellGenerations(c) => {
                 let (node, held) = subject::read_held(&c)?;
-                Self::TellGenerations { node, held }
+                Self::ReportGenerations { node, held }
             }
             Kind::RewrapSubjects(c) => Self::RewrapSubjects(subject::read_keys(c)?),
             Kind::EraseSubject(c) => Self::EraseSubject {
@@ -391,7 +391,7 @@ impl TryFrom<log::Command> for Command {
             Kind::Tick(c) => Self::Tick { node: NodeId(c.node) },
             Kind::OpenIncarnation(c) => Self::OpenIncarnation { node: NodeId(c.node) },
             Kind::Activity(c) => Self::Activity(c.try_into()?),
-            Kind::SealJournal(c) => Self::SealJournal { node: NodeId(c.node) },
+            Kind::SealJournal(c) => Self::CloseJournal { node: NodeId(c.node) },
             Kind::CreateTenant(c) => Self::Record(RecordCommand::CreateTenant(Box::new(c.try_into()?))),
             Kind::UpdateTenant(c) => Self::Record(RecordCommand::UpdateTenant {
                 tenant: Box::new(record("UpdateTenant.tenant", c.tenant)?),

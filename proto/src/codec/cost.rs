@@ -1,7 +1,7 @@
 //! Costs of calls, cost records, corrections, and the usage of a month that prices and discounts depend on.
 
 use only1mcp_domain::command::CorrectCost;
-use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPlace, CostRecord, PricedLine};
+use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
 use only1mcp_domain::ids::{AuditIndex, NodeId};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::PicoUsd;
@@ -96,13 +96,13 @@ impl TryFrom<log::Cost> for Cost {
     }
 }
 
-fn write_place(CostPlace { at, index, part }: CostPlace) -> log::CorrectedRecord {
+fn write_place(CostPosition { at, index, part }: CostPosition) -> log::CorrectedRecord {
     log::CorrectedRecord { log_time_ms: at.0, audit_index: index.0, part }
 }
 
-fn read_place(wire: log::CorrectedRecord) -> CostPlace {
+fn read_place(wire: log::CorrectedRecord) -> CostPosition {
     let (at, index) = (TimestampMs(wire.log_time_ms), AuditIndex(wire.audit_index));
-    CostPlace { at, index, part: wire.part }
+    CostPosition { at, index, part: wire.part }
 }
 
 impl From<&CostRecord> for log::CostRecord {

@@ -6,16 +6,15 @@
 //! proposes. No other rules are checked here: a rule that changed later would make accepted entries unreadable.
 
 mod activity;
+mod alert_evaluation;
 mod approval;
 mod audit_read;
 mod command;
 mod cost;
-mod duty;
 mod entry;
 mod epoch;
 mod error;
 mod fields;
-mod findings;
 mod form;
 mod ledger;
 mod login;
@@ -29,6 +28,7 @@ mod record;
 mod rejection;
 mod retention;
 mod row;
+mod singleton_job;
 mod subject;
 mod upstreams;
 

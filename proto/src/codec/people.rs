@@ -1,8 +1,8 @@
 //! The commands of passwords, second factors and SCIM.
 
 use only1mcp_domain::model::{
-    AlertStep, Confidential, Counter, Flow, Kept, Look, Method, Proof, Provision, Provisioned, Reset, Step,
-    TokenStep,
+    AlertStep, AuthStep, Confidential, Counter, Flow, Look, Method, Proof, Provision, Provisioned, Reset,
+    StoredSecrets, TokenStep,
 };
 
 use super::error::DecodeError;
@@ -27,11 +27,11 @@ macro_rules! by_name {
     };
 }
 
-by_name!(AlertStep, Counter, Flow, Look, Method, Step, TokenStep);
+by_name!(AlertStep, Counter, Flow, Look, Method, AuthStep, TokenStep);
 
 messages! {
     Confidential <=> model::Confidential { text, slot: optional_message }
-    Kept <=> log::KeptSecrets { secrets: message, methods, names }
+    StoredSecrets <=> log::KeptSecrets { secrets: message, methods, names }
     Proof <=> log::Proof {
         tenant: text, principal: text, provider: text, step: text, method: optional_text,
         counter: optional_text, version, login: optional_text, kept: optional_message,
@@ -66,8 +66,8 @@ impl TryFrom<log::ResetCredential> for Reset {
 }
 
 impl From<&Provision> for log::Provision {
-    fn from(told: &Provision) -> Self {
-        let what = match &told.what {
+    fn from(change: &Provision) -> Self {
+        let what = match &change.what {
             Provisioned::User { person, profile, names } => What::User(Box::new(User {
                 person: Some((&**person).into()),
                 profile: Some(profile.into()),
@@ -83,10 +83,10 @@ impl From<&Provision> for log::Provision {
             Provisioned::GroupGone => What::GroupGone(Gone {}),
         };
         Self {
-            tenant: told.tenant.to_wire(),
-            provider: told.provider.to_wire(),
-            id: told.id.to_wire(),
-            revision: told.revision,
+            tenant: change.tenant.to_wire(),
+            provider: change.provider.to_wire(),
+            id: change.id.to_wire(),
+            revision: change.revision,
             what: Some(what),
         }
     }

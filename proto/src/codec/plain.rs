@@ -1,14 +1,17 @@
 //! The kinds of records without a table of their own, and their secrets.
 
 use only1mcp_domain::model::{
-    AccessOffer, Alert, AnyRecord, Approval, Catalogue, Credential, Link, LoginPolicy, Mask, Matter, Note,
-    Project, Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
+    AccessOffer, Alert, AnyRecord, Approval, Catalogue, Credential, Link, LoginPolicy, Mask, Note, Project,
+    Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
 };
 
 use super::error::DecodeError;
 use super::parts::{Text as _, required, text};
 use crate::model;
 use crate::model::plain_record::Kind;
+
+/// `plain_records!` uses one name for a kind's type and for its message.
+type Matter = only1mcp_domain::model::AlertInstance;
 
 /// Converts the kinds of `records.proto`. A field is an identifier (after `in`), the same on both sides, sealed (after `+`), or a
 /// list of messages (in brackets). The kinds in the first line have conversions of their own.

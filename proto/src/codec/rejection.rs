@@ -59,7 +59,7 @@ impl From<&Rejection> for log::Rejection {
                 id: id.clone(),
                 owner: owner.clone(),
             }),
-            Rejection::DutyFenced { assigned_at } => Kind::DutyFenced(*assigned_at),
+            Rejection::JobFenced { assigned_at } => Kind::DutyFenced(*assigned_at),
             Rejection::RetentionTooEarly { class, days } => {
                 Kind::RetentionTooEarly(log::RetentionTooEarly { class: class.clone(), days: *days })
             }
@@ -103,7 +103,7 @@ impl TryFrom<log::Rejection> for Rejection {
                 by: Box::new((*required("PartRefused.by", r.by)?).try_into()?),
             },
             Kind::OtherSource(r) => Self::OtherSource { kind: r.kind, id: r.id, owner: r.owner },
-            Kind::DutyFenced(assigned_at) => Self::DutyFenced { assigned_at },
+            Kind::DutyFenced(assigned_at) => Self::JobFenced { assigned_at },
             Kind::RetentionTooEarly(r) => Self::RetentionTooEarly { class: r.class, days: r.days },
         })
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use only1mcp_domain::audit::{DropRule, RetentionClass};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::model::{Dropped, PayloadDrop, Retention, RetentionDays};
+use only1mcp_domain::model::{AppliedDrop, PayloadDrop, Retention, RetentionDays};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
@@ -115,11 +115,11 @@ pub(super) fn read_retention(wire: log::RetentionRow) -> Decoded<RowValue> {
     Ok(RowValue::Retention(Retention { revision: wire.revision, days, wanted: wire.wanted }))
 }
 
-pub(super) fn write_dropped(dropped: &Dropped) -> log::DroppedRow {
+pub(super) fn write_dropped(dropped: &AppliedDrop) -> log::DroppedRow {
     log::DroppedRow { drop: Some((&dropped.drop).into()), record: dropped.record.0 }
 }
 
 pub(super) fn read_dropped(wire: log::DroppedRow) -> Decoded<RowValue> {
     let drop = record("DroppedRow.drop", wire.drop)?;
-    Ok(RowValue::Dropped(Arc::new(Dropped { drop, record: AuditIndex(wire.record) })))
+    Ok(RowValue::Dropped(Arc::new(AppliedDrop { drop, record: AuditIndex(wire.record) })))
 }

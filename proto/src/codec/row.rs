@@ -3,14 +3,13 @@
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{AuditIndex, Incarnation, NodeId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{PastRow, Version, Was};
+use only1mcp_domain::model::{PolicyHistoryRow, PreviousRecord, Version};
 use only1mcp_domain::row::{ActivityRow, HeadRow, MetaRow, RowValue, Table};
 use only1mcp_domain::state::{BatchSeen, CommandSeen, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use prost::Message as _;
 
 use super::cost;
-use super::duty;
 use super::error::{DecodeError, Problem};
 use super::form::write_secret;
 use super::ledger;
@@ -19,6 +18,7 @@ use super::outcome;
 use super::parts::{Decoded, Raw as _, Text as _, fixed, message, raw, required, text};
 use super::record;
 use super::retention;
+use super::singleton_job;
 use super::subject;
 use crate::log;
 use crate::log::past_row::{self, Part};
@@ -69,7 +69,7 @@ fn write(row: &RowValue) -> Option<Kind> {
             node: activity.node.0,
             incarnation: activity.incarnation,
             last_sequence: activity.last_sequence,
-            journal_sealed: activity.journal_sealed,
+            journal_sealed: activity.journal_closed,
             unjournaled: activity.unjournaled,
         }),
         RowValue::Batch { node, seen } => Kind::Batch(log::BatchRow {
@@ -110,7 +110,7 @@ fn write(row: &RowValue) -> Option<Kind> {
             metering: metering.to_wire(),
             bounds: write_amounts(bounds),
         }),
-        RowValue::Duty { id, duty } => Kind::Duty(duty::write_duty(id, duty)),
+        RowValue::SingletonJob { id, job } => Kind::Duty(singleton_job::write_job(id, job)),
         RowValue::Subject { tenant, principal, subject } => {
             Kind::Subject(subject::write_subject(tenant, principal, subject))
         }
@@ -145,7 +145,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
             node: NodeId(r.node),
             incarnation: r.incarnation,
             last_sequence: r.last_sequence,
-            journal_sealed: r.journal_sealed,
+            journal_closed: r.journal_sealed,
             unjournaled: r.unjournaled,
         }),
         Kind::Batch(r) => RowValue::Batch {
@@ -187,7 +187,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
         },
         Kind::Cost(r) => cost::read_record(r)?,
         Kind::Raised(r) => cost::read_raised(&r)?,
-        Kind::Duty(r) => duty::read_duty(r)?,
+        Kind::Duty(r) => singleton_job::read_job(r)?,
         Kind::Subject(r) => subject::read_subject(r)?,
         Kind::Erasure(r) => RowValue::Erasure(r.try_into()?),
         Kind::Retention(r) => retention::read_retention(r)?,
@@ -225,17 +225,17 @@ fn read_meta(wire: log::MetaRow) -> Decoded<MetaRow> {
     })
 }
 
-fn write_past(row: &PastRow) -> Part {
+fn write_past(row: &PolicyHistoryRow) -> Part {
     match row {
-        PastRow::Since(since) => Part::SinceMs(since.0),
-        PastRow::Gap { from, to } => Part::Gap(past_row::Gap { from_ms: from.0, to_ms: to.0 }),
-        PastRow::Dropped { tenant, until } => {
+        PolicyHistoryRow::Since(since) => Part::SinceMs(since.0),
+        PolicyHistoryRow::Gap { from, to } => Part::Gap(past_row::Gap { from_ms: from.0, to_ms: to.0 }),
+        PolicyHistoryRow::Dropped { tenant, until } => {
             Part::Dropped(past_row::Dropped { tenant: tenant.to_wire(), until_ms: until.0 })
         }
-        PastRow::Version(version) => {
+        PolicyHistoryRow::Version(version) => {
             let (record, kind, name) = match &version.was {
-                Was::Record(record) => (Some((&**record).into()), String::new(), String::new()),
-                Was::Absent { kind, name } => (None, kind.clone(), name.clone()),
+                PreviousRecord::Record(record) => (Some((&**record).into()), String::new(), String::new()),
+                PreviousRecord::Absent { kind, name } => (None, kind.clone(), name.clone()),
             };
             let Version { tenant, log_index, ordinal, until, .. } = &**version;
             let (tenant, log_index, ordinal) = (tenant.to_wire(), *log_index, *ordinal);
@@ -252,21 +252,22 @@ fn write_past(row: &PastRow) -> Part {
     }
 }
 
-fn read_past(part: Part) -> Decoded<PastRow> {
+fn read_past(part: Part) -> Decoded<PolicyHistoryRow> {
     Ok(match part {
-        Part::SinceMs(since) => PastRow::Since(TimestampMs(since)),
-        Part::Gap(r) => PastRow::Gap { from: TimestampMs(r.from_ms), to: TimestampMs(r.to_ms) },
-        Part::Dropped(r) => {
-            PastRow::Dropped { tenant: text("PastRow.tenant", &r.tenant)?, until: TimestampMs(r.until_ms) }
-        }
-        Part::Version(r) => PastRow::Version(std::sync::Arc::new(Version {
+        Part::SinceMs(since) => PolicyHistoryRow::Since(TimestampMs(since)),
+        Part::Gap(r) => PolicyHistoryRow::Gap { from: TimestampMs(r.from_ms), to: TimestampMs(r.to_ms) },
+        Part::Dropped(r) => PolicyHistoryRow::Dropped {
+            tenant: text("PastRow.tenant", &r.tenant)?,
+            until: TimestampMs(r.until_ms),
+        },
+        Part::Version(r) => PolicyHistoryRow::Version(std::sync::Arc::new(Version {
             tenant: text("PastRow.tenant", &r.tenant)?,
             log_index: r.log_index,
             ordinal: r.ordinal,
             until: TimestampMs(r.until_ms),
             was: match r.record {
-                Some(record) => Was::Record(Box::new(record.try_into()?)),
-                None => Was::Absent { kind: r.kind, name: r.name },
+                Some(record) => PreviousRecord::Record(Box::new(record.try_into()?)),
+                None => PreviousRecord::Absent { kind: r.kind, name: r.name },
             },
         })),
     })

@@ -3,7 +3,8 @@
 use only1mcp_domain::command::AdoptKeys;
 use only1mcp_domain::ids::{NodeId, PrincipalId, TenantId};
 use only1mcp_domain::model::{
-    Erased, Erasure, Held, Offer, Personal, Slot, Subject, SubjectKey, TenantKey, WrappedKey,
+    EncryptedSlot, Erased, Erasure, GenerationOffer, HeldGenerations, Personal, Subject, SubjectKey,
+    TenantKey, WrappedKey,
 };
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
@@ -14,11 +15,11 @@ use super::parts::{Decoded, Raw as _, Text as _, optional_raw, raw, record, requ
 use crate::{log, model};
 
 messages! {
-    Slot <=> model::Slot { key: raw, commitment: raw, ciphertext: byte_vec }
+    EncryptedSlot <=> model::Slot { key: raw, commitment: raw, ciphertext: byte_vec }
     TenantKey <=> model::TenantKey { id: raw, by as wrapped_by, bytes as wrapped_key: byte_vec }
     WrappedKey <=> log::WrappedKey { id: raw, generation, bytes as wrapped: byte_vec }
     SubjectKey <=> log::SubjectKey { tenant: text, principal: text, key: message }
-    Offer <=> log::GenerationOffer { generation, check: raw, node: number }
+    GenerationOffer <=> log::GenerationOffer { generation, check: raw, node: number }
 }
 
 /// The id of the key is in the slot and not repeated. Generation 0 stands for no key, because generations begin at 1.
@@ -37,7 +38,7 @@ impl TryFrom<model::SealedPersonal> for Personal {
     type Error = DecodeError;
 
     fn try_from(wire: model::SealedPersonal) -> Result<Self, DecodeError> {
-        let slot: Slot = record("SealedPersonal.slot", wire.slot)?;
+        let slot: EncryptedSlot = record("SealedPersonal.slot", wire.slot)?;
         let key = (wire.generation != 0).then(|| WrappedKey {
             id: slot.key,
             generation: wire.generation,
@@ -55,7 +56,7 @@ pub(super) fn read_keys(wire: log::SubjectKeys) -> Decoded<Vec<SubjectKey>> {
     wire.keys.into_iter().map(TryInto::try_into).collect()
 }
 
-pub(super) fn write_held(node: NodeId, held: &Held) -> log::GenerationsHeld {
+pub(super) fn write_held(node: NodeId, held: &HeldGenerations) -> log::GenerationsHeld {
     log::GenerationsHeld {
         node: node.0,
         oldest: held.oldest,
@@ -65,11 +66,11 @@ pub(super) fn write_held(node: NodeId, held: &Held) -> log::GenerationsHeld {
     }
 }
 
-pub(super) fn read_held(wire: &log::GenerationsHeld) -> Decoded<(NodeId, Held)> {
+pub(super) fn read_held(wire: &log::GenerationsHeld) -> Decoded<(NodeId, HeldGenerations)> {
     let check = raw("GenerationsHeld.check", &wire.check)?;
     Ok((
         NodeId(wire.node),
-        Held {
+        HeldGenerations {
             oldest: wire.oldest,
             newest: wire.newest,
             check,

@@ -1,6 +1,6 @@
 //! The commands of pinned tools, and of people's tokens for upstreams.
 
-use only1mcp_domain::model::{SeenTool, Sighting, TokenChange};
+use only1mcp_domain::model::{ObservedTool, TokenChange, ToolObservation};
 
 use super::error::DecodeError;
 use super::messages::messages;
@@ -8,9 +8,9 @@ use super::parts::{Decoded, Text as _, text};
 use crate::log;
 use crate::log::sighting::Tool;
 
-impl From<&Sighting> for log::Sighting {
-    fn from(seen: &Sighting) -> Self {
-        let tool = |SeenTool { name, definition, marks }| Tool { name, definition, marks };
+impl From<&ToolObservation> for log::Sighting {
+    fn from(seen: &ToolObservation) -> Self {
+        let tool = |ObservedTool { name, definition, marks }| Tool { name, definition, marks };
         Self {
             tenant: seen.tenant.to_wire(),
             upstream: seen.upstream.to_wire(),
@@ -20,11 +20,11 @@ impl From<&Sighting> for log::Sighting {
     }
 }
 
-impl TryFrom<log::Sighting> for Sighting {
+impl TryFrom<log::Sighting> for ToolObservation {
     type Error = DecodeError;
 
     fn try_from(wire: log::Sighting) -> Decoded<Self> {
-        let tool = |Tool { name, definition, marks }| SeenTool { name, definition, marks };
+        let tool = |Tool { name, definition, marks }| ObservedTool { name, definition, marks };
         Ok(Self {
             tenant: text("Sighting.tenant", &wire.tenant)?,
             upstream: text("Sighting.upstream", &wire.upstream)?,

@@ -22,7 +22,7 @@ use super::method::{Method, Pending};
 type Responses = BoxStream<'static, Result<Vec<u8>, Status>>;
 
 /// A method of the service type `S`.
-type Call<S, Q, R> = for<'a> fn(&'a S, Request<Q>) -> Pending<'a, R>;
+type MethodFn<S, Q, R> = for<'a> fn(&'a S, Request<Q>) -> Pending<'a, R>;
 
 #[derive(Clone)]
 struct Handler(Arc<dyn Fn(Request<Bytes>) -> Pending<'static, Responses> + Send + Sync>);
@@ -66,7 +66,7 @@ impl Server {
         &mut self,
         method: &'static Method<Q, R>,
         service: &Arc<S>,
-        call: Call<S, Q, R>,
+        call: MethodFn<S, Q, R>,
     ) {
         self.add(method, service, call, |method, message| single((method.encode_response)(&message)));
     }
@@ -76,7 +76,7 @@ impl Server {
         &mut self,
         method: &'static Method<Q, R>,
         service: &Arc<S>,
-        call: Call<S, Q, M>,
+        call: MethodFn<S, Q, M>,
     ) where
         M: Stream<Item = Result<R, Status>> + Send + 'static,
     {
@@ -89,7 +89,7 @@ impl Server {
         &mut self,
         method: &'static Method<Q, R>,
         service: &Arc<S>,
-        call: Call<S, Q, M>,
+        call: MethodFn<S, Q, M>,
         encode: fn(&'static Method<Q, R>, M) -> Responses,
     ) {
         let service = service.clone();

@@ -23,7 +23,7 @@ impl Gen {
             node,
             incarnation: 1,
             last_sequence: 2,
-            journal_sealed: false,
+            journal_closed: false,
             unjournaled: g.number(),
         };
         [

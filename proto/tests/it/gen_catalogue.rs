@@ -14,9 +14,11 @@ const GROUP: u64 = 330;
 impl Gen {
     pub fn catalogue_entries(&self) -> [Entry; 2] {
         let mut g = self.separate(GROUP);
-        let tools = g.list(|g| SeenTool { name: g.text(), definition: g.text(), marks: g.list(Gen::text) });
-        let seen = Sighting { tenant: g.tenant_id(), upstream: g.upstream().id, look: Look::First, tools };
-        let told = TokenChange {
+        let tools =
+            g.list(|g| ObservedTool { name: g.text(), definition: g.text(), marks: g.list(Gen::text) });
+        let seen =
+            ToolObservation { tenant: g.tenant_id(), upstream: g.upstream().id, look: Look::First, tools };
+        let change = TokenChange {
             tenant: g.tenant_id(),
             principal: g.principal_id(),
             upstream: g.upstream().id,
@@ -24,7 +26,7 @@ impl Gen {
             revision: g.number(),
             secrets: g.option(Gen::confidential),
         };
-        [Command::SeeTools(seen), Command::KeepTokens(Box::new(told))].map(|command| g.entry(command))
+        [Command::RecordTools(seen), Command::KeepTokens(Box::new(change))].map(|command| g.entry(command))
     }
 
     pub fn catalogue_rows(&self) -> [RowValue; 6] {

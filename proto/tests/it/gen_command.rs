@@ -141,7 +141,7 @@ impl Gen {
             Command::Tick { node: self.node_id() },
             Command::OpenIncarnation { node: self.node_id() },
             Command::Activity(self.batch()),
-            Command::SealJournal { node: self.node_id() },
+            Command::CloseJournal { node: self.node_id() },
             Command::Record(RecordCommand::CreateTenant(Box::new(self.tenant()))),
             Command::Record(RecordCommand::UpdateTenant {
                 tenant: Box::new(self.tenant()),

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use only1mcp_domain::activity::{Admission, Completion, Record};
 use only1mcp_domain::command::{Command, CorrectCost, RecordCommand};
-use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPlace, CostRecord, PricedLine};
+use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
 use only1mcp_domain::ids::{AuditIndex, CallId, DiscountId, MeteringId, PriceId};
 use only1mcp_domain::model::{Measure, Tags};
 use only1mcp_domain::money::{Exact, PicoUsd};
 use only1mcp_domain::price::{
     Amounts, CacheDiscount, CommitmentDiscount, Currency, Discount, DiscountKind, Discounts, ExchangeRate,
-    Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine, QuoteRate, Step, Taken,
+    HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine, QuoteRate, Step,
     UsageSource, VolumeDiscount, VolumeTier,
 };
 use only1mcp_domain::row::RowValue;
@@ -132,8 +132,8 @@ impl Gen {
         }
     }
 
-    fn taken<T>(&mut self, make: impl Fn(&mut Self) -> T) -> Option<Taken<T>> {
-        self.option(|g| Taken { id: g.discount_id(), version: g.number(), terms: make(g) })
+    fn taken<T>(&mut self, make: impl Fn(&mut Self) -> T) -> Option<HeldDiscount<T>> {
+        self.option(|g| HeldDiscount { id: g.discount_id(), version: g.number(), terms: make(g) })
     }
 
     pub fn quote(&mut self) -> Quote {
@@ -204,7 +204,7 @@ impl Gen {
                 measure: g.option(|g| g.pick(&[Measure::Cost, Measure::Tokens, Measure::Calls])),
                 amount: g.money(),
             }),
-            corrects: self.option(|g| CostPlace { at: g.time(), index: AuditIndex(g.number()), part: 0 }),
+            corrects: self.option(|g| CostPosition { at: g.time(), index: AuditIndex(g.number()), part: 0 }),
         }
     }
 
@@ -238,7 +238,7 @@ impl Gen {
             }),
             Command::CorrectCost(Box::new(CorrectCost {
                 tenant: self.tenant_id(),
-                record: CostPlace { at: self.time(), index: AuditIndex(self.number()), part: 0 },
+                record: CostPosition { at: self.time(), index: AuditIndex(self.number()), part: 0 },
                 charges: self.list(|g| (g.account_key(), g.money())),
                 reason: self.text(),
             })),

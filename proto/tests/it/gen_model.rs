@@ -1,7 +1,7 @@
 //! Generates the records of the model.
 
 use only1mcp_domain::audit::{
-    AuditEvent, EventActor, EventKind, EventOutcome, EventResource, SealedEvent, Severity,
+    AuditEvent, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Severity,
 };
 use only1mcp_domain::ids::{
     ApiKeyId, AuditIndex, CallId, DecisionId, GrantId, NodeId, PrincipalId, ProjectId, Revision, RoleId,
@@ -388,8 +388,8 @@ impl Gen {
         }
     }
 
-    pub fn sealed_event(&mut self) -> SealedEvent {
-        SealedEvent {
+    pub fn sealed_event(&mut self) -> ChainedEvent {
+        ChainedEvent {
             index: AuditIndex(self.number()),
             bytes: self.list(|g| g.bits() as u8),
             digest: self.digest(),

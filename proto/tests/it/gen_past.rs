@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::model::{AnyRecord, PastRow, Version, Was};
+use only1mcp_domain::model::{AnyRecord, PolicyHistoryRow, PreviousRecord, Version};
 use only1mcp_domain::row::RowValue;
 
 use crate::random::Gen;
@@ -14,17 +14,24 @@ impl Gen {
     pub fn past_rows(&self) -> Vec<RowValue> {
         let mut g = self.separate(GROUP);
         let mut rows = vec![
-            PastRow::Since(g.time()),
-            PastRow::Gap { from: g.time(), to: g.time() },
-            PastRow::Dropped { tenant: g.tenant_id(), until: g.time() },
+            PolicyHistoryRow::Since(g.time()),
+            PolicyHistoryRow::Gap { from: g.time(), to: g.time() },
+            PolicyHistoryRow::Dropped { tenant: g.tenant_id(), until: g.time() },
         ];
-        let absent = Was::Absent { kind: "grant".to_owned(), name: g.slug() };
+        let absent = PreviousRecord::Absent { kind: "grant".to_owned(), name: g.slug() };
         let records: [AnyRecord; 4] =
             [g.tenant().into(), g.principal().into(), g.upstream().into(), g.grant().into()];
-        let kept = records.iter().map(|record| Was::Record(Box::new(record.deciding_part().unwrap())));
+        let kept =
+            records.iter().map(|record| PreviousRecord::Record(Box::new(record.deciding_part().unwrap())));
         for was in [absent].into_iter().chain(kept) {
             let (tenant, log_index, ordinal, until) = (g.tenant_id(), g.number(), g.number32(), g.time());
-            rows.push(PastRow::Version(Arc::new(Version { tenant, log_index, ordinal, until, was })));
+            rows.push(PolicyHistoryRow::Version(Arc::new(Version {
+                tenant,
+                log_index,
+                ordinal,
+                until,
+                was,
+            })));
         }
         rows.into_iter().map(RowValue::Past).collect()
     }

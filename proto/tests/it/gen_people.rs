@@ -4,8 +4,8 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::{Batch, Record, Unauthenticated};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::model::{
-    AnyRecord, ApiKey, Confidential, Counter, Credential, Kept, Login, LoginPolicy, Method, Proof, Provider,
-    Provision, Provisioned, Renewal, Reset, RunAs, ScimUser, Sender, Step,
+    AnyRecord, ApiKey, AuthStep, Confidential, Counter, Credential, Login, LoginPolicy, Method, Proof,
+    Provider, Provision, Provisioned, Renewal, Reset, RunAs, ScimUser, Sender, StoredSecrets,
 };
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
@@ -27,12 +27,12 @@ impl Gen {
             tenant: g.tenant_id(),
             principal: g.principal_id(),
             provider: g.record_id(),
-            step: Step::Passed,
+            step: AuthStep::Passed,
             method: g.option(|_| Method::Totp),
             counter: g.option(|_| Counter::SecondFactor),
             version: g.number(),
             login: g.option(Gen::key_id),
-            kept: g.option(|g| Kept {
+            kept: g.option(|g| StoredSecrets {
                 secrets: g.confidential(),
                 methods: g.list(Gen::text),
                 names: g.list(Gen::text),
@@ -70,14 +70,14 @@ impl Gen {
             },
             Provisioned::GroupGone,
         ] {
-            let told = Provision {
+            let change = Provision {
                 tenant: g.tenant_id(),
                 provider: g.record_id(),
                 id: g.record_id(),
                 revision: g.number(),
                 what,
             };
-            commands.push(Command::Provision(Box::new(told)));
+            commands.push(Command::Provision(Box::new(change)));
         }
         let refusal = Renewal {
             tenant: g.tenant_id(),

@@ -31,7 +31,11 @@ impl Gen {
             },
             ApprovalStep::End,
         ];
-        for wanted in [Wanted::Role(g.role_id()), Wanted::Tool(g.text()), Wanted::BreakGlass(g.role_id())] {
+        for wanted in [
+            ApprovalSubject::Role(g.role_id()),
+            ApprovalSubject::Tool(g.text()),
+            ApprovalSubject::BreakGlass(g.role_id()),
+        ] {
             steps.push(ApprovalStep::Ask { wanted, for_ms: g.number(), reason: g.text() });
         }
         let change = |step| {
@@ -120,7 +124,7 @@ impl Gen {
                 tenant: g.tenant_id(),
                 id: g.record_id(),
                 principal: g.principal_id(),
-                wanted: Wanted::Call { item: g.text(), digest: g.digest() },
+                wanted: ApprovalSubject::Call { item: g.text(), digest: g.digest() },
                 rule: g.rule_id(),
                 rule_revision: g.number(),
                 status: g.pick(&ApprovalStatus::ALL),

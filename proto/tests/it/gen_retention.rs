@@ -5,7 +5,7 @@ use std::sync::Arc;
 use only1mcp_domain::audit::{DropRule, RetentionClass};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_domain::model::{Dropped, Duty, DutyId, PayloadDrop, Retention, RetentionDays};
+use only1mcp_domain::model::{AppliedDrop, JobId, PayloadDrop, Retention, RetentionDays, SingletonJob};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::row::RowValue;
 
@@ -45,7 +45,7 @@ impl Gen {
             Command::SetRetention { days: g.retention_days(), if_revision: g.option(Gen::number) },
             Command::RunRetention,
             Command::DropPayloads { fence: g.number(), drop: Box::new(g.payload_drop()) },
-            Command::AssignDuty { duty: DutyId::Retention, node: g.node_id(), after: g.number() },
+            Command::AssignJob { job: JobId::Retention, node: g.node_id(), after: g.number() },
         ]
     }
 
@@ -57,8 +57,11 @@ impl Gen {
                 days: g.retention_days(),
                 wanted: g.flag(),
             }),
-            RowValue::Dropped(Arc::new(Dropped { drop: g.payload_drop(), record: AuditIndex(g.number()) })),
-            RowValue::Duty { id: DutyId::Retention, duty: Duty::unassigned() },
+            RowValue::Dropped(Arc::new(AppliedDrop {
+                drop: g.payload_drop(),
+                record: AuditIndex(g.number()),
+            })),
+            RowValue::SingletonJob { id: JobId::Retention, job: SingletonJob::unassigned() },
         ]
     }
 

@@ -75,7 +75,7 @@ impl Gen {
                 node: self.node_id(),
                 incarnation: self.number(),
                 last_sequence: self.number(),
-                journal_sealed: self.flag(),
+                journal_closed: self.flag(),
                 unjournaled: 0,
             }),
             RowValue::Batch {

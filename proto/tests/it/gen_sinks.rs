@@ -1,9 +1,9 @@
-//! Generates what feature level 15 adds: sinks, alerts, their matters and their duties.
+//! Generates what feature level 15 adds: sinks, alerts, their instances and their singleton jobs.
 
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::*;
-use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Sink};
+use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertStep, Sink};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
 
@@ -12,8 +12,8 @@ use crate::random::Gen;
 
 const GROUP: u64 = 340;
 
-fn matter(g: &mut Gen) -> Matter {
-    Matter {
+fn instance(g: &mut Gen) -> AlertInstance {
+    AlertInstance {
         tenant: g.tenant_id(),
         id: g.record_id(),
         alert: g.record_id(),
@@ -33,16 +33,16 @@ fn matter(g: &mut Gen) -> Matter {
 impl Gen {
     pub fn findings_entry(&self) -> Entry {
         let mut g = self.separate(GROUP);
-        let found = Findings {
+        let found = AlertEvaluation {
             tenant: g.tenant_id(),
             alert: g.record_id(),
             fence: g.number(),
             cursor: AuditIndex(g.number()),
-            open: g.list(matter),
+            open: g.list(instance),
             forgotten: g.list(Gen::record_id),
-            notice: g.option(|g| (AlertStep::Repeat, matter(g))),
+            notice: g.option(|g| (AlertStep::Repeat, instance(g))),
         };
-        g.entry(Command::ReportFindings(Box::new(found)))
+        g.entry(Command::ReportAlertEvaluation(Box::new(found)))
     }
 
     pub fn sink_rows(&self) -> Vec<RowValue> {
@@ -115,12 +115,13 @@ impl Gen {
                 end_minute: 2,
             }],
         };
-        let duties = [sink.duty(), alert.duty()].map(|id| RowValue::Duty { id, duty: Duty::unassigned() });
-        let records = [sink.into(), alert.into(), matter(&mut g).into()];
+        let jobs = [sink.job(), alert.job()]
+            .map(|id| RowValue::SingletonJob { id, job: SingletonJob::unassigned() });
+        let records = [sink.into(), alert.into(), instance(&mut g).into()];
         records
             .map(|value| RowValue::Record(Versioned { revision: g.number(), value }))
             .into_iter()
-            .chain(duties)
+            .chain(jobs)
             .collect()
     }
 }

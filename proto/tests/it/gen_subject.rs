@@ -4,7 +4,8 @@ use only1mcp_domain::activity::Record;
 use only1mcp_domain::command::{Actor, AdoptKeys, Command, Entry, RecordCommand};
 use only1mcp_domain::ids::{NodeId, SubjectKeyId};
 use only1mcp_domain::model::{
-    Erased, Erasure, Held, Offer, Personal, Principal, Slot, Subject, SubjectKey, WrappedKey,
+    EncryptedSlot, Erased, Erasure, GenerationOffer, HeldGenerations, Personal, Principal, Subject,
+    SubjectKey, WrappedKey,
 };
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
@@ -15,8 +16,8 @@ use crate::random::Gen;
 const SEPARATE: u64 = 190;
 
 impl Gen {
-    pub fn slot(&mut self) -> Slot {
-        Slot {
+    pub fn slot(&mut self) -> EncryptedSlot {
+        EncryptedSlot {
             key: SubjectKeyId(self.raw()),
             commitment: self.digest(),
             ciphertext: self.raw::<40>().to_vec(),
@@ -35,13 +36,18 @@ impl Gen {
         SubjectKey { tenant: self.tenant_id(), principal: self.principal_id(), key: self.wrapped_key() }
     }
 
-    fn offer(&mut self) -> Offer {
-        Offer { generation: self.number32(), check: self.digest(), node: self.node_id() }
+    fn offer(&mut self) -> GenerationOffer {
+        GenerationOffer { generation: self.number32(), check: self.digest(), node: self.node_id() }
     }
 
-    fn held(&mut self) -> Held {
+    fn held(&mut self) -> HeldGenerations {
         let destroyed_at = Default::default();
-        Held { oldest: self.number32(), newest: self.number32(), check: self.digest(), destroyed_at }
+        HeldGenerations {
+            oldest: self.number32(),
+            newest: self.number32(),
+            check: self.digest(),
+            destroyed_at,
+        }
     }
 
     fn erased(&mut self) -> Erased {
@@ -70,7 +76,7 @@ impl Gen {
             Command::AddSubjectKeys(g.list(Gen::subject_key)),
             Command::OfferGeneration(g.offer()),
             Command::BeginGeneration { generation: g.number32() },
-            Command::TellGenerations { node: g.node_id(), held: g.held() },
+            Command::ReportGenerations { node: g.node_id(), held: g.held() },
             Command::RewrapSubjects(g.list(Gen::subject_key)),
             Command::EraseSubject { tenant: g.tenant_id(), principal: g.principal_id() },
             Command::HoldSubject { tenant: g.tenant_id(), principal: g.principal_id(), hold: g.text() },

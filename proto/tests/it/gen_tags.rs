@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use only1mcp_domain::activity::{AuditRead, AuditReadKind, Completion, Hold, Record};
 use only1mcp_domain::command::{Command, CorrectCost};
-use only1mcp_domain::cost::{Cost, CostPlace, CostRecord, PricedLine};
+use only1mcp_domain::cost::{Cost, CostPosition, CostRecord, PricedLine};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::{CostTags, Tags, Tenant};
 use only1mcp_domain::money::PicoUsd;
@@ -53,8 +53,8 @@ impl Gen {
         ]
     }
 
-    fn place(&mut self) -> CostPlace {
-        CostPlace { at: self.time(), index: AuditIndex(self.number()), part: self.number32() }
+    fn place(&mut self) -> CostPosition {
+        CostPosition { at: self.time(), index: AuditIndex(self.number()), part: self.number32() }
     }
 
     pub fn correction(&mut self) -> Command {

@@ -1,8 +1,8 @@
-//! Generates the commands, rows and rejections of webhooks and duties.
+//! Generates the commands, rows and rejections of webhooks and singleton jobs.
 
-use only1mcp_domain::command::{Command, DutyProgress, RecordCommand};
+use only1mcp_domain::command::{Command, JobProgress, RecordCommand};
 use only1mcp_domain::ids::{AuditIndex, WebhookId};
-use only1mcp_domain::model::{Disabled, Duty, DutyId, OldKey, Webhook, WebhookEvent};
+use only1mcp_domain::model::{Disabled, JobId, OldKey, SingletonJob, Webhook, WebhookEvent};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::state::Versioned;
@@ -34,18 +34,18 @@ impl Gen {
         }
     }
 
-    fn duty_id(&mut self) -> DutyId {
-        DutyId::Webhook { tenant: self.tenant_id(), webhook: self.webhook_id() }
+    fn duty_id(&mut self) -> JobId {
+        JobId::Webhook { tenant: self.tenant_id(), webhook: self.webhook_id() }
     }
 
-    fn duty(&mut self) -> Duty {
-        Duty {
+    fn job(&mut self) -> SingletonJob {
+        SingletonJob {
             node: self.option(Gen::node_id),
             assigned_at: self.number(),
             cursor: AuditIndex(self.number()),
             attempts: self.number32(),
             last_error: self.text(),
-            told_at: self.time(),
+            reported_at: self.time(),
         }
     }
 
@@ -59,9 +59,9 @@ impl Gen {
                 overlap_ms: None,
             }),
             Command::Record(RecordCommand::DeleteWebhook { tenant: g.tenant_id(), webhook: g.webhook_id() }),
-            Command::AssignDuty { duty: g.duty_id(), node: g.node_id(), after: g.number() },
-            Command::AdvanceDuty(DutyProgress {
-                duty: g.duty_id(),
+            Command::AssignJob { job: g.duty_id(), node: g.node_id(), after: g.number() },
+            Command::AdvanceJob(JobProgress {
+                job: g.duty_id(),
                 fence: g.number(),
                 cursor: AuditIndex(g.number()),
                 attempts: g.number32(),
@@ -105,11 +105,11 @@ impl Gen {
         let mut g = self.separate(SEPARATE + 1);
         vec![
             RowValue::from(Versioned { revision: g.number(), value: g.webhook() }),
-            RowValue::Duty { id: g.duty_id(), duty: g.duty() },
+            RowValue::SingletonJob { id: g.duty_id(), job: g.job() },
         ]
     }
 
     pub fn webhook_rejections(&self) -> Vec<Rejection> {
-        vec![Rejection::DutyFenced { assigned_at: self.separate(SEPARATE + 2).number() }]
+        vec![Rejection::JobFenced { assigned_at: self.separate(SEPARATE + 2).number() }]
     }
 }

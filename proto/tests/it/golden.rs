@@ -10,7 +10,7 @@ use only1mcp_domain::audit::{
     self, AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity,
 };
 use only1mcp_domain::ids::{Digest, NodeId, Revision, SubjectKeyId, TenantId};
-use only1mcp_domain::model::{Slot, SlotPart};
+use only1mcp_domain::model::{EncryptedSlot, SlotPart};
 use only1mcp_domain::row::Table;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::codec::{
@@ -151,7 +151,7 @@ fn payloads_and_frames_keep_their_bytes() {
 /// parts.
 #[test]
 fn events_with_sealed_parts_keep_their_bytes() {
-    let slot = |byte: u8| Slot {
+    let slot = |byte: u8| EncryptedSlot {
         key: SubjectKeyId([byte; 16]),
         commitment: Digest([byte + 1; 32]),
         ciphertext: vec![byte + 2; 20],

@@ -30,11 +30,11 @@ fn replay(entries: &Path) -> (Vec<String>, usize) {
 
 #[track_caller]
 fn assert_as_released(level: u32) {
-    // `RELEASED` names another folder with such files, for a longer comparison.
+    // `RELEASED` names another directory with such files, for a longer comparison.
     let here = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/released");
-    let folder = std::env::var_os("RELEASED").map_or(here, PathBuf::from);
-    let (runs, accepted) = replay(&folder.join(format!("level-{level}.entries")));
-    let expected = std::fs::read_to_string(folder.join(format!("level-{level}.hashes"))).unwrap();
+    let directory = std::env::var_os("RELEASED").map_or(here, PathBuf::from);
+    let (runs, accepted) = replay(&directory.join(format!("level-{level}.entries")));
+    let expected = std::fs::read_to_string(directory.join(format!("level-{level}.hashes"))).unwrap();
     let expected: Vec<&str> = expected.lines().collect();
     assert_eq!(runs.len(), expected.len());
     assert!(accepted > 50 * runs.len(), "most entries do something: {accepted}");

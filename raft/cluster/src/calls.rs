@@ -37,13 +37,13 @@ pub struct Refused {
 
 /// What a call used, as far as that is known. An unknown amount costs what was held for it.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct Used {
+pub struct ReportedUsage {
     pub amounts: Amounts,
     /// The model that served the call, according to its answer.
     pub model: Option<String>,
 }
 
-impl Used {
+impl ReportedUsage {
     /// Returns the usage of a call that was certainly not sent.
     pub fn nothing() -> Self {
         let amounts = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 0));

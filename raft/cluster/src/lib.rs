@@ -14,10 +14,10 @@ mod sinks;
 mod upstream_tokens;
 
 pub use background::Background;
-pub use calls::{Recalled, Receipt, Refused, Used};
+pub use calls::{Recalled, Receipt, Refused, ReportedUsage};
 pub use notes::{AppliedNote, BatchNote};
-pub use personal::{NoSealing, NotSealed, Opened, PersonalPort, Sealing, WrappedGenerationKey};
+pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, ProposeError};
-pub use reads::{ReadError, RetentionDue, Scrub, TrailFailure};
+pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
 pub use sinks::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
 pub use upstream_tokens::{Challenge, NoToken, TokenRequest};

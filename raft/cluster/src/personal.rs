@@ -10,7 +10,7 @@ use only1mcp_domain::audit::DigestKey;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::{Slot, SlotPart, Tags, Upstream};
+use only1mcp_domain::model::{EncryptedSlot, SlotPart, Tags, Upstream};
 
 /// The result of decrypting part of a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,7 +50,7 @@ pub struct WrappedGenerationKey {
 
 /// Why an entry's personal data could not be encrypted. The entry must not be proposed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum NotSealed {
+pub enum NotEncrypted {
     #[error("the tenant's data stays in region {region}")]
     Elsewhere { region: String },
     #[error("{detail}")]
@@ -60,7 +60,7 @@ pub enum NotSealed {
 }
 
 /// Resolves once an entry is encrypted.
-pub type Sealing<'a> = Pin<Box<dyn Future<Output = Result<(), NotSealed>> + Send + 'a>>;
+pub type Encrypting<'a> = Pin<Box<dyn Future<Output = Result<(), NotEncrypted>> + Send + 'a>>;
 
 /// Encrypts personal data before it is written, and decrypts it for authorized readers.
 pub trait PersonalPort: Send + Sync + 'static {
@@ -69,7 +69,7 @@ pub trait PersonalPort: Send + Sync + 'static {
     fn seal(&self, caller: &mut Caller);
 
     /// Encrypts the personal data in an entry that is to be proposed.
-    fn seal_entry<'a>(&'a self, entry: &'a mut Entry) -> Sealing<'a>;
+    fn seal_entry<'a>(&'a self, entry: &'a mut Entry) -> Encrypting<'a>;
 
     /// Checks whether this node may serve a tenant's calls. It may not if the tenant's data stays in another region.
     fn serves(&self, state: &State, tenant: &TenantId) -> Result<(), Reason>;
@@ -78,7 +78,7 @@ pub trait PersonalPort: Send + Sync + 'static {
     fn attributes(&self, state: &State, tenant: &TenantId, principal: &PrincipalId) -> Option<Tags>;
 
     /// Decrypts a part with the keys of `state`. Data that is erased in that state cannot be decrypted.
-    fn open(&self, state: &State, part: SlotPart, slot: &Slot) -> Opened;
+    fn open(&self, state: &State, part: SlotPart, slot: &EncryptedSlot) -> Opened;
 
     /// Returns the key for the digests of a person's calls; `None` if the person has none, or this node cannot open it.
     fn digest_key(&self, _state: &State, _tenant: &TenantId, _principal: &PrincipalId) -> Option<DigestKey> {
@@ -98,12 +98,12 @@ pub trait PersonalPort: Send + Sync + 'static {
 }
 
 /// Encrypts nothing. For clusters without encrypted records.
-pub struct NoSealing;
+pub struct NoEncryption;
 
-impl PersonalPort for NoSealing {
+impl PersonalPort for NoEncryption {
     fn seal(&self, _: &mut Caller) {}
 
-    fn seal_entry<'a>(&'a self, _: &'a mut Entry) -> Sealing<'a> {
+    fn seal_entry<'a>(&'a self, _: &'a mut Entry) -> Encrypting<'a> {
         Box::pin(async { Ok(()) })
     }
 
@@ -115,7 +115,7 @@ impl PersonalPort for NoSealing {
         None
     }
 
-    fn open(&self, _: &State, _: SlotPart, _: &Slot) -> Opened {
+    fn open(&self, _: &State, _: SlotPart, _: &EncryptedSlot) -> Opened {
         Opened::Sealed
     }
 

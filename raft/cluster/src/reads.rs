@@ -19,7 +19,7 @@ pub enum ReadError {
 
 /// Why events of the audit trail could not be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum TrailFailure {
+pub enum AuditReadError {
     /// The events are missing or damaged on this node and are being fetched from another. A retry can succeed.
     Fetching { code: &'static str, detail: String },
     /// The reason, for this node's log. Callers learn only that the trail could not be read.

@@ -151,7 +151,7 @@ impl Consensus {
             directory,
             links,
             gate,
-            log_was_cut: stores.log.cut_at_open().is_some(),
+            log_was_cut: stores.log.truncated_at_open().is_some(),
             suspend_detector,
             promises,
             stability: MemberStability::default(),

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use only1mcp_cluster::{AppliedNote, Background, Scrub};
 use only1mcp_domain::State;
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{AuditIndex, NodeId};
 use only1mcp_domain::row::RowKey;
@@ -177,7 +177,7 @@ impl Handle {
     }
 
     /// Returns audit events from `from` on, as stored here, in segments or rows: at most `limit` of them.
-    pub fn audit_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<SealedEvent>, TrailError> {
+    pub fn audit_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, TrailError> {
         self.shared.trail.events(from, limit)
     }
 

@@ -22,11 +22,11 @@ pub struct Inspected {
     /// Complete segment files that no row names.
     pub unnamed: Vec<Digest>,
     /// The faults found, in the order of the chain.
-    pub faults: Vec<InspectFault>,
+    pub faults: Vec<InspectError>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum InspectFault {
+pub enum InspectError {
     #[error("{detail}")]
     Rows { detail: String },
     #[error("events {first} to {last}, file {address}: {detail}")]
@@ -53,14 +53,14 @@ pub fn inspect(engine: &dyn Engine, files: &dyn Segments) -> Inspected {
             out.segments = loaded.segments;
         }
         Err(error) => {
-            out.faults.push(InspectFault::Rows { detail: error.to_string() });
+            out.faults.push(InspectError::Rows { detail: error.to_string() });
             return out;
         }
     }
     let mut closed = ChainHead::default();
     for name in &out.segments {
         if let Err(error) = SegmentCheck::of(*name, closed.hash, SegmentCopy::Whole).run(files) {
-            out.faults.push(InspectFault::Segment {
+            out.faults.push(InspectError::Segment {
                 first: name.first,
                 last: name.last,
                 address: name.address,
@@ -70,14 +70,14 @@ pub fn inspect(engine: &dyn Engine, files: &dyn Segments) -> Inspected {
         closed = name.head();
     }
     if let Err(detail) = check_open_events(engine, closed, out.head) {
-        out.faults.push(InspectFault::Chain { detail });
+        out.faults.push(InspectError::Chain { detail });
     }
     match files.addresses() {
         Ok(addresses) => {
             let named = |address: &Digest| out.segments.iter().any(|name| name.address == *address);
             out.unnamed = addresses.into_iter().filter(|address| !named(address)).collect();
         }
-        Err(error) => out.faults.push(InspectFault::Rows { detail: error.to_string() }),
+        Err(error) => out.faults.push(InspectError::Rows { detail: error.to_string() }),
     }
     out
 }

@@ -45,12 +45,12 @@ mod vote_gate;
 pub use backup::StateImage;
 pub use consensus::{Consensus, StartError};
 pub use handle::Handle;
-pub use inspect::{InspectFault, Inspected, inspect};
+pub use inspect::{InspectError, Inspected, inspect};
 pub use join::ask_to_join;
 pub use network::{Connector, PeerIo, PeerTarget};
 pub use only1mcp_cluster::{
-    AppliedNote, BatchNote, Committed, MembershipError, ProposeError, ReadError, RetentionDue, Scrub,
-    TrailFailure,
+    AppliedNote, AuditReadError, BatchNote, Committed, MembershipError, ProposeError, ReadError,
+    RetentionDue, Scrub,
 };
 pub use options::{Clock, Options, Seed, Stores, Timing};
 pub use service::{

@@ -78,8 +78,8 @@ impl RaftLog for ToleratesEarlyPurge {
         self.log.purge(upto)
     }
 
-    fn cut_at_open(&self) -> Option<String> {
-        self.log.cut_at_open()
+    fn truncated_at_open(&self) -> Option<String> {
+        self.log.truncated_at_open()
     }
 }
 

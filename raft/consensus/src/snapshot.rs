@@ -17,7 +17,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::row::RowValue;
-use only1mcp_proto::image::{FORMAT, ImageFault, encode_frame as encode};
+use only1mcp_proto::image::{FORMAT, ImageError, encode_frame as encode};
 use only1mcp_proto::{codec, snapshot as wire};
 use only1mcp_storage::{SegmentName, StorageError};
 use sha3::{Digest as _, Sha3_256};
@@ -50,16 +50,16 @@ pub enum SnapshotError {
     #[error(transparent)]
     Trail(#[from] TrailError),
     #[error(transparent)]
-    Chain(#[from] only1mcp_domain::audit::ChainFault),
+    Chain(#[from] only1mcp_domain::audit::ChainError),
 }
 
-impl From<ImageFault> for SnapshotError {
-    fn from(fault: ImageFault) -> Self {
+impl From<ImageError> for SnapshotError {
+    fn from(fault: ImageError) -> Self {
         match fault {
-            ImageFault::Cut { frames } => Self::Cut { frames },
-            ImageFault::Frame { frame, problem } => Self::Frame { frame, problem },
-            ImageFault::Mismatch { what } => Self::Mismatch { what },
-            ImageFault::Chain(fault) => Self::Chain(fault),
+            ImageError::Cut { frames } => Self::Cut { frames },
+            ImageError::Frame { frame, problem } => Self::Frame { frame, problem },
+            ImageError::Mismatch { what } => Self::Mismatch { what },
+            ImageError::Chain(fault) => Self::Chain(fault),
         }
     }
 }

@@ -34,7 +34,7 @@ mod world;
 
 use std::time::{Duration, Instant};
 
-use only1mcp_domain::decide::{CompiledPolicy, Found};
+use only1mcp_domain::decide::{CompiledPolicy, ResolvedRequest};
 use only1mcp_domain::standing::CallerId;
 
 use crate::measured::Measured;
@@ -46,7 +46,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 const DECISIONS: usize = 50_000;
 /// So many calls, each of another caller and tool, are repeated where few are at work. Their records stay in the
-/// processor's caches, which those of all persons do not.
+/// CPU caches, which those of all persons do not.
 const FEW: usize = 200;
 
 fn row(world: &World, engine: &str, callers: &str, build: Duration, measured: &Measured) {
@@ -62,10 +62,10 @@ fn ours(world: &World, questions: &[Question]) -> Vec<bool> {
     let policy = CompiledPolicy::build(&state);
     let build = start.elapsed();
     // A node looks up the records of a caller and a tool at their first call, and keeps them with the route.
-    let route = |Question { principal, key, item, .. }: &Question| -> Found {
+    let route = |Question { principal, key, item, .. }: &Question| -> ResolvedRequest {
         policy.find(CallerId { tenant: &world.tenant, principal, key: Some(key) }, &world.tenant, item)
     };
-    let routes: Vec<Found> = questions.iter().map(route).collect();
+    let routes: Vec<ResolvedRequest> = questions.iter().map(route).collect();
     let measure = |callers: &str, distinct: usize| {
         let calls = || (0..DECISIONS).map(|n| (questions[n % distinct].received(), &routes[n % distinct]));
         let anew =

@@ -9,7 +9,7 @@ use crate::ids::{
     PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
 };
 use crate::ledger::{AccountKey, Ask, Charge};
-use crate::model::{SealMode, Slot, Tags};
+use crate::model::{EncryptedSlot, SealMode, Tags};
 use crate::price::Quote;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -99,7 +99,7 @@ pub struct Caller {
     pub ip: Option<IpAddr>,
     pub user_agent: String,
     /// Address and user agent, encrypted before the record was journaled.
-    pub personal: Option<Slot>,
+    pub personal: Option<EncryptedSlot>,
     pub request_id: String,
 }
 

@@ -6,16 +6,17 @@ use std::net::IpAddr;
 use zeroize::ZeroizeOnDrop;
 
 use crate::activity::Batch;
-use crate::cost::CostPlace;
+use crate::cost::CostPosition;
 use crate::ids::{
     ApiKeyId, AuditIndex, BudgetId, CommandId, Digest, DiscountId, GrantId, McpSessionId, MeteringId, NodeId,
     PriceId, PrincipalId, PublicKey, RoleId, RuleId, SourceId, TenantId, UpstreamId, WebhookId,
 };
 use crate::ledger::AccountKey;
 use crate::model::{
-    AnyRecord, ApiKey, Budget, ClusterSettings, DenyRule, DutyId, Erased, Grant, Held, JoinToken, NewLogin,
-    NodeRole, Offer, PayloadDrop, Principal, Proof, Provision, Renewal, Reset, RetentionDays, Role, Sighting,
-    Slot, SubjectKey, Tenant, TenantStatus, TokenChange, ToolRestriction, Upstream, Webhook,
+    AnyRecord, ApiKey, Budget, ClusterSettings, DenyRule, EncryptedSlot, Erased, GenerationOffer, Grant,
+    HeldGenerations, JobId, JoinToken, NewLogin, NodeRole, PayloadDrop, Principal, Proof, Provision, Renewal,
+    Reset, RetentionDays, Role, SubjectKey, Tenant, TenantStatus, TokenChange, ToolObservation,
+    ToolRestriction, Upstream, Webhook,
 };
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::time::TimestampMs;
@@ -42,7 +43,7 @@ pub struct Actor {
     pub ip: Option<IpAddr>,
     pub user_agent: String,
     /// Address and user agent, encrypted by the proposer.
-    pub personal: Option<Slot>,
+    pub personal: Option<EncryptedSlot>,
     /// Correlates the event with logs and with the caller's own records.
     pub request_id: String,
 }
@@ -169,7 +170,7 @@ pub enum Command {
     },
     Activity(Batch),
     /// The node has handed in its whole journal and may be removed.
-    SealJournal {
+    CloseJournal {
         node: NodeId,
     },
 
@@ -213,11 +214,11 @@ pub enum Command {
     Provision(Box<Provision>),
 
     // apply/kinds/tool_pin.rs and upstream_login.rs; feature level 14
-    SeeTools(Sighting),
+    RecordTools(ToolObservation),
     KeepTokens(Box<TokenChange>),
 
     // apply/kinds/alert_instance.rs; feature level 15
-    ReportFindings(Box<crate::model::Findings>),
+    ReportAlertEvaluation(Box<crate::model::AlertEvaluation>),
 
     // apply/approvals/; feature level 17
     Approval(Box<crate::model::ApprovalChange>),
@@ -256,28 +257,28 @@ pub enum Command {
         revision: u64,
         why: String,
     },
-    // apply/duty.rs
+    // apply/singleton_job.rs
     /// Assigns a singleton job to a node. Sent by the leader; `after` is the fence that it saw.
-    AssignDuty {
-        duty: DutyId,
+    AssignJob {
+        job: JobId,
         node: NodeId,
         after: u64,
     },
-    AdvanceDuty(DutyProgress),
+    AdvanceJob(JobProgress),
 
     // apply/subject.rs
     /// Keys for users that have none yet.
     AddSubjectKeys(Vec<SubjectKey>),
     /// Announces that a member has made the key of the next generation.
-    OfferGeneration(Offer),
+    OfferGeneration(GenerationOffer),
     /// Begins the offered generation, because enough members hold its key.
     BeginGeneration {
         generation: u32,
     },
     /// Reports which generation keys a member holds.
-    TellGenerations {
+    ReportGenerations {
         node: NodeId,
-        held: Held,
+        held: HeldGenerations,
     },
     /// Replaces the wrapped keys of users by the same keys, wrapped by the generation in force.
     RewrapSubjects(Vec<SubjectKey>),
@@ -476,7 +477,7 @@ pub struct AdoptKeys {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CorrectCost {
     pub tenant: TenantId,
-    pub record: CostPlace,
+    pub record: CostPosition,
     /// Units: those of each account's measure.
     pub charges: Vec<(AccountKey, i128)>,
     pub reason: String,
@@ -534,8 +535,8 @@ pub struct BackupNote {
 
 /// The progress that a singleton job's holder reports.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DutyProgress {
-    pub duty: DutyId,
+pub struct JobProgress {
+    pub job: JobId,
     /// `assigned_at` of the assignment under which the work was done.
     pub fence: u64,
     pub cursor: AuditIndex,

@@ -120,7 +120,7 @@ pub const LINE_PER_TENANT_MAX: usize = 1_024;
 pub const PERIOD_AHEAD_MS_MAX: u64 = 60_000;
 /// Accounts of one budget whose levels are reported at once when the budget changes. Those of further accounts are
 /// reported when something is next posted, lent or returned there.
-pub const LEVELS_TOLD_MAX: usize = 1_024;
+pub const LEVELS_REPORTED_MAX: usize = 1_024;
 /// How long the account of a period of an hour or less is remembered after its end, in milliseconds.
 pub const SHORT_ACCOUNT_AGE_MS: u64 = 3_600_000;
 /// The same for longer periods: thirteen months and some days.
@@ -276,7 +276,7 @@ pub const FEATURE_LEVEL_SIGNED_CRITICAL: u32 = 7;
 pub const FEATURE_LEVEL_UNPRICED: u32 = 7;
 /// The feature level from which an entry that posts money or tokens without a matching cost record is reported as a
 /// bug.
-pub const FEATURE_LEVEL_UNTOLD_COSTS: u32 = 7;
+pub const FEATURE_LEVEL_UNRECORDED_COSTS: u32 = 7;
 /// The feature level from which events show addresses and commands without parts that may be secret.
 pub const FEATURE_LEVEL_REDACTED_ADDRESSES: u32 = 8;
 /// The feature level from which a receiver can stop its webhook, replaced secrets keep signing for a while, and
@@ -394,7 +394,7 @@ pub const SINKS_PER_TENANT_MAX: usize = 32;
 /// Alerts of one tenant.
 pub const ALERTS_PER_TENANT_MAX: usize = 64;
 /// Firing instances of one alert. Further ones are aggregated.
-pub const MATTERS_PER_ALERT_MAX: usize = 500;
+pub const INSTANCES_PER_ALERT_MAX: usize = 500;
 /// The text of an alert, as a template and filled in, in bytes.
 pub const ALERT_TEXT_BYTES_MAX: usize = 2_000;
 /// Webhooks of one tenant.
@@ -408,7 +408,7 @@ pub const WEBHOOK_OVERLAP_MS_MAX: u64 = 30 * 24 * 3_600_000;
 /// The longest pause that a webhook's receiver can ask for, in milliseconds: one hour.
 pub const WEBHOOK_RETRY_AFTER_MS_MAX: u64 = 3_600_000;
 /// The error of a singleton job's last attempt as it is stored in the log, in bytes.
-pub const DUTY_ERROR_BYTES_MAX: usize = 256;
+pub const JOB_ERROR_BYTES_MAX: usize = 256;
 /// The part of a webhook's response that is read, in bytes. The rest is ignored.
 pub const WEBHOOK_ANSWER_BYTES_MAX: usize = 64 << 10;
 /// Requests to webhooks that run at once on one node, in addition to one of each tenant.

@@ -1,7 +1,7 @@
 //! The result of applying an entry: an outcome or a rejection, effects, rows and audit events.
 
 use crate::activity::RecordApplied;
-use crate::audit::SealedEvent;
+use crate::audit::ChainedEvent;
 use crate::ids::{Incarnation, McpSessionId, NodeId, TenantId};
 use crate::ledger::{AccountKey, Level};
 use crate::row::RowChange;
@@ -14,7 +14,7 @@ pub struct Applied {
     pub effects: Vec<Effect>,
     pub rows: Vec<RowChange>,
     /// The new events. They are not among the rows.
-    pub audit: Vec<SealedEvent>,
+    pub audit: Vec<ChainedEvent>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -85,7 +85,7 @@ rejections! {
     OtherSource { kind: String, id: String, owner: String } = 24, "OTHER_SOURCE", "{kind} {id:?} belongs to the source {owner:?}: change it there, or take it over";
     QuotaExceeded { quota: String, max: u64 } = 50, "QUOTA_EXCEEDED", "the tenant's quota {quota}={max} leaves no room for this: delete something, or ask the operators for a higher one";
     RetentionTooEarly { class: String, days: u64 } = 103, "RETENTION_TOO_EARLY", "audit events of class {class:?} are kept for {days} days: not all of these are so old";
-    DutyFenced { assigned_at: u64 } = 30, "DUTY_FENCED", "the duty was given anew at log index {assigned_at}";
+    JobFenced { assigned_at: u64 } = 30, "DUTY_FENCED", "the duty was given anew at log index {assigned_at}";
 }
 
 /// Work that follows an applied entry, done outside the state machine.

@@ -8,20 +8,20 @@ use crate::{State, limits};
 
 /// The place of a tenant whose calls do not run on every node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum TenantPlacement {
     /// Empty if none of its nodes is a member: then its calls run nowhere.
     Nodes(Vec<NodeId>),
     /// The URL of that cluster's HTTP port.
     Cluster(String),
 }
 
-impl Place {
+impl TenantPlacement {
     pub fn includes(&self, node: NodeId) -> bool {
         matches!(self, Self::Nodes(nodes) if nodes.contains(&node))
     }
 }
 
-impl std::fmt::Display for Place {
+impl std::fmt::Display for TenantPlacement {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Nodes(nodes) if nodes.is_empty() => {
@@ -42,7 +42,7 @@ impl State {
     }
 
     /// Returns the tenant's dedicated placement; `None` if its record names nothing that can be enforced.
-    pub fn own_place(&self, tenant: &Tenant) -> Option<Place> {
+    pub fn own_place(&self, tenant: &Tenant) -> Option<TenantPlacement> {
         if self.feature_level() < limits::FEATURE_LEVEL_LISTED || tenant.status == TenantStatus::Closed {
             return None;
         }
@@ -52,25 +52,26 @@ impl State {
                 let successor = |id: &u64| self.last_node_named(&self.nodes.get(&NodeId(*id))?.value.name);
                 let nodes =
                     dedicated_nodes.iter().filter_map(successor).filter(|node| may_serve(node, tenant));
-                (!dedicated_nodes.is_empty()).then(|| Place::Nodes(nodes.map(|node| node.id).collect()))
+                (!dedicated_nodes.is_empty())
+                    .then(|| TenantPlacement::Nodes(nodes.map(|node| node.id).collect()))
             }
             IsolationMode::Physical { dedicated_cluster, .. } => {
                 let url = dedicated_cluster.trim_end_matches('/');
                 let is_here =
                     url.strip_prefix("http://127.0.0.1:").is_some_and(|port| port.parse::<u16>().is_ok());
-                (url.starts_with("https://") || is_here).then(|| Place::Cluster(url.to_owned()))
+                (url.starts_with("https://") || is_here).then(|| TenantPlacement::Cluster(url.to_owned()))
             }
         }
     }
 
     /// Returns the places of all tenants that have one. The others keep off dedicated nodes, unless no other is left.
-    pub fn places(&self) -> BTreeMap<TenantId, Place> {
+    pub fn places(&self) -> BTreeMap<TenantId, TenantPlacement> {
         let tenants = || self.tenants.values().map(|record| &record.value);
         let mut places: BTreeMap<_, _> =
             tenants().filter_map(|tenant| Some((tenant.id.clone(), self.own_place(tenant)?))).collect();
-        let nodes_of = |place: &Place| match place {
-            Place::Nodes(nodes) => nodes.clone(),
-            Place::Cluster(_) => Vec::new(),
+        let nodes_of = |place: &TenantPlacement| match place {
+            TenantPlacement::Nodes(nodes) => nodes.clone(),
+            TenantPlacement::Cluster(_) => Vec::new(),
         };
         let dedicated: BTreeSet<NodeId> = places.values().flat_map(nodes_of).collect();
         for tenant in tenants().filter(|_| !dedicated.is_empty()) {
@@ -79,7 +80,7 @@ impl State {
             let shared: Vec<NodeId> =
                 nodes.map(|node| node.id).filter(|id| !dedicated.contains(id)).collect();
             if !shared.is_empty() {
-                places.entry(tenant.id.clone()).or_insert(Place::Nodes(shared));
+                places.entry(tenant.id.clone()).or_insert(TenantPlacement::Nodes(shared));
             }
         }
         places

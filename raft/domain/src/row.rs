@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::activity::Admission;
-use crate::audit::SealedEvent;
+use crate::audit::ChainedEvent;
 use crate::command::Secret32;
 use crate::cost::CostRecord;
 use crate::ids::{
@@ -12,8 +12,8 @@ use crate::ids::{
 };
 use crate::ledger::{Account, AccountKey, Waiter};
 use crate::model::{
-    AnyRecord, ClusterSettings, Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, PastRow, RecordName,
-    Retention, Subject, Version,
+    AnyRecord, AppliedDrop, ClusterSettings, Erasure, JobId, JoinToken, NodeRecord, PolicyHistoryRow,
+    RecordName, Retention, SingletonJob, Subject, Version,
 };
 use crate::price::Amounts;
 use crate::state::{BatchSeen, CommandSeen, Versioned};
@@ -55,7 +55,7 @@ pub enum Table {
     Costs = 28,
     Raised = 29,
     Webhooks = 30,
-    Duties = 31,
+    SingletonJobs = 31,
     Subjects = 95,
     Erasure = 96,
     Retention = 110,
@@ -101,7 +101,7 @@ impl Table {
         Self::Costs,
         Self::Raised,
         Self::Webhooks,
-        Self::Duties,
+        Self::SingletonJobs,
         Self::Subjects,
         Self::Erasure,
         Self::Retention,
@@ -242,18 +242,18 @@ impl RowKey {
     }
 
     /// Returns the key of a singleton job: the kind of work, then the record it is done for.
-    pub fn duty(id: &DutyId) -> Self {
+    pub fn job(id: &JobId) -> Self {
         match id {
-            DutyId::Webhook { tenant, webhook } => {
-                Self::of(Table::Duties).text("webhook").text(tenant).text(webhook)
+            JobId::Webhook { tenant, webhook } => {
+                Self::of(Table::SingletonJobs).text("webhook").text(tenant).text(webhook)
             }
             // Sorts after the singleton jobs of webhooks, in the order of the kinds.
-            DutyId::Retention => Self::of(Table::Duties).text("work").text("retention"),
-            DutyId::Sink { tenant, sink } => {
-                Self::of(Table::Duties).text("work").text("sink").text(tenant).text(sink)
+            JobId::Retention => Self::of(Table::SingletonJobs).text("work").text("retention"),
+            JobId::Sink { tenant, sink } => {
+                Self::of(Table::SingletonJobs).text("work").text("sink").text(tenant).text(sink)
             }
-            DutyId::Watch { tenant, alert } => {
-                Self::of(Table::Duties).text("work").text("watch").text(tenant).text(alert)
+            JobId::Watch { tenant, alert } => {
+                Self::of(Table::SingletonJobs).text("work").text("watch").text(tenant).text(alert)
             }
         }
     }
@@ -327,7 +327,7 @@ pub struct ActivityRow {
     pub node: NodeId,
     pub incarnation: u64,
     pub last_sequence: u64,
-    pub journal_sealed: bool,
+    pub journal_closed: bool,
     pub unjournaled: u64,
 }
 
@@ -364,7 +364,7 @@ pub enum RowValue {
         node: NodeId,
         at: TimestampMs,
     },
-    Audit(SealedEvent),
+    Audit(ChainedEvent),
     Account {
         key: AccountKey,
         account: Account,
@@ -393,9 +393,9 @@ pub enum RowValue {
         metering: MeteringId,
         bounds: Amounts,
     },
-    Duty {
-        id: DutyId,
-        duty: Duty,
+    SingletonJob {
+        id: JobId,
+        job: SingletonJob,
     },
     Subject {
         tenant: TenantId,
@@ -404,12 +404,12 @@ pub enum RowValue {
     },
     Erasure(Erasure),
     Retention(Retention),
-    Dropped(Arc<Dropped>),
+    Dropped(Arc<AppliedDrop>),
     OpenCall {
         node: NodeId,
         admission: Arc<Admission>,
     },
-    Past(PastRow),
+    Past(PolicyHistoryRow),
 }
 
 impl RowValue {
@@ -438,7 +438,7 @@ impl RowValue {
             Self::Cost(record) => {
                 RowKey::cost(&record.tenant, record.log_time, record.audit_index, record.part)
             }
-            Self::Duty { id, .. } => RowKey::duty(id),
+            Self::SingletonJob { id, .. } => RowKey::job(id),
             Self::Subject { tenant, principal, .. } => RowKey::subject(tenant, principal),
             Self::Erasure(_) => RowKey::erasure(),
             Self::Retention(_) => RowKey::retention(),
@@ -448,7 +448,7 @@ impl RowValue {
     }
 }
 
-impl PastRow {
+impl PolicyHistoryRow {
     /// No key names a principal, so the table need not hide its keys.
     pub fn key(&self) -> RowKey {
         let table = RowKey::of(Table::Past);
@@ -474,7 +474,7 @@ impl From<RowValue> for RowChange {
 /// Why a row cannot be part of a state.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("row does not fit: {detail}")]
-pub struct RowFault {
+pub struct RowError {
     pub detail: String,
 }
 

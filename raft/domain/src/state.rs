@@ -16,9 +16,9 @@ use crate::ids::{
 use crate::ledger::Ledger;
 use crate::lookup::Lookup;
 use crate::model::{
-    ApiKey, Budget, ClusterSettings, DenyRule, Dropped, Duty, DutyId, Erasure, Grant, JoinToken, NodeRecord,
-    Past, PlainRecords, Principal, RecordName, Retention, Role, Subject, Tenant, ToolRestriction, Upstream,
-    Webhook,
+    ApiKey, AppliedDrop, Budget, ClusterSettings, DenyRule, Erasure, Grant, JobId, JoinToken, NodeRecord,
+    PlainRecords, PolicyHistory, Principal, RecordName, Retention, Role, SingletonJob, Subject, Tenant,
+    ToolRestriction, Upstream, Webhook,
 };
 use crate::outcome::Outcome;
 use crate::price::{Amounts, Currency, Discount, ExchangeRate, Metering, PriceEntry};
@@ -38,7 +38,7 @@ pub struct NodeActivity {
     /// Last sequence applied in this incarnation; 0 before the first.
     pub last_sequence: u64,
     /// True once the node has handed in its journal. It sends no more batches in this incarnation.
-    pub journal_sealed: bool,
+    pub journal_closed: bool,
     /// The latest applied batches, oldest first, at most `limits::BATCH_WINDOW_MAX`.
     pub window: Vector<BatchSeen>,
     /// How many of the latest batches, in a row, were never in the node's journal.
@@ -100,15 +100,15 @@ pub struct State {
     pub plain: PlainRecords,
     /// The source that made a record, if one did.
     pub sources: OrdMap<RecordName, SourceId>,
-    pub duties: OrdMap<DutyId, Duty>,
+    pub singleton_jobs: OrdMap<JobId, SingletonJob>,
     /// One record for each user whose data was ever encrypted.
     pub subjects: OrdMap<(TenantId, PrincipalId), Subject>,
     pub erasure: Erasure,
     pub retention: Retention,
     /// The records of dropped audit payloads, by the first event of the segment and the number of the drop.
-    pub dropped: OrdMap<(AuditIndex, u32), Arc<Dropped>>,
+    pub dropped: OrdMap<(AuditIndex, u32), Arc<AppliedDrop>>,
     /// Earlier versions of the records that affect decisions.
-    pub past: Past,
+    pub past: PolicyHistory,
     pub commands_seen: OrdMap<CommandId, CommandSeen>,
     /// `commands_seen` in the order of their log index, for forgetting the oldest.
     pub commands_by_index: OrdSet<(u64, CommandId)>,

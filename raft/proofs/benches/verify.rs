@@ -11,12 +11,12 @@ use std::time::Instant;
 
 use only1mcp_domain::audit::merkle::{Frontier, leaf};
 use only1mcp_domain::audit::{
-    self, AuditEvent, ChainHead, EventActor, EventKind, EventOutcome, EventResource, SealedEvent, Severity,
+    self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Severity,
     Verifier, event_digest,
 };
 use only1mcp_domain::ids::{AuditIndex, CallId, DecisionId, NodeId, Revision, TenantId};
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_proofs::exported::{Asked, FORMAT, Head, Header, Line, readable, verify};
+use only1mcp_proofs::exported::{FORMAT, Head, Header, Line, VerifyOptions, readable, verify};
 
 const EVENTS: u64 = 200_000;
 const PART: usize = 1_024;
@@ -68,7 +68,7 @@ fn print_rate(name: &str, begun: Instant) {
 
 fn main() {
     let mut head = ChainHead::default();
-    let events: Vec<SealedEvent> =
+    let events: Vec<ChainedEvent> =
         (1..=EVENTS).map(|number| head.append(audit::encode(&event(number)))).collect();
     println!(
         "{EVENTS} events of {} bytes",
@@ -80,12 +80,12 @@ fn main() {
         one_thread(&events);
         two_threads(&events);
         let begun = Instant::now();
-        verify(Cursor::new(&text), &Asked::default()).unwrap();
+        verify(Cursor::new(&text), &VerifyOptions::default()).unwrap();
         print_rate("an exported file, one thread", begun);
     }
 }
 
-fn one_thread(events: &[SealedEvent]) {
+fn one_thread(events: &[ChainedEvent]) {
     let begun = Instant::now();
     let (mut verifier, mut tree) = (Verifier::default(), Frontier::default());
     for event in events {
@@ -97,9 +97,9 @@ fn one_thread(events: &[SealedEvent]) {
 }
 
 /// One thread computes digests and decodes events, the other checks links and builds the tree.
-fn two_threads(events: &[SealedEvent]) {
+fn two_threads(events: &[ChainedEvent]) {
     let begun = Instant::now();
-    let (sender, parts) = sync_channel::<&[SealedEvent]>(8);
+    let (sender, parts) = sync_channel::<&[ChainedEvent]>(8);
     std::thread::scope(|scope| {
         scope.spawn(move || {
             for part in events.chunks(PART) {
@@ -118,7 +118,7 @@ fn two_threads(events: &[SealedEvent]) {
     print_rate("in memory, two threads", begun);
 }
 
-fn export(events: &[SealedEvent]) -> String {
+fn export(events: &[ChainedEvent]) -> String {
     let header = Header {
         format: FORMAT.into(),
         cluster_id: "07".repeat(32),

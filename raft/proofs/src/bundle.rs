@@ -5,7 +5,7 @@ use only1mcp_domain::audit::{AuditEvent, decode, event_digest, link};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use serde::{Deserialize, Serialize};
 
-use crate::fault::{Fault, malformed};
+use crate::error::{ProofError, malformed};
 use crate::followed::Trust;
 use crate::note::VerifierKey;
 use crate::policy::{Signed, witnessed_at};
@@ -48,11 +48,11 @@ pub struct Proven {
     pub witnessed: Vec<u64>,
 }
 
-fn hash(text: &str, what: &str) -> Result<Digest, Fault> {
+fn hash(text: &str, what: &str) -> Result<Digest, ProofError> {
     Digest::parse_hex(text).ok_or_else(|| malformed(format!("{what} is not 64 hexadecimal characters")))
 }
 
-fn path(texts: &[String]) -> Result<Vec<Digest>, Fault> {
+fn path(texts: &[String]) -> Result<Vec<Digest>, ProofError> {
     if texts.len() > PROOF_HASHES_MAX {
         return Err(malformed("the path is too long"));
     }
@@ -69,7 +69,7 @@ fn unhex(text: &str) -> Option<Vec<u8>> {
 
 impl Bundle {
     /// Errors: `MALFORMED`.
-    pub fn parse(text: &str) -> Result<Self, Fault> {
+    pub fn parse(text: &str) -> Result<Self, ProofError> {
         let bundle: Self = serde_json::from_str(text).map_err(|error| malformed(error.to_string()))?;
         if bundle.format == PROOF_FORMAT {
             Ok(bundle)
@@ -85,7 +85,7 @@ impl Bundle {
         trust: &impl Trust,
         witnesses: &[VerifierKey],
         receipt: Option<&Receipt>,
-    ) -> Result<Proven, Fault> {
+    ) -> Result<Proven, ProofError> {
         let (previous, digest) = (hash(&self.previous, "previous")?, hash(&self.digest, "digest")?);
         let (own, path) = (hash(&self.hash, "hash")?, path(&self.path)?);
         let bytes = match &self.bytes {
@@ -99,18 +99,18 @@ impl Bundle {
                 "the receipt is of event {} with hash {}, the proof of event {} with hash {}",
                 receipt.audit_index, receipt.event_hash, self.index, self.hash
             );
-            return Err(Fault::new("RECEIPT_MISMATCH", detail));
+            return Err(ProofError::new("RECEIPT_MISMATCH", detail));
         }
         let index = AuditIndex(self.index);
         if link(previous, index, digest) != own {
-            return Err(Fault::new(
+            return Err(ProofError::new(
                 "CHAIN_MISMATCH",
                 "the hash does not follow from this event and the hash before it",
             ));
         }
         let event = match &bytes {
             Some(bytes) if event_digest(bytes) != digest => {
-                return Err(Fault::new("EDITED", "the event's bytes are not those that were hashed"));
+                return Err(ProofError::new("EDITED", "the event's bytes are not those that were hashed"));
             }
             Some(bytes) => Some(decode(bytes).map_err(|error| malformed(format!("the event: {error}")))?),
             None => None,
@@ -120,14 +120,17 @@ impl Bundle {
         if self.index == 0 || self.index > tree.size {
             let detail =
                 format!("event {} is not among the {} that the checkpoint covers", self.index, tree.size);
-            return Err(Fault::new("NOT_COVERED", detail));
+            return Err(ProofError::new("NOT_COVERED", detail));
         }
         if root_by_inclusion(self.index - 1, tree.size, leaf(index, digest), &path) != Some(tree.root) {
             let detail = format!("the path does not lead from event {} to the checkpoint's root", self.index);
-            return Err(Fault::new("INCLUSION_INVALID", detail));
+            return Err(ProofError::new("INCLUSION_INVALID", detail));
         }
         if self.index == tree.size && signed.checkpoint.chain != own {
-            return Err(Fault::new("CHAIN_MISMATCH", "the checkpoint has a different hash for this event"));
+            return Err(ProofError::new(
+                "CHAIN_MISMATCH",
+                "the checkpoint has a different hash for this event",
+            ));
         }
         let witnessed = witnessed_at(&self.checkpoint, witnesses)?;
         Ok(Proven { index: self.index, digest, event, signed, witnessed })
@@ -145,7 +148,7 @@ pub struct Consistency {
 
 impl Consistency {
     /// Errors: `MALFORMED`.
-    pub fn parse(text: &str) -> Result<Self, Fault> {
+    pub fn parse(text: &str) -> Result<Self, ProofError> {
         let consistency: Self = serde_json::from_str(text).map_err(|error| malformed(error.to_string()))?;
         if consistency.format == CONSISTENCY_FORMAT {
             Ok(consistency)
@@ -156,22 +159,26 @@ impl Consistency {
 
     /// Verifies that the older checkpoint is a prefix of the newer.
     /// Errors: the first failed check, in the order of `FORMAT.md`.
-    pub fn verify(&self, trust: &impl Trust, witnesses: &[VerifierKey]) -> Result<(Signed, Signed), Fault> {
+    pub fn verify(
+        &self,
+        trust: &impl Trust,
+        witnesses: &[VerifierKey],
+    ) -> Result<(Signed, Signed), ProofError> {
         let path = path(&self.path)?;
         let old = trust.check(&self.old)?;
         let new = trust.check(&self.new)?;
         let (before, after) = (old.checkpoint.tree, new.checkpoint.tree);
         if before.size > after.size {
             let detail = format!("the newer checkpoint has {} events, the older {}", after.size, before.size);
-            return Err(Fault::new("ROLLED_BACK", detail));
+            return Err(ProofError::new("ROLLED_BACK", detail));
         }
         if before.size == after.size && before.root != after.root {
             let detail = format!("two checkpoints of {} events have different roots", before.size);
-            return Err(Fault::new("FORKED", detail));
+            return Err(ProofError::new("FORKED", detail));
         }
         if !is_consistent(before, after, &path) {
             let detail = "the path does not show that the older checkpoint is a prefix of the newer";
-            return Err(Fault::new("CONSISTENCY_INVALID", detail));
+            return Err(ProofError::new("CONSISTENCY_INVALID", detail));
         }
         witnessed_at(&self.new, witnesses)?;
         Ok((old, new))

@@ -7,7 +7,7 @@ use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::audit::merkle::TreeHead;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 
-use crate::fault::{Fault, malformed};
+use crate::error::{ProofError, malformed};
 use crate::text::{base64, decimal, unbase64};
 
 /// The identity of a chain: a cluster in one of its epochs. Written `only1mcp/CLUSTER/EPOCH`, which is also the name
@@ -57,7 +57,7 @@ impl Checkpoint {
     }
 
     /// Errors: `MALFORMED`.
-    pub fn parse(text: &str) -> Result<Self, Fault> {
+    pub fn parse(text: &str) -> Result<Self, ProofError> {
         let lines: Vec<&str> = text.split('\n').collect();
         let [origin, size, root, chain, ""] = lines.as_slice() else {
             return Err(malformed("the checkpoint does not have four lines"));

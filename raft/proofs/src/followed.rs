@@ -8,7 +8,7 @@
 use only1mcp_domain::audit::{AuditEvent, Signers, epoch_begun};
 
 use crate::checkpoint::{Checkpoint, Origin};
-use crate::fault::Fault;
+use crate::error::ProofError;
 use crate::note::Note;
 use crate::pinned::Pinned;
 use crate::policy::{Signed, check_signers};
@@ -17,11 +17,11 @@ use crate::policy::{Signed, check_signers};
 pub trait Trust {
     /// Checks that a majority of the signers in force at its size signed the checkpoint, and returns it.
     /// Errors: as `FORMAT.md` lists them under signers.
-    fn check(&self, note: &str) -> Result<Signed, Fault>;
+    fn check(&self, note: &str) -> Result<Signed, ProofError>;
 }
 
 impl Trust for Pinned {
-    fn check(&self, note: &str) -> Result<Signed, Fault> {
+    fn check(&self, note: &str) -> Result<Signed, ProofError> {
         check_signers(note, self.origin, &self.signers)
     }
 }
@@ -93,8 +93,8 @@ impl SignerHistory {
 }
 
 impl Trust for SignerHistory {
-    fn check(&self, note: &str) -> Result<Signed, Fault> {
-        let parsed = Note::parse(note).map_err(|fault| Fault::new("MALFORMED", fault.to_string()))?;
+    fn check(&self, note: &str) -> Result<Signed, ProofError> {
+        let parsed = Note::parse(note).map_err(|fault| ProofError::new("MALFORMED", fault.to_string()))?;
         let Checkpoint { origin, tree, .. } = Checkpoint::parse(&parsed.text)?;
         let places = || std::iter::once(&self.pinned).chain(&self.successors);
         let then = places().rfind(|at| at.index <= tree.size).unwrap_or(&self.pinned);
@@ -109,6 +109,6 @@ impl Trust for SignerHistory {
              there on were lost or rewritten",
             tree.size, origin.epoch
         );
-        Err(Fault::new("ROLLED_BACK", detail))
+        Err(ProofError::new("ROLLED_BACK", detail))
     }
 }

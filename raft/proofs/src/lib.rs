@@ -8,9 +8,9 @@
 
 mod bundle;
 mod checkpoint;
+mod error;
 mod export;
 pub mod exported;
-mod fault;
 mod followed;
 mod key;
 mod note;
@@ -21,11 +21,11 @@ mod witness;
 
 pub use bundle::{Bundle, CONSISTENCY_FORMAT, Consistency, PROOF_FORMAT, Proven, Receipt};
 pub use checkpoint::{Checkpoint, Origin};
+pub use error::ProofError;
 pub use export::{ExportSigner, ExportStatement};
-pub use fault::Fault;
 pub use followed::{SignerHistory, Trust};
 pub use key::{SigningKey, verifies};
-pub use note::{KeyType, Note, NoteFault, NoteSignature, VerifierKey, key_id};
+pub use note::{KeyType, Note, NoteError, NoteSignature, VerifierKey, key_id};
 pub use pinned::{KEYS_FORMAT, Pinned, SignerKey};
 pub use policy::{Signed, check_signers, count_signers, witnessed_at};
 pub use text::{base64, hex, unbase64, unhex};

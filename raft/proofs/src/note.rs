@@ -123,13 +123,13 @@ impl NoteSignature {
     }
 
     /// Parses one line without its line feed.
-    pub fn parse(line: &str) -> Result<Self, NoteFault> {
-        let rest = line.strip_prefix(DASH).ok_or(NoteFault("a signature line does not begin with a dash"))?;
-        let (name, bytes) = rest.split_once(' ').ok_or(NoteFault("a signature line has no signature"))?;
-        let bytes = unbase64(bytes).ok_or(NoteFault("a signature is not base64"))?;
-        let (id, bytes) = bytes.split_first_chunk::<4>().ok_or(NoteFault("a signature is too short"))?;
+    pub fn parse(line: &str) -> Result<Self, NoteError> {
+        let rest = line.strip_prefix(DASH).ok_or(NoteError("a signature line does not begin with a dash"))?;
+        let (name, bytes) = rest.split_once(' ').ok_or(NoteError("a signature line has no signature"))?;
+        let bytes = unbase64(bytes).ok_or(NoteError("a signature is not base64"))?;
+        let (id, bytes) = bytes.split_first_chunk::<4>().ok_or(NoteError("a signature is too short"))?;
         if !is_name(name) || bytes.is_empty() {
-            return Err(NoteFault("a signature line has no name or no signature"));
+            return Err(NoteError("a signature line has no name or no signature"));
         }
         Ok(Self { name: name.to_owned(), id: *id, bytes: bytes.to_vec() })
     }
@@ -142,7 +142,7 @@ fn cosigned(text: &str, seconds: u64) -> String {
 /// The error for text that is not a signed note.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("not a signed note: {0}")]
-pub struct NoteFault(pub &'static str);
+pub struct NoteError(pub &'static str);
 
 /// A text and its signatures.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -160,21 +160,21 @@ impl std::fmt::Display for Note {
 }
 
 impl Note {
-    pub fn parse(note: &str) -> Result<Self, NoteFault> {
+    pub fn parse(note: &str) -> Result<Self, NoteError> {
         if note.len() > limits::NOTE_BYTES_MAX {
-            return Err(NoteFault("it is too long"));
+            return Err(NoteError("it is too long"));
         }
         if note.chars().any(|c| c < ' ' && c != '\n') {
-            return Err(NoteFault("it holds control characters"));
+            return Err(NoteError("it holds control characters"));
         }
-        let end = note.rfind("\n\n").ok_or(NoteFault("it has no empty line before its signatures"))?;
+        let end = note.rfind("\n\n").ok_or(NoteError("it has no empty line before its signatures"))?;
         let (text, rest) = note.split_at(end.saturating_add(1));
         let lines = rest.strip_prefix('\n').and_then(|rest| rest.strip_suffix('\n'));
-        let lines = lines.ok_or(NoteFault("its last line has no line feed"))?;
+        let lines = lines.ok_or(NoteError("its last line has no line feed"))?;
         let signatures: Result<Vec<_>, _> = lines.split('\n').map(NoteSignature::parse).collect();
         let signatures = signatures?;
         if signatures.len() > limits::NOTE_SIGNATURES_MAX {
-            return Err(NoteFault("it has too many signatures"));
+            return Err(NoteError("it has too many signatures"));
         }
         Ok(Self { text: text.to_owned(), signatures })
     }

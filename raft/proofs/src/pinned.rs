@@ -6,7 +6,7 @@ use only1mcp_domain::ids::{Digest, NodeId, PublicKey};
 use serde::{Deserialize, Serialize};
 
 use crate::checkpoint::Origin;
-use crate::fault::{Fault, malformed};
+use crate::error::{ProofError, malformed};
 
 pub const KEYS_FORMAT: &str = "only1mcp-keys-1";
 
@@ -36,7 +36,7 @@ pub struct Pinned {
 
 impl Pinned {
     /// Errors: `MALFORMED`.
-    pub fn parse(text: &str) -> Result<Self, Fault> {
+    pub fn parse(text: &str) -> Result<Self, ProofError> {
         let file: File = serde_json::from_str(text).map_err(|error| malformed(format!("keys: {error}")))?;
         if file.format != KEYS_FORMAT {
             return Err(malformed(format!("keys: the format is {:?}, not {KEYS_FORMAT}", file.format)));

@@ -24,7 +24,7 @@ use crate::aws_access::{CREDENTIALS_TIMEOUT, http, loader};
 use crate::context::KeyContext;
 use crate::kms_calls::{decrypt, encrypt, generate};
 use crate::kms_errors::{NAME, choose_error, unavailable, with_hint};
-use crate::kms_place::{KmsPlace, arn_region, key_in, plain_id};
+use crate::kms_region::{KmsRegion, arn_region, key_in, plain_id};
 use crate::provider::{CreateKeyError, DedicatedKey, KeyError, KeyProvider, NewKey, ProviderKind, Wrapped};
 use crate::{kms_dedicated_keys, kms_key_list};
 
@@ -60,7 +60,7 @@ impl Default for AwsKmsOptions {
 /// Key-encryption keys in AWS KMS.
 pub struct AwsKms {
     /// Never empty.
-    places: Vec<(KmsPlace, Client)>,
+    places: Vec<(KmsRegion, Client)>,
     options: AwsKmsOptions,
     /// The dedicated keys that this process created, and when.
     new: Arc<Mutex<BTreeMap<String, Instant>>>,
@@ -76,7 +76,7 @@ impl AwsKms {
     /// Connects to the places. Unless `options` has credentials, they come from where AWS' own tools take them:
     /// environment, profile, web identity, container, instance. No request is sent to KMS yet.
     /// Errors: `Refused` when there is no place.
-    pub async fn new(places: Vec<KmsPlace>, options: AwsKmsOptions) -> Result<Self, KeyError> {
+    pub async fn new(places: Vec<KmsRegion>, options: AwsKmsOptions) -> Result<Self, KeyError> {
         if places.is_empty() {
             return Err(KeyError::Refused { provider: NAME, detail: "no key is configured".into() });
         }
@@ -90,7 +90,7 @@ impl AwsKms {
             .build();
         let retries = RetryConfig::standard().with_max_attempts(options.attempts_max);
         let mut out = Vec::new();
-        for place in places.into_iter().map(KmsPlace::in_its_region) {
+        for place in places.into_iter().map(KmsRegion::in_its_region) {
             let shared = loader(http.clone(), Region::new(place.region.clone()))
                 .timeout_config(timeouts.clone())
                 .retry_config(retries.clone())
@@ -111,9 +111,9 @@ impl AwsKms {
     /// Returns the same provider with another wrapping key, in those of its regions that have the key.
     /// Errors: `Refused` when no region has it.
     pub fn under(&self, key_id: &str) -> Result<Self, KeyError> {
-        let under = |(place, client): &(KmsPlace, Client)| {
+        let under = |(place, client): &(KmsRegion, Client)| {
             let key_id = key_in(&place.region, key_id)?;
-            Some((KmsPlace { key_id, ..place.clone() }, client.clone()))
+            Some((KmsRegion { key_id, ..place.clone() }, client.clone()))
         };
         let places: Vec<_> = self.places.iter().filter_map(under).collect();
         if places.is_empty() {
@@ -131,7 +131,7 @@ impl AwsKms {
     /// Sends a request to one place after another, until one succeeds. Skips places for which `of` returns `None`.
     async fn try_places<'a, T, F>(&'a self, of: F) -> Result<T, KeyError>
     where
-        F: Fn(&'a KmsPlace, &'a Client) -> Option<BoxFuture<'a, Result<T, KeyError>>>,
+        F: Fn(&'a KmsRegion, &'a Client) -> Option<BoxFuture<'a, Result<T, KeyError>>>,
     {
         let mut last = None;
         for (place, client) in &self.places {
@@ -188,7 +188,7 @@ impl AwsKms {
     }
 }
 
-fn timed_out(place: &KmsPlace) -> KeyError {
+fn timed_out(place: &KmsRegion) -> KeyError {
     unavailable(format!("{}: no answer in time", place.region))
 }
 

@@ -32,7 +32,7 @@ pub struct Handover {
 }
 
 /// The requester's state for one request, with its private key.
-pub struct Asking {
+pub struct KeyRequester {
     handover: Handover,
     private: EphemeralPrivateKey,
     public: Vec<u8>,
@@ -78,7 +78,7 @@ fn context(handover: &Handover, asker: &[u8], answerer: &[u8]) -> Vec<u8> {
     [question(handover, asker).as_slice(), answerer].concat()
 }
 
-impl Asking {
+impl KeyRequester {
     pub fn new(handover: Handover) -> Result<Self, KeyError> {
         let (private, public) = pair()?;
         Ok(Self { handover, private, public })
@@ -122,18 +122,18 @@ mod tests {
 
     #[test]
     fn key_opens_only_for_the_asker_and_its_request() {
-        let asking = Asking::new(ASKED).unwrap();
+        let asking = KeyRequester::new(ASKED).unwrap();
         let answer = hand_over(&ASKED, asking.public(), &key()).unwrap();
         assert!(!answer.windows(32).any(|window| window == key().bytes()));
         assert_eq!(asking.open(&answer).unwrap(), key());
         // A replay: the same answer to another request of the same node.
-        assert!(Asking::new(ASKED).unwrap().open(&answer).is_err());
+        assert!(KeyRequester::new(ASKED).unwrap().open(&answer).is_err());
         for other in [
             Handover { from: NodeId(4), ..ASKED },
             Handover { to: NodeId(2), ..ASKED },
             Handover { generation: 3, ..ASKED },
         ] {
-            let asking = Asking::new(other).unwrap();
+            let asking = KeyRequester::new(other).unwrap();
             let answer = hand_over(&ASKED, asking.public(), &key()).unwrap();
             assert!(asking.open(&answer).is_err(), "{other:?}");
         }
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn changed_or_cut_answer_gives_no_key() {
         let answered = || {
-            let asking = Asking::new(ASKED).unwrap();
+            let asking = KeyRequester::new(ASKED).unwrap();
             let answer = hand_over(&ASKED, asking.public(), &key()).unwrap();
             (asking, answer)
         };

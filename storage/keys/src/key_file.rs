@@ -243,7 +243,7 @@ impl KeyFile {
     }
 }
 
-/// Locks the file's directory. The lock ends when `directory` is dropped.
+/// Locks the file's directory. The lock is released when `directory` is dropped.
 /// Errors: `File` when another process keeps it locked.
 fn lock_directory(path: &Path, directory: &File) -> Result<(), KeyError> {
     for _ in 0..LOCK_TRIES {

@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 use crate::context::KeyContext;
 use crate::kms_errors::{NAME, key_error};
-use crate::kms_place::{KmsPlace, plain_id};
+use crate::kms_region::{KmsRegion, plain_id};
 use crate::provider::{KeyError, NewKey, ProviderKind, Wrapped};
 
 fn check_key_id(expected: &str, answered: Option<&str>) -> Result<String, KeyError> {
@@ -48,7 +48,7 @@ fn pairs(context: &KeyContext) -> HashMap<String, String> {
 }
 
 pub(crate) async fn generate(
-    place: &KmsPlace,
+    place: &KmsRegion,
     client: &Client,
     context: &KeyContext,
 ) -> Result<NewKey, KeyError> {
@@ -67,7 +67,7 @@ pub(crate) async fn generate(
 }
 
 pub(crate) async fn decrypt(
-    place: &KmsPlace,
+    place: &KmsRegion,
     client: &Client,
     (key, bytes): (String, &[u8]),
     context: &KeyContext,
@@ -94,7 +94,7 @@ fn wiped(plain: &Key32) -> Blob {
 }
 
 pub(crate) async fn encrypt(
-    place: &KmsPlace,
+    place: &KmsRegion,
     client: &Client,
     plain: &Key32,
     context: &KeyContext,

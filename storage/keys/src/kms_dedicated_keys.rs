@@ -7,7 +7,7 @@ use aws_sdk_kms::types::Tag;
 
 use crate::context::KeyContext;
 use crate::kms_errors::{NAME, key_error, unavailable, with_hint};
-use crate::kms_place::KmsPlace;
+use crate::kms_region::KmsRegion;
 use crate::provider::{CreateKeyError, KeyError};
 use crate::tags::tag_value;
 
@@ -16,7 +16,7 @@ const PENDING_DAYS: i32 = 7;
 
 /// Checks that the region answers; any answer counts. This comes before a key is created there, so that a region that
 /// is down cannot leave a key behind.
-pub(crate) async fn check_reachable(place: &KmsPlace, client: &Client) -> Result<(), KeyError> {
+pub(crate) async fn check_reachable(place: &KmsRegion, client: &Client) -> Result<(), KeyError> {
     match client.describe_key().key_id(&place.key_id).send().await {
         Ok(_) | Err(SdkError::ServiceError(_)) => Ok(()),
         Err(error) => Err(key_error(place, &error)),
@@ -27,7 +27,7 @@ pub(crate) async fn check_reachable(place: &KmsPlace, client: &Client) -> Result
 ///
 /// The request is not retried, because KMS would create another key each time. If KMS itself refuses, no key exists.
 pub(crate) async fn create(
-    place: &KmsPlace,
+    place: &KmsRegion,
     client: &Client,
     context: &KeyContext,
 ) -> Result<String, CreateKeyError> {
@@ -58,7 +58,7 @@ pub(crate) async fn create(
 /// Returns when the key is deleted, or 0 if it does not exist anymore. `is_new`: KMS may not know the key yet. Units:
 /// milliseconds since the epoch.
 pub(crate) async fn schedule_deletion(
-    place: &KmsPlace,
+    place: &KmsRegion,
     client: &Client,
     key: &str,
     is_new: bool,

@@ -6,7 +6,7 @@ use std::fmt::Debug;
 use aws_sdk_kms::error::{ProvideErrorMetadata, SdkError};
 
 use crate::aws_access::no_credentials;
-use crate::kms_place::KmsPlace;
+use crate::kms_region::KmsRegion;
 use crate::provider::KeyError;
 
 pub(crate) const NAME: &str = "AWS KMS";
@@ -42,7 +42,7 @@ pub(crate) fn with_hint(error: KeyError, hint: &str) -> KeyError {
 }
 
 /// Converts an error of the SDK. Its own text is not used, because it may contain the whole request.
-pub(crate) fn key_error<E, R>(place: &KmsPlace, error: &SdkError<E, R>) -> KeyError
+pub(crate) fn key_error<E, R>(place: &KmsRegion, error: &SdkError<E, R>) -> KeyError
 where
     E: ProvideErrorMetadata + Error + 'static,
     R: Debug + 'static,

@@ -7,7 +7,7 @@ use aws_sdk_kms::types::Tag;
 
 use crate::context::KeyContext;
 use crate::kms_errors::{NAME, key_error};
-use crate::kms_place::KmsPlace;
+use crate::kms_region::KmsRegion;
 use crate::provider::{DedicatedKey, KeyError, Purpose};
 
 /// The number of keys in one answer.
@@ -18,7 +18,7 @@ const PAGES_MAX: usize = 100;
 /// Lists the dedicated keys of `ring`, without those whose deletion is scheduled.
 /// Errors: `Refused` when there are keys, but no tags may be read.
 pub(crate) async fn list_for_ring(
-    place: &KmsPlace,
+    place: &KmsRegion,
     client: &Client,
     ring: [u8; 16],
 ) -> Result<Vec<DedicatedKey>, KeyError> {
@@ -55,7 +55,7 @@ pub(crate) async fn list_for_ring(
 }
 
 /// Returns the tags of a key. One answer holds more tags than a key may have.
-async fn tags(place: &KmsPlace, client: &Client, key: &str) -> Result<Vec<Tag>, KeyError> {
+async fn tags(place: &KmsRegion, client: &Client, key: &str) -> Result<Vec<Tag>, KeyError> {
     let answer = client.list_resource_tags().key_id(key).send().await;
     let answer = answer.map_err(|error| key_error(place, &error))?;
     Ok(answer.tags.unwrap_or_default())
@@ -75,7 +75,7 @@ fn id_from_tags(tags: &[Tag], ring: [u8; 16]) -> Option<u32> {
 /// Returns when the key was created; `None` if it does not exist or its deletion is scheduled. Units: milliseconds
 /// since the epoch.
 pub(crate) async fn created_ms(
-    place: &KmsPlace,
+    place: &KmsRegion,
     client: &Client,
     key: &str,
 ) -> Result<Option<u64>, KeyError> {

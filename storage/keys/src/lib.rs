@@ -3,7 +3,7 @@
 //! A provider ([`KeyProvider`]) makes a data key and returns it both plain and wrapped. Later it unwraps the key again,
 //! but only for the same context. There are two providers: [`KeyFile`], a file on the node's host, and [`AwsKms`]. The
 //! [`KeyRing`] is stored in the data directory and holds wrapped keys only. Opened, it gives what
-//! [`only1mcp_storage::Sealer`] needs. Each key may also be wrapped for an offline recovery key ([`RecoveryKey`]).
+//! [`only1mcp_storage::Encryptor`] needs. Each key may also be wrapped for an offline recovery key ([`RecoveryKey`]).
 //!
 //! `aws_access.rs` finds credentials for AWS, for KMS and other services. `config.rs` is the section `keys:` of
 //! configurations. `source.rs` creates a provider from it and opens the ring. This crate never decides who may use a
@@ -19,7 +19,7 @@ mod kms_calls;
 mod kms_dedicated_keys;
 mod kms_errors;
 mod kms_key_list;
-mod kms_place;
+mod kms_region;
 mod orphans;
 mod provider;
 mod recovery;
@@ -34,9 +34,9 @@ pub use aws_access::{AwsAccess, AwsCredentials};
 pub use aws_kms::{AwsKms, AwsKmsOptions};
 pub use config::{AwsKmsConfig, GenerationKeys, KeysConfig, KmsFallback};
 pub use context::KeyContext;
-pub use handover::{Asking, Handover, hand_over, question};
+pub use handover::{Handover, KeyRequester, hand_over, question};
 pub use key_file::KeyFile;
-pub use kms_place::KmsPlace;
+pub use kms_region::KmsRegion;
 pub use provider::{
     CreateKeyError, DedicatedKey, KeyError, KeyProvider, NewKey, ProviderKind, Purpose, Wrapped,
 };

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use only1mcp_storage::{DataFolder, Key32, SealerKeys, StorageError};
+use only1mcp_storage::{DataDirectory, EncryptionKeys, Key32, StorageError};
 use serde::{Deserialize, Serialize};
 
 use crate::context::KeyContext;
@@ -117,7 +117,7 @@ fn decoded(text: &str) -> Result<Vec<u8>, RingError> {
 
 impl KeyRing {
     /// Reads a directory's ring; `None` if it has none.
-    pub fn read(directory: &DataFolder) -> Result<Option<Self>, RingError> {
+    pub fn read(directory: &DataDirectory) -> Result<Option<Self>, RingError> {
         directory.key_ring()?.map(|bytes| Self::decode(&bytes)).transpose()
     }
 
@@ -138,12 +138,12 @@ impl KeyRing {
     /// Creates and stores a ring with a data key and a key for names. Both are checked by unwrapping them through the
     /// provider.
     pub async fn create(
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
         owner: &Owner,
         recovery: Option<&RecoveryPublic>,
         now_ms: u64,
-    ) -> Result<(Self, SealerKeys), RingError> {
+    ) -> Result<(Self, EncryptionKeys), RingError> {
         let (mut ring, keys) = Self::begin(provider, owner, recovery, now_ms).await?;
         ring.write(directory)?;
         Ok((ring, keys))
@@ -155,7 +155,7 @@ impl KeyRing {
         owner: &Owner,
         recovery: Option<&RecoveryPublic>,
         now_ms: u64,
-    ) -> Result<(Self, SealerKeys), RingError> {
+    ) -> Result<(Self, EncryptionKeys), RingError> {
         let mut id = [0; 16];
         aws_lc_rs::rand::fill(&mut id).map_err(|_| damaged("the system's random source failed"))?;
         let mut ring = Self {
@@ -177,7 +177,7 @@ impl KeyRing {
     }
 
     /// Unwraps every key.
-    pub async fn open(&self, provider: &dyn KeyProvider) -> Result<SealerKeys, RingError> {
+    pub async fn open(&self, provider: &dyn KeyProvider) -> Result<EncryptionKeys, RingError> {
         let mut plain = Vec::new();
         let mut refused: BTreeMap<&str, KeyError> = BTreeMap::new();
         for entry in &self.keys {
@@ -203,7 +203,7 @@ impl KeyRing {
                 refused.iter().map(|(key, error)| format!("{key}, which wraps {} ({error})", wraps(key)));
             return Err(RingError::Lacks { missing: missing.collect() });
         }
-        self.sealer_keys(plain)
+        self.encryption_keys(plain)
     }
 
     /// Returns what each key-encryption key wraps, by the provider's name for it.
@@ -234,7 +234,7 @@ impl KeyRing {
     }
 
     /// Unwraps every key except those of generations with the recovery key.
-    pub fn recover(&self, recovery: &RecoveryKey) -> Result<SealerKeys, RingError> {
+    pub fn recover(&self, recovery: &RecoveryKey) -> Result<EncryptionKeys, RingError> {
         let mut plain = Vec::new();
         for entry in self.keys.iter().filter(|entry| entry.purpose != Purpose::Generation) {
             let context = self.context(entry)?;
@@ -245,10 +245,10 @@ impl KeyRing {
             let key = recovery.unwrap(&decoded(wrapped)?, &context)?;
             plain.push(entry.checked(key, &context, "the recovery key")?);
         }
-        self.sealer_keys(plain)
+        self.encryption_keys(plain)
     }
 
-    fn sealer_keys(&self, plain: Vec<(u32, Purpose, Key32)>) -> Result<SealerKeys, RingError> {
+    fn encryption_keys(&self, plain: Vec<(u32, Purpose, Key32)>) -> Result<EncryptionKeys, RingError> {
         let mut data = BTreeMap::new();
         let mut names = None;
         let mut generations = BTreeMap::new();
@@ -270,14 +270,14 @@ impl KeyRing {
         if !data.contains_key(&self.current) {
             return Err(damaged(format!("its current key {} is not in it", self.current)));
         }
-        Ok(SealerKeys { ring: self.id()?, data, current: self.current, names, generations })
+        Ok(EncryptionKeys { ring: self.id()?, data, current: self.current, names, generations })
     }
 
     /// Adds a data key that encrypts from now on. The ring is stored on return; pass the key to
-    /// [`only1mcp_storage::Sealer::use_key`].
+    /// [`only1mcp_storage::Encryptor::use_key`].
     pub async fn rotate(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
         recovery: Option<&RecoveryPublic>,
         now_ms: u64,
@@ -295,7 +295,7 @@ impl KeyRing {
     /// Errors: `Damaged` when the current key is among them. Nothing is removed then.
     pub fn drop_data_keys(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         unused: &BTreeSet<u32>,
     ) -> Result<(), RingError> {
         if unused.contains(&self.current) {
@@ -312,8 +312,8 @@ impl KeyRing {
     /// ring still had a generation wrapped for the recovery key, as older versions did.
     pub fn wrap_for_recovery(
         &mut self,
-        directory: &DataFolder,
-        keys: &SealerKeys,
+        directory: &DataDirectory,
+        keys: &EncryptionKeys,
         recovery: Option<&RecoveryPublic>,
     ) -> Result<bool, RingError> {
         let mut next = self.clone();
@@ -427,7 +427,7 @@ impl KeyRing {
         })
     }
 
-    fn write(&mut self, directory: &DataFolder) -> Result<(), RingError> {
+    fn write(&mut self, directory: &DataDirectory) -> Result<(), RingError> {
         // Older versions also wrapped generations for the recovery key.
         let generations = self.keys.iter_mut().filter(|entry| entry.purpose == Purpose::Generation);
         generations.for_each(|entry| entry.recovery = None);
@@ -437,7 +437,7 @@ impl KeyRing {
 }
 
 impl Entry {
-    fn plain_in<'a>(&self, keys: &'a SealerKeys) -> Option<&'a Key32> {
+    fn plain_in<'a>(&self, keys: &'a EncryptionKeys) -> Option<&'a Key32> {
         match self.purpose {
             Purpose::Data => keys.data.get(&self.id),
             Purpose::Names => Some(&keys.names),

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_storage::{DataFolder, Key32, Sealer};
+use only1mcp_storage::{DataDirectory, Encryptor, Key32};
 
 use crate::aws_kms::{AwsKms, AwsKmsOptions};
 use crate::config::{AwsKmsConfig, GenerationKeys, KeysConfig};
 use crate::context::KeyContext;
 use crate::key_file::KeyFile;
-use crate::kms_place::KmsPlace;
+use crate::kms_region::KmsRegion;
 use crate::provider::{KeyError, KeyProvider, Purpose};
 use crate::recovery::RecoveryPublic;
 use crate::ring::{KeyRing, Owner, RingError};
@@ -24,7 +24,7 @@ pub struct Source {
 /// A directory's key ring with its unwrapped keys.
 pub struct Opened {
     pub ring: KeyRing,
-    pub sealer: Arc<Sealer>,
+    pub encryptor: Arc<Encryptor>,
     /// The keys that wrap personal keys, by generation.
     pub generations: BTreeMap<u32, Key32>,
 }
@@ -50,8 +50,8 @@ pub async fn source(keys: &KeysConfig) -> Result<Option<Source>, KeyError> {
 
 pub(crate) async fn kms(kms: &AwsKmsConfig) -> Result<AwsKms, KeyError> {
     let first =
-        KmsPlace { region: kms.region.clone(), key_id: kms.key_id.clone(), endpoint: kms.endpoint.clone() };
-    let others = kms.fallback.iter().map(|fallback| KmsPlace {
+        KmsRegion { region: kms.region.clone(), key_id: kms.key_id.clone(), endpoint: kms.endpoint.clone() };
+    let others = kms.fallback.iter().map(|fallback| KmsRegion {
         region: fallback.region.clone(),
         key_id: fallback.key_id.clone().unwrap_or_else(|| kms.key_id.clone()),
         endpoint: fallback.endpoint.clone(),
@@ -86,7 +86,7 @@ pub fn table_context(generation: u32) -> KeyContext {
 
 /// Opens the key ring of `directory`. A directory without data gets a new one.
 pub async fn open(
-    directory: &DataFolder,
+    directory: &DataDirectory,
     source: &Source,
     owner: &Owner,
     now_ms: u64,
@@ -114,5 +114,5 @@ pub async fn open(
         }
     };
     let generations = keys.generations.clone();
-    Ok(Opened { ring, sealer: Arc::new(Sealer::with_system_randomness(keys)?), generations })
+    Ok(Opened { ring, encryptor: Arc::new(Encryptor::with_system_randomness(keys)?), generations })
 }

@@ -10,7 +10,7 @@
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::{hmac, rand};
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
-use only1mcp_domain::model::{Slot, SlotPart, WrappedKey};
+use only1mcp_domain::model::{EncryptedSlot, SlotPart, WrappedKey};
 use only1mcp_storage::Key32;
 use zeroize::Zeroizing;
 
@@ -143,7 +143,7 @@ pub fn seal_slot(
     (id, key): (SubjectKeyId, &Key32),
     part: SlotPart,
     fields: &[(&str, &str)],
-) -> Result<Slot, KeyError> {
+) -> Result<EncryptedSlot, KeyError> {
     let mut plain = Zeroizing::new(vec![0; SALT_BYTES]);
     rand::fill(&mut plain).map_err(|_| wrong("the system's random source failed"))?;
     for (name, value) in fields {
@@ -156,12 +156,16 @@ pub fn seal_slot(
     cipher(key, &commitment)?
         .seal_in_place_append_tag(zero_nonce(), Aad::from(aad), &mut ciphertext)
         .map_err(|_| wrong("encryption failed"))?;
-    Ok(Slot { key: id, commitment, ciphertext })
+    Ok(EncryptedSlot { key: id, commitment, ciphertext })
 }
 
 /// Decrypts the fields of a slot.
 /// Errors: `Wrong` for another key or part, and for a slot that was changed.
-pub fn open_slot(key: &Key32, part: SlotPart, slot: &Slot) -> Result<Vec<(String, String)>, KeyError> {
+pub fn open_slot(
+    key: &Key32,
+    part: SlotPart,
+    slot: &EncryptedSlot,
+) -> Result<Vec<(String, String)>, KeyError> {
     let changed = || wrong("the data was changed, or belongs to another key");
     let aad = associated(slot.key, part);
     let mut plain = Zeroizing::new(slot.ciphertext.clone());
@@ -206,7 +210,7 @@ mod tests {
         let (id, key) = new_subject_key().unwrap();
         let fields = [("ip_address", "10.1.2.3"), ("user_agent", "")];
         let slot = seal_slot((id, &key), SlotPart::Context, &fields).unwrap();
-        let open = |key: &Key32, part, slot: &Slot| open_slot(key, part, slot);
+        let open = |key: &Key32, part, slot: &EncryptedSlot| open_slot(key, part, slot);
         let opened = open(&key, SlotPart::Context, &slot).unwrap();
         assert_eq!(opened, fields.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let again = seal_slot((id, &key), SlotPart::Context, &fields).unwrap();
@@ -215,17 +219,17 @@ mod tests {
         let (other_id, other) = new_subject_key().unwrap();
         assert!(open(&other, SlotPart::Context, &slot).is_err());
         assert!(open(&key, SlotPart::After, &slot).is_err(), "another part");
-        assert!(open(&key, SlotPart::Context, &Slot { key: other_id, ..slot.clone() }).is_err());
+        assert!(open(&key, SlotPart::Context, &EncryptedSlot { key: other_id, ..slot.clone() }).is_err());
         let commitment = Digest([7; 32]);
-        assert!(open(&key, SlotPart::Context, &Slot { commitment, ..slot.clone() }).is_err());
-        let swapped = Slot { ciphertext: again.ciphertext.clone(), ..slot.clone() };
+        assert!(open(&key, SlotPart::Context, &EncryptedSlot { commitment, ..slot.clone() }).is_err());
+        let swapped = EncryptedSlot { ciphertext: again.ciphertext.clone(), ..slot.clone() };
         assert!(open(&key, SlotPart::Context, &swapped).is_err());
         for at in 0..slot.ciphertext.len() {
             let mut changed = slot.clone();
             changed.ciphertext[at] ^= 1;
             assert!(open(&key, SlotPart::Context, &changed).is_err(), "byte {at}");
         }
-        let cut = Slot { ciphertext: slot.ciphertext[..20].to_vec(), ..slot };
+        let cut = EncryptedSlot { ciphertext: slot.ciphertext[..20].to_vec(), ..slot };
         assert!(open(&key, SlotPart::Context, &cut).is_err());
     }
 

@@ -53,13 +53,13 @@ fn torn_frame_is_cut_off_and_reported() {
             torn.resize(len + zeros, 0);
             std::fs::write(&path, &torn).unwrap();
             let journal = open(directory.path()).unwrap();
-            assert_eq!(journal.cut_at_open().is_some(), len > start, "byte {len}, then {zeros} zeros");
+            assert_eq!(journal.truncated_at_open().is_some(), len > start, "byte {len}, then {zeros} zeros");
             assert_eq!(read(&journal), records[..6], "byte {len}");
             // The lost record's position is used again.
             assert_eq!(durably(|f| journal.append(Bytes::from_static(b"next"), f)), JournalPosition(7));
             drop(journal);
             let journal = open(directory.path()).unwrap();
-            assert_eq!(journal.cut_at_open(), None);
+            assert_eq!(journal.truncated_at_open(), None);
             assert_eq!(read(&journal).len(), 7);
         }
     }
@@ -131,7 +131,7 @@ fn unfinished_new_file_is_completed() {
     for header in [vec![], vec![b'O'], vec![0; 4_096]] {
         std::fs::write(&path, header).unwrap();
         let journal = open(directory.path()).unwrap();
-        assert!(journal.cut_at_open().is_some());
+        assert!(journal.truncated_at_open().is_some());
         assert_eq!(read(&journal), records);
         drop(journal);
     }

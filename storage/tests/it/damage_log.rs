@@ -58,7 +58,7 @@ fn torn_record_is_cut_off_and_reported() {
             let log = open(directory.path()).unwrap_or_else(|e| panic!("cut at {len}, filled to {end}: {e}"));
             let kept = if len < mark { 19 } else { 20 };
             let seam = if len < mark { start } else { mark };
-            assert_eq!(log.cut_at_open().is_some(), end > seam, "cut at {len}, filled to {end}");
+            assert_eq!(log.truncated_at_open().is_some(), end > seam, "cut at {len}, filled to {end}");
             let state = log.state().unwrap();
             assert_eq!(state.vote, Some(SavedVote { term: 1, node: 1, committed: true }));
             assert_eq!(state.last.unwrap().index, kept - 1);
@@ -66,7 +66,7 @@ fn torn_record_is_cut_off_and_reported() {
             durably(|flushed| log.append(vec![record(kept)], flushed));
             drop(log);
             let log = open(directory.path()).unwrap();
-            assert_eq!(log.cut_at_open(), None);
+            assert_eq!(log.truncated_at_open(), None);
             assert_eq!(log.read(0, 99).unwrap().len() as u64, kept + 1);
         }
     }
@@ -91,7 +91,7 @@ fn flipped_bit_is_noticed_or_reported_as_cut() {
                 // Rot may look like a torn write only in the very last group.
                 Ok(log) => {
                     let in_last = path == newest && bit / 8 >= good.len() - LAST_GROUP_BYTES;
-                    assert!(in_last && log.cut_at_open().is_some(), "bit {bit} of {}", path.display());
+                    assert!(in_last && log.truncated_at_open().is_some(), "bit {bit} of {}", path.display());
                 }
             }
             std::fs::remove_dir_all(&copy).unwrap();
@@ -178,7 +178,7 @@ fn unfinished_next_file_is_removed() {
     let path = directory.path().join("wal").join(raft_log_name(next));
     std::fs::write(&path, b"").unwrap();
     let log = open(directory.path()).unwrap();
-    assert!(log.cut_at_open().is_some());
+    assert!(log.truncated_at_open().is_some());
     assert!(!path.exists());
     assert_eq!(log.read(0, 99).unwrap().len(), 20);
 }
@@ -196,7 +196,7 @@ fn crash_in_the_first_start_gives_a_new_log() {
             std::fs::write(directory.path().join("wal").join(raft_log_name(0)), content).unwrap();
         }
         let log = open(directory.path()).unwrap();
-        assert_eq!(log.cut_at_open(), None);
+        assert_eq!(log.truncated_at_open(), None);
         assert_eq!(log.state().unwrap().last, None);
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of the data directory: its lock, and its small files that are replaced as a whole.
 
-use only1mcp_storage::{DataFolder, StorageError, free_bytes};
+use only1mcp_storage::{DataDirectory, StorageError, free_bytes};
 
 use crate::support::is_corrupt;
 
@@ -8,26 +8,26 @@ use crate::support::is_corrupt;
 fn directory_admits_one_process() {
     let root = tempfile::tempdir().unwrap();
     let path = root.path().join("a/b");
-    let directory = DataFolder::open(&path).unwrap();
-    assert!(matches!(DataFolder::open(&path), Err(StorageError::Locked { .. })));
+    let directory = DataDirectory::open(&path).unwrap();
+    assert!(matches!(DataDirectory::open(&path), Err(StorageError::Locked { .. })));
     for part in [directory.log(), directory.state(), directory.journal()] {
         assert!(part.is_dir());
     }
     drop(directory);
-    DataFolder::open(&path).unwrap();
+    DataDirectory::open(&path).unwrap();
 }
 
 #[test]
 fn node_id_and_identity_survive_and_rot_is_noticed() {
     let root = tempfile::tempdir().unwrap();
-    let directory = DataFolder::open(root.path()).unwrap();
+    let directory = DataDirectory::open(root.path()).unwrap();
     assert_eq!(directory.node_id().unwrap(), None);
     assert_eq!(directory.identity().unwrap(), None);
     directory.write_node_id(u64::MAX).unwrap();
     directory.write_identity(b"\n\0bytes\xff").unwrap();
     directory.write_identity(b"\n\0other\xff").unwrap();
     drop(directory);
-    let directory = DataFolder::open(root.path()).unwrap();
+    let directory = DataDirectory::open(root.path()).unwrap();
     assert_eq!(directory.node_id().unwrap(), Some(u64::MAX));
     assert_eq!(directory.identity().unwrap(), Some(b"\n\0other\xff".to_vec()));
     for name in ["node-id", "identity"] {
@@ -53,9 +53,12 @@ fn node_id_and_identity_survive_and_rot_is_noticed() {
 #[test]
 fn other_format_version_is_refused() {
     let root = tempfile::tempdir().unwrap();
-    drop(DataFolder::open(root.path()).unwrap());
+    drop(DataDirectory::open(root.path()).unwrap());
     std::fs::write(root.path().join("format"), "only1mcp data 2 00000000\n").unwrap();
-    assert!(matches!(DataFolder::open(root.path()), Err(StorageError::Version { found: 2, known: 1, .. })));
+    assert!(matches!(
+        DataDirectory::open(root.path()),
+        Err(StorageError::Version { found: 2, known: 1, .. })
+    ));
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn same_seed_gives_the_same_crash() {
         let (engine, log, journal) = (disk.engine(), disk.log(), disk.journal());
         let rows = engine.scan(&[], &[255], 99).unwrap().len();
         let records = journal.read_after(JournalPosition(0)).unwrap().len();
-        (rows, log.read(0, 99).unwrap().len(), records, log.cut_at_open(), journal.cut_at_open())
+        (rows, log.read(0, 99).unwrap().len(), records, log.truncated_at_open(), journal.truncated_at_open())
     };
     let outcomes: Vec<_> = (0..50).map(run).collect();
     assert_eq!(outcomes, (0..50).map(run).collect::<Vec<_>>());

@@ -11,23 +11,23 @@ use only1mcp_domain::audit::{ChainHead, Expired, RetentionClass};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::row::Table;
 use only1mcp_storage::{
-    DataFolder, Engine, FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, JournalPosition,
-    LogPosition, LogRecord, MemDisk, MemOptions, RaftLog, RaftLogOptions, RowGuard, SavedVote, SealedEngine,
-    SealedJournal, SealedLog, SealedSegments, Sealer, SegmentDraft, SegmentWriter, Segments, SledEngine,
-    read_segment,
+    DataDirectory, EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Encryptor, Engine,
+    FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, JournalPosition, LogPosition, LogRecord,
+    MemDisk, MemOptions, RaftLog, RaftLogOptions, RowGuard, SavedVote, SegmentDraft, SegmentWriter, Segments,
+    SledEngine, read_segment,
 };
 
 use crate::golden_file::{golden, hex, read_golden, unhex};
-use crate::support::{durably, files, keys, sealer};
+use crate::support::{durably, encryptor, files, keys};
 
 /// Draws the salts 1, 2, 3, …
-fn fixed_sealer() -> Arc<Sealer> {
+fn fixed_encryptor() -> Arc<Encryptor> {
     let drawn = AtomicU8::new(1);
     let draw = move |salt: &mut [u8; 32]| {
         *salt = [drawn.fetch_add(1, Ordering::Relaxed); 32];
         Ok(())
     };
-    Arc::new(Sealer::new(keys(7), Box::new(draw)).unwrap())
+    Arc::new(Encryptor::new(keys(7), Box::new(draw)).unwrap())
 }
 
 fn read_all(directory: &Path, under: &str, out: &mut BTreeMap<String, Vec<u8>>) {
@@ -68,7 +68,7 @@ fn raft_log() {
     let open = |directory: &Path| FileRaftLog::open(directory, RaftLogOptions::default()).unwrap();
     let place = |index| LogPosition { term: 3, node: 2, index };
     let vote = SavedVote { term: 3, node: 2, committed: true };
-    let log = SealedLog::new(open(directory.path()), fixed_sealer());
+    let log = EncryptedLog::new(open(directory.path()), fixed_encryptor());
     log.save_vote(vote).unwrap();
     for (index, payload) in [(1, "one"), (2, "two"), (3, "three"), (4, "cut off again")] {
         let record = LogRecord { position: place(index), payload: Bytes::from_static(payload.as_bytes()) };
@@ -82,7 +82,7 @@ fn raft_log() {
     drop(log);
     // The places of marks depend on when syncs ended, so the stored log is read and not compared.
     let stored = directory_from(read_golden("log.v1.txt", directory_text(directory.path()).as_bytes()));
-    let log = SealedLog::new(open(stored.path()), sealer(7));
+    let log = EncryptedLog::new(open(stored.path()), encryptor(7));
     let state = log.state().unwrap();
     assert_eq!((state.vote, state.last, state.purged), (Some(vote), Some(place(4)), Some(place(1))));
     let read: Vec<Bytes> = log.read(2, 9).unwrap().into_iter().map(|record| record.payload).collect();
@@ -93,7 +93,7 @@ fn raft_log() {
 fn journal() {
     let directory = tempfile::tempdir().unwrap();
     let open = |directory: &Path| FileJournal::open(directory, JournalOptions::default()).unwrap();
-    let journal = SealedJournal::new(open(directory.path()), fixed_sealer());
+    let journal = EncryptedJournal::new(open(directory.path()), fixed_encryptor());
     for record in ["one", "two"] {
         durably(|flushed| journal.append(Bytes::from_static(record.as_bytes()), flushed));
     }
@@ -105,7 +105,7 @@ fn journal() {
         std::fs::write(path, &bytes[..end]).unwrap();
     }
     let stored = directory_from(golden("journal.v1.txt", directory_text(directory.path()).as_bytes()));
-    let journal = SealedJournal::new(open(stored.path()), sealer(7));
+    let journal = EncryptedJournal::new(open(stored.path()), encryptor(7));
     let read = journal.read_after(JournalPosition(0)).unwrap();
     assert_eq!(read, [(JournalPosition(1), "one".into()), (JournalPosition(2), "two".into())]);
 }
@@ -114,8 +114,10 @@ fn journal() {
 #[test]
 fn segments() {
     let directory = tempfile::tempdir().unwrap();
-    let open = |directory: &Path, sealer| SealedSegments::new(FileSegments::open(directory).unwrap(), sealer);
-    let files = open(directory.path(), fixed_sealer());
+    let open = |directory: &Path, encryptor| {
+        EncryptedSegments::new(FileSegments::open(directory).unwrap(), encryptor)
+    };
+    let files = open(directory.path(), fixed_encryptor());
     let mut head = ChainHead::default();
     let mut events: Vec<_> = (1..=4_u8).map(|number| head.append(vec![number; 40])).collect();
     events[1].bytes = Expired { class: RetentionClass::Authentication, number: 1 }.bytes();
@@ -125,7 +127,7 @@ fn segments() {
     events.iter().for_each(|event| writer.add(event).unwrap());
     let name = writer.finish().unwrap();
     let stored = directory_from(golden("segments.v1.txt", directory_text(directory.path()).as_bytes()));
-    let files = open(stored.path(), sealer(7));
+    let files = open(stored.path(), encryptor(7));
     assert_eq!(files.addresses().unwrap(), [name.address]);
     assert_eq!(read_segment(&files, &name, AuditIndex(1), 9).unwrap(), events);
 }
@@ -138,7 +140,7 @@ fn rows() {
         ([&[Table::Principals.number()], &b"ann@example.com"[..]].concat(), b"a person".to_vec()),
     ];
     let disk = MemDisk::new(MemOptions::default());
-    let engine = SealedEngine::new(disk.engine(), fixed_sealer());
+    let engine = EncryptedEngine::new(disk.engine(), fixed_encryptor());
     engine.write(rows.clone().map(|(key, value)| (key, Some(value))).to_vec(), true).unwrap();
     let lie = disk.engine().scan(&[], &[0xff; 64], 9).unwrap();
     let text = |(key, value): &(Vec<u8>, Vec<u8>)| format!("key\n{}value\n{}", hex(key), hex(value));
@@ -149,7 +151,7 @@ fn rows() {
         let (key, value) = row.split_once("value\n").unwrap();
         disk.engine().write(vec![(unhex(key), Some(unhex(value)))], true).unwrap();
     }
-    let engine = SealedEngine::new(disk.engine(), sealer(7));
+    let engine = EncryptedEngine::new(disk.engine(), encryptor(7));
     for (key, value) in rows {
         assert_eq!(engine.get(&key).unwrap(), Some(value));
     }
@@ -160,13 +162,13 @@ fn rows() {
 fn rows_in_sled() {
     let directory = tempfile::tempdir().unwrap();
     let state = directory.path().join("state");
-    let sealer = fixed_sealer();
-    let open = |sealer: &Arc<Sealer>| {
-        let rows = SledEngine::open_guarded(&state, RowGuard::keyed(sealer.clone())).unwrap();
-        SealedEngine::new(rows, sealer.clone())
+    let encryptor = fixed_encryptor();
+    let open = |encryptor: &Arc<Encryptor>| {
+        let rows = SledEngine::open_guarded(&state, RowGuard::keyed(encryptor.clone())).unwrap();
+        EncryptedEngine::new(rows, encryptor.clone())
     };
     let key = vec![Table::Roles.number(), 1];
-    open(&sealer).write(vec![(key.clone(), Some(b"a role".to_vec()))], true).unwrap();
+    open(&encryptor).write(vec![(key.clone(), Some(b"a role".to_vec()))], true).unwrap();
     let sled = || sled::Config::new().path(state.join("rows-1")).segment_size(8 << 20).open().unwrap();
     let db = sled();
     let pairs = db.iter().map(|pair| pair.unwrap());
@@ -177,27 +179,27 @@ fn rows_in_sled() {
     }
     drop(db);
     golden("sled.v1.txt", text.as_bytes());
-    assert_eq!(open(&crate::support::sealer(7)).get(&key).unwrap(), Some(b"a role".to_vec()));
+    assert_eq!(open(&crate::support::encryptor(7)).get(&key).unwrap(), Some(b"a role".to_vec()));
 }
 
 /// Small files with their headers, one of them with a secret.
 #[test]
 fn data_directory() {
     let directory = tempfile::tempdir().unwrap();
-    let data = DataFolder::open(directory.path()).unwrap();
+    let data = DataDirectory::open(directory.path()).unwrap();
     data.write_node_id(1001).unwrap();
     data.write_identity(b"{}").unwrap();
     data.write_checkpoints(b"{}").unwrap();
     data.write_key_ring(b"{}").unwrap();
     data.write_generations(b"{}").unwrap();
     let seed = [9; 32];
-    data.write_signing_key(&fixed_sealer().seal_file("signing-key", &seed).unwrap()).unwrap();
+    data.write_signing_key(&fixed_encryptor().encrypt_file("signing-key", &seed).unwrap()).unwrap();
     drop(data);
     let stored = directory_from(golden("folder.v1.txt", directory_text(directory.path()).as_bytes()));
-    let data = DataFolder::existing(stored.path()).unwrap();
+    let data = DataDirectory::existing(stored.path()).unwrap();
     assert_eq!(data.node_id().unwrap(), Some(1001));
     let files = [data.identity(), data.checkpoints(), data.key_ring(), data.generations()];
     assert!(files.into_iter().all(|content| content.unwrap().unwrap() == b"{}"));
     let sealed = data.signing_key().unwrap().unwrap();
-    assert_eq!(sealer(7).open_file("signing-key", &sealed).unwrap(), seed);
+    assert_eq!(encryptor(7).open_file("signing-key", &sealed).unwrap(), seed);
 }

@@ -48,7 +48,7 @@ pub fn check(ops: &[Op], mut open: impl FnMut() -> Box<dyn Journal>) {
                 journal = Box::new(MemDisk::new(MemOptions::default()).journal());
                 let _gone = &journal;
                 journal = open();
-                assert_eq!(journal.cut_at_open(), None);
+                assert_eq!(journal.truncated_at_open(), None);
             }
         }
     }

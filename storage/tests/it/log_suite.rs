@@ -116,7 +116,7 @@ fn step(op: &Op, model: &mut Model, log: &mut Box<dyn RaftLog>, open: &mut impl 
             // The files are locked, so the old log is dropped first.
             *log = Box::new(MemDisk::new(MemOptions::default()).log());
             *log = open();
-            assert_eq!(log.cut_at_open(), None);
+            assert_eq!(log.truncated_at_open(), None);
         }
     }
 }

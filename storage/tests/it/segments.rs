@@ -1,7 +1,7 @@
 //! Tests of closed segments, in files and in memory: writing and reading, damage in every place, and copies that were
 //! cut off and continued.
 
-use only1mcp_domain::audit::{ChainHead, Expired, RetentionClass, SealedEvent};
+use only1mcp_domain::audit::{ChainHead, ChainedEvent, Expired, RetentionClass};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits::{ROW_BYTES_MAX, SEGMENT_EVENTS_MAX};
 use only1mcp_storage::{
@@ -10,11 +10,11 @@ use only1mcp_storage::{
 };
 
 /// Returns `count` events of different lengths after `head`.
-pub fn events(head: &mut ChainHead, count: usize) -> Vec<SealedEvent> {
+pub fn events(head: &mut ChainHead, count: usize) -> Vec<ChainedEvent> {
     (0..count).map(|n| head.append(vec![u8::try_from(n % 251).unwrap(); 1 + n % 97])).collect()
 }
 
-pub fn seal(files: &dyn Segments, before: ChainHead, events: &[SealedEvent]) -> SegmentName {
+pub fn seal(files: &dyn Segments, before: ChainHead, events: &[ChainedEvent]) -> SegmentName {
     let mut draft = SegmentDraft::after(before, events.len()).unwrap();
     events.iter().for_each(|event| draft.add(event).unwrap());
     let plan = draft.finish().unwrap();
@@ -33,7 +33,7 @@ fn both(test: impl Fn(&dyn Segments)) {
 }
 
 /// Writes a segment with 200 events after the first 30 of a chain.
-pub fn sample(files: &dyn Segments) -> (ChainHead, Vec<SealedEvent>, SegmentName) {
+pub fn sample(files: &dyn Segments) -> (ChainHead, Vec<ChainedEvent>, SegmentName) {
     let mut head = ChainHead::default();
     events(&mut head, 30);
     let before = head;
@@ -199,7 +199,7 @@ fn only_the_chain_itself_is_sealed() {
     };
     let mut draft = SegmentDraft::after(ChainHead::default(), 3).unwrap();
     refused(draft.add(&sealed[1]));
-    refused(draft.add(&SealedEvent { bytes: b"edited".to_vec(), ..sealed[0].clone() }));
+    refused(draft.add(&ChainedEvent { bytes: b"edited".to_vec(), ..sealed[0].clone() }));
     draft.add(&sealed[0]).unwrap();
     refused(draft.finish().map(drop));
 }
@@ -228,10 +228,10 @@ fn segment_without_some_payloads_is_valid() {
     let mark = Expired { class: RetentionClass::Authentication, number: 1 }.bytes();
     both(|files| {
         let (before, sealed, name) = sample(files);
-        let rewritten: Vec<SealedEvent> = sealed
+        let rewritten: Vec<ChainedEvent> = sealed
             .iter()
             .map(|event| match event.index.0 % 3 {
-                0 => SealedEvent { bytes: mark.clone(), ..event.clone() },
+                0 => ChainedEvent { bytes: mark.clone(), ..event.clone() },
                 _ => event.clone(),
             })
             .collect();

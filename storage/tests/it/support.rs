@@ -5,7 +5,7 @@ use std::sync::mpsc::{Receiver, channel};
 
 use std::sync::Arc;
 
-use only1mcp_storage::{Flushed, Key32, Sealer, SealerKeys, StorageError};
+use only1mcp_storage::{EncryptionKeys, Encryptor, Flushed, Key32, StorageError};
 
 /// Returns a callback and the receiver of its result.
 pub fn waiter() -> (Flushed, Receiver<Result<(), StorageError>>) {
@@ -51,10 +51,10 @@ pub fn files(directory: &Path, suffix: &str) -> Vec<std::path::PathBuf> {
 }
 
 /// Returns the keys of one node. Each `ring` has different keys.
-pub fn keys(ring: u8) -> SealerKeys {
+pub fn keys(ring: u8) -> EncryptionKeys {
     let key = |byte: u8| Key32::take(&mut [byte ^ ring; 32]);
     let data = [(1, key(0x11)), (2, key(0x22))].into();
-    SealerKeys {
+    EncryptionKeys {
         ring: [ring; 16],
         data,
         current: 2,
@@ -63,7 +63,7 @@ pub fn keys(ring: u8) -> SealerKeys {
     }
 }
 
-/// Returns a new sealer, as at the start of a process.
-pub fn sealer(ring: u8) -> Arc<Sealer> {
-    Arc::new(Sealer::with_system_randomness(keys(ring)).unwrap())
+/// Returns a new encryptor, as at the start of a process.
+pub fn encryptor(ring: u8) -> Arc<Encryptor> {
+    Arc::new(Encryptor::with_system_randomness(keys(ring)).unwrap())
 }

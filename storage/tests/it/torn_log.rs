@@ -64,7 +64,7 @@ fn write(seed: u64) -> Written {
 /// Checks that the log has all synced entries and a prefix of the rest, and can be continued.
 fn assert_synced_is_kept(directory: &Path, seed: u64, synced: u64, what: &str) {
     let log = FileRaftLog::open(directory, OPTIONS).unwrap_or_else(|e| panic!("{what}: {e}"));
-    assert!(log.cut_at_open().is_some(), "{what}");
+    assert!(log.truncated_at_open().is_some(), "{what}");
     assert_eq!(log.state().unwrap().vote, Some(VOTE));
     let found = log.read(0, 999).unwrap();
     let count = found.len() as u64;
@@ -73,7 +73,7 @@ fn assert_synced_is_kept(directory: &Path, seed: u64, synced: u64, what: &str) {
     durably(|flushed| log.append(vec![record(seed, count)], flushed));
     drop(log);
     let log = FileRaftLog::open(directory, OPTIONS).unwrap();
-    assert_eq!(log.cut_at_open(), None, "{what}");
+    assert_eq!(log.truncated_at_open(), None, "{what}");
     assert_eq!(log.read(0, 999).unwrap().len() as u64, count + 1);
 }
 
@@ -174,7 +174,7 @@ fn file_without_its_beginning_is_removed() {
     torn[..SECTOR].fill(0);
     std::fs::write(last, &torn).unwrap();
     let log = FileRaftLog::open(directory.path(), options).unwrap();
-    assert!(log.cut_at_open().is_some() && !last.exists());
+    assert!(log.truncated_at_open().is_some() && !last.exists());
     let found = log.read(0, 99).unwrap();
     assert!(found.len() > 3 && found.len() < 40);
     assert_eq!(found, group(3, 0, found.len() as u64));
@@ -224,7 +224,7 @@ fn log_without_marks_gets_one_when_opened() {
     torn[at..at + SECTOR].fill(0);
     std::fs::write(&path, &torn).unwrap();
     let log = FileRaftLog::open(directory.path(), OPTIONS).unwrap();
-    assert!(log.cut_at_open().is_some() && log.state().unwrap().last > Some(last));
+    assert!(log.truncated_at_open().is_some() && log.state().unwrap().last > Some(last));
 }
 
 /// The committed position is saved without a sync. Closing the log syncs and marks it.

@@ -11,7 +11,7 @@ const UTF32_MARKS: [&[u8]; 2] = [&[0xff, 0xfe, 0, 0], &[0, 0, 0xfe, 0xff]];
 
 /// The reason why bytes are not readable text.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum TextFault {
+pub enum TextDefect {
     #[error("line {line} is not UTF-8: save the file as UTF-8")]
     NotUtf8 { line: usize },
     #[error("it is UTF-16 without a byte order mark, or no text: save it as UTF-8")]
@@ -28,10 +28,10 @@ pub enum TextFault {
 
 /// Returns the text of a file without its byte order mark and with line feeds only. UTF-16 is converted if the mark
 /// says so. The text is wiped when it is dropped, because it may be a secret.
-pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
+pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextDefect> {
     // In little-endian order, UTF-32's mark begins with that of UTF-16.
     if UTF32_MARKS.iter().any(|mark| bytes.starts_with(mark)) {
-        return Err(TextFault::Utf32);
+        return Err(TextDefect::Utf32);
     }
     if let Some(rest) = bytes.strip_prefix(UTF16_LITTLE_MARK) {
         return utf16(rest, u16::from_le_bytes);
@@ -42,31 +42,31 @@ pub fn decode(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
     utf8(bytes.strip_prefix(UTF8_MARK).unwrap_or(bytes))
 }
 
-fn utf8(bytes: &[u8]) -> Result<Zeroizing<String>, TextFault> {
+fn utf8(bytes: &[u8]) -> Result<Zeroizing<String>, TextDefect> {
     // An ASN.1 sequence with a length of several bytes: the beginning of certificates and keys that are not PEM.
     if let [0x30, 0x81..=0x84, ..] = bytes {
-        return Err(TextFault::Binary);
+        return Err(TextDefect::Binary);
     }
     if bytes.contains(&0) {
-        return Err(TextFault::ZeroBytes);
+        return Err(TextDefect::ZeroBytes);
     }
     match std::str::from_utf8(bytes) {
         Ok(text) => Ok(line_feeds(text)),
         Err(error) => {
             let before = bytes.iter().take(error.valid_up_to());
-            Err(TextFault::NotUtf8 { line: before.filter(|byte| **byte == b'\n').count() + 1 })
+            Err(TextDefect::NotUtf8 { line: before.filter(|byte| **byte == b'\n').count() + 1 })
         }
     }
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, TextFault> {
+fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Zeroizing<String>, TextDefect> {
     let (pairs, rest) = bytes.as_chunks::<2>();
     // A UTF-16 unit needs at most three bytes. The buffer must not grow, because that would leave copies in memory.
     let mut text = Zeroizing::new(String::with_capacity(pairs.len().saturating_mul(3)));
     for character in char::decode_utf16(pairs.iter().map(|pair| unit(*pair))) {
-        text.push(character.map_err(|_| TextFault::BrokenUtf16)?);
+        text.push(character.map_err(|_| TextDefect::BrokenUtf16)?);
     }
-    if rest.is_empty() { Ok(line_feeds(&text)) } else { Err(TextFault::BrokenUtf16) }
+    if rest.is_empty() { Ok(line_feeds(&text)) } else { Err(TextDefect::BrokenUtf16) }
 }
 
 /// Replaces Windows line ends, which have two characters.
@@ -126,14 +126,14 @@ mod tests {
     fn other_content_is_refused_with_its_cause() {
         let little = in_utf16(CLEAN, u16::to_le_bytes);
         let wide: Vec<u8> = "\u{feff}a".chars().flat_map(|c| u32::from(c).to_le_bytes()).collect();
-        let cases: [(&[u8], TextFault); 7] = [
-            (b"name: x\r\nzone: z\xfcrich\r\n", TextFault::NotUtf8 { line: 2 }),
-            (&little[2..], TextFault::ZeroBytes),
-            (&little[..little.len() - 1], TextFault::BrokenUtf16),
-            (&[0xff, 0xfe, 0x00, 0xd8], TextFault::BrokenUtf16),
-            (&wide, TextFault::Utf32),
-            (&[0x30, 0x82, 0x01, 0x0a, 0x02, 0x00], TextFault::Binary),
-            (&[0, 0, 0xfe, 0xff, 0, 0, 0, 0x61], TextFault::Utf32),
+        let cases: [(&[u8], TextDefect); 7] = [
+            (b"name: x\r\nzone: z\xfcrich\r\n", TextDefect::NotUtf8 { line: 2 }),
+            (&little[2..], TextDefect::ZeroBytes),
+            (&little[..little.len() - 1], TextDefect::BrokenUtf16),
+            (&[0xff, 0xfe, 0x00, 0xd8], TextDefect::BrokenUtf16),
+            (&wide, TextDefect::Utf32),
+            (&[0x30, 0x82, 0x01, 0x0a, 0x02, 0x00], TextDefect::Binary),
+            (&[0, 0, 0xfe, 0xff, 0, 0, 0, 0x61], TextDefect::Utf32),
         ];
         for (bytes, fault) in cases {
             assert_eq!(decode(bytes).unwrap_err(), fault, "{bytes:x?}");

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
-use crate::decode::{TextFault, decode};
+use crate::decode::{TextDefect, decode};
 
 /// The maximum size of a normal text file. Configurations, certificates, keys and tokens are far shorter.
 pub const TEXT_BYTES_MAX: u64 = 1 << 20;
@@ -20,7 +20,7 @@ pub enum TextError {
     #[error("cannot read {}: {error}", path.display())]
     Read { path: PathBuf, error: io::Error },
     #[error("{}: {fault}", path.display())]
-    NoText { path: PathBuf, fault: TextFault },
+    NoText { path: PathBuf, fault: TextDefect },
 }
 
 /// Reads a text file of at most [`TEXT_BYTES_MAX`] in any encoding that [`decode`] accepts.
@@ -44,7 +44,7 @@ fn read_up_to(path: &Path, bytes_max: u64) -> Result<Zeroizing<String>, TextErro
     let mut bytes = Zeroizing::new(Vec::with_capacity(capacity));
     file.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes).map_err(failed)?;
     if u64::try_from(bytes.len()).unwrap_or(u64::MAX) > bytes_max {
-        return Err(no_text(TextFault::TooLong { bytes_max }));
+        return Err(no_text(TextDefect::TooLong { bytes_max }));
     }
     decode(&bytes).map_err(no_text)
 }

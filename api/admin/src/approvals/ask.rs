@@ -4,13 +4,13 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, Glob, Wanted};
+use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob};
 use only1mcp_proto::admin as pb;
 use sha3::{Digest as _, Sha3_256};
 
 use super::read::{after_write, command_id, texts};
 use super::visibility::Visibility;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::write::Write;
@@ -37,7 +37,7 @@ fn open_offers<'s>(
 
 pub(crate) async fn offers(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListOffersRequest,
 ) -> Result<pb::ListOffersResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -58,15 +58,15 @@ pub(crate) async fn offers(
 
 pub(crate) async fn ask(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::AskForAccessRequest,
 ) -> Result<pb::AskForAccessResponse, AdminError> {
     use pb::ask_for_access_request::Wanted as Named;
     let wanted = match &message.wanted {
-        Some(Named::Role(role)) => Wanted::Role(wire::id("role", role)?),
+        Some(Named::Role(role)) => ApprovalSubject::Role(wire::id("role", role)?),
         Some(Named::Tool(tool)) => {
             Glob::new(tool).map_err(|error| AdminError::invalid("tool", error))?;
-            Wanted::Tool(tool.clone())
+            ApprovalSubject::Tool(tool.clone())
         }
         None => return Err(AdminError::invalid("wanted", "names neither a role nor a tool")),
     };
@@ -81,10 +81,10 @@ pub(crate) async fn ask(
 
 pub(crate) async fn break_glass(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::BreakGlassRequest,
 ) -> Result<pb::BreakGlassResponse, AdminError> {
-    let wanted = Wanted::BreakGlass(wire::id("role", &message.role)?);
+    let wanted = ApprovalSubject::BreakGlass(wire::id("role", &message.role)?);
     let asked = AccessRequest {
         tenant: call.tenant(&message.tenant)?,
         wanted,
@@ -97,7 +97,7 @@ pub(crate) async fn break_glass(
 
 struct AccessRequest<'a> {
     tenant: TenantId,
-    wanted: Wanted,
+    wanted: ApprovalSubject,
     for_ms: u64,
     reason: &'a str,
 }
@@ -106,7 +106,7 @@ impl AccessRequest<'_> {
     async fn propose(
         &self,
         core: &Core,
-        call: &Call,
+        call: &AdminCall,
         message: &impl Write,
     ) -> Result<pb::AskForAccessResponse, AdminError> {
         let tenant = &self.tenant;
@@ -139,8 +139,11 @@ impl AccessRequest<'_> {
     }
 
     fn not_offered(&self, visibility: &Visibility<'_>) -> AdminError {
-        let how =
-            if matches!(self.wanted, Wanted::BreakGlass(_)) { "take by break-glass" } else { "ask for" };
+        let how = if matches!(self.wanted, ApprovalSubject::BreakGlass(_)) {
+            "take by break-glass"
+        } else {
+            "ask for"
+        };
         let detail = format!("no offer lets you {how} {:?}, from here and now", self.wanted.name());
         let decision = visibility.record_refusal(Reason::NoPermission);
         AdminError::NotEntitled { code: "NOT_OFFERED", detail, decision }
@@ -164,7 +167,7 @@ impl AccessRequest<'_> {
 
     /// Callers choose command ids, and the log forgets them. So the id also covers what is asked: nobody can put another
     /// request under an id that an approver has looked at.
-    fn id(&self, call: &Call, command: CommandId) -> Result<RecordId, AdminError> {
+    fn id(&self, call: &AdminCall, command: CommandId) -> Result<RecordId, AdminError> {
         let mut hasher = Sha3_256::new();
         hasher.update(command.0);
         hasher.update(self.for_ms.to_be_bytes());

@@ -9,14 +9,14 @@ use pb::decide_approval_request::Verdict;
 
 use super::read::{after_write, texts};
 use super::visibility::Visibility;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
 pub(crate) async fn decide(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::DecideApprovalRequest,
 ) -> Result<pb::DecideApprovalResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -54,7 +54,7 @@ pub(crate) async fn decide(
 
 pub(crate) async fn end(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::EndApprovalRequest,
 ) -> Result<pb::EndApprovalResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

@@ -4,11 +4,11 @@ use std::ops::Bound;
 
 use imbl::OrdMap;
 use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
-use only1mcp_domain::model::{Approval, ApprovalStatus, SlotPart, Wanted};
+use only1mcp_domain::model::{Approval, ApprovalStatus, ApprovalSubject, SlotPart};
 use only1mcp_proto::admin as pb;
 
 use super::visibility::Visibility;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
@@ -23,8 +23,8 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
     let state = &visibility.view.state;
     let approvers = state.approvers_of(approval).cloned().unwrap_or_default();
     let digest = match &approval.wanted {
-        Wanted::Call { digest, .. } => digest.0.to_vec(),
-        Wanted::Role(_) | Wanted::Tool(_) | Wanted::BreakGlass(_) => Vec::new(),
+        ApprovalSubject::Call { digest, .. } => digest.0.to_vec(),
+        ApprovalSubject::Role(_) | ApprovalSubject::Tool(_) | ApprovalSubject::BreakGlass(_) => Vec::new(),
     };
     pb::ApprovalInfo {
         tenant: approval.tenant.to_string(),
@@ -51,7 +51,7 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
 
 pub(crate) async fn list(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListApprovalsRequest,
 ) -> Result<pb::ListApprovalsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -82,7 +82,7 @@ pub(crate) async fn list(
 
 pub(crate) async fn get(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetApprovalRequest,
 ) -> Result<pb::GetApprovalResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -125,7 +125,7 @@ pub(super) fn command_id(result: Option<&pb::WriteResult>) -> CommandId {
 /// Errors: `OutcomeUnknown`, so that the caller asks again and never takes the write for failed. INVARIANT: P8
 pub(super) async fn after_write(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     (tenant, id): (&TenantId, &RecordId),
     result: Option<&pb::WriteResult>,
 ) -> Result<Option<pb::ApprovalInfo>, AdminError> {

@@ -5,17 +5,17 @@ use only1mcp_domain::ids::{DecisionId, RecordId, TenantId};
 use only1mcp_domain::model::{AccessOffer, Approval, ApprovalStatus, Approvers, Permission};
 use only1mcp_domain::time::TimestampMs;
 
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::{AdminRefusal, View};
 
-static READS_ALL: Need = Need::InTenant(Permission::GlobalRead);
+static READS_ALL: RequiredAuthority = RequiredAuthority::InTenant(Permission::GlobalRead);
 
 pub(super) struct Visibility<'a> {
     core: &'a Core,
-    call: &'a Call,
+    call: &'a AdminCall,
     pub(super) view: &'a View,
     tenant: &'a TenantId,
     /// The caller is of the tenant, and meets what the tenant and its own key demand of administration.
@@ -29,7 +29,7 @@ impl<'a> Visibility<'a> {
     /// Errors: `Denied`, which is recorded, if the caller is no member and may not read the tenant. INVARIANT: P7
     pub(super) fn of(
         core: &'a Core,
-        call: &'a Call,
+        call: &'a AdminCall,
         view: &'a View,
         tenant: &'a TenantId,
     ) -> Result<Self, AdminError> {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::audit::{AuditEvent, EventKind, Expired, RetentionClass, SealedEvent};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, Expired, RetentionClass};
 use only1mcp_domain::ids::CallId;
 
 use super::scan;
@@ -69,7 +69,7 @@ impl AdmissionSearch {
     }
 
     /// Remembers an event that was read. `event` is `None` if its payload was dropped or is unreadable.
-    pub(super) fn note(&mut self, sealed: &SealedEvent, event: Option<&AuditEvent>) {
+    pub(super) fn note(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent>) {
         self.first_read = self.first_read.min(sealed.index.0);
         let expired = Expired::parse(&sealed.bytes);
         if expired.is_some_and(|expired| expired.class == RetentionClass::of(EventKind::AccessGranted)) {

@@ -8,7 +8,7 @@ use only1mcp_proto::admin as pb;
 use super::read_record::record_trail_read;
 use super::{Trail, scan};
 use crate::audit_event::decode_event;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
@@ -17,7 +17,7 @@ const DIGESTS_MAX: usize = 16;
 
 pub(crate) async fn check(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CheckDigestRequest,
 ) -> Result<pb::CheckDigestResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

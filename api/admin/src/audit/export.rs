@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::audit::{ChainHead, Expired, SealedEvent};
+use only1mcp_domain::audit::{ChainHead, ChainedEvent, Expired};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::state::State;
 use only1mcp_proofs::{ExportSigner, ExportStatement, Origin};
@@ -16,7 +16,7 @@ use super::retention::{self, expired_payload};
 use super::verify::head_before;
 use super::{Trail, scan};
 use crate::audit_event::{decode_event, full_record, place_record, unreadable_record};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::{ResponseSender, ResponseStream};
@@ -26,7 +26,7 @@ const BUFFERED: usize = 64;
 
 pub(crate) async fn export(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::ExportAuditRequest,
 ) -> Result<ResponseStream<pb::ExportAuditResponse>, AdminError> {
     let trail = Trail::parse(&call, &message.tenant)?;
@@ -69,7 +69,7 @@ pub(crate) async fn export(
 
 async fn send(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     trail: &Trail,
     header: Header,
     range: std::ops::RangeInclusive<u64>,
@@ -125,7 +125,7 @@ fn export_record(
     core: &Core,
     state: &State,
     trail: &Trail,
-    sealed: &SealedEvent,
+    sealed: &ChainedEvent,
     to: u64,
 ) -> Result<pb::AuditRecord, AdminError> {
     if Expired::parse(&sealed.bytes).is_some() {

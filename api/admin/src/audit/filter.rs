@@ -7,7 +7,7 @@ use only1mcp_proto::admin as pb;
 
 use super::Trail;
 use super::admission_search::{AdmissionSearch, PausedSearch, SearchResult};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::subjects::{open_event, open_principal};
@@ -35,7 +35,7 @@ pub(super) struct Filter {
 
 impl Filter {
     /// Errors: an unknown kind or outcome, or an invalid tenant id.
-    pub(super) fn parse(call: &Call, filter: &pb::AuditFilter) -> Result<Self, AdminError> {
+    pub(super) fn parse(call: &AdminCall, filter: &pb::AuditFilter) -> Result<Self, AdminError> {
         let kind = match filter.kind.as_str() {
             "" => None,
             name => Some(EventKind::parse(name).ok_or_else(|| unknown_value("kind", name, kinds()))?),

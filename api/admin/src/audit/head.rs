@@ -2,13 +2,13 @@
 
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
 pub(crate) async fn get_audit_head(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetAuditHeadRequest,
 ) -> Result<pb::GetAuditHeadResponse, AdminError> {
     let view = core.read(call, message.consistency, &call.identity.tenant).await?;

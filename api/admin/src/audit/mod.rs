@@ -12,13 +12,13 @@ pub(crate) mod retention;
 pub(crate) mod verify;
 pub(crate) mod watch;
 
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::ports::TrailFailure;
+use crate::ports::AuditReadError;
 
 /// Events read from the trail at one time.
 const SCAN_ROWS: usize = 500;
@@ -34,7 +34,7 @@ pub(crate) enum Trail {
 
 impl Trail {
     /// Parses the tenant that a request names: empty is the caller's own, `*` is all tenants.
-    fn parse(call: &Call, name: &str) -> Result<Self, AdminError> {
+    fn parse(call: &AdminCall, name: &str) -> Result<Self, AdminError> {
         if name == "*" { Ok(Self::Everyone) } else { call.tenant(name).map(Self::Of) }
     }
 
@@ -60,20 +60,20 @@ pub(crate) async fn scan(
     from: u64,
     to: u64,
     reverse: bool,
-) -> Result<Vec<SealedEvent>, AdminError> {
+) -> Result<Vec<ChainedEvent>, AdminError> {
     let scanned = core.ports.cluster.audit_scan(AuditIndex(from), AuditIndex(to), SCAN_ROWS, reverse).await;
     let mut events = scanned.map_err(|failure| read_error(failure, from, to))?;
     retention::hide_dropped(&core.ports.cluster.view().state, &mut events);
     Ok(events)
 }
 
-fn read_error(failure: TrailFailure, from: u64, to: u64) -> AdminError {
+fn read_error(failure: AuditReadError, from: u64, to: u64) -> AdminError {
     match failure {
-        TrailFailure::Fetching { code, detail } => {
+        AuditReadError::Fetching { code, detail } => {
             tracing::info!(code, detail, from, to, "a part of the audit trail is not on this node yet");
             AdminError::AuditFetching { code, detail }
         }
-        TrailFailure::Unreadable(error) => {
+        AuditReadError::Unreadable(error) => {
             tracing::error!(error, from, to, "the audit trail cannot be read");
             AdminError::AuditUnreadable
         }

@@ -10,7 +10,7 @@ use super::retention::expired_payload;
 use super::verify::head_before;
 use super::{Trail, read_error, scan};
 use crate::audit_event::{decode_event, full_record, place_record};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -20,7 +20,11 @@ fn path_bytes(hashes: Vec<Digest>) -> Vec<bytes::Bytes> {
 
 /// Returns the newest checkpoint of at least `size_min` events, and its size.
 /// Errors: `CHECKPOINT_PENDING` if a majority has signed none of that size by the deadline.
-async fn newest_checkpoint(core: &Core, call: &Call, size_min: u64) -> Result<(String, u64), AdminError> {
+async fn newest_checkpoint(
+    core: &Core,
+    call: &AdminCall,
+    size_min: u64,
+) -> Result<(String, u64), AdminError> {
     let found = core.ports.proofs.checkpoint(size_min, call.deadline).await;
     found.ok_or_else(|| AdminError::AuditFetching {
         code: "CHECKPOINT_PENDING",
@@ -30,7 +34,7 @@ async fn newest_checkpoint(core: &Core, call: &Call, size_min: u64) -> Result<(S
 
 pub(crate) async fn checkpoint(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetCheckpointRequest,
 ) -> Result<pb::GetCheckpointResponse, AdminError> {
     core.read(call, None, &call.identity.tenant).await?;
@@ -42,7 +46,7 @@ pub(crate) async fn checkpoint(
 
 pub(crate) async fn event(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ProveAuditRequest,
 ) -> Result<pb::ProveAuditResponse, AdminError> {
     let view = core.read(call, None, &call.identity.tenant).await?;
@@ -79,7 +83,7 @@ pub(crate) async fn event(
 
 pub(crate) async fn signers(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetSignersRequest,
 ) -> Result<pb::GetSignersResponse, AdminError> {
     let view = core.read(call, message.consistency, &call.identity.tenant).await?;

@@ -10,7 +10,7 @@ use super::filter::{Filter, Match};
 use super::read_record::{filter_text, record_trail_read};
 use super::scan;
 use crate::audit_event::{decode_event, full_record};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::hex;
@@ -39,7 +39,7 @@ impl IndexRange {
 
 pub(crate) async fn query(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::QueryAuditRequest,
 ) -> Result<pb::QueryAuditResponse, AdminError> {
     let requested = message.filter.clone().unwrap_or_default();

@@ -7,7 +7,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 
 use super::Trail;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -15,7 +15,7 @@ use crate::error::AdminError;
 /// Errors: `Overloaded` if the node can take no more records. Then nothing may be read.
 pub(super) fn record_trail_read(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     kind: AuditReadKind,
     trail: &Trail,
     asked: String,
@@ -28,7 +28,7 @@ pub(super) fn record_trail_read(
 /// Errors: as [`record_trail_read`].
 pub(crate) fn record_cost_read(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     kind: AuditReadKind,
     tenant: &TenantId,
     asked: String,
@@ -39,7 +39,7 @@ pub(crate) fn record_cost_read(
 
 pub(crate) fn record_read(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     kind: AuditReadKind,
     (tenant, everyone): (TenantId, bool),
     asked: String,

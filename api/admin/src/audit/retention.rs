@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_domain::audit::{Expired, RetentionClass, SealedEvent};
+use only1mcp_domain::audit::{ChainedEvent, Expired, RetentionClass};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
-use only1mcp_domain::model::{Dropped, DutyId};
+use only1mcp_domain::model::{AppliedDrop, JobId};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -19,7 +19,7 @@ const SEGMENTS_MAX: usize = 16;
 
 /// Removes the payloads that are dropped according to the log. This node's file may still hold them until it is
 /// rewritten.
-pub(super) fn hide_dropped(state: &State, events: &mut [SealedEvent]) {
+pub(super) fn hide_dropped(state: &State, events: &mut [ChainedEvent]) {
     for event in events {
         if let Some((mark, _)) = state.expired(event) {
             event.bytes = mark.bytes();
@@ -29,7 +29,7 @@ pub(super) fn hide_dropped(state: &State, events: &mut [SealedEvent]) {
 
 /// Returns the retention class by which an event's payload was dropped, and the index of the event that records the
 /// drop. `None` if the event has its payload.
-pub(super) fn expired_payload(state: &State, event: &SealedEvent) -> Option<pb::ExpiredPayload> {
+pub(super) fn expired_payload(state: &State, event: &ChainedEvent) -> Option<pb::ExpiredPayload> {
     Expired::parse(&event.bytes)?;
     let (mark, record) = state.expired(event)?;
     Some(pb::ExpiredPayload { record: record.0, class: mark.class.name().to_owned() })
@@ -42,7 +42,7 @@ pub(super) fn verifiable_from(state: &State, from: u64, to: u64) -> Result<u64, 
     if from > to {
         return Ok(from);
     }
-    let is_recorded = |dropped: &&Arc<Dropped>| dropped.record.0 > 0;
+    let is_recorded = |dropped: &&Arc<AppliedDrop>| dropped.record.0 > 0;
     let first = state
         .drops_covering(AuditIndex(from))
         .find(is_recorded)
@@ -56,7 +56,7 @@ pub(super) fn verifiable_from(state: &State, from: u64, to: u64) -> Result<u64, 
 
 pub(crate) async fn show(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetRetentionRequest,
 ) -> Result<pb::GetRetentionResponse, AdminError> {
     let view = core.read(call, message.consistency, &call.identity.tenant).await?;
@@ -66,16 +66,16 @@ pub(crate) async fn show(
         name: class.name().to_owned(),
         days: days.of(class),
     });
-    let duty = state.duties.get(&DutyId::Retention);
+    let job = state.singleton_jobs.get(&JobId::Retention);
     let records: BTreeSet<AuditIndex> = state.dropped.values().map(|dropped| dropped.record).collect();
     Ok(pb::GetRetentionResponse {
         read: core.read_info(&view),
         revision: state.retention.revision,
         classes: classes.collect(),
         wanted: state.retention.wanted,
-        node: duty.and_then(|duty| duty.node).map_or(0, |node| node.0),
-        looked_at_ms: duty.filter(|duty| duty.cursor.0 > 0).map_or(0, |duty| duty.told_at.0),
-        last_error: duty.map(|duty| duty.last_error.clone()).unwrap_or_default(),
+        node: job.and_then(|job| job.node).map_or(0, |node| node.0),
+        looked_at_ms: job.filter(|job| job.cursor.0 > 0).map_or(0, |job| job.reported_at.0),
+        last_error: job.map(|job| job.last_error.clone()).unwrap_or_default(),
         dropped: state.dropped.values().map(|dropped| u64::from(dropped.drop.dropped)).sum(),
         records: records.iter().filter(|record| record.0 > 0).count().try_into().unwrap_or(u64::MAX),
     })
@@ -83,7 +83,7 @@ pub(crate) async fn show(
 
 pub(crate) async fn set(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::SetRetentionRequest,
 ) -> Result<pb::SetRetentionResponse, AdminError> {
     let result = core.write(call, &message, TenantId::system(), |draft, view| {
@@ -102,7 +102,7 @@ pub(crate) async fn set(
 
 pub(crate) async fn run(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::RunRetentionRequest,
 ) -> Result<pb::RunRetentionResponse, AdminError> {
     let write = core.write(call, &message, TenantId::system(), |_, _| Ok(Command::RunRetention));
@@ -111,7 +111,7 @@ pub(crate) async fn run(
 
 pub(crate) async fn plan(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PlanRetentionRequest,
 ) -> Result<pb::PlanRetentionResponse, AdminError> {
     let view = core.read(call, None, &TenantId::system()).await?;

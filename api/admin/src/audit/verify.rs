@@ -1,20 +1,20 @@
 //! Verifies the chain on this node: recomputes it event by event, up to the head of the applied state.
 
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::audit::{ChainFault, ChainHead, Expired, SealedEvent, Verifier};
+use only1mcp_domain::audit::{ChainError, ChainHead, ChainedEvent, Expired, Verifier};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_proto::admin as pb;
 
 use super::read_record::{range_text, record_trail_read};
 use super::retention::expired_payload;
 use super::{Trail, scan};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
 pub(crate) async fn verify(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::VerifyAuditRequest,
 ) -> Result<pb::VerifyAuditResponse, AdminError> {
     let view = core.read(call, None, &call.identity.tenant).await?;
@@ -31,7 +31,7 @@ pub(crate) async fn verify(
     while next <= to && fault.is_none() {
         let events = scan(core, next, to, false).await?;
         if events.is_empty() {
-            fault = Some((next, ChainFault::Truncated { expected: to, found: next - 1 }));
+            fault = Some((next, ChainError::Truncated { expected: to, found: next - 1 }));
         }
         for sealed in &events {
             let is_dropped = Expired::parse(&sealed.bytes).is_some();
@@ -49,7 +49,7 @@ pub(crate) async fn verify(
         tokio::task::yield_now().await;
     }
     if fault.is_none() && to == head.index.0 && verifier.head() != head {
-        fault = Some((to, ChainFault::Forked { index: to }));
+        fault = Some((to, ChainError::Forked { index: to }));
     }
     let own = Trail::Of(call.identity.tenant.clone());
     record_trail_read(core, call, AuditReadKind::Verify, &own, range_text(from, to), next - from)?;
@@ -66,9 +66,9 @@ pub(crate) async fn verify(
 }
 
 /// Checks that the log records the drop of a missing payload.
-fn check_drop_is_recorded(core: &Core, sealed: &SealedEvent) -> Result<(), ChainFault> {
+fn check_drop_is_recorded(core: &Core, sealed: &ChainedEvent) -> Result<(), ChainError> {
     let expired = expired_payload(&core.ports.cluster.view().state, sealed);
-    expired.map(|_| ()).ok_or(ChainFault::PayloadMissing { index: sealed.index.0 })
+    expired.map(|_| ()).ok_or(ChainError::PayloadMissing { index: sealed.index.0 })
 }
 
 /// Returns the head of the chain before event `from`.

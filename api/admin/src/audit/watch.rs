@@ -13,7 +13,7 @@ use super::filter::{Filter, Match};
 use super::read_record::{filter_text, record_trail_read};
 use super::scan;
 use crate::audit_event::{decode_event, full_record};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -24,7 +24,7 @@ const BUFFERED: usize = 64;
 
 pub(crate) async fn watch(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::WatchAuditRequest,
 ) -> Result<EventStream, AdminError> {
     let mut requested = message.filter.unwrap_or_default();
@@ -61,7 +61,7 @@ pub(crate) async fn watch(
 
 async fn follow(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     filter: &Filter,
     mut next: u64,
     sender: &mpsc::Sender<Result<pb::WatchAuditResponse, Status>>,

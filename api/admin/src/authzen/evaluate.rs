@@ -12,8 +12,8 @@ use tokio::time::Instant;
 use super::request::{
     EvaluationContext, ParsedEvaluation, Resource, ResourceKind, SubjectKind, needed, object,
 };
-use crate::authority::{Need, OTHERS_RIGHTS};
-use crate::call::Call;
+use crate::authority::{OTHERS_RIGHTS, RequiredAuthority};
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::external::{ExternalDenial, ExternalQuery, pinned_hints};
@@ -25,7 +25,7 @@ const EVALUATIONS_MAX: usize = 1_000;
 /// A request whose caller is valid by the state that answers it.
 pub(super) struct Evaluator<'a> {
     pub(super) core: &'a Core,
-    pub(super) call: &'a Call,
+    pub(super) call: &'a AdminCall,
     pub(super) view: &'a View,
     /// The tool that was last asked about, with its pinned annotations: a search for subjects asks about one alone.
     last_tool: RefCell<Option<(TenantId, String, Option<Hints>)>>,
@@ -62,8 +62,8 @@ enum Semantic {
 }
 
 impl<'a> Evaluator<'a> {
-    pub(super) fn new(core: &'a Core, call: &'a Call, view: &'a View) -> Result<Self, AdminError> {
-        core.authorize_need(call, view, &call.identity.tenant, &Need::Authenticated)?;
+    pub(super) fn new(core: &'a Core, call: &'a AdminCall, view: &'a View) -> Result<Self, AdminError> {
+        core.authorize_need(call, view, &call.identity.tenant, &RequiredAuthority::Authenticated)?;
         Ok(Self { core, call, view, last_tool: RefCell::default() })
     }
 

@@ -10,7 +10,7 @@ use only1mcp_domain::model::{Permission, PrincipalKind};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::error::AdminError;
 use crate::external::ExternalContext;
 use crate::wire;
@@ -231,7 +231,7 @@ impl EvaluationContext {
     }
 
     /// The subject's tenant.
-    pub(super) fn tenant<'a>(&'a self, call: &'a Call) -> &'a TenantId {
+    pub(super) fn tenant<'a>(&'a self, call: &'a AdminCall) -> &'a TenantId {
         self.tenant.as_ref().unwrap_or(&call.identity.tenant)
     }
 }

@@ -8,7 +8,7 @@ use only1mcp_domain::command::{BackupNote, Command};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::ResponseStream;
@@ -18,7 +18,7 @@ const BUFFERED: usize = 2;
 
 pub(crate) async fn create(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::CreateBackupRequest,
 ) -> Result<ResponseStream<pb::CreateBackupResponse>, AdminError> {
     let read = core.long_reads.begin()?;
@@ -55,6 +55,6 @@ pub(crate) async fn create(
 
 /// Checks that the caller is still an operator. A backup is slow, and is aborted if the caller loses that permission.
 /// INVARIANT: P4
-pub(super) fn check_authority(core: &Core, call: &Call) -> Result<(), AdminError> {
+pub(super) fn check_authority(core: &Core, call: &AdminCall) -> Result<(), AdminError> {
     core.authorize(call, &core.ports.cluster.view(), &TenantId::system())
 }

@@ -6,7 +6,7 @@ use futures_util::stream::BoxStream;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use tokio::time::Instant;
 
-use crate::ports::{ReadError, TrailFailure};
+use crate::ports::{AuditReadError, ReadError};
 
 /// An image of the state at one log index, as a stream of frames.
 pub struct BackupImage {
@@ -27,5 +27,5 @@ pub trait BackupPort: Send + Sync + 'static {
         first: AuditIndex,
         address: Digest,
         offset: u64,
-    ) -> BoxFuture<'_, Result<Option<Bytes>, TrailFailure>>;
+    ) -> BoxFuture<'_, Result<Option<Bytes>, AuditReadError>>;
 }

@@ -8,18 +8,18 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 
 use super::image::check_authority;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::ResponseStream;
-use crate::ports::TrailFailure;
+use crate::ports::AuditReadError;
 
 /// Chunks that are buffered until the caller takes them.
 const BUFFERED: usize = 2;
 
 pub(crate) async fn read(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::ReadSegmentRequest,
 ) -> Result<ResponseStream<pb::ReadSegmentResponse>, AdminError> {
     core.read(&call, None, &TenantId::system()).await?;
@@ -67,8 +67,8 @@ async fn read_chunk(
 ) -> Result<bytes::Bytes, AdminError> {
     let found = core.ports.backup.segment(first, address, offset).await;
     let found = found.map_err(|failure| match failure {
-        TrailFailure::Fetching { code, detail } => AdminError::AuditFetching { code, detail },
-        TrailFailure::Unreadable(error) => {
+        AuditReadError::Fetching { code, detail } => AdminError::AuditFetching { code, detail },
+        AuditReadError::Unreadable(error) => {
             tracing::error!(error, %first, "a segment cannot be read");
             AdminError::AuditUnreadable
         }

@@ -12,7 +12,7 @@ use only1mcp_proto::admin as pb;
 use tokio::time::Instant;
 
 use super::amount;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
@@ -24,7 +24,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(crate) async fn list(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListAccountsRequest,
 ) -> Result<pb::ListAccountsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -56,7 +56,7 @@ pub(crate) async fn list(
     Ok(pb::ListAccountsResponse { read: core.read_info(view), accounts, next_page_token })
 }
 
-async fn observe_cluster(core: &Core, call: &Call) -> ClusterStatus {
+async fn observe_cluster(core: &Core, call: &AdminCall) -> ClusterStatus {
     core.ports.cluster.status(call.deadline.min(Instant::now() + STATUS_TIMEOUT)).await
 }
 

@@ -7,7 +7,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
 use super::amount;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::records::{delete_handler, get_handler, list_handler};
@@ -17,7 +17,7 @@ use crate::wire;
 const ZONE_DEFAULT: &str = "UTC";
 
 /// Builds the budget that a request describes.
-pub(crate) fn from_wire(call: &Call, message: Option<pb::Budget>) -> Result<Budget, AdminError> {
+pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Budget>) -> Result<Budget, AdminError> {
     let message = message.ok_or_else(|| AdminError::invalid("budget", "is missing"))?;
     let measure = match message.measure() {
         m::Measure::Cost => Measure::Cost,
@@ -54,7 +54,7 @@ fn has_calendar(period: PeriodKind) -> bool {
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutBudgetRequest,
 ) -> Result<pb::PutBudgetResponse, AdminError> {
     let budget = from_wire(call, message.budget.clone())?;

@@ -8,7 +8,7 @@ use only1mcp_proto::admin as pb;
 
 use super::{accounts, amount};
 use crate::audit_event::decode_event;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -18,7 +18,7 @@ const MEASURES: [Measure; 3] = [Measure::Cost, Measure::Tokens, Measure::Calls];
 
 pub(crate) async fn force_close(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ForceCloseRequest,
 ) -> Result<pb::ForceCloseResponse, AdminError> {
     let account = message.account.as_ref().map(accounts::parse_name).transpose()?;
@@ -41,7 +41,7 @@ pub(crate) async fn force_close(
 
 /// Finds the event that the write left, once this node has applied it. `None` if the event is not among the newest, if
 /// an earlier attempt made the write, or if this node does not apply it in time. The trail has the event in any case.
-async fn find_event(core: &Core, call: &Call, log_index: u64) -> Option<AuditEvent> {
+async fn find_event(core: &Core, call: &AdminCall, log_index: u64) -> Option<AuditEvent> {
     let cluster = &core.ports.cluster;
     let mut applied = cluster.applied();
     tokio::time::timeout_at(call.deadline, applied.wait_for(|index| *index >= log_index)).await.ok()?.ok()?;

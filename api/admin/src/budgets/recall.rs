@@ -4,14 +4,14 @@ use only1mcp_domain::ledger::LimitId;
 use only1mcp_proto::admin as pb;
 
 use super::{accounts, amount};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::NodeRecall;
 
 pub(crate) async fn recall(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::RecallRequest,
 ) -> Result<pb::RecallResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

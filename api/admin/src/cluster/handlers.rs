@@ -6,7 +6,7 @@ use only1mcp_domain::model::{ClusterSettings, NodeRole};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::cluster::upgrade;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -14,7 +14,7 @@ use crate::ports::{Consistency, MembershipError, ProposeError};
 use crate::wire;
 use crate::write::WriteRoute;
 
-async fn transfer(core: &Core, call: &Call, to: NodeId) -> Result<(), AdminError> {
+async fn transfer(core: &Core, call: &AdminCall, to: NodeId) -> Result<(), AdminError> {
     let cluster = &core.ports.cluster;
     let view = cluster.consistent(Consistency::Linearizable, call.deadline).await?;
     core.authorize(call, &view, &TenantId::system())?;
@@ -28,7 +28,7 @@ async fn transfer(core: &Core, call: &Call, to: NodeId) -> Result<(), AdminError
 
 pub(crate) async fn remove_node(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::RemoveNodeRequest,
 ) -> Result<pb::RemoveNodeResponse, AdminError> {
     let command = Command::RemoveNode { node: NodeId(message.node), lose_journal: message.lose_journal };
@@ -38,7 +38,7 @@ pub(crate) async fn remove_node(
 
 pub(crate) async fn transfer_leader(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::TransferLeaderRequest,
 ) -> Result<pb::TransferLeaderResponse, AdminError> {
     transfer(core, call, NodeId(message.node)).await?;
@@ -47,7 +47,7 @@ pub(crate) async fn transfer_leader(
 
 pub(crate) async fn get_settings(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetSettingsRequest,
 ) -> Result<pb::GetSettingsResponse, AdminError> {
     let view = core.read(call, message.consistency, &TenantId::system()).await?;
@@ -61,7 +61,7 @@ pub(crate) async fn get_settings(
 
 pub(crate) async fn set_settings(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::SetSettingsRequest,
 ) -> Result<pb::SetSettingsResponse, AdminError> {
     let settings: ClusterSettings = wire::record("settings", message.settings.clone())?;
@@ -74,7 +74,7 @@ pub(crate) async fn set_settings(
 
 pub(crate) async fn promote_node(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PromoteNodeRequest,
 ) -> Result<pb::PromoteNodeResponse, AdminError> {
     let command = Command::SetNodeRole { node: NodeId(message.node), role: NodeRole::Voter };

@@ -7,7 +7,7 @@ use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::secret;
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::write::derive_secret_id;
@@ -17,7 +17,7 @@ const TTL_MS_MAX: u64 = 7 * 24 * 3_600_000;
 
 pub(crate) async fn create(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CreateJoinTokenRequest,
 ) -> Result<pb::CreateJoinTokenResponse, AdminError> {
     let ttl_ms = if message.ttl_ms == 0 { TTL_MS_DEFAULT } else { message.ttl_ms };

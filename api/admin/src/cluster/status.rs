@@ -4,7 +4,7 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -12,7 +12,7 @@ use crate::error::AdminError;
 /// needed most when there is no quorum.
 pub(crate) async fn status(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     _: pb::StatusRequest,
 ) -> Result<pb::StatusResponse, AdminError> {
     let view = core.ports.cluster.view();

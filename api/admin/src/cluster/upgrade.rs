@@ -7,7 +7,7 @@ use only1mcp_domain::model::ClusterSettings;
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::{Consistency, MemberObservation};
@@ -17,7 +17,7 @@ const FIELD: &str = "feature_level";
 /// Raises the feature level to the highest that all members support. Repeating it changes nothing.
 pub(crate) async fn finish(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::FinishUpgradeRequest,
 ) -> Result<pb::FinishUpgradeResponse, AdminError> {
     let view = core.ports.cluster.consistent(Consistency::Linearizable, call.deadline).await?;
@@ -36,7 +36,11 @@ pub(crate) async fn finish(
 
 /// Checks that every member supports `level`, if it is above the level in force.
 /// Errors: a member that does not support it, or does not answer.
-pub(super) async fn check_members_support(core: &Core, call: &Call, level: u32) -> Result<(), AdminError> {
+pub(super) async fn check_members_support(
+    core: &Core,
+    call: &AdminCall,
+    level: u32,
+) -> Result<(), AdminError> {
     let view = core.ports.cluster.view();
     let current = view.state.feature_level();
     if level <= current {

@@ -12,7 +12,7 @@ use pb::watch_configuration_response::Kind;
 use tokio::sync::mpsc;
 use tonic::Status;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -23,7 +23,7 @@ const BUFFERED: usize = 64;
 
 pub(crate) async fn watch(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::WatchConfigurationRequest,
 ) -> Result<ConfigurationStream, AdminError> {
     let only = (!message.tenant.is_empty()).then(|| call.tenant(&message.tenant)).transpose()?;
@@ -50,7 +50,7 @@ pub(crate) async fn watch(
 
 async fn follow(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     only: Option<&TenantId>,
     resumed_from: Option<Arc<State>>,
     sender: &mpsc::Sender<Result<pb::WatchConfigurationResponse, Status>>,

@@ -9,13 +9,13 @@ use only1mcp_proto::admin as pb;
 use pb::correct_cost_request::Refund;
 
 use super::{id, scan};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
 pub(crate) async fn correct(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CorrectCostRequest,
 ) -> Result<pb::CorrectCostResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

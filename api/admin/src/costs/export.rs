@@ -13,7 +13,7 @@ use super::report::TOO_LARGE;
 use super::scan::CostScan;
 use super::{cost_record, period};
 use crate::audit::read_record::record_cost_read;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::{ResponseSender, ResponseStream};
@@ -24,7 +24,7 @@ const BUFFERED: usize = 64;
 
 pub(crate) async fn export(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::ExportCostsRequest,
 ) -> Result<ResponseStream<pb::ExportCostsResponse>, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -42,7 +42,7 @@ pub(crate) async fn export(
 
 async fn send(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     view: &View,
     tenant: &TenantId,
     (from, to): (TimestampMs, TimestampMs),

@@ -1,23 +1,23 @@
 //! The id of a cost record, `TIME-INDEX`: its place among the records of its tenant. `-PART` follows if one event made
 //! several records.
 
-use only1mcp_domain::cost::{CostPlace, CostRecord};
+use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
 
 /// Formats the id of a record.
 pub(super) fn of_record(record: &CostRecord) -> String {
-    format(CostPlace::of(record))
+    format(CostPosition::of(record))
 }
 
 /// Formats the id of the record at a place.
-pub(super) fn format(CostPlace { at, index, part }: CostPlace) -> String {
+pub(super) fn format(CostPosition { at, index, part }: CostPosition) -> String {
     let part = if part == 0 { String::new() } else { format!("-{part}") };
     format!("{}-{index}{part}", at.0)
 }
 
 /// Parses an id. Accepts only the exact form that [`format()`] writes.
-pub(super) fn parse(text: &str) -> Option<CostPlace> {
+pub(super) fn parse(text: &str) -> Option<CostPosition> {
     let mut numbers = text.split('-').map(|digits| {
         let plain = digits.bytes().all(|byte| byte.is_ascii_digit());
         digits.parse::<u64>().ok().filter(|number| plain && number.to_string() == digits)
@@ -28,7 +28,7 @@ pub(super) fn parse(text: &str) -> Option<CostPlace> {
         None => 0,
         Some(part) => u32::try_from(part?).ok().filter(|part| *part > 0)?,
     };
-    numbers.next().is_none().then_some(CostPlace { at, index, part })
+    numbers.next().is_none().then_some(CostPosition { at, index, part })
 }
 
 #[cfg(test)]
@@ -37,7 +37,7 @@ mod tests {
 
     #[test]
     fn each_record_has_exactly_one_id() {
-        let at = |at, index, part| Some(CostPlace { at: TimestampMs(at), index: AuditIndex(index), part });
+        let at = |at, index, part| Some(CostPosition { at: TimestampMs(at), index: AuditIndex(index), part });
         assert_eq!(parse("1800000000000-41"), at(1_800_000_000_000, 41, 0));
         assert_eq!(parse("5-6-7"), at(5, 6, 7));
         for bad in [

@@ -19,7 +19,7 @@ use super::groups::{Groups, Item, ReportGroups};
 use super::period::{self, Calendar};
 use super::scan::{self, CostScan};
 use crate::audit::read_record::record_cost_read;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -36,7 +36,11 @@ struct Parameters<'a> {
 }
 
 impl<'a> Parameters<'a> {
-    fn parse(core: &'a Core, call: &Call, message: &'a pb::ReportCostsRequest) -> Result<Self, AdminError> {
+    fn parse(
+        core: &'a Core,
+        call: &AdminCall,
+        message: &'a pb::ReportCostsRequest,
+    ) -> Result<Self, AdminError> {
         let (from, to) = (TimestampMs(message.from_ms), TimestampMs(message.to_ms));
         period::check(from, to)?;
         let by = Dimension::try_from(message.by)
@@ -99,7 +103,7 @@ fn attribute(by: Dimension, payer: &TenantId, cost: &Cost) -> String {
 
 pub(crate) async fn report(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ReportCostsRequest,
 ) -> Result<pb::ReportCostsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

@@ -1,6 +1,6 @@
 //! Reads the cost records of one tenant, page by page, up to those that one state has applied.
 
-use only1mcp_domain::cost::{CostPlace, CostRecord};
+use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::time::TimestampMs;
 
@@ -14,7 +14,7 @@ const PAGE: usize = 500;
 pub(super) struct CostScan<'a> {
     core: &'a Core,
     tenant: &'a TenantId,
-    next: CostPlace,
+    next: CostPosition,
     to: TimestampMs,
     /// The newest event of the state. Records of later events are left out.
     newest: AuditIndex,
@@ -30,7 +30,7 @@ impl<'a> CostScan<'a> {
         from: TimestampMs,
         to: TimestampMs,
     ) -> Self {
-        let next = CostPlace { at: from, index: AuditIndex(0), part: 0 };
+        let next = CostPosition { at: from, index: AuditIndex(0), part: 0 };
         Self { core, tenant, next, to, newest: view.state.chain.index, ended: false }
     }
 
@@ -44,7 +44,7 @@ impl<'a> CostScan<'a> {
         let mut records = scan(self.core, self.tenant, self.next, self.to, PAGE).await?;
         self.ended = records.len() < PAGE;
         if let Some(last) = records.last() {
-            self.next = CostPlace::of(last).following();
+            self.next = CostPosition::of(last).following();
         }
         records.retain(|record| record.audit_index <= self.newest);
         Ok(records)
@@ -55,16 +55,16 @@ impl<'a> CostScan<'a> {
 pub(super) async fn find(
     core: &Core,
     tenant: &TenantId,
-    place: CostPlace,
+    place: CostPosition,
 ) -> Result<Option<CostRecord>, AdminError> {
     let found = scan(core, tenant, place, place.at.plus_ms(1), 1).await?.pop();
-    Ok(found.filter(|record| CostPlace::of(record) == place))
+    Ok(found.filter(|record| CostPosition::of(record) == place))
 }
 
 async fn scan(
     core: &Core,
     tenant: &TenantId,
-    from: CostPlace,
+    from: CostPosition,
     to: TimestampMs,
     limit: usize,
 ) -> Result<Vec<CostRecord>, AdminError> {

@@ -6,7 +6,7 @@ use only1mcp_domain::model::Upstream;
 use tokio::time::{Duration, Instant};
 
 use super::question::AccessQuery;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
 
@@ -24,7 +24,7 @@ pub(super) struct ToolListing {
 /// Only upstreams that the principal could list through the gateway are contacted. The past has no lists.
 pub(super) async fn of_unpinned_upstreams(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     view: &View,
     asked: &AccessQuery,
 ) -> ToolListing {

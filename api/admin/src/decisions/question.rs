@@ -3,17 +3,17 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Request, Unknown};
+use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{NotKept, Permission, Rewind};
+use only1mcp_domain::model::{HistoryUnavailable, Permission, Rewind};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_files::values::time_text;
 use only1mcp_proto::admin as pb;
 use pb::question::Action as WireAction;
 
 use crate::authority::OTHERS_RIGHTS;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -41,7 +41,7 @@ pub(super) struct AccessQuery {
     arguments: Option<String>,
     hints: Option<Hints>,
     /// The conditions that a survey does not evaluate, because the query omits them.
-    pub(super) open: Unknown,
+    pub(super) open: UnspecifiedContext,
     zones: Arc<dyn Zones>,
 }
 
@@ -52,7 +52,7 @@ enum OwnedAction {
 }
 
 impl AccessQuery {
-    pub(super) fn parse(core: &Core, call: &Call, question: pb::Question) -> Result<Self, AdminError> {
+    pub(super) fn parse(core: &Core, call: &AdminCall, question: pb::Question) -> Result<Self, AdminError> {
         let tenant = call.tenant(&question.tenant)?;
         let own = question.principal.is_empty();
         let principal =
@@ -82,7 +82,7 @@ impl AccessQuery {
             mfa: question.mfa,
             at: time(question.at_ms),
             as_of: time(question.as_of_ms),
-            open: Unknown {
+            open: UnspecifiedContext {
                 ip: question.ip.is_empty(),
                 mfa: !question.mfa,
                 project: question.project.is_empty(),
@@ -104,7 +104,7 @@ impl AccessQuery {
     }
 
     /// Everybody may ask about themselves.
-    pub(super) fn authorize(&self, core: &Core, call: &Call, view: &View) -> Result<(), AdminError> {
+    pub(super) fn authorize(&self, core: &Core, call: &AdminCall, view: &View) -> Result<(), AdminError> {
         if self.principal != call.identity.principal || self.principal_tenant != call.identity.tenant {
             self.authorize_for_others(core, call, view)?;
         }
@@ -123,7 +123,7 @@ impl AccessQuery {
     pub(super) fn authorize_for_others(
         &self,
         core: &Core,
-        call: &Call,
+        call: &AdminCall,
         view: &View,
     ) -> Result<(), AdminError> {
         // These are two tenants if the question is about an operator's rights in another tenant.
@@ -198,16 +198,16 @@ pub(super) fn check_past(field: &str, moment: TimestampMs, present: &View) -> Re
     Ok(())
 }
 
-fn not_kept(why: NotKept) -> AdminError {
+fn not_kept(why: HistoryUnavailable) -> AdminError {
     let detail = match why {
-        NotKept::NotBegun => format!(
+        HistoryUnavailable::NotBegun => format!(
             "it is kept from feature level {} on; once every node has this version, run `ctl cluster upgrade finish`",
             limits::FEATURE_LEVEL_POLICY
         ),
-        NotKept::Before(since) => {
+        HistoryUnavailable::Before(since) => {
             format!("it is known from {} on; the audit trail has the changes before that", time_text(since.0))
         }
-        NotKept::Gap { from, to } => format!(
+        HistoryUnavailable::Gap { from, to } => format!(
             "the cluster was restored or recovered, and changes between {} and {} may be lost; ask about a time \
              before or after",
             time_text(from.0),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::decide::{self, Ability, Action, Answer, Period, Request};
+use only1mcp_domain::decide::{self, Ability, AccessPeriod, Action, Answer, Request};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
@@ -14,7 +14,7 @@ use super::listed_tools::{ToolListing, of_unpinned_upstreams};
 use super::question::{AccessQuery, check_past};
 use super::verdicts::{annotations_from, path_to_wire};
 use crate::background::in_background;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::hex;
@@ -29,7 +29,7 @@ const PERMISSIONS_MAX: usize = 1_000;
 
 pub(crate) async fn who_can(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::WhoCanRequest,
 ) -> Result<pb::WhoCanResponse, AdminError> {
     let pb::WhoCanRequest { consistency, question, page_size, page_token, from_ms, to_ms } = message;
@@ -113,7 +113,7 @@ fn at_one_moment(
         let ids = ids.skip_while(|id| Some(*id) <= after);
         let (entries, last) = page.fill(ids, limits::PAGE_LOOKED_AT_MAX, |principal| {
             let ability = decide::ability(&view.policy, &view.state, &Request { principal, ..request })?;
-            Some(entry(principal, &[Period { from: TimestampMs(0), to: TimestampMs(0), ability }]))
+            Some(entry(principal, &[AccessPeriod { from: TimestampMs(0), to: TimestampMs(0), ability }]))
         });
         (entries, last, annotations)
     })
@@ -121,7 +121,7 @@ fn at_one_moment(
 
 pub(crate) async fn what_can(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::WhatCanRequest,
 ) -> Result<pb::WhatCanResponse, AdminError> {
     let pb::WhatCanRequest { consistency, question, page_size, page_token } = message;
@@ -192,8 +192,8 @@ fn opened<'r>(asked: &AccessQuery, mut request: Request<'r>) -> Request<'r> {
     request
 }
 
-fn entry(principal: &PrincipalId, periods: &[Period]) -> Entry {
-    let period = |period: &Period| pb::who_can_response::Period {
+fn entry(principal: &PrincipalId, periods: &[AccessPeriod]) -> Entry {
+    let period = |period: &AccessPeriod| pb::who_can_response::Period {
         from_ms: period.from.0,
         to_ms: period.to.0,
         ability: Some(ability_to_wire(&period.ability)),
@@ -228,7 +228,7 @@ struct SurveyPage {
 impl SurveyPage {
     fn start(
         core: &Core,
-        call: &Call,
+        call: &AdminCall,
         present: View,
         size: u32,
         token: &str,

@@ -16,8 +16,8 @@ use tonic::{Request, Response, Status};
 
 use super::answer;
 use super::message::{self, RequestedItem, header};
-use crate::authority::{Need, OTHERS_RIGHTS};
-use crate::call::{Call, Identity};
+use crate::authority::{OTHERS_RIGHTS, RequiredAuthority};
+use crate::call::{AdminCall, Identity};
 use crate::core::Core;
 use crate::credential::check_key;
 use crate::error::AdminError;
@@ -55,7 +55,7 @@ struct RouteSettings {
 }
 
 impl RouteSettings {
-    fn read(call: &Call, mut extensions: BTreeMap<String, String>) -> Result<Self, AdminError> {
+    fn read(call: &AdminCall, mut extensions: BTreeMap<String, String>) -> Result<Self, AdminError> {
         let tenant =
             wire::optional_id("context_extensions.tenant", &extensions.remove("tenant").unwrap_or_default())?;
         Ok(Self {
@@ -92,11 +92,11 @@ impl RouteSettings {
 
 fn check(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     view: &View,
     attributes: AttributeContext,
 ) -> Result<CheckResponse, AdminError> {
-    core.authorize_need(call, view, &call.identity.tenant, &Need::Authenticated)?;
+    core.authorize_need(call, view, &call.identity.tenant, &RequiredAuthority::Authenticated)?;
     let route = RouteSettings::read(call, attributes.context_extensions)?;
     core.authorize_need(call, view, &route.tenant, &OTHERS_RIGHTS)?;
     let request = attributes.request.and_then(|request| request.http).unwrap_or_default();
@@ -180,7 +180,7 @@ impl ProxiedRequest<'_> {
     fn refusal(
         &self,
         core: &Core,
-        call: &Call,
+        call: &AdminCall,
         view: &View,
         request: &HttpRequest,
         reason: Reason,

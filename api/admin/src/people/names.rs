@@ -4,8 +4,8 @@ use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::subjects::open_principal;
@@ -15,7 +15,7 @@ const PRINCIPALS_MAX: usize = 1_000;
 /// A caller who may not see names gets none. That is no refusal, because clients ask whenever they print a table.
 pub(crate) async fn get_names(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetNamesRequest,
 ) -> Result<pb::GetNamesResponse, AdminError> {
     let (tenant, view) = (call.tenant(&message.tenant)?, core.ports.cluster.view());
@@ -26,7 +26,7 @@ pub(crate) async fn get_names(
     // The audit trail shows names too.
     let permitted = [Permission::GlobalRead, Permission::AuditView]
         .into_iter()
-        .any(|permission| core.may(call, &view, &tenant, &Need::InTenant(permission)));
+        .any(|permission| core.may(call, &view, &tenant, &RequiredAuthority::InTenant(permission)));
     let state = &view.state;
     let describe = |asked: &String| {
         let known = PrincipalId::new(asked).ok().map(|id| (tenant.clone(), id));

@@ -13,8 +13,8 @@ use only1mcp_proto::model as m;
 use tokio::time::{Duration, Instant};
 
 use super::references::{self, Usage, Visitor};
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::{Consistency, View};
@@ -49,7 +49,7 @@ impl Core {
     /// Errors: an address belongs to several persons, or to none where a write needs one.
     pub(crate) async fn resolve_people(
         &self,
-        call: &mut Call,
+        call: &mut AdminCall,
         message: &mut (dyn Any + Send),
     ) -> Result<(), AdminError> {
         let mut has_address = HasAddress::default();
@@ -88,7 +88,7 @@ impl Core {
 
 struct Resolver<'a> {
     core: &'a Core,
-    call: &'a Call,
+    call: &'a AdminCall,
     view: &'a View,
     /// The persons whom this request defines, by address in lower case.
     defined: BTreeMap<(TenantId, String), PrincipalId>,
@@ -111,11 +111,11 @@ impl Resolver<'_> {
         *self.allowed.entry(tenant.clone()).or_insert_with(|| match core.need(call) {
             // An operator may create the tenant in the same request.
             _ if !view.state.tenants.contains_key(tenant) => {
-                core.may(call, view, tenant, &Need::InSystem(Permission::GlobalRead))
+                core.may(call, view, tenant, &RequiredAuthority::InSystem(Permission::GlobalRead))
             }
-            Ok(Need::Authenticated | Need::OfCommand(_)) => MAY_LOOK_UP
+            Ok(RequiredAuthority::Authenticated | RequiredAuthority::OfCommand(_)) => MAY_LOOK_UP
                 .into_iter()
-                .any(|permission| core.may(call, view, tenant, &Need::InTenant(permission))),
+                .any(|permission| core.may(call, view, tenant, &RequiredAuthority::InTenant(permission))),
             need => need.is_ok_and(|need| core.may(call, view, tenant, need)),
         })
     }

@@ -15,7 +15,7 @@ use pb::test_policy_response::Result as CaseResult;
 use super::decided::{Outcome, PartialDecision};
 use super::shared::{authorize, changed_view};
 use crate::background::in_background;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -29,7 +29,7 @@ const OF_UNKNOWN_NAMES: [Reason; 4] =
 
 pub(crate) async fn test(
     core: &Arc<Core>,
-    call: &Call,
+    call: &AdminCall,
     message: pb::TestPolicyRequest,
 ) -> Result<pb::TestPolicyResponse, AdminError> {
     let (core, call) = (core.clone(), call.clone());

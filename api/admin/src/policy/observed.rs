@@ -13,8 +13,8 @@ use pb::sum_observed_response::Part;
 use super::recorded::{details, is_admission};
 use super::scan::{AuditScan, EventConsumer};
 use super::tenant_records::of_tenant;
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::ResponseStream;
@@ -27,10 +27,10 @@ const FURTHER_RULES: &str = "(others)";
 
 pub(crate) async fn sum(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::SumObservedRequest,
 ) -> Result<ResponseStream<pb::SumObservedResponse>, AdminError> {
-    let scan = AuditScan::open(core, call, message.period, Need::Authenticated).await?;
+    let scan = AuditScan::open(core, call, message.period, RequiredAuthority::Authenticated).await?;
     if let Some(answer) = scan.left_to_followers::<ObservedTotals>() {
         return Ok(answer);
     }
@@ -42,7 +42,12 @@ pub(crate) async fn sum(
     let sums = ObservedTotals {
         rules: denies.chain(restrictions).map(ToString::to_string).map(observing).collect(),
         calls: 0,
-        tells_idle: scan.core.may(&scan.call, &scan.view, tenant, &Need::InTenant(Permission::GlobalRead)),
+        reports_idle: scan.core.may(
+            &scan.call,
+            &scan.view,
+            tenant,
+            &RequiredAuthority::InTenant(Permission::GlobalRead),
+        ),
     };
     let read = scan.core.long_reads.begin()?;
     scan.start(read, "policy observed", sums)
@@ -52,7 +57,7 @@ struct ObservedTotals {
     rules: BTreeMap<String, Rule>,
     calls: u64,
     /// Whether the caller may know of rules that the trail does not name.
-    tells_idle: bool,
+    reports_idle: bool,
 }
 
 impl EventConsumer for ObservedTotals {
@@ -73,9 +78,9 @@ impl EventConsumer for ObservedTotals {
         self.calls += 1;
         for id in details(event, "would_refuse").flat_map(str::split_whitespace) {
             // A detail that is too long may be truncated in the middle of an id.
-            let is_told_apart =
+            let is_listed =
                 self.rules.contains_key(id) || (self.rules.len() < RULES_MAX && RuleId::new(id).is_ok());
-            let id = if is_told_apart { id } else { FURTHER_RULES };
+            let id = if is_listed { id } else { FURTHER_RULES };
             let new = || Rule { rule: id.to_owned(), ..Rule::default() };
             let rule = self.rules.entry(id.to_owned()).or_insert_with(new);
             rule.calls += 1;
@@ -89,7 +94,7 @@ impl EventConsumer for ObservedTotals {
 
     fn end(self, unreadable_events: u64) -> Self::Message {
         let mut rules: Vec<Rule> =
-            self.rules.into_values().filter(|rule| rule.calls > 0 || self.tells_idle).collect();
+            self.rules.into_values().filter(|rule| rule.calls > 0 || self.reports_idle).collect();
         rules.sort_by_key(|rule| std::cmp::Reverse(rule.calls));
         let summary = pb::ObservedSummary { rules, calls: self.calls, unreadable_events };
         pb::SumObservedResponse { part: Some(Part::Summary(summary)) }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use only1mcp_domain::audit::AuditEvent;
-use only1mcp_domain::decide::{Action, CallContext, Context, Hints, Request, Unknown};
+use only1mcp_domain::decide::{Action, CallContext, Context, Hints, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_proto::admin as pb;
 use pb::rehearse_policy_response::Part;
@@ -15,7 +15,7 @@ use super::recorded::RecordedCall;
 use super::scan::{AuditScan, EventConsumer};
 use super::shared::{changed_view, off_thread};
 use crate::authority::OTHERS_RIGHTS;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::ResponseStream;
@@ -26,7 +26,7 @@ const KEPT_MAX: usize = 10_000;
 
 pub(crate) async fn rehearse(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::RehearsePolicyRequest,
 ) -> Result<ResponseStream<pb::RehearsePolicyResponse>, AdminError> {
     let scan = AuditScan::open(core.clone(), call, message.period, OTHERS_RIGHTS.clone()).await?;
@@ -124,8 +124,12 @@ impl Replay {
         };
         let zones = self.core.ports.zones.clone();
         // A call has a second factor by its key alone.
-        let unknown =
-            Unknown { ip: call.ip.is_none(), mfa: call.key.is_none(), server: true, ..Unknown::default() };
+        let unknown = UnspecifiedContext {
+            ip: call.ip.is_none(),
+            mfa: call.key.is_none(),
+            server: true,
+            ..UnspecifiedContext::default()
+        };
         let [as_today, as_changed] = hints.map(|hints| Request {
             tenant: &event.tenant,
             caller_tenant: &call.caller_tenant,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::audit::{AuditEvent, EventKind, Expired, RetentionClass, SealedEvent};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, Expired, RetentionClass};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
@@ -15,8 +15,8 @@ use super::shared::off_thread;
 use crate::audit::read_record::record_read;
 use crate::audit::scan;
 use crate::audit_event::decode_event;
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::long_read::{LongRead, ResponseSender, ResponseStream};
@@ -47,21 +47,21 @@ pub(super) trait EventConsumer: Send + 'static {
 /// A reading that the caller is authorized for.
 pub(super) struct AuditScan {
     pub(super) core: Arc<Core>,
-    pub(super) call: Call,
+    pub(super) call: AdminCall,
     pub(super) view: View,
     pub(super) tenant: TenantId,
     period: pb::TrailPeriod,
     /// The authority that the caller needs in addition to that of the method.
-    also: Need,
+    also: RequiredAuthority,
     reader: pb::TrailReader,
 }
 
 impl AuditScan {
     pub(super) async fn open(
         core: Arc<Core>,
-        call: Call,
+        call: AdminCall,
         period: Option<pb::TrailPeriod>,
-        also: Need,
+        also: RequiredAuthority,
     ) -> Result<Self, AdminError> {
         let period = period.unwrap_or_default();
         let tenant = call.tenant(&period.tenant)?;
@@ -145,7 +145,7 @@ impl AuditScan {
             progress: pb::TrailProgress { events: 0, reached_ms: self.view.now.0 },
             unreadable: 0,
         };
-        let mut told = Instant::now();
+        let mut reported_at = Instant::now();
         while place.next > 0 {
             let (began, view) = (Instant::now(), self.core.ports.cluster.view());
             self.authorize(&view)?;
@@ -157,8 +157,8 @@ impl AuditScan {
             let mut out;
             (out, place, reading) = step.await?;
             let rest = began.elapsed().saturating_mul(REST_FACTOR).min(REST_MAX);
-            if told.elapsed() >= PROGRESS_EVERY {
-                told = Instant::now();
+            if reported_at.elapsed() >= PROGRESS_EVERY {
+                reported_at = Instant::now();
                 out.push(R::progress(place.progress));
             }
             for message in out {
@@ -187,7 +187,7 @@ impl ScanPosition {
     fn pass<R: EventConsumer>(
         &mut self,
         state: &State,
-        events: &[SealedEvent],
+        events: &[ChainedEvent],
         reading: &mut R,
     ) -> Vec<R::Message> {
         let mut out = Vec::new();

@@ -6,14 +6,19 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::admin as pb;
 
 use crate::background::in_background;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
 use crate::records::applied_to_copy;
 
 /// Authorizes the call's method in a tenant. A tenant that the change would create is accessible only to operators.
-pub(super) fn authorize(core: &Core, call: &Call, view: &View, tenant: &TenantId) -> Result<(), AdminError> {
+pub(super) fn authorize(
+    core: &Core,
+    call: &AdminCall,
+    view: &View,
+    tenant: &TenantId,
+) -> Result<(), AdminError> {
     let is_to_come = call.identity.tenant.is_system() && !view.state.tenants.contains_key(tenant);
     core.authorize(call, view, if is_to_come { &call.identity.tenant } else { tenant })
 }
@@ -21,7 +26,7 @@ pub(super) fn authorize(core: &Core, call: &Call, view: &View, tenant: &TenantId
 /// Returns the view as `change` would leave it.
 pub(super) async fn changed_view(
     core: &Arc<Core>,
-    call: &Call,
+    call: &AdminCall,
     view: &View,
     change: Option<pb::ApplyRequest>,
 ) -> Result<View, AdminError> {

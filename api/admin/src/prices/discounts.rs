@@ -13,14 +13,14 @@ use only1mcp_proto::admin as pb;
 use pb::discount::Kind;
 
 use super::values;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::records::{delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// Builds the discount that a request describes. The caller sets `valid_from`.
-pub(crate) fn from_wire(call: &Call, message: Option<pb::Discount>) -> Result<Discount, AdminError> {
+pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Discount>) -> Result<Discount, AdminError> {
     let message = message.ok_or_else(|| AdminError::invalid("discount", "is missing"))?;
     let kind = match message.kind {
         None => return Err(AdminError::invalid("discount.kind", "is missing")),
@@ -53,7 +53,7 @@ pub(crate) fn from_wire(call: &Call, message: Option<pb::Discount>) -> Result<Di
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutDiscountRequest,
 ) -> Result<pb::PutDiscountResponse, AdminError> {
     let mut discount = from_wire(call, message.discount.clone())?;

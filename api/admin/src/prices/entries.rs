@@ -12,14 +12,14 @@ use only1mcp_proto::admin as pb;
 use pb::price::Subject;
 
 use super::values;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::records::{delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// Builds the price that a request describes. The caller sets `valid_from`.
-pub(crate) fn from_wire(call: &Call, message: Option<pb::Price>) -> Result<PriceEntry, AdminError> {
+pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Price>) -> Result<PriceEntry, AdminError> {
     let message = message.ok_or_else(|| AdminError::invalid("price", "is missing"))?;
     let subject = match message.subject {
         None => return Err(AdminError::invalid("price.subject", "is missing: name a model or tools")),
@@ -58,7 +58,7 @@ fn line_from_wire(position: usize, line: &pb::PriceLine) -> Result<PriceLine, Ad
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutPriceRequest,
 ) -> Result<pb::PutPriceResponse, AdminError> {
     let mut price = from_wire(call, message.price.clone())?;

@@ -11,14 +11,14 @@ use only1mcp_proto::admin as pb;
 use pb::meter_source::Source;
 
 use super::values;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::records::{delete_handler, get_handler, list_handler};
 use crate::wire;
 
 /// Builds the metering that a request describes.
-pub(crate) fn from_wire(call: &Call, message: Option<pb::Metering>) -> Result<Metering, AdminError> {
+pub(crate) fn from_wire(call: &AdminCall, message: Option<pb::Metering>) -> Result<Metering, AdminError> {
     let message = message.ok_or_else(|| AdminError::invalid("metering", "is missing"))?;
     values::check_length("metering.usage", &message.usage, Meter::ALL.len())?;
     values::check_length("metering.bounds", &message.bounds, Meter::ALL.len())?;
@@ -64,7 +64,7 @@ fn source_from_wire(position: usize, usage: &pb::MeterSource) -> Result<(Meter, 
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutMeteringRequest,
 ) -> Result<pb::PutMeteringResponse, AdminError> {
     let metering = from_wire(call, message.metering.clone())?;

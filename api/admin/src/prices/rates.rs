@@ -10,7 +10,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 
 use super::values;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
@@ -32,7 +32,7 @@ fn parse_currency(field: &str, text: &str) -> Result<Currency, AdminError> {
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutExchangeRateRequest,
 ) -> Result<pb::PutExchangeRateResponse, AdminError> {
     let mut rate = from_wire(message.rate.clone())?;
@@ -57,7 +57,7 @@ pub(crate) fn to_wire(record: &Versioned<ExchangeRate>) -> pb::ExchangeRateRecor
 
 pub(crate) async fn list(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListExchangeRatesRequest,
 ) -> Result<pb::ListExchangeRatesResponse, AdminError> {
     let only = match message.currency.as_str() {
@@ -90,7 +90,7 @@ fn parse_key(text: &str) -> Result<(Currency, TimestampMs), AdminError> {
 
 pub(crate) async fn delete(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::DeleteExchangeRateRequest,
 ) -> Result<pb::DeleteExchangeRateResponse, AdminError> {
     let currency = parse_currency("currency", &message.currency)?;

@@ -4,7 +4,7 @@ use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{Currency, Meter};
 use only1mcp_domain::time::TimestampMs;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::error::AdminError;
 use crate::write::Draft;
 
@@ -29,7 +29,7 @@ pub(super) fn currency(field: &str, text: &str) -> Result<Currency, AdminError> 
 }
 
 /// Returns the tenant that a request names, or the caller's own if it names none.
-pub(super) fn tenant(call: &Call, named: String) -> String {
+pub(super) fn tenant(call: &AdminCall, named: String) -> String {
     if named.is_empty() { call.identity.tenant.to_string() } else { named }
 }
 

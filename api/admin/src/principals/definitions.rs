@@ -6,7 +6,7 @@ use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -20,7 +20,7 @@ pub(crate) fn to_wire(core: &Core, view: &View, record: &Versioned<Principal>) -
 }
 
 /// Builds the principal that a request describes, in the caller's own tenant if it names none.
-pub(crate) fn from_wire(call: &Call, principal: Option<m::Principal>) -> Result<Principal, AdminError> {
+pub(crate) fn from_wire(call: &AdminCall, principal: Option<m::Principal>) -> Result<Principal, AdminError> {
     let principal = principal.map(|mut principal| {
         if principal.tenant.is_empty() {
             principal.tenant = call.identity.tenant.to_string();
@@ -34,7 +34,7 @@ pub(crate) fn from_wire(call: &Call, principal: Option<m::Principal>) -> Result<
 
 pub(crate) async fn create_principal(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CreatePrincipalRequest,
 ) -> Result<pb::CreatePrincipalResponse, AdminError> {
     let principal = Principal { enabled: true, ..from_wire(call, message.principal.clone())? };
@@ -58,7 +58,7 @@ list_handler! {
 
 pub(crate) async fn update_principal(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::UpdatePrincipalRequest,
 ) -> Result<pb::UpdatePrincipalResponse, AdminError> {
     let principal = from_wire(call, message.principal.clone())?;

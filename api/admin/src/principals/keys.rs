@@ -11,7 +11,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use std::ops::Bound;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
@@ -46,7 +46,7 @@ pub(super) fn generate_key(
 
 pub(crate) async fn create(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CreateKeyRequest,
 ) -> Result<pb::CreateKeyResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -105,7 +105,7 @@ pub(crate) async fn create(
 
 pub(crate) async fn rotate(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::RotateKeyRequest,
 ) -> Result<pb::RotateKeyResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -158,7 +158,7 @@ fn find_key<'a>(view: &'a View, tenant: &TenantId, id: &ApiKeyId) -> Result<&'a 
 
 pub(crate) async fn revoke(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::RevokeKeyRequest,
 ) -> Result<pb::RevokeKeyResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -172,7 +172,7 @@ pub(crate) async fn revoke(
 
 pub(crate) async fn list(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListKeysRequest,
 ) -> Result<pb::ListKeysResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

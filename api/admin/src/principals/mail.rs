@@ -4,15 +4,15 @@ use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::Sender;
 use tokio::time::{Instant, timeout};
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
-use crate::ports::Letter;
+use crate::ports::Email;
 use crate::subjects::open_principal;
 
 /// Returns why no mail went out; empty if one did.
 pub(super) async fn notify(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     person: (TenantId, PrincipalId),
     subject: &str,
     text: String,
@@ -28,7 +28,7 @@ pub(super) async fn notify(
     let subject = format!("{subject} (MCP gateway, {})", person.0);
     let host = core.ports.host.clone();
     // The notification is sent even if the caller disconnects, and a slow mail server does not fail the request.
-    let sending = tokio::spawn(async move { host.send_mail(sender, Letter { to, subject, text }).await });
+    let sending = tokio::spawn(async move { host.send_mail(sender, Email { to, subject, text }).await });
     match timeout(call.deadline.saturating_duration_since(Instant::now()) / 2, sending).await {
         Ok(Ok(sent)) => sent.err().unwrap_or_default(),
         _ => "the mail server has not answered yet".to_owned(),

@@ -8,8 +8,8 @@ use only1mcp_domain::secret;
 use only1mcp_proto::admin as pb;
 
 use super::mail;
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -18,7 +18,7 @@ use crate::{hex, wire};
 
 pub(crate) async fn reset(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ResetCredentialRequest,
 ) -> Result<pb::ResetCredentialResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
@@ -35,7 +35,7 @@ pub(crate) async fn reset(
         // The holder of the link enrolls the second factor, and must not gain privileges that their own key lacks.
         let gives_factor = message.invite && view.state.is_asked_second_factor(&tenant, &principal);
         if gives_factor && !may_take_factors(call, view, &tenant) {
-            core.authorize_need(call, view, &tenant, &Need::InTenant(Permission::GlobalAdmin))?;
+            core.authorize_need(call, view, &tenant, &RequiredAuthority::InTenant(Permission::GlobalAdmin))?;
         }
         let mut invitation = None;
         if let Some(cluster) = view.state.cluster.as_ref().filter(|_| message.invite) {
@@ -80,7 +80,7 @@ pub(crate) async fn reset(
 }
 
 /// One factor must not be enough to take a second one away. Operators help a tenant whose only administrator lost it.
-fn may_take_factors(call: &Call, view: &View, tenant: &TenantId) -> bool {
+fn may_take_factors(call: &AdminCall, view: &View, tenant: &TenantId) -> bool {
     let key = call.identity.key.as_ref().and_then(|id| view.state.api_keys.get(id));
     call.identity.mfa
         || key.is_some_and(|key| key.value.shows_second_factor())

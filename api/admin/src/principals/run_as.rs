@@ -8,14 +8,14 @@ use only1mcp_proto::admin as pb;
 
 use super::keys::generate_key;
 use super::mail;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
 pub(crate) async fn run_as(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::RunAsRequest,
 ) -> Result<pb::RunAsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

@@ -3,14 +3,14 @@
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::subjects::open_principal;
 
 pub(crate) async fn who_am_i(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     _: pb::WhoAmIRequest,
 ) -> Result<pb::WhoAmIResponse, AdminError> {
     let identity = &call.identity;

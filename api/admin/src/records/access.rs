@@ -2,17 +2,19 @@
 
 use only1mcp_domain::model::Permission;
 
-use crate::authority::Need;
+use crate::authority::RequiredAuthority;
 
 /// Returns the authority to read records of a kind: the same as in the service of the kind. Unknown kinds need the most.
-pub(super) fn needed_to_read(kind: &str) -> Need {
+pub(super) fn needed_to_read(kind: &str) -> RequiredAuthority {
     match kind {
-        "upstream" | "virtual_server" | "tool_pin" | "catalogue" => Need::InTenant(Permission::ServerView),
+        "upstream" | "virtual_server" | "tool_pin" | "catalogue" => {
+            RequiredAuthority::InTenant(Permission::ServerView)
+        }
         "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" => {
-            Need::InTenant(Permission::CostView)
+            RequiredAuthority::InTenant(Permission::CostView)
         }
         // Alert instances reveal audit events.
-        "matter" => Need::InTenant(Permission::AuditView),
-        _ => Need::InTenant(Permission::GlobalRead),
+        "matter" => RequiredAuthority::InTenant(Permission::AuditView),
+        _ => RequiredAuthority::InTenant(Permission::GlobalRead),
     }
 }

@@ -21,12 +21,12 @@ use super::defaults::RecordContext;
 use super::order::{CreationOrder, as_role};
 use super::people::People;
 use super::to_wire::{RecordPresenter, Secrets, without_stamps};
-use crate::authority::Need;
-use crate::call::Call;
+use crate::authority::RequiredAuthority;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::{self, AdminError};
 use crate::policy::Lint;
-use crate::ports::{Consistency, ProposeError, Rehearsal, View, WriteFailure};
+use crate::ports::{Consistency, DryRun, ProposeError, View, WriteFailure};
 use crate::wire;
 use crate::write::Draft;
 
@@ -54,7 +54,7 @@ struct Plan {
 
 pub(crate) async fn apply(
     core: &Arc<Core>,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ApplyRequest,
 ) -> Result<pb::ApplyResponse, AdminError> {
     let (core, call) = (core.clone(), call.clone());
@@ -80,10 +80,10 @@ pub(crate) async fn apply(
     if request.view.state.feature_level() < limits::FEATURE_LEVEL_RECORDS {
         return Err(AdminError::TooOld);
     }
-    let rehearsal = request.rehearse(&mut plan).await?;
-    let differences = request.differences(&plan, &rehearsal.state);
+    let dry_run = request.dry_run(&mut plan).await?;
+    let differences = request.differences(&plan, &dry_run.state);
     let warning = request.clone();
-    let warned = spawn_blocking(move || (warning.warnings(&plan, &rehearsal.state), plan)).await;
+    let warned = spawn_blocking(move || (warning.warnings(&plan, &dry_run.state), plan)).await;
     let (warnings, plan) = warned.map_err(|_| AdminError::Stopped)?;
     let left = u32::try_from(total - plan.needed.len()).unwrap_or(u32::MAX);
     let mut answer =
@@ -98,7 +98,7 @@ pub(crate) async fn apply(
 /// the same authority as for a dry run. No other change comes between, so the two states differ by these alone.
 pub(crate) async fn applied_to_copy(
     core: &Arc<Core>,
-    call: &Call,
+    call: &AdminCall,
     view: &View,
     message: pb::ApplyRequest,
 ) -> Result<Arc<State>, AdminError> {
@@ -109,7 +109,7 @@ pub(crate) async fn applied_to_copy(
     let request = Arc::new(Applier { core, call, view, draft, message, source });
     let planning = request.clone();
     let plan = spawn_blocking(move || planning.plan()).await.map_err(|_| AdminError::Stopped)??;
-    let judged = !plan.needed.iter().any(|needed| needed.forbidden);
+    let authorize = !plan.needed.iter().any(|needed| needed.forbidden);
     let (mut state, mut left) = (request.view.state.clone(), plan.needed.into_iter().peekable());
     while left.peek().is_some() {
         if state.feature_level() < limits::FEATURE_LEVEL_RECORDS {
@@ -123,8 +123,8 @@ pub(crate) async fn applied_to_copy(
             Err(_) => Err(ProposeError::NotReady.into()),
         };
         sealed.map_err(|failure| error::proposal(failure, request.draft.command_id))?;
-        let rehearsed = spawn_blocking(move || state.rehearse(&entry, judged)).await;
-        let (after, outcome) = rehearsed.map_err(|_| AdminError::Stopped)?;
+        let dry_run = spawn_blocking(move || state.dry_run(&entry, authorize)).await;
+        let (after, outcome) = dry_run.map_err(|_| AdminError::Stopped)?;
         outcome.map_err(|refused| request.refused(&part, refused))?;
         state = Arc::new(after);
     }
@@ -141,7 +141,7 @@ fn check_size(message: &pb::ApplyRequest) -> Result<(), AdminError> {
 
 struct Applier {
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     view: View,
     draft: Draft,
     message: pb::ApplyRequest,
@@ -149,7 +149,7 @@ struct Applier {
 }
 
 /// Returns the source as it is stored: after the caller's tenant, because two tenants may choose the same name.
-fn source_of(call: &Call, message: &pb::ApplyRequest) -> Result<Option<SourceId>, AdminError> {
+fn source_of(call: &AdminCall, message: &pb::ApplyRequest) -> Result<Option<SourceId>, AdminError> {
     if message.source.is_empty() {
         return Ok(None);
     }
@@ -309,11 +309,11 @@ impl Applier {
     }
 
     /// Returns the authority to read a record. Nobody but operators can read those of a tenant that does not exist yet.
-    fn reading(&self, name: &RecordName) -> (TenantId, Need) {
+    fn reading(&self, name: &RecordName) -> (TenantId, RequiredAuthority) {
         if self.view.state.tenants.contains_key(&name.tenant) {
             (name.tenant.clone(), needed_to_read(&name.kind))
         } else {
-            (TenantId::system(), Need::InSystem(Permission::GlobalRead))
+            (TenantId::system(), RequiredAuthority::InSystem(Permission::GlobalRead))
         }
     }
 
@@ -342,21 +342,21 @@ impl Applier {
     }
 
     /// Runs the changes on a copy of the state. What does not fit into one entry is refused, or left for the next request.
-    async fn rehearse(&self, plan: &mut Plan) -> Result<Rehearsal, AdminError> {
+    async fn dry_run(&self, plan: &mut Plan) -> Result<DryRun, AdminError> {
         if plan.needed.len() > limits::CHANGES_MAX && self.message.in_parts {
             plan.needed.truncate(limits::CHANGES_MAX);
         }
         loop {
-            let judged = !plan.needed.iter().any(|needed| needed.forbidden);
+            let authorize = !plan.needed.iter().any(|needed| needed.forbidden);
             let entry = self.entry(plan);
-            let rehearsed = self.core.ports.cluster.rehearse(entry, judged, self.call.deadline).await;
-            let rehearsed = rehearsed.map_err(|failure| error::proposal(failure, self.draft.command_id))?;
-            if let Err(refused) = rehearsed.outcome {
+            let dry_run = self.core.ports.cluster.dry_run(entry, authorize, self.call.deadline).await;
+            let dry_run = dry_run.map_err(|failure| error::proposal(failure, self.draft.command_id))?;
+            if let Err(refused) = dry_run.outcome {
                 return Err(self.refused(plan, refused));
             }
-            let (bytes, max, count) = (rehearsed.bytes, limits::ENTRY_BYTES_MAX, plan.needed.len());
+            let (bytes, max, count) = (dry_run.bytes, limits::ENTRY_BYTES_MAX, plan.needed.len());
             if bytes <= max || self.message.dry_run {
-                return Ok(rehearsed);
+                return Ok(dry_run);
             }
             // Changes differ in size, so the part that fits may take several attempts to find.
             let fitting = count.saturating_mul(max) / bytes * 9 / 10;
@@ -449,7 +449,7 @@ pub(crate) fn name_message(name: &RecordName) -> pb::RecordName {
     pb::RecordName { kind: name.kind.clone(), tenant: name.tenant.to_string(), name: name.name.clone() }
 }
 
-pub(super) fn read_name(call: &Call, name: Option<pb::RecordName>) -> Result<RecordName, AdminError> {
+pub(super) fn read_name(call: &AdminCall, name: Option<pb::RecordName>) -> Result<RecordName, AdminError> {
     let name = name.ok_or_else(|| AdminError::invalid("name", "is missing"))?;
     let tenant: TenantId = call.tenant(&name.tenant)?;
     check_kind(&name.kind)?;

@@ -10,7 +10,7 @@ use only1mcp_domain::model::{
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -19,7 +19,7 @@ use crate::wire;
 /// The request for which records are built or shown, and the state that it sees.
 pub(crate) struct RecordContext<'r> {
     pub(crate) core: &'r Core,
-    pub(crate) call: &'r Call,
+    pub(crate) call: &'r AdminCall,
     pub(crate) view: &'r View,
 }
 

@@ -2,14 +2,14 @@
 
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
 pub(crate) async fn try_provider(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::TryProviderRequest,
 ) -> Result<pb::TryProviderResponse, AdminError> {
     let key = (call.tenant(&message.tenant)?, wire::id("provider", &message.provider)?);
@@ -22,7 +22,7 @@ pub(crate) async fn try_provider(
 
 pub(crate) async fn get_schema(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     _: pb::GetSchemaRequest,
 ) -> Result<pb::GetSchemaResponse, AdminError> {
     core.authorize(call, &core.ports.cluster.view(), &call.identity.tenant)?;

@@ -8,7 +8,7 @@ use only1mcp_proto::model as m;
 use pb::record::Kind;
 
 use super::access::needed_to_read;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -22,7 +22,7 @@ impl People {
     /// Looks for those whom the request creates only if they are missing, and who have no record under that id.
     pub(super) fn find(
         core: &Core,
-        call: &Call,
+        call: &AdminCall,
         view: &View,
         records: &[pb::WantedRecord],
     ) -> Result<Self, AdminError> {
@@ -65,7 +65,7 @@ impl People {
     }
 
     /// Gives a grant to the person who exists under another id.
-    pub(super) fn redirect(&self, call: &Call, record: &mut pb::Record) -> Result<(), AdminError> {
+    pub(super) fn redirect(&self, call: &AdminCall, record: &mut pb::Record) -> Result<(), AdminError> {
         if let Some(Kind::Grant(grant)) = &mut record.kind
             && let Some(id) = self.known_as(&call.tenant(&grant.tenant)?, &grant.principal)
         {

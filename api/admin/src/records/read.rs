@@ -15,7 +15,7 @@ use only1mcp_proto::admin as pb;
 use super::access::needed_to_read;
 use super::apply::{check_kind, name_message, read_name};
 use super::to_wire::{RecordPresenter, Secrets};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
@@ -25,7 +25,7 @@ use crate::wire;
 /// Shows a stored record to a caller who may read it.
 pub(super) fn known(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     view: &View,
     state: &State,
     name: &RecordName,
@@ -41,14 +41,14 @@ pub(super) fn known(
 }
 
 /// Returns the source as the caller would name it: those of its own tenant without the tenant.
-fn shown_source(call: &Call, source: &SourceId) -> String {
+fn shown_source(call: &AdminCall, source: &SourceId) -> String {
     let own = source.as_str().strip_prefix(call.identity.tenant.as_str());
     own.and_then(|own| own.strip_prefix('/')).unwrap_or(source.as_str()).to_owned()
 }
 
 pub(crate) async fn get(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetRecordRequest,
 ) -> Result<pb::GetRecordResponse, AdminError> {
     let name = read_name(call, message.name)?;
@@ -62,7 +62,7 @@ pub(crate) async fn get(
 
 pub(crate) async fn list(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListRecordsRequest,
 ) -> Result<pb::ListRecordsResponse, AdminError> {
     check_kind(&message.kind)?;
@@ -97,7 +97,7 @@ pub(crate) async fn list(
 
 pub(crate) async fn delete(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::DeleteRecordRequest,
 ) -> Result<pb::DeleteRecordResponse, AdminError> {
     let name = read_name(call, message.name.clone())?;

@@ -9,7 +9,7 @@ use only1mcp_proto::log::any_record::Kind as Stored;
 use only1mcp_proto::model as m;
 use pb::record::Kind;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::ports::View;
 use crate::subjects::open_principal;
@@ -29,7 +29,7 @@ pub(super) enum Secrets {
 
 pub(super) struct RecordPresenter<'w> {
     pub(super) core: &'w Core,
-    pub(super) call: &'w Call,
+    pub(super) call: &'w AdminCall,
     pub(super) view: &'w View,
     pub(super) secrets: Secrets,
 }

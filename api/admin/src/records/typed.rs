@@ -7,7 +7,7 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_proto::admin as pb;
 
 use super::defaults::{Complete, RecordContext};
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::write::Write;
@@ -17,7 +17,7 @@ impl Core {
     /// request's `if_revision`.
     pub(crate) async fn put_record<T: Complete + Send>(
         &self,
-        call: &Call,
+        call: &AdminCall,
         message: &dyn Write,
         record: T,
         command: fn(T, Option<u64>) -> RecordCommand,
@@ -38,7 +38,7 @@ macro_rules! get_handler {
     ) => {
         pub(crate) async fn $name(
             core: &Core,
-            call: &Call,
+            call: &AdminCall,
             message: pb::$request,
         ) -> Result<pb::$response, AdminError> {
             let kind = stringify!($kind);
@@ -57,7 +57,7 @@ macro_rules! list_handler {
     ($name:ident($request:ident) -> $response:ident, $table:ident, |$context:pat_param, $record:ident| $show:expr) => {
         pub(crate) async fn $name(
             core: &Core,
-            call: &Call,
+            call: &AdminCall,
             message: pb::$request,
         ) -> Result<pb::$response, AdminError> {
             let tenant = call.tenant(&message.tenant)?;
@@ -84,7 +84,7 @@ macro_rules! list_handler {
 /// Defines the handler that proposes `RecordCommand::$command`. Request and command both name the id `$id`.
 macro_rules! delete_handler {
     ($name:ident($request:ident) -> $response:ident, $command:ident { $id:ident $(, $if_revision:ident)? }) => {
-        pub(crate) async fn $name(core: &Core, call: &Call, message: pb::$request) -> Result<pb::$response, AdminError> {
+        pub(crate) async fn $name(core: &Core, call: &AdminCall, message: pb::$request) -> Result<pb::$response, AdminError> {
             use only1mcp_domain::command::{Command, RecordCommand};
             let tenant = call.tenant(&message.tenant)?;
             let $id = $crate::wire::id(stringify!($id), &message.$id)?;

@@ -11,7 +11,7 @@ use tonic::Status;
 use super::access::needed_to_read;
 use super::apply::{check_kind, name_message};
 use super::read::known;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
@@ -22,7 +22,7 @@ const BUFFERED: usize = 64;
 
 pub(crate) async fn watch(
     core: Arc<Core>,
-    call: Call,
+    call: AdminCall,
     message: pb::WatchRecordsRequest,
 ) -> Result<RecordStream, AdminError> {
     message.kinds.iter().try_for_each(|kind| check_kind(kind))?;
@@ -54,7 +54,7 @@ pub(crate) async fn watch(
 
 async fn follow(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     tenant: &TenantId,
     kinds: &[String],
     sender: &mpsc::Sender<Result<pb::WatchRecordsResponse, Status>>,

@@ -7,7 +7,7 @@ use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
@@ -36,7 +36,7 @@ fn to_wire(record: &Versioned<Role>) -> pb::RoleRecord {
 }
 
 /// Builds the role that a request describes.
-pub(crate) fn from_wire(call: &Call, message: Option<m::Role>) -> Result<Role, AdminError> {
+pub(crate) fn from_wire(call: &AdminCall, message: Option<m::Role>) -> Result<Role, AdminError> {
     let requested = message.map(|mut role| {
         if role.tenant.is_empty() {
             role.tenant = call.identity.tenant.to_string();
@@ -55,7 +55,7 @@ pub(crate) fn from_wire(call: &Call, message: Option<m::Role>) -> Result<Role, A
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutRoleRequest,
 ) -> Result<pb::PutRoleResponse, AdminError> {
     let role = from_wire(call, message.role.clone())?;
@@ -65,7 +65,7 @@ pub(crate) async fn put(
 
 pub(crate) async fn get(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetRoleRequest,
 ) -> Result<pb::GetRoleResponse, AdminError> {
     let key = (call.tenant(&message.tenant)?, wire::id("role", &message.role)?);
@@ -77,7 +77,7 @@ pub(crate) async fn get(
 
 pub(crate) async fn list(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListRolesRequest,
 ) -> Result<pb::ListRolesResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

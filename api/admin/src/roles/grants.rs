@@ -7,7 +7,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
@@ -18,7 +18,7 @@ use crate::wire;
 const PLACEHOLDER_ID: &str = "unnamed";
 
 /// Builds the grant that a request describes.
-pub(crate) fn from_wire(call: &Call, message: Option<m::Grant>) -> Result<Grant, AdminError> {
+pub(crate) fn from_wire(call: &AdminCall, message: Option<m::Grant>) -> Result<Grant, AdminError> {
     let requested = message.map(|mut grant| {
         if grant.tenant.is_empty() {
             grant.tenant = call.identity.tenant.to_string();
@@ -34,7 +34,7 @@ pub(crate) fn from_wire(call: &Call, message: Option<m::Grant>) -> Result<Grant,
 
 pub(crate) async fn create(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::CreateGrantRequest,
 ) -> Result<pb::CreateGrantResponse, AdminError> {
     let unnamed = message.grant.as_ref().is_some_and(|grant| grant.id.is_empty());
@@ -66,7 +66,7 @@ fn to_wire(record: &Versioned<Grant>, now: TimestampMs) -> pb::GrantRecord {
 
 pub(crate) async fn list(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ListGrantsRequest,
 ) -> Result<pb::ListGrantsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;

@@ -5,7 +5,7 @@ use only1mcp_domain::model::{DenyRule, ToolRestriction};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::records::{delete_handler, list_handler};
@@ -13,7 +13,7 @@ use crate::wire;
 
 /// Builds the restriction that a request describes.
 pub(crate) fn restriction(
-    call: &Call,
+    call: &AdminCall,
     message: Option<m::ToolRestriction>,
 ) -> Result<ToolRestriction, AdminError> {
     let requested = message.map(|mut rule| {
@@ -26,7 +26,7 @@ pub(crate) fn restriction(
 }
 
 /// Builds the deny that a request describes.
-pub(crate) fn deny(call: &Call, message: Option<m::DenyRule>) -> Result<DenyRule, AdminError> {
+pub(crate) fn deny(call: &AdminCall, message: Option<m::DenyRule>) -> Result<DenyRule, AdminError> {
     let requested = message.map(|mut rule| {
         if rule.tenant.is_empty() {
             rule.tenant = call.identity.tenant.to_string();
@@ -38,7 +38,7 @@ pub(crate) fn deny(call: &Call, message: Option<m::DenyRule>) -> Result<DenyRule
 
 pub(crate) async fn put_restriction(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutRestrictionRequest,
 ) -> Result<pb::PutRestrictionResponse, AdminError> {
     let rule = restriction(call, message.restriction.clone())?;
@@ -55,7 +55,7 @@ delete_handler! { delete_restriction(DeleteRestrictionRequest) -> DeleteRestrict
 
 pub(crate) async fn put_deny(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutDenyRequest,
 ) -> Result<pb::PutDenyResponse, AdminError> {
     let rule = deny(call, message.deny.clone())?;

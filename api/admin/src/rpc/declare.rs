@@ -14,7 +14,7 @@ macro_rules! services {
         pub const SERVICES: &[&str] = &[$(concat!("only1mcp.admin.v1.", stringify!($service))),*];
 
         /// Each `Service/Method` and the authority that it needs.
-        pub(crate) static AUTHORITY: &[(&str, Need)] = &[$($((pb::$methods::$method.name, $need),)*)*];
+        pub(crate) static AUTHORITY: &[(&str, RequiredAuthority)] = &[$($((pb::$methods::$method.name, $need),)*)*];
 
         /// Builds the gRPC server of each service.
         pub(crate) fn servers(core: &Arc<Core>) -> Vec<Server> {

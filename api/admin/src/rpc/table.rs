@@ -18,7 +18,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Response;
 
 use super::declare::{register, services};
-use crate::authority::Need::{self, Authenticated, InSystem, InTenant, OfCommand};
+use crate::authority::RequiredAuthority::{self, Authenticated, InSystem, InTenant, OfCommand};
 use crate::core::Core;
 use crate::write::impl_write;
 use crate::{

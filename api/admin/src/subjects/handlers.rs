@@ -4,14 +4,14 @@ use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_proto::admin as pb;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
 pub(crate) async fn erase_subject(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::EraseSubjectRequest,
 ) -> Result<pb::EraseSubjectResponse, AdminError> {
     let tenant: TenantId = call.tenant(&message.tenant)?;
@@ -23,7 +23,7 @@ pub(crate) async fn erase_subject(
 
 pub(crate) async fn hold_subject(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::HoldSubjectRequest,
 ) -> Result<pb::HoldSubjectResponse, AdminError> {
     let tenant: TenantId = call.tenant(&message.tenant)?;
@@ -36,7 +36,7 @@ pub(crate) async fn hold_subject(
 
 pub(crate) async fn renew_erasure(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::RenewErasureRequest,
 ) -> Result<pb::RenewErasureResponse, AdminError> {
     let write = core.write(call, &message, TenantId::system(), |_, _| Ok(Command::WantGeneration));

@@ -10,13 +10,13 @@ use only1mcp_domain::model::SubjectKey;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
 pub(crate) async fn page(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::ReadKeyTableRequest,
 ) -> Result<pb::ReadKeyTableResponse, AdminError> {
     let mut after = Bound::Unbounded;

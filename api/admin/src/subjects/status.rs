@@ -5,14 +5,14 @@ use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::log;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::wire;
 
 pub(crate) async fn subject(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetSubjectRequest,
 ) -> Result<pb::GetSubjectResponse, AdminError> {
     let key: (TenantId, PrincipalId) =
@@ -44,7 +44,7 @@ pub(crate) async fn subject(
 
 pub(crate) async fn erasure(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::GetErasureRequest,
 ) -> Result<pb::GetErasureResponse, AdminError> {
     let view = core.read(call, message.consistency, &TenantId::system()).await?;

@@ -2,7 +2,7 @@
 
 use only1mcp_domain::command::{Command, RecordCommand, Secret32};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{DutyId, Permission, Webhook, WebhookEvent};
+use only1mcp_domain::model::{JobId, Permission, Webhook, WebhookEvent};
 use only1mcp_domain::redact;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::Versioned;
@@ -10,7 +10,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
@@ -19,7 +19,7 @@ use crate::wire;
 
 /// Builds the webhook that a request describes. `key` takes effect only if the write makes a new secret.
 pub(crate) fn from_wire(
-    call: &Call,
+    call: &AdminCall,
     webhook: Option<pb::Webhook>,
     key: Secret32,
 ) -> Result<Webhook, AdminError> {
@@ -68,7 +68,7 @@ fn overlap_ms(view: &View, requested: Option<u64>, replaces: bool) -> Result<Opt
 
 pub(crate) async fn put(
     core: &Core,
-    call: &Call,
+    call: &AdminCall,
     message: pb::PutWebhookRequest,
 ) -> Result<pb::PutWebhookResponse, AdminError> {
     let webhook = from_wire(call, message.webhook.clone(), Secret32(core.random()))?;
@@ -98,16 +98,16 @@ pub(crate) async fn put(
 
 pub(crate) fn to_wire(view: &View, record: &Versioned<Webhook>) -> pb::WebhookRecord {
     let webhook = &record.value;
-    let duty = DutyId::Webhook { tenant: webhook.tenant.clone(), webhook: webhook.id.clone() };
+    let job = JobId::Webhook { tenant: webhook.tenant.clone(), webhook: webhook.id.clone() };
     let head = view.state.chain.index.0;
-    let delivery = view.state.duties.get(&duty).map(|duty| pb::WebhookDelivery {
-        node: duty.node.map(|node| node.0),
-        assigned_at: duty.assigned_at,
-        cursor: duty.cursor.0,
-        lag: head.saturating_sub(duty.cursor.0),
-        attempts: duty.attempts,
-        last_error: duty.last_error.clone(),
-        told_at_ms: duty.told_at.0,
+    let delivery = view.state.singleton_jobs.get(&job).map(|job| pb::WebhookDelivery {
+        node: job.node.map(|node| node.0),
+        assigned_at: job.assigned_at,
+        cursor: job.cursor.0,
+        lag: head.saturating_sub(job.cursor.0),
+        attempts: job.attempts,
+        last_error: job.last_error.clone(),
+        told_at_ms: job.reported_at.0,
     });
     let disabled = webhook.disabled.as_ref();
     let disabled = disabled

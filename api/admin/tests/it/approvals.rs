@@ -82,8 +82,8 @@ fn park(world: &World, who: &str, id: &str) {
     let (item, rule) = ("db__drop".to_owned(), RuleId::new("careful").unwrap());
     let digest = Digest([id.bytes().last().unwrap(); 32]);
     let step = ApprovalStep::Park { item, digest, rule, secrets: Confidential::new(ARGUMENTS.to_owned()) };
-    let told = ApprovalChange { tenant: acme(), id: RecordId::new(id).unwrap(), step };
-    apply(world, ("acme", who, Via::Node(NodeId(1))), Command::Approval(Box::new(told)));
+    let change = ApprovalChange { tenant: acme(), id: RecordId::new(id).unwrap(), step };
+    apply(world, ("acme", who, Via::Node(NodeId(1))), Command::Approval(Box::new(change)));
 }
 
 /// The developer's call `a1` waits for `boss`, who is a `lead`. Leads may break the glass, and everybody may ask.

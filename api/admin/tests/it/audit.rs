@@ -1,7 +1,7 @@
 //! Tests of the Audit service: queries by filter, verification, and exports that show a tenant only its own events.
 
 use only1mcp_domain::activity::{AuditRead, AuditReadKind};
-use only1mcp_domain::audit::{SealedEvent, Verifier};
+use only1mcp_domain::audit::{ChainedEvent, Verifier};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_proto::admin as pb;
 use pb::export_audit_response::Part;
@@ -133,7 +133,7 @@ async fn export_verifies_without_other_tenants_content() {
             Some(event) => {
                 assert_eq!(event.tenant, "acme");
                 let bytes = sealed.canonical.to_vec();
-                verifier.push(&SealedEvent { index, bytes, digest, hash }).unwrap();
+                verifier.push(&ChainedEvent { index, bytes, digest, hash }).unwrap();
                 whole += 1;
             }
             None => {

@@ -2,7 +2,7 @@
 //! refund existing records.
 
 use only1mcp_domain::activity::{AuditReadKind, ItemKind};
-use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPlace, CostRecord, PricedLine};
+use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
 use only1mcp_domain::ids::{
     AuditIndex, CallId, NodeId, PriceId, PrincipalId, ProjectId, TenantId, UpstreamId,
 };
@@ -97,7 +97,7 @@ async fn world() -> World {
         call: None,
         cost: None,
         charges: vec![charge("budget/b", Measure::Cost, -700)],
-        corrects: Some(CostPlace::of(&calls[0])),
+        corrects: Some(CostPosition::of(&calls[0])),
         ..calls[0].clone()
     };
     let lost = CostRecord {

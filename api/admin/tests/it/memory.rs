@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt as _, StreamExt as _};
 use only1mcp_admin::ports::{
-    AdminRefusal, ClusterPort, ClusterStatus, Committed, Consistency, CostPlace, HostPort, MemberObservation,
-    MembershipError, NodeRecall, ProposeError, ReadError, Recalled, Rehearsal, RetentionDue, TrailFailure,
-    Trial, TrialFailure, UpstreamHealth, UpstreamStatus, View, WriteFailure,
+    AdminRefusal, AuditReadError, ClusterPort, ClusterStatus, Committed, Consistency, CostPosition, DryRun,
+    HostPort, MemberObservation, MembershipError, NodeRecall, ProposeError, ReadError, Recalled,
+    RetentionDue, UpstreamHealth, UpstreamStatus, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
 };
 use only1mcp_admin::{BackupImage, BackupPort};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditRead;
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::decide::CompiledPolicy;
@@ -52,8 +52,8 @@ pub struct Memory {
 #[derive(Default)]
 struct Inner {
     state: Arc<State>,
-    events: Vec<SealedEvent>,
-    costs: BTreeMap<(TenantId, CostPlace), CostRecord>,
+    events: Vec<ChainedEvent>,
+    costs: BTreeMap<(TenantId, CostPosition), CostRecord>,
 }
 
 impl Memory {
@@ -82,7 +82,7 @@ impl Memory {
         inner.events.extend(applied.audit);
         for row in applied.rows {
             if let Some(RowValue::Cost(record)) = row.value {
-                inner.costs.insert((record.tenant.clone(), CostPlace::of(&record)), *record);
+                inner.costs.insert((record.tenant.clone(), CostPosition::of(&record)), *record);
             }
         }
         inner.state = Arc::new(state);
@@ -95,13 +95,13 @@ impl Memory {
         self.inner.lock().unwrap().state.clone()
     }
 
-    pub fn events(&self) -> Vec<SealedEvent> {
+    pub fn events(&self) -> Vec<ChainedEvent> {
         self.inner.lock().unwrap().events.clone()
     }
 
     /// Adds a cost record, as if a call had been settled.
     pub fn put_cost(&self, record: CostRecord) {
-        let place = CostPlace::of(&record);
+        let place = CostPosition::of(&record);
         self.inner.lock().unwrap().costs.insert((record.tenant.clone(), place), record);
     }
 
@@ -159,15 +159,15 @@ impl ClusterPort for Memory {
         .boxed()
     }
 
-    fn rehearse(
+    fn dry_run(
         &self,
         entry: Entry,
-        judged: bool,
+        authorize: bool,
         _: Instant,
-    ) -> BoxFuture<'_, Result<Rehearsal, WriteFailure>> {
-        let (state, outcome) = self.state().rehearse(&entry, judged);
+    ) -> BoxFuture<'_, Result<DryRun, WriteFailure>> {
+        let (state, outcome) = self.state().dry_run(&entry, authorize);
         let bytes = only1mcp_proto::codec::encode_entry(&entry).len();
-        async move { Ok(Rehearsal { state: Arc::new(state), outcome, bytes }) }.boxed()
+        async move { Ok(DryRun { state: Arc::new(state), outcome, bytes }) }.boxed()
     }
 
     fn wait_until_applied_by_all(&self, _: u64, _: Instant) -> BoxFuture<'_, bool> {
@@ -181,7 +181,7 @@ impl ClusterPort for Memory {
         to: AuditIndex,
         limit: usize,
         reverse: bool,
-    ) -> BoxFuture<'_, Result<Vec<SealedEvent>, TrailFailure>> {
+    ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>> {
         let inner = self.inner.lock().unwrap();
         let within = inner.events.iter().filter(|event| event.index >= from && event.index <= to).cloned();
         let events = if reverse { within.rev().take(limit).collect() } else { within.take(limit).collect() };
@@ -189,19 +189,19 @@ impl ClusterPort for Memory {
     }
 
     /// There are no sealed segments.
-    fn retention_due(&self, _: AuditIndex) -> BoxFuture<'_, Result<Option<RetentionDue>, TrailFailure>> {
+    fn retention_due(&self, _: AuditIndex) -> BoxFuture<'_, Result<Option<RetentionDue>, AuditReadError>> {
         async move { Ok(None) }.boxed()
     }
 
     fn cost_scan(
         &self,
         tenant: &TenantId,
-        from: CostPlace,
+        from: CostPosition,
         to: TimestampMs,
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>> {
         let inner = self.inner.lock().unwrap();
-        let end = CostPlace { at: to, index: AuditIndex(0), part: 0 };
+        let end = CostPosition { at: to, index: AuditIndex(0), part: 0 };
         let within = inner.costs.range((tenant.clone(), from)..(tenant.clone(), end.max(from)));
         let records = within.take(limit).map(|(_, record)| record.clone()).collect();
         async move { Ok(records) }.boxed()
@@ -308,22 +308,22 @@ impl HostPort for Memory {
     }
 
     /// Succeeds only for an upstream with the id `files`.
-    fn try_upstream(&self, upstream: Upstream, _: Instant) -> BoxFuture<'_, Trial> {
+    fn try_upstream(&self, upstream: Upstream, _: Instant) -> BoxFuture<'_, UpstreamTest> {
         let works = upstream.id.as_str() == "files";
-        let failure = TrialFailure { error: "cannot be reached".into(), advice: "start it".into() };
+        let failure = UpstreamTestFailure { error: "cannot be reached".into(), advice: "start it".into() };
         let tools = if works { Ok(vec!["read".to_owned()]) } else { Err(failure) };
-        async move { Trial { tools, left_out: Vec::new() } }.boxed()
+        async move { UpstreamTest { tools, left_out: Vec::new() } }.boxed()
     }
 
     fn send_mail(
         &self,
         _: only1mcp_domain::model::Sender,
-        _: only1mcp_admin::ports::Letter,
+        _: only1mcp_admin::ports::Email,
     ) -> BoxFuture<'_, Result<(), String>> {
         async { Err("no server is reached from here".to_owned()) }.boxed()
     }
 
-    /// Tells whom it was asked about.
+    /// Returns the subject of the request.
     fn try_provider(
         &self,
         provider: only1mcp_domain::model::Provider,
@@ -398,7 +398,7 @@ impl BackupPort for Memory {
         first: AuditIndex,
         address: Digest,
         offset: u64,
-    ) -> BoxFuture<'_, Result<Option<bytes::Bytes>, TrailFailure>> {
+    ) -> BoxFuture<'_, Result<Option<bytes::Bytes>, AuditReadError>> {
         let exists = (first, address) == (AuditIndex(1), Digest([1; 32]));
         let left = 1_000_usize.saturating_sub(usize::try_from(offset).unwrap());
         let chunk = bytes::Bytes::from(vec![0x5e; left.min(400)]);

@@ -180,7 +180,7 @@ async fn rehearse_in(
 }
 
 #[tokio::test]
-async fn rehearsal_tells_what_this_change_alters_and_guesses_nothing() {
+async fn rehearsal_reports_only_decisions_that_the_change_alters() {
     let world = world().await;
     Journal::open(&world).post(vec![
         call("ann", "files__read", |one| one.caller.ip = Some([10, 0, 0, 7].into())),
@@ -233,10 +233,10 @@ async fn rehearsal_tells_what_this_change_alters_and_guesses_nothing() {
         let (lines, summary) =
             rehearse_in(&world, world.key("acme/admin"), period(0, 0), change).await.unwrap();
         assert_eq!(lines, *expected, "{change}");
-        let told = summary.altered + summary.undecidable;
+        let reported = summary.altered + summary.undecidable;
         assert_eq!(
-            (summary.decisions, told, summary.unchanged),
-            (5, lines.len() as u64, 5 - told),
+            (summary.decisions, reported, summary.unchanged),
+            (5, lines.len() as u64, 5 - reported),
             "{change}"
         );
     }

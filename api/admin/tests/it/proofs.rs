@@ -2,7 +2,7 @@
 
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{ExportSignature, ProofPort, TrailFailure};
+use only1mcp_admin::ports::{AuditReadError, ExportSignature, ProofPort};
 use only1mcp_domain::audit::Signers;
 use only1mcp_domain::audit::merkle::{self, Complete, Frontier, Nodes};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId};
@@ -21,10 +21,10 @@ fn key() -> SigningKey {
 struct Tree(Complete);
 
 impl Nodes for Tree {
-    type Error = TrailFailure;
+    type Error = AuditReadError;
 
-    fn node(&mut self, level: u32, index: u64) -> Result<Digest, TrailFailure> {
-        self.0.get(level, index).ok_or_else(|| TrailFailure::Unreadable("no such node".to_owned()))
+    fn node(&mut self, level: u32, index: u64) -> Result<Digest, AuditReadError> {
+        self.0.get(level, index).ok_or_else(|| AuditReadError::Unreadable("no such node".to_owned()))
     }
 }
 
@@ -59,15 +59,15 @@ impl ProofPort for Memory {
         Some(self.checkpoint_now())
     }
 
-    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, TrailFailure> {
+    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, AuditReadError> {
         merkle::prove_inclusion(&mut self.tree(), index.0 - 1, size)
     }
 
-    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, TrailFailure> {
+    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, AuditReadError> {
         merkle::prove_consistency(&mut self.tree(), old, size)
     }
 
-    fn frontier(&self, size: u64) -> Result<Frontier, TrailFailure> {
+    fn frontier(&self, size: u64) -> Result<Frontier, AuditReadError> {
         merkle::frontier(&mut self.tree(), size)
     }
 

@@ -251,7 +251,7 @@ async fn records_of_every_kind_are_listed_and_shown_as_the_caller_may_read_them(
 }
 
 #[tokio::test]
-async fn patterns_that_match_no_known_tool_are_told() {
+async fn patterns_that_match_no_known_tool_are_reported() {
     let world = world().await;
     let text = "upstreams:
   - {id: files, transport: {http: 'https://example.com'}}

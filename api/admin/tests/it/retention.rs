@@ -4,7 +4,7 @@ use only1mcp_domain::audit::{DropRule, RetentionClass, stays};
 use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PrincipalId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_RETENTION, RETENTION_DAYS_MIN};
-use only1mcp_domain::model::{ClusterSettings, DutyId, PayloadDrop};
+use only1mcp_domain::model::{ClusterSettings, JobId, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::admin::backups_client::BackupsClient;
@@ -108,10 +108,10 @@ async fn first_exported(world: &World, key: &str, tenant: &str, from_index: u64)
 async fn dropped_payloads_are_hidden_and_the_chain_verifies() {
     let world = world().await;
     let (root, admin) = (world.root_key.clone(), world.key("acme/admin").to_owned());
-    apply(&world, Command::AssignDuty { duty: DutyId::Retention, node: NodeId(1), after: 0 });
+    apply(&world, Command::AssignJob { job: JobId::Retention, node: NodeId(1), after: 0 });
     let before = world.memory.events();
     let last = world.memory.state().chain.index;
-    let fence = world.memory.state().duties[&DutyId::Retention].assigned_at;
+    let fence = world.memory.state().singleton_jobs[&JobId::Retention].assigned_at;
     let drop = PayloadDrop {
         first: AuditIndex(1),
         last,
@@ -128,7 +128,7 @@ async fn dropped_payloads_are_hidden_and_the_chain_verifies() {
     apply(&world, Command::DropPayloads { fence, drop: Box::new(drop) });
     let record = world.memory.state().chain.index.0;
     let read =
-        |event: &only1mcp_domain::audit::SealedEvent| only1mcp_domain::audit::decode(&event.bytes).unwrap();
+        |event: &only1mcp_domain::audit::ChainedEvent| only1mcp_domain::audit::decode(&event.bytes).unwrap();
     let dropped: Vec<u64> = before
         .iter()
         .filter(|event| {

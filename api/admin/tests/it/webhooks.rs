@@ -1,12 +1,12 @@
 //! Tests of the Webhooks service: secrets are returned once, addresses are redacted, and the state of delivery is
 //! shown.
 
-use only1mcp_domain::command::{Command, DutyProgress};
+use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId, WebhookId};
 use only1mcp_domain::limits::{
     FEATURE_LEVEL_STANDARD_WEBHOOKS, WEBHOOK_OVERLAP_MS_DEFAULT, WEBHOOK_OVERLAP_MS_MAX,
 };
-use only1mcp_domain::model::DutyId;
+use only1mcp_domain::model::JobId;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use tonic::Code;
@@ -93,26 +93,26 @@ async fn invalid_webhook_names_the_wrong_field() {
 }
 
 #[tokio::test]
-async fn delivery_is_told_as_the_log_has_it() {
+async fn delivery_status_comes_from_the_log() {
     let world = World::new().await;
     let mut client = world.webhooks(world.key("acme/admin"));
     for id in ["a", "ops"] {
         client.put_webhook(put(id, false, id.len() as u8)).await.unwrap();
     }
     let (tenant, webhook) = (TenantId::new("acme").unwrap(), WebhookId::new("ops").unwrap());
-    let duty = DutyId::Webhook { tenant, webhook };
-    let after = world.memory.state().duties.get(&duty).unwrap().assigned_at;
-    let assign = Command::AssignDuty { duty: duty.clone(), node: NodeId(1), after };
+    let job = JobId::Webhook { tenant, webhook };
+    let after = world.memory.state().singleton_jobs.get(&job).unwrap().assigned_at;
+    let assign = Command::AssignJob { job: job.clone(), node: NodeId(1), after };
     world.memory.apply(&by_node(assign)).outcome.unwrap();
-    let held = world.memory.state().duties.get(&duty).cloned().unwrap();
-    let progress = DutyProgress {
-        duty,
+    let held = world.memory.state().singleton_jobs.get(&job).cloned().unwrap();
+    let progress = JobProgress {
+        job,
         fence: held.assigned_at,
         cursor: AuditIndex(held.cursor.0 + 1),
         attempts: 3,
         last_error: "answered HTTP 500".into(),
     };
-    world.memory.apply(&by_node(Command::AdvanceDuty(progress))).outcome.unwrap();
+    world.memory.apply(&by_node(Command::AdvanceJob(progress))).outcome.unwrap();
     let list = client.list_webhooks(pb::ListWebhooksRequest::default()).await.unwrap().into_inner();
     assert_eq!(list.records.len(), 2);
     assert_eq!(
@@ -128,7 +128,7 @@ async fn delivery_is_told_as_the_log_has_it() {
         .delete_webhook(pb::DeleteWebhookRequest { webhook: "ops".into(), ..Default::default() })
         .await
         .unwrap();
-    assert_eq!(world.memory.state().duties.len(), 1);
+    assert_eq!(world.memory.state().singleton_jobs.len(), 1);
     let get = pb::GetWebhookRequest { webhook: "ops".into(), ..Default::default() };
     assert_eq!(client.get_webhook(get).await.unwrap_err().code(), Code::NotFound);
 }

@@ -171,7 +171,7 @@ impl World {
             backup: memory.clone(),
             proofs: memory.clone(),
             zones: Arc::new(TwoZones),
-            personal: Arc::new(only1mcp_cluster::NoSealing),
+            personal: Arc::new(only1mcp_cluster::NoEncryption),
             sinks: Arc::new(crate::no_sinks::NoSinks),
         };
         let routes = only1mcp_admin::routes(ports).unwrap();

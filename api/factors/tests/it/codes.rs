@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use only1mcp_factors::FactorError::{Unfit, Wrong};
+use only1mcp_factors::FactorError::{Invalid, Wrong};
 use only1mcp_factors::{BackupCodes, Totp, digits, same_code};
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde_json::json;
@@ -82,7 +82,7 @@ fn each_backup_code_counts_once() {
         assert_eq!(kept.spend(code), Err(Wrong));
     }
     assert_eq!(BackupCodes::new(100).unwrap().0.left(), 100);
-    assert!(matches!(BackupCodes::new(101), Err(Unfit(_))));
+    assert!(matches!(BackupCodes::new(101), Err(Invalid(_))));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::task::{Context, Poll, Waker};
 
-use only1mcp_factors::FactorError::{Busy, Unfit, Wrong};
+use only1mcp_factors::FactorError::{Busy, Invalid, Wrong};
 use only1mcp_factors::Passwords;
 
 #[tokio::test]
@@ -26,7 +26,7 @@ async fn short_long_and_repetitive_passwords_are_unfit() {
     for password in
         ["", "zwölf Äpfel", "aaaabbbbcccc", "Passwordpassword", "123451234512", &format!("{longest}.")]
     {
-        assert!(matches!(passwords.hash(password).await, Err(Unfit(_))), "{password}");
+        assert!(matches!(passwords.hash(password).await, Err(Invalid(_))), "{password}");
     }
 }
 
@@ -40,9 +40,9 @@ fn the_queue_is_bounded_and_work_keeps_its_place_without_its_caller() {
     let passwords = Passwords::default();
     let admitted = || {
         let mut callers: Vec<_> = (0..40).map(|_| Box::pin(passwords.verify("guess", None))).collect();
-        let told =
+        let polled =
             callers.iter_mut().map(|caller| caller.as_mut().poll(&mut Context::from_waker(Waker::noop())));
-        told.filter(|told| *told != Poll::Ready(Err(Busy))).count()
+        polled.filter(|polled| *polled != Poll::Ready(Err(Busy))).count()
     };
     assert_eq!(admitted(), 34);
     assert_eq!(admitted(), 32);

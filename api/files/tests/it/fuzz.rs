@@ -4,7 +4,7 @@
 #[path = "../../../../raft/domain/tests/it/fuzz_kit.rs"]
 mod kit;
 
-use only1mcp_files::{SecretsAs, read, to_yaml};
+use only1mcp_files::{SecretPlaceholder, read, to_yaml};
 use only1mcp_proto::admin::Record;
 
 use crate::world::{Known, faults, records};
@@ -82,7 +82,7 @@ fn corpus() -> Vec<String> {
 fn in_any_order(records: &[Record]) -> Vec<String> {
     let mut all: Vec<String> = records
         .iter()
-        .map(|record| to_yaml(std::slice::from_ref(record), SecretsAs::Nothing).unwrap())
+        .map(|record| to_yaml(std::slice::from_ref(record), SecretPlaceholder::Nothing).unwrap())
         .collect();
     all.sort();
     all
@@ -99,7 +99,7 @@ fn fuzz_files_are_read_or_refused_with_places() {
         match read("f.yaml", &text, "acme", &Known) {
             Ok(document) => {
                 let all: Vec<Record> = document.records.into_iter().map(|wanted| wanted.record).collect();
-                let written = to_yaml(&all, SecretsAs::Nothing).unwrap();
+                let written = to_yaml(&all, SecretPlaceholder::Nothing).unwrap();
                 let again = read("f.yaml", &written, "acme", &Known);
                 let again =
                     again.unwrap_or_else(|faults| panic!("{text}\nwritten as\n{written}\n{faults:?}"));
@@ -124,7 +124,7 @@ fn fuzz_files_are_read_or_refused_with_places() {
 fn stored_text_that_looks_like_a_variable_stays_text() {
     let stored = records("roles: [{id: r, description: 'costs $${NAME} or $$${NAME}'}]");
     assert!(format!("{stored:?}").contains("costs ${NAME} or $${NAME}"));
-    assert_eq!(records(&to_yaml(&stored, SecretsAs::Variables).unwrap()), stored);
+    assert_eq!(records(&to_yaml(&stored, SecretPlaceholder::Variables).unwrap()), stored);
 }
 
 /// A reader that keeps the last of two equal keys drops a deny without a word: opena2a-org/secretless-ai#140.

@@ -10,7 +10,7 @@
 )]
 
 mod authentication;
-mod folder;
+mod directory;
 mod fuzz;
 mod readers;
 mod round_trip;

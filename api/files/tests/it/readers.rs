@@ -81,9 +81,9 @@ fn empty_files_cannot_be_pruned_by() {
     for text in ["{}", "notes: []", "---\n---\nnotes: [{id: a}]"] {
         assert_eq!(read("f.yaml", text, "acme", &Known).unwrap().check_for_prune(), Ok(()), "{text:?}");
     }
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("a.yaml"), "notes: [{id: a}]").unwrap();
-    std::fs::write(folder.path().join("b.json"), "").unwrap();
-    let fault = Document::load(folder.path(), "acme", &Known).unwrap().check_for_prune().unwrap_err();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("a.yaml"), "notes: [{id: a}]").unwrap();
+    std::fs::write(directory.path().join("b.json"), "").unwrap();
+    let fault = Document::load(directory.path(), "acme", &Known).unwrap().check_for_prune().unwrap_err();
     assert!(fault.file.ends_with("b.json"), "{fault}");
 }

@@ -1,6 +1,6 @@
 //! Records of every kind, written as a file and read again; and the ways in which people write values.
 
-use only1mcp_files::{SecretsAs, groups, to_yaml};
+use only1mcp_files::{SecretPlaceholder, groups, to_yaml};
 use only1mcp_proto::admin::record::Kind;
 
 use crate::world::{document, faults, kinds, records};
@@ -10,12 +10,12 @@ const EVERY_KIND: &str = include_str!("files/every-kind.yaml");
 #[test]
 fn what_was_written_reads_the_same() {
     let read = records(EVERY_KIND);
-    let written = to_yaml(&read, SecretsAs::Nothing).unwrap();
+    let written = to_yaml(&read, SecretPlaceholder::Nothing).unwrap();
     for group in groups() {
         assert!(written.contains(&format!("\n{group}:")), "the sample lacks {group}:\n{written}");
     }
     assert_eq!(records(&written), read, "{written}");
-    assert_eq!(to_yaml(&records(&written), SecretsAs::Nothing).unwrap(), written);
+    assert_eq!(to_yaml(&records(&written), SecretPlaceholder::Nothing).unwrap(), written);
     let json = serde_json::to_string_pretty(&serde_norway::from_str::<serde_json::Value>(&written).unwrap());
     assert_eq!(records(&json.unwrap()), read, "JSON is read as well");
 }
@@ -30,12 +30,12 @@ fn secrets_come_from_variables_and_files_and_are_written_as_variables() {
     assert_eq!(values, [Some("Bearer value"), Some("from the file"), Some("${NAME}"), None]);
 
     upstream.headers.iter_mut().for_each(|header| header.value = None);
-    let written = to_yaml(&all, SecretsAs::Variables).unwrap();
+    let written = to_yaml(&all, SecretPlaceholder::Variables).unwrap();
     assert!(written.contains("Authorization: ${FILES_AUTHORIZATION}"), "{written}");
 
     // The service shows that a provider has a secret, not which.
     let provider = "providers: [{id: company, issuer: 'https://sso.example', client_secret: '[hidden]'}]";
-    let written = to_yaml(&records(provider), SecretsAs::Variables).unwrap();
+    let written = to_yaml(&records(provider), SecretPlaceholder::Variables).unwrap();
     assert!(written.contains("client_secret: ${COMPANY_CLIENT_SECRET}"), "{written}");
 }
 
@@ -64,7 +64,7 @@ fn file_names_its_tenant_and_source() {
 }
 
 #[test]
-fn faults_are_told_together_with_their_places() {
+fn errors_are_reported_together_with_their_positions() {
     let text = "rolls: []\nroles:\n  - id: r\n    permissions: ServerView\n  - just text\nbudgets:\n  - id: b\n    \
                 period: fortnight\n";
     let all = faults(text);
@@ -83,8 +83,10 @@ fn faults_are_told_together_with_their_places() {
 #[test]
 fn kinds_that_no_file_holds_are_shown_too() {
     let key = only1mcp_proto::model::ApiKeyInfo { id: "k1".to_owned(), ..Default::default() };
-    let shown =
-        to_yaml(&[only1mcp_proto::admin::Record { kind: Some(Kind::ApiKey(key)) }], SecretsAs::Nothing)
-            .unwrap();
+    let shown = to_yaml(
+        &[only1mcp_proto::admin::Record { kind: Some(Kind::ApiKey(key)) }],
+        SecretPlaceholder::Nothing,
+    )
+    .unwrap();
     assert!(shown.contains("api_keys:\n- id: k1"), "{shown}");
 }

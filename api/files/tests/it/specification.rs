@@ -62,10 +62,12 @@ fn misspelled_word_is_named_with_its_place() {
 
 #[test]
 fn two_ends_for_one_archive_are_refused() {
-    for (archive, told) in [("expiration: 2555d", "mean the same"), ("retention_days: 2555", "given twice")] {
+    for (archive, expected) in
+        [("expiration: 2555d", "mean the same"), ("retention_days: 2555", "given twice")]
+    {
         let fault = faults(&format!(
             "audit_storage: {{secondary: {{bucket: b, retention_days: 365}}, archive: {{{archive}}}}}"
         ));
-        assert!(fault.contains(told), "{fault}");
+        assert!(fault.contains(expected), "{fault}");
     }
 }

@@ -1,4 +1,4 @@
-//! What nodes tell each other about sessions: their copies, and who has one. Both travel as forwarded requests with methods
+//! Messages between nodes about sessions: their copies, and who has one. Both travel as forwarded requests with methods
 //! that no client's request is forwarded with. A node of an older version refuses them, and so adopts nothing.
 
 use std::collections::HashMap;

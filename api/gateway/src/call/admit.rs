@@ -7,7 +7,7 @@ use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::model::Upstream;
 use tokio::time::Instant;
 
-use crate::call::{Attempt, Call};
+use crate::call::{Attempt, GatewayCall};
 use crate::config::ms;
 use crate::dispatch::Dispatcher;
 use crate::json::{Line, RpcError, code};
@@ -31,7 +31,7 @@ pub(crate) trait Admitter: Send + Sync {
     fn admit_call<'a>(
         &'a self,
         dispatcher: &'a Arc<Dispatcher>,
-        call: &'a Call,
+        call: &'a GatewayCall,
     ) -> BoxFuture<'a, Result<Admitted, Attempt>>;
 }
 
@@ -39,7 +39,7 @@ impl<A: Admission> Admitter for A {
     fn admit_call<'a>(
         &'a self,
         dispatcher: &'a Arc<Dispatcher>,
-        call: &'a Call,
+        call: &'a GatewayCall,
     ) -> BoxFuture<'a, Result<Admitted, Attempt>> {
         Box::pin(admit(self, dispatcher, call))
     }
@@ -48,7 +48,7 @@ impl<A: Admission> Admitter for A {
 async fn admit<A: Admission>(
     admission: &A,
     dispatcher: &Arc<Dispatcher>,
-    call: &Call,
+    call: &GatewayCall,
 ) -> Result<Admitted, Attempt> {
     let refuse = |refused: &Refused| {
         dispatcher.metrics.not_admitted(call.caller.tenant.as_str(), refused.reason);
@@ -116,7 +116,7 @@ async fn admit<A: Admission>(
 /// Resolves when a call that is not admitted yet is no longer wanted, and returns the reason. A client that disconnects
 /// before its answer began cannot resume it, so the call need not wait for admission. An admitted call continues in any
 /// case.
-async fn wait_until_abandoned(call: &Call) -> EndReason {
+async fn wait_until_abandoned(call: &GatewayCall) -> EndReason {
     tokio::select! {
         ended = call.flight.ended() => ended,
         () = call.sink.abandoned() => EndReason::ByClient { reason: None },
@@ -124,7 +124,7 @@ async fn wait_until_abandoned(call: &Call) -> EndReason {
 }
 
 /// Records an abandoned call as a refusal, because it was requested and not admitted. INVARIANT: P3
-async fn refuse_abandoned(dispatcher: &Dispatcher, call: &Call, ended: &EndReason) -> Line {
+async fn refuse_abandoned(dispatcher: &Dispatcher, call: &GatewayCall, ended: &EndReason) -> Line {
     let reason = match ended {
         EndReason::ByClient { .. } => Reason::Withdrawn,
         EndReason::SessionClosed => Reason::SessionClosed,

@@ -11,7 +11,7 @@ use only1mcp_domain::model::SealMode;
 use serde_json::value::RawValue;
 use tokio::time::timeout;
 
-use crate::call::run::{Call, End, SentTo, refuse_unrecorded, upstream_failure, wait_until_sealed};
+use crate::call::run::{End, GatewayCall, SentTo, refuse_unrecorded, upstream_failure, wait_until_sealed};
 use crate::call::usage;
 use crate::config::ms;
 use crate::crypto::digest_of;
@@ -19,7 +19,7 @@ use crate::dispatch::Dispatcher;
 use crate::json::{CANCELLED, Line, Message, RawObject, RpcError, code, notification, number, raw, string};
 use crate::mask::{Masked, hides_data, mask_answer};
 use crate::pool::{expose_error, expose_result};
-use crate::ports::{AdmittedCall, Ending, Receipt, Refused, Used};
+use crate::ports::{AdmittedCall, CallCompletion, Receipt, Refused, ReportedUsage};
 use crate::protocol::Method;
 use crate::session::EndReason;
 use crate::upstream::{Connection, UpstreamError};
@@ -28,7 +28,7 @@ const RECEIPT: &str = "only1mcp/receipt";
 
 type Concluded = (Line, CallOutcome);
 
-impl Call {
+impl GatewayCall {
     pub(super) async fn conclude(
         &self,
         dispatcher: &Arc<Dispatcher>,
@@ -41,14 +41,14 @@ impl Call {
         let used = if unsent || matches!(end, End::Failed(UpstreamError::LoginRequired { .. })) {
             usage::zero()
         } else {
-            Used::default()
+            ReportedUsage::default()
         };
-        let ending = |outcome, used| Ending {
+        let ending = |outcome, used| CallCompletion {
             outcome,
             result_digest: Digest::default(),
             result_bytes: 0,
             used,
-            taken_out: Vec::new(),
+            masked: Vec::new(),
         };
         match end {
             End::Answered { message, connection, took } => {
@@ -126,8 +126,9 @@ impl Call {
                 let error = UpstreamError::Protocol { why: "its answer is neither a result nor an error" };
                 let error = upstream_failure(&error, self.upstream(), self.session.as_deref());
                 let outcome = CallOutcome::UpstreamFailed;
-                let (result_digest, used) = (Digest::default(), Used::default());
-                let ending = Ending { outcome, result_digest, result_bytes: 0, used, taken_out: Vec::new() };
+                let (result_digest, used) = (Digest::default(), ReportedUsage::default());
+                let ending =
+                    CallCompletion { outcome, result_digest, result_bytes: 0, used, masked: Vec::new() };
                 return self.conclude_failure(dispatcher, admitted, ending, &error).await;
             }
         };
@@ -137,11 +138,11 @@ impl Call {
         let task = result.as_ref().and_then(|(_, result)| self.created_task(result.as_ref()?));
         // INVARIANT: P1 (what a task will use is not known, so it costs what was held)
         let used = if task.is_some() {
-            Used::default()
+            ReportedUsage::default()
         } else {
             usage::from_answer(admitted.metering(), read, took, result_bytes)
         };
-        let mut ending = Ending { outcome, result_digest, result_bytes, used, taken_out: Vec::new() };
+        let mut ending = CallCompletion { outcome, result_digest, result_bytes, used, masked: Vec::new() };
         let mut result = result.and_then(|(_, result)| result);
         if !admitted.masks().is_empty() {
             let Masked { answer, taken_out } = if task.is_some() {
@@ -158,7 +159,7 @@ impl Call {
                 ))
                 .await
             };
-            ending.taken_out = taken_out;
+            ending.masked = taken_out;
             match answer {
                 Ok(Some(mut masked)) => (result, message.object) = (masked.take_object("result"), masked),
                 Ok(None) => {}
@@ -210,7 +211,7 @@ impl Call {
         &self,
         dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
-        ending: Ending,
+        ending: CallCompletion,
         error: &RpcError,
     ) -> Concluded {
         if let Err(refused) = wait_until_sealed(dispatcher, self, admitted).await {
@@ -227,12 +228,13 @@ impl Call {
         &self,
         dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
-        ending: Ending,
+        ending: CallCompletion,
         refused: &Refused,
     ) -> Concluded {
         // The answer is a refusal even if this record fails.
-        let _ =
-            self.complete(dispatcher, admitted, Ending { outcome: CallOutcome::Withheld, ..ending }).await;
+        let _ = self
+            .complete(dispatcher, admitted, CallCompletion { outcome: CallOutcome::Withheld, ..ending })
+            .await;
         (self.refusal(dispatcher, refused), CallOutcome::Withheld)
     }
 
@@ -242,7 +244,7 @@ impl Call {
         admitted: &dyn AdmittedCall,
         ended: EndReason,
         sent: &SentTo,
-        used: Used,
+        used: ReportedUsage,
     ) -> Concluded {
         let error = ended.error();
         let (outcome, reason) = match ended {
@@ -251,12 +253,12 @@ impl Call {
             EndReason::AuthorityLost => (CallOutcome::Withheld, None),
         };
         self.cancel_at_upstream(dispatcher, sent, reason);
-        let ending = Ending {
+        let ending = CallCompletion {
             outcome,
             result_digest: Digest::default(),
             result_bytes: 0,
             used,
-            taken_out: Vec::new(),
+            masked: Vec::new(),
         };
         let _ = self.complete(dispatcher, admitted, ending).await;
         (error.to_response(Some(&self.id.raw)).into(), outcome)
@@ -267,7 +269,7 @@ impl Call {
         &self,
         dispatcher: &Dispatcher,
         admitted: &dyn AdmittedCall,
-        ending: Ending,
+        ending: CallCompletion,
     ) -> Result<(), Refused> {
         match timeout(ms(dispatcher.config.seal_ms_max), admitted.complete(ending)).await {
             Ok(recorded) => recorded,

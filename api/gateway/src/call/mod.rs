@@ -10,6 +10,6 @@ mod usage;
 
 pub(crate) use admit::Admitter;
 pub(crate) use idle_timeout::IdleTimeout;
-pub(crate) use run::{Answered, Attempt, Call, answer, attempt, run, upstream_failure};
+pub(crate) use run::{Answered, Attempt, GatewayCall, answer, attempt, run, upstream_failure};
 pub(crate) use running::Running;
 pub(crate) use target::{TAGS, Target, WRAPPED};

@@ -24,7 +24,7 @@ use crate::session::{EndReason, EventLog, Flight, Session};
 use crate::upstream::{Connection, Inbound, UpstreamError};
 use crate::waiting::{Client, with_approval};
 
-pub(crate) struct Call {
+pub(crate) struct GatewayCall {
     pub(crate) caller: Arc<CallerInfo>,
     pub(crate) session: Option<Arc<Session>>,
     pub(crate) id: RequestId,
@@ -76,7 +76,7 @@ pub(super) enum End {
 /// The connection and id under which the request was sent. A cancellation must name them.
 pub(super) type SentTo = Mutex<Option<(Arc<Connection>, u64)>>;
 
-pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: Call) {
+pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: GatewayCall) {
     let (answer, _) = answer(&dispatcher, &mut call).await;
     // The call is recorded and its upstream permit is released.
     // INVARIANT: P4 (no answer leaves after its authority was revoked)
@@ -96,7 +96,7 @@ pub(crate) async fn run(dispatcher: Arc<Dispatcher>, mut call: Call) {
     }
 }
 
-pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut Call) -> Answered {
+pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut GatewayCall) -> Answered {
     let span = dispatcher.tracer.begin_span(&mut call.target.params);
     let first = if call.client.round().is_some() { None } else { Some(attempt(dispatcher, call).await) };
     let answered = match first {
@@ -109,7 +109,7 @@ pub(crate) async fn answer(dispatcher: &Arc<Dispatcher>, call: &mut Call) -> Ans
     answered
 }
 
-pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &Call) -> Attempt {
+pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &GatewayCall) -> Attempt {
     let started = Instant::now();
     let Admitted { admitted, upstream, policy_version, until } =
         match dispatcher.admission.admit_call(dispatcher, call).await {
@@ -141,7 +141,7 @@ pub(crate) async fn attempt(dispatcher: &Arc<Dispatcher>, call: &Call) -> Attemp
 
 async fn dispatch(
     dispatcher: &Arc<Dispatcher>,
-    call: &Call,
+    call: &GatewayCall,
     upstream: &Arc<Upstream>,
     admitted: &Arc<dyn AdmittedCall>,
     policy_version: u64,
@@ -176,7 +176,7 @@ async fn dispatch(
 
 async fn exchange(
     dispatcher: &Arc<Dispatcher>,
-    call: &Call,
+    call: &GatewayCall,
     session: Option<&Arc<Session>>,
     slot: &Arc<Slot>,
     admitted: &Arc<dyn AdmittedCall>,
@@ -288,7 +288,7 @@ async fn exchange(
 /// INVARIANT: P2 (nothing of it leaves before the admission is sealed).
 async fn forward_interim(
     dispatcher: &Arc<Dispatcher>,
-    call: &Call,
+    call: &GatewayCall,
     session: Option<&Arc<Session>>,
     connection: &Arc<Connection>,
     admitted: &Arc<dyn AdmittedCall>,
@@ -319,7 +319,7 @@ async fn forward_interim(
 }
 
 /// Records a subscription or its end, so that subscriptions survive a broken connection.
-fn record_subscription(call: &Call, slot: &Slot, answer: &Message) {
+fn record_subscription(call: &GatewayCall, slot: &Slot, answer: &Message) {
     let accepted = answer.object.source("result").is_some();
     match call.target.method {
         Method::Subscribe if accepted => {
@@ -338,7 +338,7 @@ fn record_subscription(call: &Call, slot: &Slot, answer: &Message) {
 /// Errors: it may not leave, or its admission was not committed in time.
 pub(super) async fn wait_until_sealed(
     dispatcher: &Dispatcher,
-    call: &Call,
+    call: &GatewayCall,
     admitted: &dyn AdmittedCall,
 ) -> Result<Receipt, Refused> {
     match timeout(ms(dispatcher.config.seal_ms_max), admitted.sealed()).await {
@@ -348,7 +348,7 @@ pub(super) async fn wait_until_sealed(
 }
 
 /// Refuses the answer because the call could not be recorded (P5).
-pub(super) async fn refuse_unrecorded(dispatcher: &Dispatcher, call: &Call) -> Refused {
+pub(super) async fn refuse_unrecorded(dispatcher: &Dispatcher, call: &GatewayCall) -> Refused {
     let target = &call.target;
     dispatcher.policy.refuse(&call.caller, target.kind, &target.item, Reason::AuditUnavailable).await
 }

@@ -8,12 +8,12 @@ use only1mcp_domain::limits::NAME_BYTES_MAX;
 use only1mcp_domain::price::{Amounts, Counted, Meter, Metering, UsageSource, read_usage};
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 
-use crate::ports::Used;
+use crate::ports::ReportedUsage;
 
 /// The usage of a call that certainly never reached its upstream.
-pub(super) fn zero() -> Used {
+pub(super) fn zero() -> ReportedUsage {
     let amounts = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 0));
-    Used { amounts, model: None }
+    ReportedUsage { amounts, model: None }
 }
 
 /// Reads the usage from an answer. `result` is absent if the upstream answered with an error. A value that the metering
@@ -25,7 +25,7 @@ pub(super) fn from_answer(
     result: Option<&str>,
     took: Duration,
     bytes: u64,
-) -> Used {
+) -> ReportedUsage {
     let counted = Counted { duration: took, result_bytes: bytes };
     let wanted = metering.map(PointerTree::from_metering).unwrap_or_default();
     let found = match result {
@@ -45,7 +45,7 @@ pub(super) fn from_answer(
         Some(Value::Text(text)) => Some(text.clone()),
         _ => None,
     };
-    Used { amounts, model }
+    ReportedUsage { amounts, model }
 }
 
 /// The amounts that the gateway counts because the metering names no other source for them.
@@ -232,7 +232,7 @@ mod tests {
         UsageSource::Pointer(pointer.to_owned())
     }
 
-    fn read(metering: &Metering, result: &str) -> Used {
+    fn read(metering: &Metering, result: &str) -> ReportedUsage {
         from_answer(Some(metering), Some(result), TOOK, 100)
     }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use only1mcp_domain::model::{SeenTool, Upstream};
+use only1mcp_domain::model::{ObservedTool, Upstream};
 use only1mcp_domain::{State, limits};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
@@ -25,7 +25,7 @@ fn members(tool: &RawObject, names: &[&str]) -> Map<String, Value> {
         .collect()
 }
 
-pub(super) fn seen(item: &Item) -> &SeenTool {
+pub(super) fn seen(item: &Item) -> &ObservedTool {
     item.seen.get_or_init(|| {
         let tool = RawObject::of(&item.raw).unwrap_or_default();
         let whole = Value::Object(members(&tool, &[&TEXTS[..], &CONTRACT].concat()));
@@ -39,7 +39,7 @@ pub(super) fn seen(item: &Item) -> &SeenTool {
             .filter(fits)
             .or_else(|| Some(short(members(&tool, &TEXTS), members(&tool, &CONTRACT).into())).filter(fits))
             .unwrap_or_else(|| short(Map::new(), whole.clone()));
-        SeenTool { name: item.own_name.clone(), definition, marks: marks(&item.own_name, &whole) }
+        ObservedTool { name: item.own_name.clone(), definition, marks: marks(&item.own_name, &whole) }
     })
 }
 

@@ -12,7 +12,7 @@ use only1mcp_domain::model::Upstream;
 use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::catalogue::tool_names::{alias_for, may_host_apps};
 use crate::catalogue::upstream_login::login_tool;
 use crate::catalogue::{Catalogue, as_approved, as_offered};
@@ -184,7 +184,7 @@ impl Catalogue {
     /// Returns the annotations of the called tool. Those of a pinned upstream are the approved ones, or the call is held back.
     pub(crate) async fn hints_for_call(
         self: &Arc<Self>,
-        call: &Call,
+        call: &GatewayCall,
         upstream: &Arc<Upstream>,
     ) -> Option<Hints> {
         let (caller, target) = (&call.caller, &call.target);

@@ -1,4 +1,4 @@
-//! Compares the lists of pinned upstreams with their pins, and tells the cluster what differs. Each session is judged by its
+//! Compares the lists of pinned upstreams with their pins, and reports differences to the cluster. Each session is judged by its
 //! own list, so what one meets holds nothing back for another. INVARIANT: P7
 
 use std::collections::BTreeMap;
@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Look, SeenTool, SessionMode, Sighting, Upstream};
+use only1mcp_domain::model::{Look, ObservedTool, SessionMode, ToolObservation, Upstream};
 use tokio::time::{Duration, sleep, timeout};
 
 use super::definition::{as_approved, seen};
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::catalogue::Catalogue;
 use crate::config::ms;
 use crate::protocol::{ClientCapabilities, ListKind, Listed, fetch};
@@ -22,7 +22,11 @@ const RETRY_AFTER: Duration = Duration::from_secs(30);
 
 impl Catalogue {
     /// Whether the called tool waits for approval. Who may not call it learns that instead.
-    pub(crate) async fn awaits_pin_approval(self: &Arc<Self>, call: &Call, upstream: &Arc<Upstream>) -> bool {
+    pub(crate) async fn awaits_pin_approval(
+        self: &Arc<Self>,
+        call: &GatewayCall,
+        upstream: &Arc<Upstream>,
+    ) -> bool {
         let (item, name) = (&call.target.item, &call.target.own_name);
         let list = self.tools_for_call(&call.caller, call.session.as_ref(), upstream, item).await;
         list.iter().for_each(|list| self.review(upstream, list));
@@ -118,15 +122,16 @@ impl Catalogue {
     }
 
     /// Returns whether the cluster has them. Of two tools with one name the later counts.
-    async fn report(&self, upstream: &Upstream, look: Look, tools: Vec<&SeenTool>) -> bool {
+    async fn report(&self, upstream: &Upstream, look: Look, tools: Vec<&ObservedTool>) -> bool {
         let state = self.cluster.state();
-        let is_news = |tool: &&SeenTool| match state.tool_pin(&upstream.tenant, &upstream.id, &tool.name) {
+        let is_news = |tool: &&ObservedTool| match state.tool_pin(&upstream.tenant, &upstream.id, &tool.name)
+        {
             _ if tool.name.is_empty() => false,
             Some(pin) => tool.definition != *if pin.seen.is_empty() { &pin.approved } else { &pin.seen },
             None => tool.name.len() <= limits::TOOL_NAME_BYTES_MAX && !tool.name.contains(char::is_control),
         };
         let by_name: BTreeMap<_, _> = tools.into_iter().map(|tool| (&tool.name, tool)).collect();
-        let mut rest: Vec<SeenTool> = by_name.into_values().filter(is_news).cloned().collect();
+        let mut rest: Vec<ObservedTool> = by_name.into_values().filter(is_news).cloned().collect();
         let mut is_due = look == Look::First || !rest.is_empty();
         while is_due {
             let tools = rest.split_off(rest.len().saturating_sub(TOOLS_PER_ENTRY));
@@ -134,7 +139,7 @@ impl Catalogue {
             let look = if look == Look::First && is_due { Look::Begun } else { look };
             if !self
                 .directory
-                .record_tools(Sighting {
+                .record_tools(ToolObservation {
                     tenant: upstream.tenant.clone(),
                     upstream: upstream.id.clone(),
                     look,

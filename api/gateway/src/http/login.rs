@@ -17,7 +17,7 @@ use crate::http::answer::{Answer, json, no_such_method};
 use crate::http::headers::authority;
 use crate::http::incoming::Incoming;
 use crate::http::origin::host_of;
-use crate::ports::Login;
+use crate::ports::LoginMetadata;
 
 /// Where the metadata of an address is found: between its host and its path.
 pub(crate) const METADATA: &str = "/.well-known/oauth-protected-resource";
@@ -42,7 +42,7 @@ pub(crate) async fn metadata(
     };
     let login = tenant.and_then(|tenant| authenticator.login(&tenant, &authority, &format!("/{path}")));
     let mut answer = match login {
-        Some(Login { resource, issuers }) => {
+        Some(LoginMetadata { resource, issuers }) => {
             let body = serde_json::json!({
                 "resource": resource,
                 "authorization_servers": issuers,
@@ -80,7 +80,7 @@ pub(crate) async fn no_registration(method: Method) -> Answer {
 }
 
 impl Authenticator {
-    fn login(&self, tenant: &TenantId, authority: &str, path: &str) -> Option<Login> {
+    fn login(&self, tenant: &TenantId, authority: &str, path: &str) -> Option<LoginMetadata> {
         self.authentication.login(tenant, &format!("{authority}{}", path.trim_end_matches('/')))
     }
 

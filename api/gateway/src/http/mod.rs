@@ -21,5 +21,5 @@ mod stream;
 
 pub(crate) use forward::handle_forwarded;
 pub(crate) use frontend::Frontend;
-pub use proxy::OwnCluster;
+pub use proxy::DedicatedCluster;
 pub(crate) use routes::{answer, named_in, router};

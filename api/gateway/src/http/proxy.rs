@@ -13,7 +13,7 @@ use http_body_util::BodyExt as _;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::TenantStatus;
-use only1mcp_domain::placement::Place;
+use only1mcp_domain::placement::TenantPlacement;
 use tokio::time::{Duration, timeout};
 
 use crate::http::Frontend;
@@ -34,7 +34,7 @@ const PROXIED: HeaderName = HeaderName::from_static("x-only1mcp-led-on");
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A tenant, and the URL of its cluster.
-pub struct OwnCluster(TenantId, String);
+pub struct DedicatedCluster(TenantId, String);
 
 fn unreachable(why: &str) -> Answer {
     error(StatusCode::SERVICE_UNAVAILABLE, &RpcError::unknown("tenant_unreachable", why), None)
@@ -61,14 +61,14 @@ impl Frontend {
     ) -> Result<Answer, Answer> {
         self.session_control.check_session(caller).map_err(|refused| session_refused(&refused))?;
         let mut nodes = match self.placement.places().get(&caller.tenant) {
-            Some(Place::Nodes(nodes)) if !incoming.forwarded => nodes.clone(),
-            Some(Place::Cluster(_)) => {
+            Some(TenantPlacement::Nodes(nodes)) if !incoming.forwarded => nodes.clone(),
+            Some(TenantPlacement::Cluster(_)) => {
                 return Err(misdirected(
                     "the tenant has its own cluster: use a key of that one, at /t/TENANT/mcp",
                 ));
             }
             // The tenant's placement has just changed.
-            Some(Place::Nodes(_)) | None => return Err(unavailable(Reason::Stale)),
+            Some(TenantPlacement::Nodes(_)) | None => return Err(unavailable(Reason::Stale)),
         };
         nodes.sort_by_key(|node| {
             BuildHasherDefault::<DefaultHasher>::new().hash_one((caller.identity.key.as_str(), node.0))
@@ -86,7 +86,7 @@ impl Frontend {
         Err(last)
     }
 
-    pub(crate) fn own_cluster_of(&self, request: &Request) -> Option<OwnCluster> {
+    pub(crate) fn dedicated_cluster_of(&self, request: &Request) -> Option<DedicatedCluster> {
         let (places, path) = (self.placement.places(), request.uri().path());
         if places.is_empty() || path.starts_with("/health") || path == "/metrics" {
             return None;
@@ -96,15 +96,15 @@ impl Frontend {
             .authenticator
             .tenant_named_by(tenant_in(path), request.headers(), authority.as_deref())
             .ok()??;
-        let Place::Cluster(url) = places.get(&tenant)? else { return None };
+        let TenantPlacement::Cluster(url) = places.get(&tenant)? else { return None };
         let is_active = self.cluster.state().tenants.get(&tenant)?.value.status == TenantStatus::Active;
-        is_active.then(|| OwnCluster(tenant, url.clone()))
+        is_active.then(|| DedicatedCluster(tenant, url.clone()))
     }
 
     /// Proxies the request unchanged. That cluster authenticates, decides and records; this one keeps nothing.
     pub(crate) async fn proxy(
         self: Arc<Self>,
-        OwnCluster(tenant, url): OwnCluster,
+        DedicatedCluster(tenant, url): DedicatedCluster,
         request: Request,
     ) -> Result<Answer, Answer> {
         let mut incoming = read(request, [None, None]);

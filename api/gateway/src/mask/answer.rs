@@ -10,7 +10,7 @@ use super::parts::AnswerParts;
 use super::plan::Plan;
 use super::schema::{self, Verdict};
 use super::tree::Json;
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::catalogue::as_approved;
 use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, RpcError, code};
@@ -56,7 +56,7 @@ impl Masked {
 /// `message` has a result that is an object, or an error.
 pub(crate) async fn mask_answer(
     dispatcher: &Arc<Dispatcher>,
-    call: &Call,
+    call: &GatewayCall,
     upstream: &Arc<Upstream>,
     masks: &[Arc<Mask>],
     message: RawObject,
@@ -87,7 +87,7 @@ pub(crate) async fn mask_answer(
 /// Returns what was approved of the called tool, or else what is listed. It is empty for a tool that is in no list.
 async fn definition(
     dispatcher: &Arc<Dispatcher>,
-    call: &Call,
+    call: &GatewayCall,
     upstream: &Arc<Upstream>,
 ) -> Option<RawObject> {
     let (state, name) = (dispatcher.cluster.state(), &call.target.own_name);

@@ -13,7 +13,7 @@ const STRINGS_DEEP_MAX: usize = 4;
 
 pub(super) const ROWS: &str = "rows";
 
-/// What was taken out, and how often. The names come from rules or from this program, never from an answer.
+/// What was masked, and how often. The names come from rules or from this crate, never from an answer.
 pub(super) type Tally<'p> = BTreeMap<&'p str, u64>;
 
 pub(super) fn count<'p>(tally: &mut Tally<'p>, what: &'p str, times: usize) {

@@ -41,7 +41,7 @@ enum ConnectionState {
     #[default]
     Empty,
     /// The connection is being opened for all waiting callers. Opening continues when they give up, because some
-    /// programs take longer to start than callers wait.
+    /// processes take longer to start than callers wait.
     Opening(Opening),
     /// The connection was opened. It may have broken since.
     Open(Arc<Connection>),

@@ -1,5 +1,5 @@
 //! Connections left by trials of an upstream, kept for a while. The first suitable client takes such a connection over,
-//! so that a program that needs a minute to start need not start twice.
+//! so that a process that needs a minute to start need not start twice.
 
 use std::sync::Arc;
 

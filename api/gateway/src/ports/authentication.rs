@@ -10,7 +10,7 @@ use super::Identity;
 
 /// Where people get tokens for an address of the gateway.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Login {
+pub struct LoginMetadata {
     /// The address, as tokens name it in their audience.
     pub resource: String,
     pub issuers: Vec<String>,
@@ -43,7 +43,7 @@ pub trait Authentication: Send + Sync + 'static {
     ) -> BoxFuture<'a, Result<Identity, TokenRefused>>;
 
     /// Returns where people of the tenant log in for `address`, a host and path of the gateway. `None` if they do not.
-    fn login(&self, tenant: &TenantId, address: &str) -> Option<Login>;
+    fn login(&self, tenant: &TenantId, address: &str) -> Option<LoginMetadata>;
 
     /// Returns the tenant whose custom domain `host` is, if any.
     fn tenant_by_domain(&self, host: &str) -> Option<TenantId>;

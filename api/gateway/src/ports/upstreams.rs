@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_domain::model::{Sighting, Upstream};
+use only1mcp_domain::model::{ToolObservation, Upstream};
 
 use super::{CallerInfo, NoToken, TokenRequest};
 
-/// The resource bounds of one process, and the program that sets them. The process is started as `program confine
+/// The resource bounds of one process, and the binary that sets them. The process is started as `program confine
 /// [bounds] -- command args`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Confinement {
+pub struct ProcessLimits {
     pub program: PathBuf,
     pub memory_mib: Option<u64>,
     /// The number of CPUs that it may run on.
@@ -34,7 +34,7 @@ pub trait UpstreamDirectory: Send + Sync + 'static {
     fn visible_upstreams(&self, caller: &CallerInfo) -> Vec<Arc<Upstream>>;
 
     /// Commits the tools that this node has seen. Returns whether [`super::ClusterView::state`] includes them.
-    fn record_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool>;
+    fn record_tools(&self, sighting: ToolObservation) -> BoxFuture<'_, bool>;
 }
 
 /// Supplies the credentials and resource limits for connections to upstreams.
@@ -46,5 +46,5 @@ pub trait UpstreamAccess: Send + Sync + 'static {
     fn identity_token(&self, caller: &CallerInfo, upstream: &Upstream) -> Option<String>;
 
     /// Returns the resource bounds for processes of the tenant's own upstreams.
-    fn confinement(&self, tenant: &TenantId) -> Option<Confinement>;
+    fn confinement(&self, tenant: &TenantId) -> Option<ProcessLimits>;
 }

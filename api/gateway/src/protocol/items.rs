@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use only1mcp_domain::decide::Hints;
 use only1mcp_domain::ids::UpstreamId;
-use only1mcp_domain::model::SeenTool;
+use only1mcp_domain::model::ObservedTool;
 use serde_json::value::RawValue;
 
 use crate::config::Config;
@@ -107,7 +107,7 @@ pub(crate) struct Item {
     /// Its `_meta` at the upstream, if that names resources.
     pub(crate) own_meta: Option<Box<RawValue>>,
     /// What is compared with its pin.
-    pub(crate) seen: OnceLock<SeenTool>,
+    pub(crate) seen: OnceLock<ObservedTool>,
     hints: OnceLock<Hints>,
     app_role: OnceLock<AppRole>,
 }

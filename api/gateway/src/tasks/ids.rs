@@ -7,7 +7,7 @@ use only1mcp_domain::ids::{RecordId, UpstreamId};
 use only1mcp_domain::model::Upstream;
 use serde::{Deserialize, Serialize};
 
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, string};
 use crate::ports::CallerInfo;
@@ -104,7 +104,7 @@ fn owner(caller: &CallerInfo) -> String {
     format!("task {} {} {}", caller.tenant, caller.identity.tenant, caller.identity.principal)
 }
 
-impl Call {
+impl GatewayCall {
     /// Returns the upstream's id if the result is a task.
     pub(crate) fn created_task(&self, result: &RawObject) -> Option<String> {
         match self.target.method {
@@ -123,7 +123,7 @@ impl Dispatcher {
     /// Puts the client's id into the result that has created a task.
     pub(crate) fn hand_out_task(
         &self,
-        call: &Call,
+        call: &GatewayCall,
         connection: &Connection,
         id: String,
         result: &mut RawObject,
@@ -147,7 +147,7 @@ impl Dispatcher {
     }
 
     /// Returns the client's id of a task that the call has made, and lists it in the session.
-    pub(crate) fn show_task(&self, call: &Call, task: &Task) -> Option<String> {
+    pub(crate) fn show_task(&self, call: &GatewayCall, task: &Task) -> Option<String> {
         let shown = self.session_control.token_key()?.encrypt_value(&owner(&call.caller), task)?;
         if let Some(session) = call.session.as_ref().filter(|_| !call.is_sessionless) {
             session.tasks.add(&shown, task);

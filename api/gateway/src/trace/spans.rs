@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::time::{Duration, Instant, timeout};
 
 use super::context::{PARENT, parse};
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::config::{Collector, Config};
 use crate::crypto::random;
 use crate::json::{Line, RawObject, raw, string};
@@ -83,7 +83,7 @@ impl Tracer {
         })
     }
 
-    pub(crate) fn end_span(&self, span: &Span, call: &Call, outcome: Result<CallOutcome, Reason>) {
+    pub(crate) fn end_span(&self, span: &Span, call: &GatewayCall, outcome: Result<CallOutcome, Reason>) {
         let (target, method) = (&call.target, call.target.method.name());
         let named = |kind| (target.kind == kind).then_some(target.item.as_str());
         let error =

@@ -42,7 +42,7 @@ impl HttpClient {
             Client::builder(TokioExecutor::new())
                 .pool_timer(TokioTimer::new())
                 .pool_idle_timeout(POOL_IDLE)
-                // Strangers can name any number of hosts.
+                // Untrusted URLs can name any number of hosts.
                 .pool_max_idle_per_host(if reach == Reach::Public { 0 } else { POOL_IDLE_PER_HOST_MAX })
                 .build(builder.https_or_http().enable_http1().wrap_connector(tcp))
         });

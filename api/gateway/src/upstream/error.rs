@@ -8,8 +8,8 @@ use std::time::Duration;
 pub(crate) enum UpstreamError {
     #[error("cannot be reached ({why})")]
     Connect { why: &'static str },
-    /// `stderr` is what the program wrote to its standard error before the handshake. Only operators see it. `None` if
-    /// the program was never started.
+    /// `stderr` is what the process wrote to its standard error before the handshake. Only operators see it. `None` if
+    /// the process was never started.
     #[error("cannot be reached ({why})")]
     Program { why: String, stderr: Option<String> },
     #[error("failed before; tried again in {retry_ms} ms: {last}")]

@@ -1,4 +1,4 @@
-//! Reads the lines that a program writes. Lines that are too long are skipped, and bytes that are not UTF-8 are
+//! Reads the lines that a process writes. Lines that are too long are skipped, and bytes that are not UTF-8 are
 //! replaced.
 
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, BufReader};

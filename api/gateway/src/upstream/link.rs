@@ -1,4 +1,4 @@
-//! The ways in which upstreams speak, and how the gateway finds out which one it is: `initialize` first; where that is
+//! The protocol variants of upstreams, and how the gateway detects them: `initialize` first; where that is
 //! refused, `server/discover`; and then the event stream of HTTP+SSE. For a client of 2026-07-28 an upstream over HTTP is
 //! asked in that version first. A process never is: some end at a first message that they do not know.
 

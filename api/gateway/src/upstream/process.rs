@@ -7,17 +7,17 @@ use std::process::Stdio;
 use only1mcp_domain::model::{Transport, Upstream};
 use tokio::process::{Child, Command};
 
-use crate::ports::Confinement;
+use crate::ports::ProcessLimits;
 use crate::upstream::UpstreamError;
 
 /// The variables that a process gets from the node's environment. It gets no others, because they may hold secrets.
 const ENVIRONMENT: [&str; 6] = ["PATH", "HOME", "LANG", "TMPDIR", "TZ", "USER"];
-/// The longest program name that an error shows in full.
+/// The longest executable name that an error shows in full.
 const NAME_CHARS_MAX: usize = 128;
 
-/// Starts the upstream's program.
-/// Errors: there is no such program, or it cannot be started.
-pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Result<Child, UpstreamError> {
+/// Starts the upstream's process.
+/// Errors: there is no such executable, or it cannot be started.
+pub(super) fn start(upstream: &Upstream, confined: Option<&ProcessLimits>) -> Result<Child, UpstreamError> {
     let Transport::Stdio { command: program, args, env } = &upstream.transport else {
         return Err(UpstreamError::Connect { why: "it is no process" });
     };
@@ -27,7 +27,7 @@ pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Resu
     }
     let mut child = match confined {
         None => Command::new(program),
-        Some(Confinement { program: confine, memory_mib, cpus }) => {
+        Some(ProcessLimits { program: confine, memory_mib, cpus }) => {
             let mut child = Command::new(confine);
             child.arg("confine");
             for (name, bound) in [("--memory-mib", memory_mib), ("--cpus", cpus)] {
@@ -49,14 +49,14 @@ pub(super) fn start(upstream: &Upstream, confined: Option<&Confinement>) -> Resu
     })
 }
 
-/// Whether the program exists. Checked here, because a confined process is started by another program, which always
+/// Whether the executable exists. Checked here, because a confined process is started by a wrapper, which always
 /// exists.
 fn program_exists(program: &str, path: Option<&OsStr>) -> bool {
     if program.contains('/') {
         return Path::new(program).exists();
     }
     // Without `PATH` the system uses its default.
-    path.is_none_or(|path| std::env::split_paths(path).any(|folder| folder.join(program).is_file()))
+    path.is_none_or(|path| std::env::split_paths(path).any(|directory| directory.join(program).is_file()))
 }
 
 fn missing_program_text(program: &str) -> String {

@@ -32,12 +32,12 @@ impl StderrLog {
         Self { stored: Secrets::stored(upstream), all: Secrets::all(upstream), kept: Mutex::default() }
     }
 
-    /// Reads until the stream ends, so that the program never blocks on writing to it.
+    /// Reads until the stream ends, so that the process never blocks on writing to it.
     pub(super) async fn collect(&self, stream: &mut (impl AsyncRead + Unpin), upstream: &str) {
         let mut chunk = [0u8; CHUNK_BYTES];
         while let Ok(length @ 1..) = stream.read(&mut chunk).await {
             let output = chunk.get(..length).unwrap_or_default();
-            let text = || self.all.take_out(&String::from_utf8_lossy(output));
+            let text = || self.all.redact(&String::from_utf8_lossy(output));
             tracing::debug!(upstream, text = text().trim_end(), "standard error");
             self.keep(output);
         }
@@ -72,7 +72,7 @@ impl StderrLog {
         let text = String::from_utf8_lossy(&bytes);
         // The first line may begin in the middle of a secret, which would not be recognized.
         let text = if is_cut { text.split_once('\n').map_or("", |(_, rest)| rest) } else { &*text };
-        let text = secrets.take_out(&without_escapes(text));
+        let text = secrets.redact(&without_escapes(text));
         let visible = |c: char| if c.is_control() { ' ' } else { c };
         let text: String = text.chars().filter(|c| !is_invisible(*c)).map(visible).collect();
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::json::{self, Message, RawObject};
-use crate::ports::Confinement;
+use crate::ports::ProcessLimits;
 use crate::upstream::exchange::{PendingExchanges, route};
 use crate::upstream::id_scanner::IdScanner;
 use crate::upstream::lines::{Lines, OutputLine};
@@ -40,7 +40,7 @@ pub(crate) struct StdioOptions {
     pub(crate) tasks: TaskTracker,
     pub(crate) closed: CancellationToken,
     pub(crate) unsolicited: mpsc::Sender<Message>,
-    pub(crate) confined: Option<Confinement>,
+    pub(crate) confined: Option<ProcessLimits>,
 }
 
 impl StdioLink {
@@ -104,7 +104,7 @@ impl StdioLink {
         self.outbound.send(object.to_line()).await.map_err(|_| UpstreamError::Closed)
     }
 
-    /// Adds the program's standard error to the error of a failed handshake. This is done for handshakes only: later
+    /// Adds the process's standard error to the error of a failed handshake. This is done for handshakes only: later
     /// output may contain data of callers, which not everybody who sees this upstream may read.
     pub(crate) async fn explain(&self, error: UpstreamError) -> UpstreamError {
         let why = match error {

@@ -207,7 +207,7 @@ pub(super) async fn whole_body(
     Ok(body.to_bytes())
 }
 
-/// Copies only what is not UTF-8, to mend it.
+/// Copies only what is not UTF-8, to repair it.
 pub(super) fn text_of(bytes: Bytes) -> ByteString {
     ByteString::try_from(bytes.clone())
         .unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned().into())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use only1mcp_domain::ids::RecordId;
 
 use super::Round;
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::json::RawObject;
 use crate::protocol::modern::TASKS;
 use crate::protocol::{ClientCapabilities, Method};
@@ -43,7 +43,7 @@ impl Client {
     }
 }
 
-impl Call {
+impl GatewayCall {
     /// A task comes first, because it outlasts connections and nodes.
     pub(super) fn wait_mode(&self, has_page: bool) -> WaitMode {
         let (stated, takes_task) = match &self.client {

@@ -6,7 +6,7 @@ use only1mcp_domain::time::TimestampMs;
 use serde_json::{Value, json};
 
 use super::client::WaitMode;
-use super::{NotParked, Pending};
+use super::{ApprovalError, PendingApproval};
 use crate::json::{RpcError, code};
 use crate::ports::Refused;
 
@@ -16,7 +16,7 @@ pub(super) fn time_text(at: TimestampMs) -> String {
     at.unwrap_or(jiff::Timestamp::MAX).to_string()
 }
 
-impl Pending {
+impl PendingApproval {
     pub(super) fn describe(&self, item: &str) -> String {
         let Self { id, rule, ends_at, .. } = self;
         let page = self.link.as_ref().map(|link| format!(", {link}")).unwrap_or_default();
@@ -75,7 +75,7 @@ impl Pending {
 
 /// Returns the error for a caller whose approval has gone while it waited.
 pub(super) fn ended(item: &str, id: &RecordId) -> RpcError {
-    let ask = "`only1mcp ctl audit query` tells what became of it; a new call asks anew";
+    let ask = "`only1mcp ctl audit query` shows its outcome; a new call requests approval again";
     let message = format!(
         "approval {id} of {item} has ended (approval_ended): it was withdrawn, its time or its rule is over, or an equal \
          call has used it; {ask}"
@@ -85,33 +85,33 @@ pub(super) fn ended(item: &str, id: &RecordId) -> RpcError {
     )
 }
 
-pub(super) fn not_parked(item: &str, refused: &Refused, (rule, why): &(RuleId, NotParked)) -> RpcError {
+pub(super) fn not_parked(item: &str, refused: &Refused, (rule, why): &(RuleId, ApprovalError)) -> RpcError {
     let (code, ask) = match why {
-        NotParked::NotYet => (
+        ApprovalError::NotYet => (
             "approval_required",
             "approvals begin with feature level 17: ask an operator to finish the upgrade of all nodes"
                 .to_owned(),
         ),
-        NotParked::Foreign => (
+        ApprovalError::Foreign => (
             "approval_not_possible",
             "only the tenant's own people and services can ask for one, with keys of their own".to_owned(),
         ),
-        NotParked::TooLarge { bytes_max } => (
+        ApprovalError::TooLarge { bytes_max } => (
             "approval_too_large",
             format!("approvers are shown at most {bytes_max} bytes of arguments: make the call smaller"),
         ),
-        NotParked::TooMany(bound) => (
+        ApprovalError::TooMany(bound) => (
             "approvals_exhausted",
             format!("{bound}: wait for decisions, or end some with `only1mcp ctl approval withdraw`"),
         ),
-        NotParked::Unavailable => {
+        ApprovalError::Unavailable => {
             ("approval_unavailable", "the cluster did not take the request in time: call again".to_owned())
         }
-        NotParked::Rejected(why) => ("approval_not_possible", why.clone()),
+        ApprovalError::Rejected(why) => ("approval_not_possible", why.clone()),
     };
     let message =
         format!("{item} needs an approval by rule {rule}, and none could be asked for ({code}): {ask}");
-    reworded(refused, message, json!({"code": code, "ask": ask, "retry": *why == NotParked::Unavailable}))
+    reworded(refused, message, json!({"code": code, "ask": ask, "retry": *why == ApprovalError::Unavailable}))
 }
 
 /// Keeps what names the recorded refusal.

@@ -14,7 +14,7 @@ mod wait;
 
 pub(crate) use client::Client;
 pub(crate) use park::with_approval;
-pub use port::{Approvals, NotParked, Parking, Pending, Verdict};
+pub use port::{ApprovalError, ApprovalRequest, Approvals, PendingApproval, Verdict};
 pub(crate) use question::{Questions, own_question};
 pub(crate) use results::{RESULTS, Results};
 pub(crate) use rounds::Round;

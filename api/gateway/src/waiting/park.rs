@@ -8,8 +8,8 @@ use only1mcp_domain::decide::{Hints, Reason};
 use super::client::WaitMode;
 use super::rounds::first_round;
 use super::wait::WaitOutcome;
-use super::{Client, Parking, Pending, Verdict, messages};
-use crate::call::{Answered, Attempt, Call, attempt};
+use super::{ApprovalRequest, Client, PendingApproval, Verdict, messages};
+use crate::call::{Answered, Attempt, GatewayCall, attempt};
 use crate::dispatch::Dispatcher;
 use crate::json::{RpcError, response};
 use crate::ports::Refused;
@@ -21,7 +21,7 @@ const ATTEMPTS_MAX: usize = 32;
 /// `first` is the end of the first attempt. `None` for a request that has come back to wait.
 pub(crate) async fn with_approval(
     dispatcher: &Arc<Dispatcher>,
-    call: &Call,
+    call: &GatewayCall,
     mut first: Option<Attempt>,
 ) -> Answered {
     let item = &call.target.item;
@@ -88,15 +88,16 @@ pub(crate) async fn with_approval(
 impl Dispatcher {
     async fn park_call(
         &self,
-        Call { caller, target, .. }: &Call,
+        GatewayCall { caller, target, .. }: &GatewayCall,
         refused: &Refused,
         hints: Option<Hints>,
-    ) -> Result<Option<Pending>, RpcError> {
+    ) -> Result<Option<PendingApproval>, RpcError> {
         // Completions come with each keystroke, and would ask for an approval each.
         let approvals = self.policy.approvals().filter(|_| target.method != Method::Complete);
         let approvals = approvals.ok_or_else(|| RpcError::refused(refused))?;
         let (item, arguments, argument_digest) = (&*target.item, &target.arguments, target.argument_digest);
-        let parked = approvals.park(Parking { caller, item, arguments, argument_digest, hints }).await;
+        let parked =
+            approvals.park(ApprovalRequest { caller, item, arguments, argument_digest, hints }).await;
         parked.map_err(|why| messages::not_parked(item, refused, &why))
     }
 }

@@ -10,7 +10,7 @@ use crate::ports::CallerInfo;
 
 /// A call that was refused for want of an approval.
 #[derive(Clone, Copy)]
-pub struct Parking<'a> {
+pub struct ApprovalRequest<'a> {
     pub caller: &'a CallerInfo,
     pub item: &'a str,
     /// As received.
@@ -29,7 +29,7 @@ pub enum Verdict {
 
 /// An approval of a call that is not over.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Pending {
+pub struct PendingApproval {
     pub id: RecordId,
     pub rule: RuleId,
     pub verdict: Verdict,
@@ -44,7 +44,7 @@ pub struct Pending {
 
 /// Why no approval is asked for.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum NotParked {
+pub enum ApprovalError {
     /// Some node is too old for approvals.
     NotYet,
     /// The caller belongs to another tenant or impersonates someone.
@@ -66,11 +66,11 @@ pub trait Approvals: Send + Sync {
     /// Errors: the rule that asks, and why the call is not parked.
     fn park<'a>(
         &'a self,
-        parking: Parking<'a>,
-    ) -> BoxFuture<'a, Result<Option<Pending>, (RuleId, NotParked)>>;
+        parking: ApprovalRequest<'a>,
+    ) -> BoxFuture<'a, Result<Option<PendingApproval>, (RuleId, ApprovalError)>>;
 
     /// Returns the approvals of the call that `id` is for, one for each rule that has asked. Empty if `id` is used or over.
-    fn of_call(&self, caller: &CallerInfo, id: &RecordId) -> Vec<Pending>;
+    fn of_call(&self, caller: &CallerInfo, id: &RecordId) -> Vec<PendingApproval>;
 
     /// Returns the arguments of that call. `None` if they are deleted, or this node cannot open them.
     fn arguments(&self, caller: &CallerInfo, id: &RecordId) -> Option<String>;

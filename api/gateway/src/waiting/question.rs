@@ -8,10 +8,10 @@ use only1mcp_domain::ids::McpSessionId;
 use serde_json::json;
 use tokio::sync::oneshot;
 
-use super::Pending;
+use super::PendingApproval;
 use super::client::WaitMode;
 use super::wait::WaitOutcome;
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::crypto::random;
 use crate::dispatch::Dispatcher;
 use crate::json::{CANCELLED, Kind, Message, notification, raw, request, string, string_of};
@@ -49,7 +49,12 @@ impl Questions {
 
 impl Dispatcher {
     /// The answer decides only whether this request stays open. An approved call continues without one.
-    pub(super) async fn ask_and_wait(&self, call: &Call, pending: &Pending, way: WaitMode) -> WaitOutcome {
+    pub(super) async fn ask_and_wait(
+        &self,
+        call: &GatewayCall,
+        pending: &PendingApproval,
+        way: WaitMode,
+    ) -> WaitOutcome {
         let place = self.waiters.enter(&call.caller.tenant);
         let (Some(_place), Some(session), Some(number)) =
             (place, call.caller.session, random().map(u64::from_le_bytes))

@@ -6,10 +6,10 @@ use serde_json::json;
 use serde_json::value::RawValue;
 use tokio::time::{Duration, timeout};
 
-use super::Pending;
+use super::PendingApproval;
 use super::client::WaitMode;
 use super::wait::WaitOutcome;
-use crate::call::Call;
+use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;
 use crate::json::{Message, raw};
 
@@ -55,7 +55,7 @@ impl Round {
     }
 }
 
-pub(super) fn first_round(call: &Call, pending: &Pending, way: WaitMode) -> Box<RawValue> {
+pub(super) fn first_round(call: &GatewayCall, pending: &PendingApproval, way: WaitMode) -> Box<RawValue> {
     let mut params = pending.question(&call.target.item, way);
     // This version has no notification that would name it.
     params.as_object_mut().map(|params| params.remove("elicitationId"));
@@ -68,7 +68,7 @@ pub(super) fn first_round(call: &Call, pending: &Pending, way: WaitMode) -> Box<
 
 impl Dispatcher {
     /// `None` if the client is to come back again.
-    pub(super) async fn wait_a_round(&self, call: &Call, round: &Round) -> Option<WaitOutcome> {
+    pub(super) async fn wait_a_round(&self, call: &GatewayCall, round: &Round) -> Option<WaitOutcome> {
         let place = self.waiters.enter(&call.caller.tenant).filter(|_| !round.is_declined);
         // Another node may have parked the call a moment ago.
         if place.is_none() || !self.cluster.catch_up().await {

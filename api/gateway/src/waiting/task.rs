@@ -15,8 +15,8 @@ use tokio::time::sleep;
 use super::messages::{ended, time_text};
 use super::results::{KEPT, Stage};
 use super::wait::{LOOK_EVERY, WAITING_MAX};
-use super::{Pending, Verdict};
-use crate::call::Call;
+use super::{PendingApproval, Verdict};
+use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;
 use crate::json::{Message, RawObject, RpcError, code, number, raw, string, string_of};
 use crate::pool::server_request_number;
@@ -38,7 +38,7 @@ pub(crate) struct ParkedTask {
 }
 
 enum TaskStatus {
-    Waiting(Pending),
+    Waiting(PendingApproval),
     Running,
     /// The upstream has a question for the client.
     Asking(Arc<Message>),
@@ -58,7 +58,11 @@ struct TaskQuery<'a> {
 
 impl Dispatcher {
     /// Returns the result that makes the call a task. `None` if its id cannot be made.
-    pub(super) fn hand_out_parked(&self, call: &Call, pending: &Pending) -> Option<Box<RawValue>> {
+    pub(super) fn hand_out_parked(
+        &self,
+        call: &GatewayCall,
+        pending: &PendingApproval,
+    ) -> Option<Box<RawValue>> {
         let (target, created_at_ms) = (&call.target, self.cluster.now_ms());
         let upstream = self.directory.upstream(&call.caller.tenant, target.upstream.as_ref()?)?;
         let parked = ParkedTask {

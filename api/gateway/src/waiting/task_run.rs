@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::results::Stage;
 use super::{Client, ParkedTask};
-use crate::call::{Answered, Call, TAGS, Target, answer};
+use crate::call::{Answered, GatewayCall, TAGS, Target, answer};
 use crate::dispatch::{Dispatcher, Sender};
 use crate::json::{Message, RawObject, RequestId, RpcError, raw, string};
 use crate::protocol::Method;
@@ -65,7 +65,7 @@ impl Dispatcher {
         };
         let (reader, client) = (sink.reader(None), Client::Task(id.clone()));
         // Like a client without a session it knows no tasks of 2025-11-25, so those of its upstream are waited for.
-        let call = Call {
+        let call = GatewayCall {
             caller,
             session,
             id: request,
@@ -82,7 +82,7 @@ impl Dispatcher {
 
     async fn finish_parked(
         self: Arc<Self>,
-        mut call: Call,
+        mut call: GatewayCall,
         id: RecordId,
         mut reader: EventReader,
         cancelled: CancellationToken,

@@ -8,8 +8,8 @@ use only1mcp_domain::ids::{RecordId, TenantId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Duration, Instant, sleep};
 
-use super::{Pending, Verdict};
-use crate::call::Call;
+use super::{PendingApproval, Verdict};
+use crate::call::GatewayCall;
 use crate::dispatch::Dispatcher;
 use crate::json::{RawObject, notification, raw, string};
 use crate::ports::CallerInfo;
@@ -45,18 +45,18 @@ pub(super) enum WaitOutcome {
 
 impl Dispatcher {
     /// Returns the approval that has the last word on the call that `id` is for.
-    pub(super) fn pending(&self, caller: &CallerInfo, id: &RecordId) -> Option<Pending> {
+    pub(super) fn pending(&self, caller: &CallerInfo, id: &RecordId) -> Option<PendingApproval> {
         self.policy.approvals()?.of_call(caller, id).into_iter().max_by_key(|one| one.verdict)
     }
 
     /// The same for a task, which has one call also where its approval stands for more.
-    pub(super) fn pending_task(&self, caller: &CallerInfo, id: &RecordId) -> Option<Pending> {
+    pub(super) fn pending_task(&self, caller: &CallerInfo, id: &RecordId) -> Option<PendingApproval> {
         let all = self.policy.approvals()?.of_call(caller, id);
         all.iter().find(|one| one.id == *id && !one.is_used)?;
         all.into_iter().max_by_key(|one| one.verdict)
     }
 
-    pub(super) async fn wait_for_decision(&self, call: &Call, id: &RecordId) -> WaitOutcome {
+    pub(super) async fn wait_for_decision(&self, call: &GatewayCall, id: &RecordId) -> WaitOutcome {
         let (began, mut last_seen) = (Instant::now(), Instant::now());
         let mut last_reported = began;
         loop {
@@ -88,7 +88,7 @@ impl Dispatcher {
     }
 }
 
-fn report_progress(call: &Call, pending: &Pending, waited: Duration) {
+fn report_progress(call: &GatewayCall, pending: &PendingApproval, waited: Duration) {
     let Some(token) = call.target.progress.clone() else { return };
     let params = RawObject::default()
         .with("progressToken", token)

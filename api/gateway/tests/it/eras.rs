@@ -58,8 +58,8 @@ async fn uses_a_modern_server(up: Upstream) {
     let mut slow = client
         .post(&request(4, "tools/call", json!({"name": "up__slow", "_meta": {"progressToken": "mine"}})))
         .await;
-    let told = format!("{} {}", slow.message().await, slow.message().await);
-    assert!(told.contains("begun") && told.contains("mine"), "{told}");
+    let received = format!("{} {}", slow.message().await, slow.message().await);
+    assert!(received.contains("begun") && received.contains("mine"), "{received}");
     client
         .post(&json!({"jsonrpc": "2.0", "method": "notifications/cancelled", "params": {"requestId": 4}}))
         .await;
@@ -72,10 +72,11 @@ async fn uses_a_modern_server(up: Upstream) {
     );
     assert!(client.ask(7, "resources/subscribe", resource).await.get("result").is_some());
     // They come with the call, or after it.
-    let mut told = client.post(&request(8, "tools/call", json!({"name": "up__touch"}))).await.text().await;
+    let mut received =
+        client.post(&request(8, "tools/call", json!({"name": "up__touch"}))).await.text().await;
     let mut stream = client.get().await;
-    while !(told.contains("up+file:///a") && told.contains("tools/list_changed")) {
-        told += &stream.message().await.to_string();
+    while !(received.contains("up+file:///a") && received.contains("tools/list_changed")) {
+        received += &stream.message().await.to_string();
     }
 
     client.names("tools/list", "tools").await.iter().for_each(|tool| world.fake.deny(tool));

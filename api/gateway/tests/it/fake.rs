@@ -10,7 +10,7 @@ use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::decide::{Decision, Denial, Evidence, Reason, RolePath};
 use only1mcp_domain::ids::*;
-use only1mcp_domain::model::{ClusterSettings, Mask, Permission, SealMode, Sighting, Upstream};
+use only1mcp_domain::model::{ClusterSettings, Mask, Permission, SealMode, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::price::Metering;
 use only1mcp_domain::state::{Cluster, State, Versioned};
@@ -30,7 +30,7 @@ pub struct Completed {
     pub item: String,
     pub outcome: CallOutcome,
     pub bytes: u64,
-    pub used: Used,
+    pub used: ReportedUsage,
     pub taken_out: Vec<(String, u64)>,
 }
 
@@ -178,7 +178,7 @@ impl Admitted {
         if seal == Seal::Open { Ok(()) } else { Err(refused(Reason::RevokedInFlight)) }
     }
 
-    fn record(&self, outcome: CallOutcome, bytes: u64, used: Used, taken_out: Vec<(String, u64)>) {
+    fn record(&self, outcome: CallOutcome, bytes: u64, used: ReportedUsage, taken_out: Vec<(String, u64)>) {
         if !self.done.swap(true, Ordering::SeqCst) {
             self.completed.lock().unwrap().push(Completed {
                 item: self.item.clone(),
@@ -193,7 +193,7 @@ impl Admitted {
 
 impl Drop for Admitted {
     fn drop(&mut self) {
-        self.record(CallOutcome::Cancelled, 0, Used::default(), Vec::new());
+        self.record(CallOutcome::Cancelled, 0, ReportedUsage::default(), Vec::new());
     }
 }
 
@@ -231,8 +231,8 @@ impl AdmittedCall for Admitted {
         self.metering.as_ref()
     }
 
-    fn complete(&self, ending: Ending) -> BoxFuture<'_, Result<(), Refused>> {
-        self.record(ending.outcome, ending.result_bytes, ending.used, ending.taken_out);
+    fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
+        self.record(ending.outcome, ending.result_bytes, ending.used, ending.masked);
         Box::pin(async { Ok(()) })
     }
 }
@@ -264,8 +264,8 @@ impl Authentication for Fake {
         Box::pin(async move { found.ok_or_else(|| TokenRefused::Invalid("it has expired".to_owned())) })
     }
 
-    fn login(&self, tenant: &TenantId, address: &str) -> Option<Login> {
-        (tenant.as_str() == "globex").then(|| Login {
+    fn login(&self, tenant: &TenantId, address: &str) -> Option<LoginMetadata> {
+        (tenant.as_str() == "globex").then(|| LoginMetadata {
             resource: format!("https://{address}"),
             issuers: vec!["https://sso.globex.example".to_owned()],
         })
@@ -433,7 +433,7 @@ impl UpstreamDirectory for Fake {
         self.upstreams(&caller.tenant).into_iter().filter(visible).collect()
     }
 
-    fn record_tools(&self, _: Sighting) -> BoxFuture<'_, bool> {
+    fn record_tools(&self, _: ToolObservation) -> BoxFuture<'_, bool> {
         Box::pin(async { false })
     }
 }
@@ -447,7 +447,7 @@ impl UpstreamAccess for Fake {
         Some(format!("token-of-{}", caller.identity.principal))
     }
 
-    fn confinement(&self, _: &TenantId) -> Option<Confinement> {
+    fn confinement(&self, _: &TenantId) -> Option<ProcessLimits> {
         None
     }
 }

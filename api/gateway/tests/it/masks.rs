@@ -255,11 +255,14 @@ async fn errors_metadata_resources_and_prompts_keep_nothing_hidden() {
 async fn messages_beside_the_answer_keep_nothing_hidden() {
     let masking = Masking::new(&[mask(&["/ssn"], &[])], &[]).await;
     let mut stream = masking.client.get().await;
-    let tell = |method: &str, params| json!({"jsonrpc": "2.0", "method": format!("notifications/{method}"), "params": params});
-    let log = tell("message", json!({"level": "info", "data": "SECRET"}));
+    let notification = |method: &str, params| json!({"jsonrpc": "2.0", "method": format!("notifications/{method}"), "params": params});
+    let log = notification("message", json!({"level": "info", "data": "SECRET"}));
     let before = [
         log.clone(),
-        tell("progress", json!({"progressToken": 1, "progress": 3, "total": "SECRET", "message": "SECRET"})),
+        notification(
+            "progress",
+            json!({"progressToken": 1, "progress": 3, "total": "SECRET", "message": "SECRET"}),
+        ),
         request(71, "elicitation/create", json!({"message": "SECRET"})),
         request(72, "sampling/createMessage", json!({"systemPrompt": "SECRET"})),
     ];
@@ -274,8 +277,8 @@ async fn messages_beside_the_answer_keep_nothing_hidden() {
     until("both questions are declined", || declined() == 2).await;
     // A process's log may be read after its answer.
     masking.upstream.say(&log.to_string()).await;
-    masking.upstream.say(&tell("tools/list_changed", json!({"x": "SECRET"})).to_string()).await;
-    assert_eq!(stream.message().await, tell("tools/list_changed", json!({})));
+    masking.upstream.say(&notification("tools/list_changed", json!({"x": "SECRET"})).to_string()).await;
+    assert_eq!(stream.message().await, notification("tools/list_changed", json!({})));
 }
 
 #[tokio::test]

@@ -156,9 +156,9 @@ async fn stderr_of_a_silent_program_is_shown() {
 /// Launchers start so slowly when they download the server first.
 #[tokio::test]
 async fn slow_start_delays_a_list_briefly_and_continues() {
-    let folder = std::env::temp_dir().join(format!("only1mcp-slow-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    let (started, ready) = (folder.join("started"), folder.join("ready"));
+    let directory = std::env::temp_dir().join(format!("only1mcp-slow-{}", std::process::id()));
+    std::fs::create_dir_all(&directory).unwrap();
+    let (started, ready) = (directory.join("started"), directory.join("ready"));
     let wait =
         format!("echo x >> {}; while [ ! -e {} ]; do sleep 0.05; done", started.display(), ready.display());
     let world = World::with(1, vec![program(&wait, "answer ok")], |config| config.list_ms_max = 1_000).await;
@@ -176,14 +176,14 @@ async fn slow_start_delays_a_list_briefly_and_continues() {
     assert_eq!(client.names("tools/list", "tools").await, ["up__t"]);
     assert_eq!(std::fs::read_to_string(&started).unwrap(), "x\n", "the program was started more than once");
     world.shutdown().await;
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
 }
 
 #[tokio::test]
 async fn closed_session_ends_its_starting_program() {
-    let folder = std::env::temp_dir().join(format!("only1mcp-left-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).unwrap();
-    let pid = folder.join("pid");
+    let directory = std::env::temp_dir().join(format!("only1mcp-left-{}", std::process::id()));
+    std::fs::create_dir_all(&directory).unwrap();
+    let pid = directory.join("pid");
     let start = format!("echo $$ > {}; sleep 60", pid.display());
     let world = World::with(1, vec![program(&start, "")], |config| config.list_ms_max = 100).await;
     let client = world.ann().await;
@@ -194,5 +194,5 @@ async fn closed_session_ends_its_starting_program() {
     client.send(http::Method::DELETE, "").await;
     until("its end", || !process.exists()).await;
     tokio::time::timeout(Duration::from_secs(10), world.shutdown()).await.unwrap();
-    std::fs::remove_dir_all(&folder).unwrap();
+    std::fs::remove_dir_all(&directory).unwrap();
 }

@@ -66,15 +66,18 @@ async fn clients_learn_where_their_people_log_in() {
     }
     let known = "/.well-known/oauth-protected-resource/t/globex/mcp";
     client.path = "/t/globex/mcp/".into();
-    let told = challenge(&client).await;
-    assert!(told.ends_with(&format!("resource_metadata=\"https://{}{known}\"", world.addr)), "{told}");
+    let received = challenge(&client).await;
+    assert!(
+        received.ends_with(&format!("resource_metadata=\"https://{}{known}\"", world.addr)),
+        "{received}"
+    );
     client.set("authorization", "");
     client.path = known.into();
     let answer = client.get().await;
     assert_eq!((answer.status, &answer.headers["access-control-allow-origin"]), (200, &"*".parse().unwrap()));
-    let told = answer.value().await;
-    assert_eq!(told["resource"], format!("https://{}/t/globex/mcp", world.addr));
-    assert_eq!(told["authorization_servers"], json!(["https://sso.globex.example"]));
+    let received = answer.value().await;
+    assert_eq!(received["resource"], format!("https://{}/t/globex/mcp", world.addr));
+    assert_eq!(received["authorization_servers"], json!(["https://sso.globex.example"]));
     client.path = "/.well-known/oauth-protected-resource/t/acme/mcp".into();
     assert_eq!(client.get().await.status, 404);
     client.set("origin", "https://client.example");

@@ -87,7 +87,7 @@ async fn a_warm_program_has_started_before_its_client_comes() {
         || std::fs::read_to_string(&file).unwrap_or_default().lines().map(str::to_owned).collect::<Vec<_>>();
     let has_ended = |pid: &String| !std::path::Path::new("/proc").join(pid).exists();
     let world = World::new(vec![warm]).await;
-    // The first process only tells its lists.
+    // The first process only returns its lists.
     for spare in 1..=2 {
         until("a spare process", || started().len() == spare + 1).await;
         let client = world.ann().await;

@@ -7,7 +7,7 @@ use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::ids::{MeteringId, TenantId};
 use only1mcp_domain::model::Glob;
 use only1mcp_domain::price::{Amounts, Meter, Metering, UsageSource};
-use only1mcp_gateway::ports::Used;
+use only1mcp_gateway::ports::ReportedUsage;
 use serde_json::{Value, json};
 
 use crate::scripted::{Scripted, always, json_body, status};
@@ -41,7 +41,7 @@ fn answer(usage: &Value) -> Value {
     json!({"content": [{"type": "text", "text": "x"}], "_meta": {"usage": usage}})
 }
 
-async fn used_by_an_answer(result: Value) -> (CallOutcome, Used) {
+async fn used_by_an_answer(result: Value) -> (CallOutcome, ReportedUsage) {
     let upstream = always(result).await;
     let world = world(&upstream).await;
     world.ann().await.call(1, "up__t", json!({})).await;
@@ -107,7 +107,7 @@ async fn usage_of_an_unanswered_call_is_unknown() {
     let world_of_dying = world(&dying).await;
     world_of_dying.ann().await.call(1, "up__t", json!({})).await;
     let completed = world_of_dying.fake.completed_once().await;
-    assert_eq!((completed.outcome, completed.used), (CallOutcome::UpstreamFailed, Used::default()));
+    assert_eq!((completed.outcome, completed.used), (CallOutcome::UpstreamFailed, ReportedUsage::default()));
     world_of_dying.shutdown().await;
 
     let silent = Scripted::new(|_| Box::pin(std::future::pending())).await;
@@ -117,7 +117,7 @@ async fn usage_of_an_unanswered_call_is_unknown() {
     *world_of_silent.fake.metering.lock().unwrap() = Some(metering());
     world_of_silent.ann().await.call(1, "up__t", json!({})).await;
     let completed = world_of_silent.fake.completed_once().await;
-    assert_eq!((completed.outcome, completed.used), (CallOutcome::TimedOut, Used::default()));
+    assert_eq!((completed.outcome, completed.used), (CallOutcome::TimedOut, ReportedUsage::default()));
     world_of_silent.shutdown().await;
 }
 
@@ -134,7 +134,7 @@ async fn usage_of_a_cancelled_call_is_unknown() {
     };
     tokio::join!(client.call(1, "up__t", json!({})), cancelling);
     let completed = world.fake.completed_once().await;
-    assert_eq!((completed.outcome, completed.used), (CallOutcome::Cancelled, Used::default()));
+    assert_eq!((completed.outcome, completed.used), (CallOutcome::Cancelled, ReportedUsage::default()));
     world.shutdown().await;
 }
 

@@ -59,13 +59,13 @@ impl Slapd {
 
     /// `change` is given the text of `slapd.conf`.
     pub async fn start_with(change: impl FnOnce(String) -> String) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let file = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().unwrap();
+        let file = |name: &str| directory.path().join(name);
         let (issuer, key) = (new_authority(), KeyPair::generate().unwrap());
         let own = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap().signed_by(&key, &issuer).unwrap();
         fs::write(file("certificate.pem"), own.pem()).unwrap();
         fs::write(file("key.pem"), key.serialize_pem()).unwrap();
-        fs::write(file("slapd.conf"), change(configuration(folder.path().to_str().unwrap()))).unwrap();
+        fs::write(file("slapd.conf"), change(configuration(directory.path().to_str().unwrap()))).unwrap();
         // Another test can take a port before the server does.
         for _ in 0..5 {
             let free = [(); 2].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
@@ -91,7 +91,7 @@ impl Slapd {
                         authority: issuer.pem(),
                         admin,
                         _process: process,
-                        _folder: folder,
+                        _folder: directory,
                     };
                     slapd.add_company().await;
                     return slapd;
@@ -167,7 +167,7 @@ pub fn new_authority() -> CertifiedIssuer<'static, KeyPair> {
 
 fn kit() -> PathBuf {
     let package = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
-    let above = || package.ancestors().map(|folder| folder.join(".peers")).find(|kit| kit.is_dir());
+    let above = || package.ancestors().map(|directory| directory.join(".peers")).find(|kit| kit.is_dir());
     let kit = std::env::var_os("ONLY1MCP_PEERS").map(PathBuf::from).or_else(above);
     kit.filter(|kit| kit.join("bin/slapd").exists())
         .expect("the peer slapd is not there: run `cargo xtask test`, which installs it")
@@ -175,7 +175,7 @@ fn kit() -> PathBuf {
 
 /// As Active Directory does, it takes a bind without a password, and gives long answers only in pages. Only the bind
 /// account reads, and only over TLS.
-fn configuration(folder: &str) -> String {
+fn configuration(directory: &str) -> String {
     let find = |places: &[&str]| {
         let roots = [kit().join("slapd"), PathBuf::from("/")];
         let mut all = roots.iter().flat_map(|root| places.iter().map(|place| root.join(place)));
@@ -195,15 +195,15 @@ modulepath "{modules}"
 moduleload back_mdb
 moduleload memberof
 moduleload ppolicy
-TLSCertificateFile "{folder}/certificate.pem"
-TLSCertificateKeyFile "{folder}/key.pem"
+TLSCertificateFile "{directory}/certificate.pem"
+TLSCertificateKeyFile "{directory}/key.pem"
 allow bind_anon_dn
 sizelimit size.soft=250 size.hard=250 size.prtotal=unlimited
 database mdb
 suffix "{BASE}"
 rootdn "{ADMIN}"
 rootpw admin
-directory "{folder}"
+directory "{directory}"
 dbnosync
 index objectClass,member eq
 access to attrs=userPassword by tls_ssf=128 auth

@@ -4,13 +4,13 @@ use std::net::IpAddr;
 
 use only1mcp_domain::activity::{Caller, ItemKind, Refusal};
 use only1mcp_domain::command::Command;
-use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request, Unknown};
+use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{ApiKeyId, DecisionId, PrincipalId, RecordId};
 use only1mcp_domain::model::{ApiKey, Approval, ApprovalChange, ApprovalStep, Approvers, Permission};
 
 use crate::auth_request::random;
 use crate::http_request::HttpRequest;
-use crate::port::{NotProposed, PolicyView};
+use crate::port::{PolicyView, ProposalError};
 use crate::store::LoginStore;
 
 /// A principal of the approval's tenant, with the context of its request.
@@ -53,7 +53,8 @@ impl<'c> ApprovalCase<'c> {
 
     /// Checks whether it would be an approver from another network, at another hour, or with a second factor.
     pub(super) fn could_approve(&self, candidate: Candidate<'_>) -> Result<(), Reason> {
-        let lenient = CallContext { unknown: Unknown::ALL, lenient: true, ..CallContext::default() };
+        let lenient =
+            CallContext { unknown: UnspecifiedContext::ALL, lenient: true, ..CallContext::default() };
         self.ask(candidate, &self.approvers, lenient)
     }
 
@@ -99,7 +100,7 @@ impl<'c> ApprovalCase<'c> {
         key: &ApiKey,
         visit: &HttpRequest,
         step: ApprovalStep,
-    ) -> Result<(), NotProposed> {
+    ) -> Result<(), ProposalError> {
         let change =
             ApprovalChange { tenant: self.approval.tenant.clone(), id: self.approval.id.clone(), step };
         let entry = self.store.entry_by(key, visit, Command::Approval(Box::new(change)));

@@ -16,7 +16,7 @@ use crate::authorize::with_providers;
 use crate::browser::BrowserFlow;
 use crate::continue_login::PendingLogin;
 use crate::http_request::HttpRequest;
-use crate::port::NotProposed;
+use crate::port::ProposalError;
 use crate::site::Site;
 
 /// The cookie that names the browser's login, so that the next link needs none.
@@ -156,8 +156,8 @@ impl PendingLogin<'_> {
         match case.decide(&self.key, visit, step).await {
             // Not its own page: a call that waits uses its approval up at once.
             Ok(()) => Ok(self.page_of_decision(case, approves, standing_ms)),
-            Err(NotProposed::Rejected(why)) => Err(again(&why.to_string())),
-            Err(NotProposed::NotNow(_)) => Err(site
+            Err(ProposalError::Rejected(why)) => Err(again(&why.to_string())),
+            Err(ProposalError::Unavailable(_)) => Err(site
                 .page("Your decision may not have arrived")
                 .status(StatusCode::SERVICE_UNAVAILABLE)
                 .text("Open the link again in a minute.")

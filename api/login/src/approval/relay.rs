@@ -12,7 +12,7 @@ use serde_json::json;
 use super::case::{ApprovalCase, Candidate, one_line};
 use crate::answer::{Answer, ok};
 use crate::http_request::HttpRequest;
-use crate::port::NotProposed;
+use crate::port::ProposalError;
 use crate::store::LoginStore;
 
 #[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -100,8 +100,8 @@ pub(super) async fn relay_decision(
     let step = ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of: Some(approver) };
     match case.decide(&key, visit, step).await {
         Ok(()) => Ok(done),
-        Err(NotProposed::NotNow(_)) => Err(unavailable()),
-        Err(NotProposed::Rejected(why)) => {
+        Err(ProposalError::Unavailable(_)) => Err(unavailable()),
+        Err(ProposalError::Rejected(why)) => {
             let status = match why {
                 Rejection::Forbidden { .. } => StatusCode::FORBIDDEN,
                 Rejection::NotFound { .. } => StatusCode::NOT_FOUND,

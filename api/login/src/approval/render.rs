@@ -2,7 +2,7 @@
 
 use jiff::SignedDuration;
 use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::model::{Approval, ApprovalStatus, Wanted};
+use only1mcp_domain::model::{Approval, ApprovalStatus, ApprovalSubject};
 use only1mcp_text::{Layout, visible, visible_json};
 
 use super::case::ApprovalCase;
@@ -20,16 +20,16 @@ fn lasting(ms: u64) -> String {
 fn link_request(approval: &Approval) -> String {
     let (name, lasts) = (visible(approval.wanted.name()), lasting(approval.for_ms));
     match approval.wanted {
-        Wanted::Call { .. } => format!("one call of {name}"),
-        Wanted::Role(_) => format!("the role {name}, for {lasts}"),
-        Wanted::Tool(_) => format!("the tool {name}, for {lasts}"),
-        Wanted::BreakGlass(_) => format!("the role {name}, for {lasts}, by break-glass"),
+        ApprovalSubject::Call { .. } => format!("one call of {name}"),
+        ApprovalSubject::Role(_) => format!("the role {name}, for {lasts}"),
+        ApprovalSubject::Tool(_) => format!("the tool {name}, for {lasts}"),
+        ApprovalSubject::BreakGlass(_) => format!("the role {name}, for {lasts}, by break-glass"),
     }
 }
 
 impl ApprovalCase<'_> {
     fn is_call(&self) -> bool {
-        matches!(self.approval.wanted, Wanted::Call { .. })
+        matches!(self.approval.wanted, ApprovalSubject::Call { .. })
     }
 
     /// `None` if this node lacks their key, or they were erased.

@@ -3,7 +3,7 @@
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId};
 use only1mcp_domain::model::{
-    Confidential, Counter, Credential, Kept, Method, Principal, Proof, Provider, Step,
+    AuthStep, Confidential, Counter, Credential, Method, Principal, Proof, Provider, StoredSecrets,
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_factors::{BackupCodes, FactorError, Passkey, Totp};
@@ -13,7 +13,7 @@ use crate::answer::Answer;
 use crate::browser::BrowserFlow;
 use crate::http_request::HttpRequest;
 use crate::people;
-use crate::port::NotProposed;
+use crate::port::ProposalError;
 use crate::site::Site;
 
 const KNOWN_BROWSER: &str = "only1mcp-browser";
@@ -45,7 +45,7 @@ impl From<FactorError> for StepError {
     fn from(error: FactorError) -> Self {
         match error {
             FactorError::Wrong => Self::message("That is not right, or was used before. Try again."),
-            FactorError::Unfit(what) => Self::Message(what),
+            FactorError::Invalid(what) => Self::Message(what),
             FactorError::Busy => Self::Unavailable,
         }
     }
@@ -179,7 +179,7 @@ impl<'h> Credentials<'h> {
             return Err(StepError::Unavailable);
         }
         self.record_step(
-            if found.is_ok() { Step::Passed } else { Step::Failed },
+            if found.is_ok() { AuthStep::Passed } else { AuthStep::Failed },
             Some(method),
             Some(counter),
         )
@@ -189,7 +189,7 @@ impl<'h> Credentials<'h> {
 
     pub(crate) async fn record_step(
         &self,
-        step: Step,
+        step: AuthStep,
         method: Option<Method>,
         counter: Option<Counter>,
     ) -> Result<(), StepError> {
@@ -200,9 +200,11 @@ impl<'h> Credentials<'h> {
             return Err(StepError::message(LOCKED));
         }
         let changes = match step {
-            Step::Failed | Step::AskedForCode | Step::Finished => false,
-            Step::Passed => method != Some(Method::Password) || self.kept(step)?.names != credential.names,
-            Step::Accepted | Step::Added | Step::Changed | Step::Removed => true,
+            AuthStep::Failed | AuthStep::AskedForCode | AuthStep::Finished => false,
+            AuthStep::Passed => {
+                method != Some(Method::Password) || self.kept(step)?.names != credential.names
+            }
+            AuthStep::Accepted | AuthStep::Added | AuthStep::Changed | AuthStep::Removed => true,
         };
         let proof = Proof {
             tenant: person.tenant.clone(),
@@ -221,21 +223,23 @@ impl<'h> Credentials<'h> {
             .await
         {
             Ok(_) => Ok(()),
-            Err(NotProposed::Rejected(Rejection::Invalid { field, .. })) if field == "credential" => {
+            Err(ProposalError::Rejected(Rejection::Invalid { field, .. })) if field == "credential" => {
                 Err(StepError::message(LOCKED))
             }
-            Err(NotProposed::Rejected(Rejection::RevisionMismatch { .. })) => Err(FactorError::Wrong.into()),
-            Err(NotProposed::Rejected(why)) => {
+            Err(ProposalError::Rejected(Rejection::RevisionMismatch { .. })) => {
+                Err(FactorError::Wrong.into())
+            }
+            Err(ProposalError::Rejected(why)) => {
                 Err(StepError::Message(format!("That cannot be done: {why}.")))
             }
-            Err(NotProposed::NotNow(why)) => {
+            Err(ProposalError::Unavailable(why)) => {
                 tracing::warn!(code = "LOGIN_WAITS", why, "a step of a login was not committed");
                 Err(StepError::Unavailable)
             }
         }
     }
 
-    fn kept(&self, step: Step) -> Result<Kept, StepError> {
+    fn kept(&self, step: AuthStep) -> Result<StoredSecrets, StepError> {
         let text = serde_json::to_string(&self.secrets).map_err(|_| StepError::Unavailable)?;
         let methods = Method::ALL
             .iter()
@@ -243,12 +247,12 @@ impl<'h> Credentials<'h> {
             .map(|method| method.name().to_owned());
         let mut names = Vec::new();
         // Only an invitation permits a login without the identity provider.
-        if step == Step::Accepted || !self.credential.names.is_empty() {
+        if step == AuthStep::Accepted || !self.credential.names.is_empty() {
             let typed =
                 [self.person.id.as_str(), &self.person.email].into_iter().filter(|name| !name.is_empty());
             names.extend(typed.map(|name| login_name(self.site, name)).chain([people::hex(self.handle())]));
         }
-        Ok(Kept { secrets: Confidential::new(text), methods: methods.collect(), names })
+        Ok(StoredSecrets { secrets: Confidential::new(text), methods: methods.collect(), names })
     }
 }
 

@@ -1,7 +1,7 @@
 //! Enrollment and removal of second factors, and password changes.
 
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Counter, Method, Protocol, Step};
+use only1mcp_domain::model::{AuthStep, Counter, Method, Protocol};
 use only1mcp_factors::{BackupCodes, Totp};
 use only1mcp_senders::phone_number;
 
@@ -106,7 +106,7 @@ impl PendingLogin<'_> {
             }
             (Method::Sms, ref sent @ Challenge::Sent { ref phone, .. }) => {
                 if self.check_code(sent).is_err() {
-                    holder.record_step(Step::Failed, Some(method), counter).await?;
+                    holder.record_step(AuthStep::Failed, Some(method), counter).await?;
                     return Ok(self.message_page("add", sent, "That code is not right, or has expired."));
                 }
                 holder.secrets.phone = Some(phone.clone());
@@ -115,7 +115,7 @@ impl PendingLogin<'_> {
         }
         let answer =
             if holder.secrets.has(Method::BackupCode) { self.again() } else { self.new_codes(&mut holder)? };
-        holder.record_step(Step::Added, Some(method), counter).await.map(|()| answer)
+        holder.record_step(AuthStep::Added, Some(method), counter).await.map(|()| answer)
     }
 
     /// Replaces the backup codes. Returns the page that shows them.
@@ -151,7 +151,7 @@ impl PendingLogin<'_> {
             }
             _ => return Err(out_of_date()),
         };
-        holder.record_step(Step::Changed, Some(method), None).await.map(|()| answer)
+        holder.record_step(AuthStep::Changed, Some(method), None).await.map(|()| answer)
     }
 
     pub(crate) async fn remove(&self, method: Method) -> Result<Answer, StepError> {
@@ -173,6 +173,6 @@ impl PendingLogin<'_> {
         if !Method::FACTORS.into_iter().any(|method| secrets.has(method)) {
             secrets.remove(Method::BackupCode);
         }
-        holder.record_step(Step::Removed, Some(method), None).await.map(|()| self.again())
+        holder.record_step(AuthStep::Removed, Some(method), None).await.map(|()| self.again())
     }
 }

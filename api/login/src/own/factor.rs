@@ -1,6 +1,6 @@
 //! Verifies the second factor of a pending login.
 
-use only1mcp_domain::model::{Counter, Method, Sender, Step};
+use only1mcp_domain::model::{AuthStep, Counter, Method, Sender};
 use only1mcp_factors::{FactorError, digits, same_code};
 use only1mcp_senders::{SendError, Sms};
 
@@ -67,7 +67,7 @@ impl PendingLogin<'_> {
         };
         let judged = match found {
             Ok(()) if method == Method::WebAuthn => {
-                holder.record_step(Step::Passed, Some(method), None).await
+                holder.record_step(AuthStep::Passed, Some(method), None).await
             }
             found => holder.judge(method, Counter::SecondFactor, found).await,
         };
@@ -122,12 +122,12 @@ impl Credentials<'_> {
         {
             return Err(StepError::message("Only people who have a role here get text messages."));
         }
-        self.record_step(Step::AskedForCode, Some(Method::Sms), Some(counter)).await?;
+        self.record_step(AuthStep::AskedForCode, Some(Method::Sms), Some(counter)).await?;
         let code = digits()?;
         let text = format!("{code} is your code for {}. Do not share it.", site.name());
         let sent = async {
             let request = Sms { url, account, token, from }.request(&phone, &text)?;
-            Sms::outcome(&self.flow.fetch.send(request).await.map_err(SendError::NotNow)?)
+            Sms::outcome(&self.flow.fetch.send(request).await.map_err(SendError::Unavailable)?)
         };
         sent.await.map_err(|error| {
             tracing::warn!(code = "MESSAGE_NOT_SENT", tenant = %site.tenant.id, %error, "a code was not sent");

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use only1mcp_domain::ids::PrincipalId;
-use only1mcp_domain::model::{Method, Protocol, Step};
+use only1mcp_domain::model::{AuthStep, Method, Protocol};
 
 use super::challenge::Challenge;
 use super::{Credentials, StepError};
@@ -99,5 +99,5 @@ async fn choose(holder: &mut Credentials<'_>, asked: &AuthRequest) -> Result<Met
         holder.secrets.password = Some(holder.flow.passwords.hash(holder.visit.get("password")).await?);
         Method::Password
     };
-    holder.record_step(Step::Accepted, Some(method), None).await.map(|()| method)
+    holder.record_step(AuthStep::Accepted, Some(method), None).await.map(|()| method)
 }

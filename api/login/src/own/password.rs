@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use axum::extract::{Path, State};
 use only1mcp_domain::limits::FAILURES_MAX;
-use only1mcp_domain::model::{Method, Principal, Protocol, Provider, Step};
+use only1mcp_domain::model::{AuthStep, Method, Principal, Protocol, Provider};
 use only1mcp_factors::{FactorError, RelyingParty};
 use only1mcp_identity::{Person, ProviderError};
 use tokio::time::{Duration, Instant, sleep_until};
@@ -174,7 +174,7 @@ impl BrowserFlow {
         if let Some(mut holder) = self.named((site, provider), &handle, visit)?
             && holder.check_passkey(state).is_ok()
         {
-            holder.record_step(Step::Passed, Some(Method::WebAuthn), None).await?;
+            holder.record_step(AuthStep::Passed, Some(Method::WebAuthn), None).await?;
             return Ok(holder.authenticated_by(Method::WebAuthn));
         }
         self.port.failed(Some(provider), visit.source, "unknown passkey");

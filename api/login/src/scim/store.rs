@@ -15,7 +15,7 @@ use only1mcp_scim::{Group, Stamp, Store, StoreError, User};
 use crate::auth_request::random;
 use crate::http_request::HttpRequest;
 use crate::people::{self, SCIM_NAMES, scim_name, scim_named};
-use crate::port::NotProposed;
+use crate::port::ProposalError;
 use crate::store::LoginStore;
 
 pub(super) struct ScimStore<'c> {
@@ -26,7 +26,7 @@ pub(super) struct ScimStore<'c> {
 }
 
 fn sealed() -> StoreError {
-    StoreError::NotNow("this node cannot read or write the tenant's personal data".to_owned())
+    StoreError::Unavailable("this node cannot read or write the tenant's personal data".to_owned())
 }
 
 impl ScimStore<'_> {
@@ -45,8 +45,8 @@ impl ScimStore<'_> {
             .await
         {
             Ok(_) => return Ok(()),
-            Err(NotProposed::NotNow(why)) => return Err(StoreError::NotNow(why)),
-            Err(NotProposed::Rejected(why)) => why,
+            Err(ProposalError::Unavailable(why)) => return Err(StoreError::Unavailable(why)),
+            Err(ProposalError::Rejected(why)) => why,
         };
         Err(match why {
             Rejection::RevisionMismatch { .. } => {
@@ -75,7 +75,7 @@ impl ScimStore<'_> {
         }
         // Another node may have created one a moment ago.
         if !self.store.port.catch_up().await {
-            return Err(StoreError::NotNow("no majority of the cluster answers".to_owned()));
+            return Err(StoreError::Unavailable("no majority of the cluster answers".to_owned()));
         }
         Ok(find())
     }
@@ -94,7 +94,7 @@ impl ScimStore<'_> {
         let may_be = |id: &PrincipalId| {
             people::is_trusted(provider, address)
                 && is_free(id)
-                && (state.never_came(&provider.tenant, id) || state.came_by(provider, id))
+                && (state.has_never_logged_in(&provider.tenant, id) || state.has_logged_in_at(provider, id))
         };
         scim_named(state, provider, "externalId", user.external_id())
             .into_iter()

@@ -38,7 +38,7 @@ impl Logins {
             .into_iter()
             .filter(|(_, value)| !value.is_empty());
         claims.as_object_mut()?.extend(known.map(|(name, value)| (name.to_owned(), value.into())));
-        self.upstream_tokens.own.vouch(&state, &upstream.tenant, &claims, now)
+        self.upstream_tokens.own.sign_assertion(&state, &upstream.tenant, &claims, now)
     }
 }
 

@@ -89,6 +89,6 @@ impl UpstreamTokens {
         if !person.email.is_empty() {
             claims.as_object_mut()?.insert("email".to_owned(), person.email.into());
         }
-        self.own.vouch(&state, tenant, &claims, now)
+        self.own.sign_assertion(&state, tenant, &claims, now)
     }
 }

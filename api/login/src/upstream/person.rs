@@ -13,7 +13,7 @@ use super::client::{OAuthClient, Token};
 use super::discovery::parameter;
 use super::pages::LinkRequest;
 use super::tokens::ProtectedResource;
-use crate::NotProposed;
+use crate::ProposalError;
 use crate::http_request::HttpRequest;
 use crate::upstream::UpstreamTokens;
 
@@ -115,7 +115,9 @@ impl UpstreamTokens {
     ) -> Result<Option<String>, NoToken> {
         let claim = match self.keep(protected, person, (TokenStep::Claimed, revision), None).await {
             Ok(index) => index,
-            Err(NotProposed::Rejected(only1mcp_domain::outcome::Rejection::RevisionMismatch { .. })) => {
+            Err(ProposalError::Rejected(only1mcp_domain::outcome::Rejection::RevisionMismatch {
+                ..
+            })) => {
                 return Ok(None);
             }
             Err(_) => return Err(UNAVAILABLE.into()),
@@ -138,7 +140,7 @@ impl UpstreamTokens {
         // The old refresh token may be used up, so this waits for a majority as long as that takes.
         while matches!(
             self.keep(protected, person, (step, claim), new.as_ref()).await,
-            Err(NotProposed::NotNow(_))
+            Err(ProposalError::Unavailable(_))
         ) {
             sleep(POLL).await;
         }
@@ -151,7 +153,7 @@ impl UpstreamTokens {
         (tenant, principal): &TokenOwner,
         (step, revision): (TokenStep, u64),
         kept: Option<&StoredTokens>,
-    ) -> Result<u64, NotProposed> {
+    ) -> Result<u64, ProposalError> {
         let secrets = kept.and_then(|kept| serde_json::to_string(kept).ok()).map(Confidential::new);
         let change = TokenChange {
             tenant: tenant.clone(),

@@ -172,7 +172,7 @@ pub(crate) struct UpstreamTokens {
 impl UpstreamTokens {
     pub(crate) fn new(shared: &Shared, store: &Arc<LoginStore>) -> Arc<Self> {
         Arc::new(Self {
-            upstreams: Upstreams::new(shared.ways.upstreams.clone(), shared.ways.strangers.clone()),
+            upstreams: Upstreams::new(shared.ways.upstreams.clone(), shared.ways.untrusted.clone()),
             port: shared.port.clone(),
             own: shared.own.clone(),
             store: store.clone(),

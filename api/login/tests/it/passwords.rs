@@ -21,8 +21,11 @@ async fn five_failures_lock_for_a_quarter_of_an_hour() {
     world.pass_ms(LOCK_MS - 1);
     let before = world.cluster.state().0.last_applied;
     let mut locked = world.typed(PASSWORD).await;
-    let told = locked.says("password is wrong").page.text.clone();
-    assert_eq!(locked.press("Log in", &[("name", "nobody"), ("password", PASSWORD)]).await.page.text, told);
+    let response = locked.says("password is wrong").page.text.clone();
+    assert_eq!(
+        locked.press("Log in", &[("name", "nobody"), ("password", PASSWORD)]).await.page.text,
+        response
+    );
     assert_eq!(world.cluster.state().0.last_applied, before, "a flood writes nothing");
     world.pass_ms(1);
     assert!(world.typed(PASSWORD).await.is_in());

@@ -130,8 +130,8 @@ async fn provider_vouches_for_a_person_once() {
             ("audience", audience),
             ("resource", &format!("{ISSUER}/mcp")),
         ];
-        let told = world.post_to(&format!("{company}/token"), "", &form).await.json();
-        told["access_token"].as_str().unwrap().to_owned()
+        let response = world.post_to(&format!("{company}/token"), "", &form).await.json();
+        response["access_token"].as_str().unwrap().to_owned()
     };
     let log_in = async |assertion: &str, client: &str| {
         let kind = "urn:ietf:params:oauth:grant-type:jwt-bearer";

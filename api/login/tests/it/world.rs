@@ -19,7 +19,7 @@ use only1mcp_domain::model::{AnyRecord, ClusterSettings, Confidential, Principal
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_identity::{Fetch, OwnTokens, Tokens};
-use only1mcp_login::{LoginPort, Logins, NotProposed, PolicyView, Ways};
+use only1mcp_login::{HttpClients, LoginPort, Logins, PolicyView, ProposalError};
 use serde_json::Value;
 use tower::ServiceExt as _;
 
@@ -96,7 +96,7 @@ impl LoginPort for Cluster {
         Box::pin(async {})
     }
 
-    fn propose(&self, entry: Entry) -> BoxFuture<'_, Result<u64, NotProposed>> {
+    fn propose(&self, entry: Entry) -> BoxFuture<'_, Result<u64, ProposalError>> {
         Box::pin(async move {
             // Other requests go on while an entry is in the log.
             tokio::task::yield_now().await;
@@ -180,7 +180,7 @@ fn host_ms() -> u64 {
 
 pub fn logins(cluster: &Arc<Cluster>, fetch: Arc<dyn Fetch>) -> Logins {
     let tokens = (Arc::new(OwnTokens::default()), Arc::new(Tokens::new(fetch.clone())));
-    let ways = Ways { providers: fetch.clone(), upstreams: fetch.clone(), strangers: fetch };
+    let ways = HttpClients { providers: fetch.clone(), upstreams: fetch.clone(), untrusted: fetch };
     Logins::new(cluster.clone(), ways, tokens)
 }
 

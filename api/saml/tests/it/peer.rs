@@ -33,11 +33,11 @@ impl Peer {
         let package = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
         let kit =
             std::env::var_os("ONLY1MCP_PEERS").map_or_else(|| package.join("../../.peers"), PathBuf::from);
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let metadata = Service { key: crate::xmlsec::service().key, ..SERVICE }.metadata().unwrap();
         let mut child = Command::new(kit.join("bin/identity-python"))
             .arg(package.join("tests/it/provider.py"))
-            .args(["pipe", folder.path().to_str().unwrap(), &metadata])
+            .args(["pipe", directory.path().to_str().unwrap(), &metadata])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -46,8 +46,16 @@ impl Peer {
         let (metadata, stranger, now_ms): (String, _, _) =
             serde_json::from_str(&lines.next().unwrap().unwrap()).unwrap();
         let provider = IdentityProvider::parse(&metadata).unwrap();
-        let mut peer =
-            Self { metadata, provider, stranger, now_ms, good: String::new(), child, lines, _folder: folder };
+        let mut peer = Self {
+            metadata,
+            provider,
+            stranger,
+            now_ms,
+            good: String::new(),
+            child,
+            lines,
+            _folder: directory,
+        };
         peer.good = peer.respond(json!({}));
         peer
     }

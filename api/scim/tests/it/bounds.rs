@@ -10,9 +10,9 @@ async fn bound(max: usize, refused: u16, request: impl Fn(usize) -> (&'static st
     for size in [max, max + 1] {
         let store = Memory::default();
         let (method, address, body) = request(size);
-        let (status, told) =
+        let (status, response) =
             store.send(method, &address.replace("ADA", &store.person("ada").await.1), body).await;
-        assert!(if size == max { status < 300 } else { status == refused }, "{size}: {status} {told}");
+        assert!(if size == max { status < 300 } else { status == refused }, "{size}: {status} {response}");
     }
 }
 

@@ -17,12 +17,12 @@ async fn references_reach_forwards_and_backwards() {
         hire("ada", ""),
         {"method": "PATCH", "path": "/Users/bulkId:ada", "data": {"Operations": [op("add", "title", "x")]}},
     ]);
-    let (_, told) = store.send("POST", "Bulk", json!({"Operations": all})).await;
-    assert_eq!(column(&told["Operations"], "status"), "201 201 200");
+    let (_, response) = store.send("POST", "Bulk", json!({"Operations": all})).await;
+    assert_eq!(column(&response["Operations"], "status"), "201 201 200");
     let found = store.find("Users", "title eq x and groups.display eq g").await;
     assert_eq!(
         found["Resources"][0]["meta"]["location"],
-        told["Operations"][0]["location"].as_str().unwrap()
+        response["Operations"][0]["location"].as_str().unwrap()
     );
 }
 
@@ -31,9 +31,9 @@ async fn failures_count_until_the_client_has_enough() {
     let all = json!([hire("a", "bulkId:b"), hire("b", "bulkId:a"), {"method": "POST", "path": "/Bulk"}, hire("c", "")]);
     for (max, statuses) in [(Some(3), "409 409 404"), (Some(4), "409 409 404 201"), (None, "409 409 404 201")]
     {
-        let (_, told) =
+        let (_, response) =
             Memory::default().send("POST", "Bulk", json!({"failOnErrors": max, "Operations": all})).await;
-        assert_eq!(column(&told["Operations"], "status"), statuses);
+        assert_eq!(column(&response["Operations"], "status"), statuses);
     }
     let twice = json!({"Operations": [hire("a", ""), hire("a", "")]});
     assert_eq!(Memory::default().send("POST", "Bulk", twice).await.0, 400);

@@ -73,7 +73,7 @@ async fn users_are_deactivated_but_not_activated_when_a_request_fails() {
 async fn directory_is_asked_to_retry_a_removal_that_could_not_be_stored() {
     let store = Memory::default();
     let (_, path) = store.person("ada").await;
-    store.state().failures.push(StoreError::NotNow("no majority".into()));
+    store.state().failures.push(StoreError::Unavailable("no majority".into()));
     let request = json!([op("move", "title", "x"), op("replace", "active", false)]);
     assert_eq!(store.patch(&path, request).await.0, 503);
 }

@@ -30,8 +30,8 @@ async fn a_refused_patch_changes_nothing() {
         (&group, op("remove", "members[display eq ada]", ()), "invalidFilter"),
         (&group, op("remove", "members[value pr]", ()), "invalidFilter"),
     ] {
-        let (_, told) = store.patch(path, json!([op("add", "externalId", "x"), operation])).await;
-        assert_eq!(told["scimType"], scim_type, "{operation}");
+        let (_, response) = store.patch(path, json!([op("add", "externalId", "x"), operation])).await;
+        assert_eq!(response["scimType"], scim_type, "{operation}");
     }
     assert_eq!(store.state().writes, 2);
 }
@@ -54,11 +54,11 @@ async fn the_stores_reasons_reach_the_client() {
     for (error, status) in [
         (StoreError::Invalid(why()), 400),
         (StoreError::Forbidden(why()), 403),
-        (StoreError::NotNow(why()), 503),
+        (StoreError::Unavailable(why()), 503),
     ] {
         store.state().failures.push(error);
-        let (got, told) = store.send("POST", "Users", json!({"userName": "ada"})).await;
-        assert_eq!((got, &told["detail"]), (status, &json!("why")));
+        let (got, response) = store.send("POST", "Users", json!({"userName": "ada"})).await;
+        assert_eq!((got, &response["detail"]), (status, &json!("why")));
     }
 }
 

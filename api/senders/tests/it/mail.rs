@@ -124,7 +124,7 @@ async fn failures_say_what_to_do() {
     }
     is_refused(mail, "unknown@people.example", "code 550").await;
     let sent = mail.send("full@people.example", "Hi", "Hi").await;
-    assert!(matches!(&sent, Err(SendError::NotNow(said)) if !said.contains("full")), "{sent:?}");
+    assert!(matches!(&sent, Err(SendError::Unavailable(said)) if !said.contains("full")), "{sent:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -132,5 +132,5 @@ async fn a_silent_server_is_given_up() {
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("smtp://{}", silent.local_addr().unwrap());
     let sent = tokio::spawn(async move { Mail { url: &url, ..PLAIN }.send(TO, "Hi", "Hi").await }).await;
-    assert!(matches!(sent.unwrap(), Err(SendError::NotNow(said)) if said.contains("too long")));
+    assert!(matches!(sent.unwrap(), Err(SendError::Unavailable(said)) if said.contains("too long")));
 }

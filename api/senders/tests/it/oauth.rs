@@ -34,6 +34,6 @@ fn errors_keep_their_code_and_drop_their_description() {
     );
     assert!(matches!(access_token(200, "<html>"), Err(SendError::Refused(_))));
     for status in [429, 503] {
-        assert!(matches!(access_token(status, ""), Err(SendError::NotNow(_))));
+        assert!(matches!(access_token(status, ""), Err(SendError::Unavailable(_))));
     }
 }

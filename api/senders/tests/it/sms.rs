@@ -62,14 +62,16 @@ fn answers_become_advice_without_the_recipient() {
     for (status, code, advice) in
         [(401, 20003, "token"), (400, 21211, "mobile"), (400, 21610, "START"), (400, 29999, "29999")]
     {
-        let told = outcome(status, &json!({ "code": code, "message": TO, "status": status }).to_string());
-        assert!(matches!(told, Err(SendError::Refused(said)) if said.contains(advice) && !said.contains(TO)));
+        let result = outcome(status, &json!({ "code": code, "message": TO, "status": status }).to_string());
+        assert!(
+            matches!(result, Err(SendError::Refused(said)) if said.contains(advice) && !said.contains(TO))
+        );
     }
     for (status, body) in [(200, "<html>"), (302, ""), (201, r#"{"status":"failed"}"#)] {
         assert!(matches!(outcome(status, body), Err(SendError::Refused(_))));
     }
     for status in [408, 429, 500, 503] {
-        assert!(matches!(outcome(status, "<html>"), Err(SendError::NotNow(_))));
+        assert!(matches!(outcome(status, "<html>"), Err(SendError::Unavailable(_))));
     }
 }
 

@@ -7,7 +7,7 @@ use jiff::SignedDuration;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, EventOutcome};
 use only1mcp_domain::ids::{RecordId, TenantId};
-use only1mcp_domain::model::{Alert, Approval, ApprovalStatus, Matter, Wanted, Watch};
+use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, Approval, ApprovalStatus, ApprovalSubject};
 
 use super::rule;
 use super::tracker::InstanceTracker;
@@ -65,7 +65,7 @@ impl<'a> ApprovalFields<'a> {
         }
     }
 
-    /// See [`Watch::APPROVAL_FIELDS`].
+    /// See [`AlertSource::APPROVAL_FIELDS`].
     fn field(&self, name: &str) -> Cow<'a, str> {
         match name {
             "tenant" => self.tenant.as_str().into(),
@@ -97,8 +97,8 @@ impl<'a> ApprovalFields<'a> {
         rule::subject(alert, &|name| self.field(name))
     }
 
-    fn instance(&self, alert: &Alert, index: u64) -> Matter {
-        Matter { count: 1, ..rule::instance(alert, &|name| self.field(name), index, self.at_ms) }
+    fn instance(&self, alert: &Alert, index: u64) -> AlertInstance {
+        AlertInstance { count: 1, ..rule::instance(alert, &|name| self.field(name), index, self.at_ms) }
     }
 }
 
@@ -111,16 +111,17 @@ pub(super) fn follow(tracker: &mut InstanceTracker, state: &State, selection: &S
     } else {
         state.plain.approvals.values().map(|record| &record.value).collect()
     };
-    let is_of_glass = alert.watch() == Watch::BreakGlass;
+    let is_of_glass = alert.watch() == AlertSource::BreakGlass;
     let lasts = |approval: &&Approval| match approval.wanted {
-        Wanted::BreakGlass(_) => is_of_glass,
+        ApprovalSubject::BreakGlass(_) => is_of_glass,
         _ => !is_of_glass && approval.status == ApprovalStatus::Waiting,
     };
     let lasting = all.into_iter().filter(lasts).map(|approval| ApprovalFields::of_record(state, approval));
     let mut subjects = Vec::new();
     for asked in lasting.filter(|asked| asked.is_among(selection)) {
         let subject = asked.subject(&alert);
-        if !is_of_glass && !tracker.open.contains_key(&subject) && tracker.open.len() < alert.matters_max() {
+        if !is_of_glass && !tracker.open.contains_key(&subject) && tracker.open.len() < alert.instances_max()
+        {
             tracker.begin(asked.instance(&alert, state.chain.index.0));
         }
         subjects.push(subject);
@@ -144,7 +145,8 @@ pub(super) fn observe(
     let (subject, approver) = (asked.subject(&tracker.alert), event.field("details.approver"));
     let outcome = match event.action.as_str() {
         "approval.break_glass" => {
-            let is_new = tracker.alert.watch() == Watch::BreakGlass && !tracker.open.contains_key(&subject);
+            let is_new =
+                tracker.alert.watch() == AlertSource::BreakGlass && !tracker.open.contains_key(&subject);
             if is_new && asked.is_among(selection) {
                 tracker.begin(asked.instance(&tracker.alert, index));
             }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use only1mcp_domain::ledger::{LimitId, limit_of_account};
-use only1mcp_domain::model::{Alert, Matter, Watch};
+use only1mcp_domain::model::{Alert, AlertInstance, AlertSource};
 
 use super::rule;
 use crate::inspect::lag;
@@ -17,7 +17,7 @@ pub(super) async fn beyond(
     shared: &Arc<Shared>,
     alert: &Alert,
     selection: &Selection,
-) -> Vec<(Matter, Option<u64>)> {
+) -> Vec<(AlertInstance, Option<u64>)> {
     let (state, mut found) = (shared.port.state(), Vec::new());
     let mut add = |[tenant, item, actor, reason]: [&str; 4], value| {
         let fields = |name: &str| {
@@ -33,7 +33,7 @@ pub(super) async fn beyond(
         }
     };
     match alert.watch() {
-        Watch::Budget => {
+        AlertSource::Budget => {
             for (key, account) in &state.ledger.accounts {
                 let LimitId::Budget(id) = &key.limit else { continue };
                 if selection.has_tenant(key.tenant.as_str())
@@ -49,7 +49,7 @@ pub(super) async fn beyond(
                 }
             }
         }
-        Watch::SinkLag => {
+        AlertSource::SinkLag => {
             let sinks: Vec<_> = state
                 .plain
                 .sinks
@@ -64,17 +64,17 @@ pub(super) async fn beyond(
             for sink in sinks {
                 let lag = lag(&Connector::new(shared, sink)).await.ok();
                 if lag.is_none_or(|lag| lag.ms >= alert.window_ms) {
-                    let reason = state.duties.get(&sink.duty()).map_or("", |duty| &duty.last_error);
+                    let reason = state.singleton_jobs.get(&sink.job()).map_or("", |job| &job.last_error);
                     add([sink.tenant.as_str(), sink.id.as_str(), "", reason], lag.map(|lag| lag.events));
                 }
             }
         }
-        watch @ (Watch::NodeLost | Watch::Certificate) => {
+        watch @ (AlertSource::NodeLost | AlertSource::Certificate) => {
             for member in shared.node.members().await {
                 let value = match (watch, member.is_reachable, member.certificate_days_left) {
-                    (Watch::NodeLost, false, _) => Some(1),
-                    (Watch::Certificate, false, _) => None,
-                    (Watch::Certificate, true, Some(days)) if days <= alert.threshold.into() => {
+                    (AlertSource::NodeLost, false, _) => Some(1),
+                    (AlertSource::Certificate, false, _) => None,
+                    (AlertSource::Certificate, true, Some(days)) if days <= alert.threshold.into() => {
                         Some(u64::try_from(days).unwrap_or(0))
                     }
                     _ => continue,
@@ -90,7 +90,7 @@ pub(super) async fn beyond(
                 );
             }
         }
-        Watch::Events | Watch::FirstUse | Watch::Approval | Watch::BreakGlass => {}
+        AlertSource::Events | AlertSource::FirstUse | AlertSource::Approval | AlertSource::BreakGlass => {}
     }
     found
 }

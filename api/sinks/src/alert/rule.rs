@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Alert, Matter, Watch, fill_template};
+use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, fill_template};
 
 use crate::batch::DAY_MS;
 use crate::form::{cut, or, time};
@@ -17,30 +17,30 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
     const EVENT: &str = "{actor} of {tenant}: {action} {item}, {outcome} {reason}\n{time}\n\
                          only1mcp ctl audit story --tenant {tenant} --index {index}";
     let (threshold, window_ms, group_by, title, text): (_, _, &[&str], _, _) = match alert.watch() {
-        Watch::Events => (1, 5 * 60_000, &[], "{alert}: {count} x {action} in {subject}", EVENT),
-        Watch::FirstUse => (
+        AlertSource::Events => (1, 5 * 60_000, &[], "{alert}: {count} x {action} in {subject}", EVENT),
+        AlertSource::FirstUse => (
             1,
             90 * DAY_MS,
             &["actor", "item"],
             "{actor} of {tenant} has used {item} for the first time",
             EVENT,
         ),
-        Watch::Budget => {
+        AlertSource::Budget => {
             (90, 0, &["item", "actor"], "{count} % of a budget are used: {subject}", "Since {time}.")
         }
-        Watch::SinkLag => (
+        AlertSource::SinkLag => (
             0,
             15 * 60_000,
             &["item"],
             "The sink {item} of {tenant} is {count} events behind",
             "Since {time}: {reason}",
         ),
-        Watch::NodeLost => (0, 30_000, &["item"], "The node {item} does not answer", "Since {time}."),
-        Watch::Certificate => {
+        AlertSource::NodeLost => (0, 30_000, &["item"], "The node {item} does not answer", "Since {time}."),
+        AlertSource::Certificate => {
             (30, 0, &["item"], "A certificate of the node {item} ends in {count} days", "Renew it.")
         }
         // The id comes first because ticket systems parse it; the requester's text comes last.
-        Watch::Approval => (
+        AlertSource::Approval => (
             0,
             0,
             &["approval"],
@@ -48,7 +48,7 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
             "Approval {approval} waits until {until}.\n{link}\n\
              only1mcp ctl approval show {approval} --tenant {tenant}\n{terms}",
         ),
-        Watch::BreakGlass => (
+        AlertSource::BreakGlass => (
             0,
             0,
             &["approval"],
@@ -59,8 +59,8 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
     };
     // Each of these is a waiting user or an elevation, so none may be missed.
     let notices_max = match alert.watch() {
-        Watch::Approval => 100,
-        Watch::BreakGlass => 1_000,
+        AlertSource::Approval => 100,
+        AlertSource::BreakGlass => 1_000,
         _ => 10,
     };
     Alert {
@@ -88,7 +88,7 @@ pub(super) fn subject(alert: &Alert, fields: Fields<'_>) -> String {
 }
 
 /// `{count}` is substituted when a notification is sent.
-pub(super) fn instance(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64) -> Matter {
+pub(super) fn instance(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64) -> AlertInstance {
     let subject = subject(alert, fields);
     let value = |name: &str| match name {
         "count" => None,
@@ -101,9 +101,9 @@ pub(super) fn instance(alert: &Alert, fields: Fields<'_>, index: u64, at_ms: u64
     let filled = |template, bytes_max| {
         or(cut(&fill_template(template, value), bytes_max).trim(), alert.id.as_str()).to_owned()
     };
-    Matter {
+    AlertInstance {
         title: filled(&alert.title, limits::LABEL_BYTES_MAX),
         text: filled(&alert.text, limits::ALERT_TEXT_BYTES_MAX),
-        ..Matter::new(alert, &subject, at_ms)
+        ..AlertInstance::new(alert, &subject, at_ms)
     }
 }

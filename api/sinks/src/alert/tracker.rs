@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Alert, AlertStep, Matter, Watch};
+use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, AlertStep};
 
 use super::rule::{self, HOUR_MS};
 use crate::form::cut;
@@ -18,7 +18,7 @@ const RECENT_MAX: usize = 100_000;
 /// Alert instances, keyed by subject.
 pub(super) struct InstanceTracker {
     pub(super) alert: Alert,
-    pub(super) open: BTreeMap<String, Matter>,
+    pub(super) open: BTreeMap<String, AlertInstance>,
     /// Instances that differ from their replicated copy.
     pub(super) changed: BTreeSet<String>,
     /// Time, subject and count of the events in the window, oldest first, and the total per subject.
@@ -31,7 +31,7 @@ pub(super) struct InstanceTracker {
 }
 
 impl InstanceTracker {
-    pub(super) fn new(alert: Alert, stored: Vec<&Matter>) -> Self {
+    pub(super) fn new(alert: Alert, stored: Vec<&AlertInstance>) -> Self {
         let raised_ms = stored
             .iter()
             .filter(|instance| instance.notices > 0)
@@ -43,7 +43,7 @@ impl InstanceTracker {
     }
 
     fn is_once(&self) -> bool {
-        self.alert.watch() == Watch::FirstUse
+        self.alert.watch() == AlertSource::FirstUse
     }
 
     /// Adds an event to its group's window. Returns the group, the event's count, and the sum.
@@ -77,10 +77,9 @@ impl InstanceTracker {
                 self.changed.insert(subject);
             }
             Some(_) => {}
-            None if at_ms < self.alert.created_at_ms => {
-                self.begin(Matter { is_silent: true, ..Matter::new(&self.alert, &subject, at_ms) })
-            }
-            None if sum >= self.alert.threshold.into() => self.begin(Matter {
+            None if at_ms < self.alert.created_at_ms => self
+                .begin(AlertInstance { is_silent: true, ..AlertInstance::new(&self.alert, &subject, at_ms) }),
+            None if sum >= self.alert.threshold.into() => self.begin(AlertInstance {
                 count: sum,
                 ..rule::instance(&self.alert, &|name| event.field(name), index, at_ms)
             }),
@@ -89,8 +88,8 @@ impl InstanceTracker {
     }
 
     /// Records the measurements that currently exceed their threshold. One without a value keeps its previous state.
-    pub(super) fn measure(&mut self, measurements: Vec<(Matter, Option<u64>)>, now_ms: u64) {
-        let grace_ms = if self.alert.watch() == Watch::NodeLost { self.alert.window_ms } else { 0 };
+    pub(super) fn measure(&mut self, measurements: Vec<(AlertInstance, Option<u64>)>, now_ms: u64) {
+        let grace_ms = if self.alert.watch() == AlertSource::NodeLost { self.alert.window_ms } else { 0 };
         let before = std::mem::take(&mut self.beyond);
         for (found, value) in measurements {
             let since_ms = before.get(&found.subject).copied().unwrap_or(now_ms);
@@ -100,7 +99,9 @@ impl InstanceTracker {
                     (instance.count, instance.last_at_ms) = (count, now_ms);
                     self.changed.insert(found.subject);
                 }
-                (None, Some(count)) if since_ms + grace_ms <= now_ms => self.begin(Matter { count, ..found }),
+                (None, Some(count)) if since_ms + grace_ms <= now_ms => {
+                    self.begin(AlertInstance { count, ..found })
+                }
                 _ => {}
             }
         }
@@ -119,8 +120,8 @@ impl InstanceTracker {
         self.changed.insert(subject.to_owned());
     }
 
-    pub(super) fn begin(&mut self, instance: Matter) {
-        if self.open.len() < self.alert.matters_max() {
+    pub(super) fn begin(&mut self, instance: AlertInstance) {
+        if self.open.len() < self.alert.instances_max() {
             self.changed.insert(instance.subject.clone());
             self.open.insert(instance.subject.clone(), instance);
         } else if !instance.is_silent {
@@ -130,16 +131,16 @@ impl InstanceTracker {
 
     fn add_to_others(&mut self, at_ms: u64) {
         let Alert { tenant, id, .. } = &self.alert;
-        let others = self.open.entry(OTHERS.to_owned()).or_insert_with(|| Matter {
+        let others = self.open.entry(OTHERS.to_owned()).or_insert_with(|| AlertInstance {
             title: format!("{id}: {{count}} more matters"),
             text: format!("They are not told one by one.\nonly1mcp ctl alert show {id} --tenant {tenant}"),
-            ..Matter::new(&self.alert, OTHERS, at_ms)
+            ..AlertInstance::new(&self.alert, OTHERS, at_ms)
         });
         (others.count, others.last_at_ms) = (others.count.saturating_add(1), at_ms);
         self.changed.insert(OTHERS.to_owned());
     }
 
-    fn is_over(&self, instance: &Matter, now_ms: u64) -> bool {
+    fn is_over(&self, instance: &AlertInstance, now_ms: u64) -> bool {
         let has_rested = instance.last_at_ms + self.alert.window_ms <= now_ms;
         match instance.subject.as_str() {
             OTHERS if self.is_once() => {
@@ -148,7 +149,7 @@ impl InstanceTracker {
             OTHERS => {
                 has_rested
                     && !self.open.values().any(|instance| instance.is_silent)
-                    && self.open.len() < self.alert.matters_max()
+                    && self.open.len() < self.alert.instances_max()
             }
             _ if self.alert.watch().reads_events() => has_rested,
             subject => !self.beyond.contains_key(subject),
@@ -161,7 +162,7 @@ impl InstanceTracker {
         let gone = self.open.values().filter(|instance| {
             let is_done = self.is_once() && instance.notices > 0 && instance.subject != OTHERS;
             // Do not request a decision that was already made.
-            let is_late = self.alert.watch() == Watch::Approval && instance.notices == 0;
+            let is_late = self.alert.watch() == AlertSource::Approval && instance.notices == 0;
             (instance.is_silent || is_done || is_late) && self.is_over(instance, now_ms)
         });
         for subject in gone.map(|instance| instance.subject.clone()).collect::<Vec<_>>() {
@@ -191,8 +192,8 @@ impl InstanceTracker {
     }
 
     /// Returns the next notification that is due.
-    pub(super) fn notice(&mut self, now_ms: u64) -> Option<(AlertStep, Matter)> {
-        let step_of = |instance: &Matter| match instance.notices {
+    pub(super) fn notice(&mut self, now_ms: u64) -> Option<(AlertStep, AlertInstance)> {
+        let step_of = |instance: &AlertInstance| match instance.notices {
             _ if instance.is_silent => None,
             0 => Some(AlertStep::Raise),
             _ if self.is_once() && instance.subject != OTHERS => None,
@@ -204,7 +205,7 @@ impl InstanceTracker {
         let due = self.open.values().filter_map(|instance| Some((step_of(instance)?, instance)));
         let (step, instance) =
             due.min_by_key(|(_, instance)| (instance.subject == OTHERS, instance.opened_at_ms))?;
-        let notified = Matter {
+        let notified = AlertInstance {
             notices: instance.notices.saturating_add(1),
             told_at_ms: now_ms,
             told_count: instance.count,

@@ -10,7 +10,7 @@ use only1mcp_domain::audit::{AuditEvent, EventKind};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, RecordId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Watch};
+use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertSource, AlertStep};
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant, sleep};
 
@@ -42,10 +42,10 @@ struct Watcher<'w> {
 pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
     loop {
         let state = shared.port.state();
-        let Some(cursor) = state.duties.get(&alert.duty()).map(|duty| duty.cursor.0) else { return };
+        let Some(cursor) = state.singleton_jobs.get(&alert.job()).map(|job| job.cursor.0) else { return };
         let (selection, tracker) = (
             Selection::new(&alert.tenant, &alert.tenants, &alert.filter),
-            InstanceTracker::new(alert.clone(), state.matters_of(&alert)),
+            InstanceTracker::new(alert.clone(), state.alert_instances_of(&alert)),
         );
         drop(state);
         let Err(why) = Watcher {
@@ -59,7 +59,7 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
         }
         .run()
         .await;
-        tracing::warn!(duty = %alert.duty(), why, "restarting alert evaluation from its cursor");
+        tracing::warn!(job = %alert.job(), why, "restarting alert evaluation from its cursor");
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -92,7 +92,7 @@ impl Watcher<'_> {
         let wants = |event: &AuditEvent| {
             let is_use = event.kind == EventKind::AccessGranted && event.resource.kind == "tool";
             // Alerting on alert notifications would loop forever.
-            (is_use || self.tracker.alert.watch() == Watch::Events)
+            (is_use || self.tracker.alert.watch() == AlertSource::Events)
                 && self.selection.holds(|name| event.field(name))
                 && Notice::of(event).is_none()
         };
@@ -107,7 +107,7 @@ impl Watcher<'_> {
             self.position =
                 last_before(port, created_at_ms.saturating_sub(window_ms), port.state().chain.index.0)
                     .await?;
-        } else if self.tracker.alert.watch() == Watch::Events && threshold > 1 {
+        } else if self.tracker.alert.watch() == AlertSource::Events && threshold > 1 {
             let Some(last) =
                 Batch::read(port, (self.cursor - 1, self.cursor), 1, |_| true).await?.items.pop()
             else {
@@ -131,7 +131,7 @@ impl Watcher<'_> {
     /// The state shows which approvals are resolved; the events up to that state give the outcome.
     async fn look_at_approvals(&mut self, state: &State) -> Result<(), String> {
         let head = state.chain.index.0;
-        if self.tracker.alert.watch() == Watch::Approval && self.tracker.open.is_empty() {
+        if self.tracker.alert.watch() == AlertSource::Approval && self.tracker.open.is_empty() {
             self.position = self.position.max(head);
         }
         while self.position < head {
@@ -190,7 +190,7 @@ impl Watcher<'_> {
     }
 
     /// If the changes span several entries, the last one carries the notification and the cursor.
-    async fn save(&mut self, mut notice: Option<(AlertStep, Matter)>) -> Result<(), String> {
+    async fn save(&mut self, mut notice: Option<(AlertStep, AlertInstance)>) -> Result<(), String> {
         let InstanceTracker { alert, open: all, changed, .. } = &mut self.tracker;
         loop {
             let (mut open, mut forgotten) = (Vec::new(), Vec::new());
@@ -203,7 +203,7 @@ impl Watcher<'_> {
             let is_last = changed.is_empty();
             let (cursor, notice) =
                 (AuditIndex(if is_last { self.position } else { self.cursor }), notice.take_if(|_| is_last));
-            let found = Findings {
+            let found = AlertEvaluation {
                 tenant: alert.tenant.clone(),
                 alert: alert.id.clone(),
                 fence: self.fence,
@@ -214,7 +214,7 @@ impl Watcher<'_> {
             };
             self.shared
                 .port
-                .propose(Command::ReportFindings(Box::new(found)))
+                .propose(Command::ReportAlertEvaluation(Box::new(found)))
                 .await?
                 .map_err(|rejection| rejection.to_string())?;
             if is_last {

@@ -2,7 +2,7 @@
 //! repetition is identical.
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{AuditEvent, SealedEvent};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent};
 use only1mcp_domain::ledger::Level;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Measure, Webhook, WebhookEvent};
@@ -50,7 +50,7 @@ fn classify(event: &AuditEvent) -> Option<(WebhookEvent, Option<Level>)> {
 
 fn body(
     id: &str,
-    sealed: &SealedEvent,
+    sealed: &ChainedEvent,
     event: &AuditEvent,
     kind: WebhookEvent,
     level: Option<Level>,

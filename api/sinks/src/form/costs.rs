@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::cost::CostPlace;
+use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
@@ -27,10 +27,10 @@ pub(crate) async fn file(link: &Connector, at_ms: u64) -> Result<String, String>
         .collect();
     let mut sums: BTreeMap<String, (u64, PicoUsd)> = BTreeMap::new();
     for tenant in tenants {
-        let mut next = Some(CostPlace { at: start, index: AuditIndex(0), part: 0 });
+        let mut next = Some(CostPosition { at: start, index: AuditIndex(0), part: 0 });
         while let Some(from) = next.take() {
             for record in link.shared.node.costs(&tenant, from, start.plus_ms(DAY_MS)).await? {
-                next = Some(CostPlace::of(&record).following());
+                next = Some(CostPosition::of(&record).following());
                 let names = record.cost.as_ref().filter(|_| sums.len() < LINES_MAX).map(|cost| {
                     [
                         cost.cost_center.as_str(),

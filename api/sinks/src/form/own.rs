@@ -95,7 +95,7 @@ fn shown(link: &Connector, person: &str, value: &str) -> String {
         ("pseudonym", Some(cluster)) if !value.is_empty() => {
             let mac = secret::mac(
                 &cluster.key_hash_key,
-                &format!("pseudonym:{}:{person}:{value}", link.sink.duty()),
+                &format!("pseudonym:{}:{person}:{value}", link.sink.job()),
             );
             format!("p-{}", cut(&mac.to_string(), 20))
         }

@@ -66,7 +66,7 @@ impl Connector {
 
     /// Records a non-fatal delivery problem. Administrators see it for a day.
     pub(crate) fn remark(&self, what: String) {
-        tracing::warn!(duty = %self.sink.duty(), what, "delivered with a warning");
+        tracing::warn!(job = %self.sink.job(), what, "delivered with a warning");
         self.memory().remark = (self.now_ms() + DAY_MS, what);
     }
 

@@ -27,7 +27,7 @@ pub(super) async fn notify(link: &Connector, notice: Notice) -> AttemptResult {
         let entry = format!("{prefix}{to}");
         if !link.memory().done.contains(&entry) {
             let tried = timeout(RECIPIENT_TIMEOUT, one(link, (sender, token), to, notice)).await;
-            tried.map_err(|_| SendError::NotNow("the service takes too long".to_owned()))??;
+            tried.map_err(|_| SendError::Unavailable("the service takes too long".to_owned()))??;
             link.memory().done.insert(entry);
         }
         Ok(())
@@ -40,11 +40,11 @@ pub(super) async fn notify(link: &Connector, notice: Notice) -> AttemptResult {
             Err(SendError::Refused(why)) if has_somebody => {
                 link.remark(format!("recipient {}: {why}", at + 1))
             }
-            Err(SendError::NotNow(why)) if has_somebody && is_old => {
+            Err(SendError::Unavailable(why)) if has_somebody && is_old => {
                 link.remark(format!("recipient {}: {why}", at + 1))
             }
             Err(SendError::Refused(why)) => return Err(Failure { status: 400, ..why.into() }),
-            Err(SendError::NotNow(why)) => return Err(why.into()),
+            Err(SendError::Unavailable(why)) => return Err(why.into()),
         }
     }
     link.memory().done.retain(|entry| !entry.starts_with(prefix));
@@ -84,9 +84,10 @@ async fn exchange(link: &Connector, request: Request<Vec<u8>>) -> Result<Respons
     });
     let (status, body) = match link.fetch(request).await {
         Ok(body) => (StatusCode::OK, body),
-        Err(failure) => {
-            (StatusCode::from_u16(failure.status).map_err(|_| SendError::NotNow(failure.why))?, failure.body)
-        }
+        Err(failure) => (
+            StatusCode::from_u16(failure.status).map_err(|_| SendError::Unavailable(failure.why))?,
+            failure.body,
+        ),
     };
     let mut answer = Response::new(body.to_vec());
     *answer.status_mut() = status;

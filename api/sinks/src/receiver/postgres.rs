@@ -83,7 +83,7 @@ async fn connect(link: &Connector) -> AttemptResult<Database> {
         .map_err(failed)?;
     let mut task = JoinSet::new();
     task.spawn(tokio::time::timeout(CONNECTION_AGE_MAX, connection).map(drop));
-    let (table, owner) = (table(link), link.sink.duty());
+    let (table, owner) = (table(link), link.sink.job());
     let prepare = format!(
         "SET statement_timeout = '15s'; SET timezone = 'UTC'; SET synchronous_commit = on;
          DO $$ BEGIN IF to_regclass('\"{table}\"') IS NULL THEN
@@ -158,10 +158,10 @@ async fn drop_old_months(link: &Connector, client: &Client) -> Result<(), tokio_
     let owner = client
         .query_one(&format!("SELECT obj_description('\"{table}\"'::regclass, 'pg_class')"), &[])
         .await?;
-    if owner.try_get::<_, Option<String>>(0)? != Some(link.sink.duty().to_string()) {
+    if owner.try_get::<_, Option<String>>(0)? != Some(link.sink.job().to_string()) {
         link.remark(format!(
             "old months stay: the table's comment is not `{}`, so it may be another's",
-            link.sink.duty()
+            link.sink.job()
         ));
         return Ok(());
     }

@@ -2,7 +2,7 @@
 //! delivery path.
 
 use only1mcp_domain::audit::{
-    AuditEvent, EventActor, EventKind, EventOutcome, EventResource, SealedEvent, Severity, event_digest,
+    AuditEvent, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Severity, event_digest,
 };
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::SinkType;
@@ -56,11 +56,11 @@ impl Connector {
             diff: None,
             details: vec![
                 ("subject".to_owned(), subject.to_owned()),
-                ("title".to_owned(), format!("Test of the {} of Only1MCP", self.sink.duty())),
+                ("title".to_owned(), format!("Test of the {} of Only1MCP", self.sink.job())),
             ],
             personal: Vec::new(),
             signature: None,
         };
-        Item { sealed: SealedEvent { index: AuditIndex(0), bytes: Vec::new(), digest: hash, hash }, event }
+        Item { sealed: ChainedEvent { index: AuditIndex(0), bytes: Vec::new(), digest: hash, hash }, event }
     }
 }

@@ -1,9 +1,9 @@
 //! Commits delivery progress and failures to the log, and disables webhooks at their receiver's request.
 
-use only1mcp_domain::command::{Command, DutyProgress};
+use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::DutyId;
+use only1mcp_domain::model::JobId;
 use only1mcp_domain::outcome::Rejection;
 use tokio::time::{Instant, sleep};
 
@@ -46,7 +46,7 @@ impl Worker {
     /// Disables the webhook, because its receiver wants no more requests. Returns `Ok` if the log did not accept that.
     /// Then the delivery is repeated, as after any failure.
     pub(super) async fn disable(&self, why: &str) -> Result<(), JobLost> {
-        let DutyId::Webhook { tenant, webhook } = self.id.clone() else { return Ok(()) };
+        let JobId::Webhook { tenant, webhook } = self.id.clone() else { return Ok(()) };
         // Older versions do not know the command.
         if self.shared.port.state().feature_level() < limits::FEATURE_LEVEL_STANDARD_WEBHOOKS {
             return Ok(());
@@ -55,18 +55,18 @@ impl Worker {
         let command = Command::DisableWebhook { tenant, webhook, fence, revision, why: shorten(why) };
         match self.shared.port.propose(command).await {
             Ok(Ok(_)) => {
-                tracing::warn!(duty = %self.id, why, "webhook disabled at the request of its receiver");
+                tracing::warn!(job = %self.id, why, "webhook disabled at the request of its receiver");
                 Err(JobLost)
             }
             // The webhook was changed meanwhile. A new worker delivers to its present receiver.
             Ok(Err(Rejection::RevisionMismatch { .. })) => Err(JobLost),
             Ok(Err(rejection)) if is_job_lost(&rejection) => Err(JobLost),
             Ok(Err(rejection)) => {
-                tracing::error!(duty = %self.id, %rejection, "proposal to disable the webhook was rejected");
+                tracing::error!(job = %self.id, %rejection, "proposal to disable the webhook was rejected");
                 Ok(())
             }
             Err(error) => {
-                tracing::info!(duty = %self.id, error, "failed to disable the webhook; will retry");
+                tracing::info!(job = %self.id, error, "failed to disable the webhook; will retry");
                 Ok(())
             }
         }
@@ -79,23 +79,28 @@ impl Worker {
         attempts: u32,
         last_error: String,
     ) -> Result<bool, JobLost> {
-        let (duty, fence) = (self.id.clone(), self.fence);
+        let (job, fence) = (self.id.clone(), self.fence);
         // The worker for the previous record revision may have committed a report since this one started.
-        let cursor =
-            self.shared.port.state().duties.get(&duty).map_or(cursor, |known| known.cursor.max(cursor));
-        let progress = DutyProgress { duty, fence, cursor, attempts, last_error };
-        match self.shared.port.propose(Command::AdvanceDuty(progress)).await {
+        let cursor = self
+            .shared
+            .port
+            .state()
+            .singleton_jobs
+            .get(&job)
+            .map_or(cursor, |known| known.cursor.max(cursor));
+        let progress = JobProgress { job, fence, cursor, attempts, last_error };
+        match self.shared.port.propose(Command::AdvanceJob(progress)).await {
             Ok(Ok(_)) => {
                 self.reported_at = Some(Instant::now());
                 Ok(true)
             }
             Ok(Err(rejection)) if is_job_lost(&rejection) => Err(JobLost),
             Ok(Err(rejection)) => {
-                tracing::error!(duty = %self.id, %rejection, "delivery progress was rejected");
+                tracing::error!(job = %self.id, %rejection, "delivery progress was rejected");
                 Ok(false)
             }
             Err(error) => {
-                tracing::info!(duty = %self.id, error, "failed to commit delivery progress");
+                tracing::info!(job = %self.id, error, "failed to commit delivery progress");
                 Ok(false)
             }
         }
@@ -106,7 +111,7 @@ impl Worker {
 fn is_job_lost(rejection: &Rejection) -> bool {
     matches!(
         rejection,
-        Rejection::DutyFenced { .. } | Rejection::NotFound { .. } | Rejection::Forbidden { .. }
+        Rejection::JobFenced { .. } | Rejection::NotFound { .. } | Rejection::Forbidden { .. }
     )
 }
 
@@ -114,7 +119,7 @@ fn is_job_lost(rejection: &Rejection) -> bool {
 fn shorten(why: &str) -> String {
     let mut text = String::new();
     for c in why.chars().filter(|c| !c.is_control()) {
-        if text.len() + c.len_utf8() > limits::DUTY_ERROR_BYTES_MAX {
+        if text.len() + c.len_utf8() > limits::JOB_ERROR_BYTES_MAX {
             break;
         }
         text.push(c);
@@ -127,8 +132,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn duty_error_bytes_max() {
-        let exact = "é".repeat(limits::DUTY_ERROR_BYTES_MAX / 2);
+    fn job_error_bytes_max() {
+        let exact = "é".repeat(limits::JOB_ERROR_BYTES_MAX / 2);
         assert_eq!(shorten(&exact), exact);
         assert_eq!(shorten(&format!("{exact}x")), exact);
         assert_eq!(shorten("a\nb"), "ab");

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, RecordId, RoleId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, MATTERS_PER_ALERT_MAX};
+use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, INSTANCES_PER_ALERT_MAX};
 use only1mcp_domain::model::{
-    AccessOffer, Alert, ApprovalChange, ApprovalStep, Approvers, Budget, TimeWindow, Wanted, Watch, Weekdays,
+    AccessOffer, Alert, AlertSource, ApprovalChange, ApprovalStep, ApprovalSubject, Approvers, Budget,
+    TimeWindow, Weekdays,
 };
 use only1mcp_sinks::ports::Member;
 use tokio::time::{Duration, sleep};
@@ -19,7 +20,7 @@ struct Watched {
     seen: usize,
 }
 
-fn alert(watch: Watch) -> Alert {
+fn alert(watch: AlertSource) -> Alert {
     Alert {
         title: "{subject} {count}".into(),
         ..Alert::new(TenantId::system(), RecordId::new("a").unwrap(), watch)
@@ -30,7 +31,7 @@ fn of_words() -> Alert {
     Alert {
         filter: [("action".into(), "node.keys|alert.r*".into())].into(),
         group_by: vec!["details.detail".into()],
-        ..alert(Watch::Events)
+        ..alert(AlertSource::Events)
     }
 }
 
@@ -41,7 +42,7 @@ impl Watched {
             memory.set_level(FEATURE_LEVEL_POLICY);
         }
         memory.keep(alert.clone());
-        memory.assign_duty(alert.duty(), 1);
+        memory.assign_job(alert.job(), 1);
         Self { memory, seen: 1 }
     }
 
@@ -64,7 +65,8 @@ impl Watched {
             break_glass,
             description: String::new(),
         });
-        let wanted = if break_glass { Wanted::BreakGlass(role) } else { Wanted::Role(role) };
+        let wanted =
+            if break_glass { ApprovalSubject::BreakGlass(role) } else { ApprovalSubject::Role(role) };
         self.step(id, ApprovalStep::Ask { wanted, for_ms: MINUTE_MS, reason: format!("because {id}") });
     }
 
@@ -89,13 +91,13 @@ async fn window_and_matter_outlive_their_node() {
     assert_eq!(watched.after(5 * MINUTE_MS).await, "");
     watched.memory.say(["x", "x"].into_iter().chain(["y"; 100]));
     assert_eq!(watched.after(0).await, "raise system y 100");
-    watched.memory.assign_duty(of_words().duty(), 2);
+    watched.memory.assign_job(of_words().job(), 2);
     assert_eq!(watched.after(MINUTE_MS).await, "");
     watched.memory.say(["x", "y"]);
     assert_eq!(watched.after(0).await, "raise system x 3");
     assert_eq!(watched.after(5 * MINUTE_MS - 1).await, "repeat system y 101");
     assert_eq!(watched.after(1).await, "resolve system y 101, resolve system x 3");
-    assert!(watched.memory.state().plain.matters.is_empty());
+    assert!(watched.memory.state().plain.alert_instances.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
@@ -109,28 +111,28 @@ async fn quiet_hours_delay_notices_and_lose_none() {
     let mut watched = Watched::by(Alert { quiet_hours, ..of_words() });
     watched.memory.say(["x"]);
     assert_eq!(watched.after(HOUR_MS - 1).await, "");
-    watched.memory.assign_duty(of_words().duty(), 2);
+    watched.memory.assign_job(of_words().job(), 2);
     assert_eq!(watched.after(1).await, "raise system x 1, resolve system x 1");
 }
 
 #[tokio::test(start_paused = true)]
 async fn matters_per_alert_max_and_one_notice_for_a_flood() {
     let mut watched = Watched::by(Alert { notices_max: 1, ..of_words() });
-    watched.memory.say(0..=MATTERS_PER_ALERT_MAX);
+    watched.memory.say(0..=INSTANCES_PER_ALERT_MAX);
     assert_eq!(
         watched.after(0).await,
-        format!("raise system 0 1, raise a: {MATTERS_PER_ALERT_MAX} more matters")
+        format!("raise system 0 1, raise a: {INSTANCES_PER_ALERT_MAX} more matters")
     );
-    assert_eq!(watched.memory.state().plain.matters.len(), MATTERS_PER_ALERT_MAX + 1);
+    assert_eq!(watched.memory.state().plain.alert_instances.len(), INSTANCES_PER_ALERT_MAX + 1);
     assert_eq!(
         watched.after(HOUR_MS).await,
-        format!("resolve system 0 1, resolve a: {MATTERS_PER_ALERT_MAX} more matters")
+        format!("resolve system 0 1, resolve a: {INSTANCES_PER_ALERT_MAX} more matters")
     );
 }
 
 #[tokio::test(start_paused = true)]
 async fn budget_is_a_matter_of_its_tenant_until_it_is_raised() {
-    let mut watched = Watched::by(Alert { tenant: tenant(), ..alert(Watch::Budget) });
+    let mut watched = Watched::by(Alert { tenant: tenant(), ..alert(AlertSource::Budget) });
     watched.memory.spend_of(other_tenant(), 99);
     watched.memory.spend(89);
     assert_eq!(watched.after(0).await, "");
@@ -142,24 +144,24 @@ async fn budget_is_a_matter_of_its_tenant_until_it_is_raised() {
 
 #[tokio::test(start_paused = true)]
 async fn lost_node_has_not_renewed_its_certificate() {
-    let mut both = [Watch::Certificate, Watch::NodeLost].map(alert).map(Watched::by);
-    for (days, ms, told) in [
+    let mut both = [AlertSource::Certificate, AlertSource::NodeLost].map(alert).map(Watched::by);
+    for (days, ms, reported) in [
         (Some(31), 0, ["", ""]),
         (Some(30), 0, ["raise system node-2 30", ""]),
         (None, 0, ["", ""]),
         (None, 30_000, ["", "raise system node-2 1"]),
         (Some(90), 0, ["resolve system node-2 30", "resolve system node-2 1"]),
     ] {
-        for (watched, told) in both.iter_mut().zip(told) {
+        for (watched, reported) in both.iter_mut().zip(reported) {
             *watched.memory.members.lock().unwrap() =
                 vec![Member { node: NodeId(2), is_reachable: days.is_some(), certificate_days_left: days }];
-            assert_eq!(watched.after(ms).await, told);
+            assert_eq!(watched.after(ms).await, reported);
         }
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn matter_beyond_the_bound_is_told_later_if_it_lasts() {
+async fn instance_beyond_the_limit_notifies_later_if_still_firing() {
     let mut watched = Watched::by(Alert { notices_max: 1, window_ms: 2 * HOUR_MS, ..of_words() });
     watched.memory.say(["x", "y"]);
     assert_eq!(watched.after(0).await, "raise system x 1, raise a: 1 more matters");
@@ -167,10 +169,10 @@ async fn matter_beyond_the_bound_is_told_later_if_it_lasts() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn approval_is_told_once_by_whichever_node_and_not_when_it_is_over() {
+async fn approval_notifies_once_from_any_node_and_not_after_it_closes() {
     let quiet_hours =
         vec![TimeWindow { zone: "UTC".into(), days: Weekdays::ALL, start_minute: 0, end_minute: 9 * 60 }];
-    let waiting = Alert { quiet_hours, title: "{reason}".into(), ..alert(Watch::Approval) };
+    let waiting = Alert { quiet_hours, title: "{reason}".into(), ..alert(AlertSource::Approval) };
     let mut watched = Watched::by(waiting.clone());
     watched.ask("early", false);
     assert_eq!(watched.after(0).await, "");
@@ -178,7 +180,7 @@ async fn approval_is_told_once_by_whichever_node_and_not_when_it_is_over() {
     watched.ask("late", false);
     watched.ask("glass", true);
     assert_eq!(watched.after(HOUR_MS).await, "raise because late");
-    watched.memory.assign_duty(waiting.duty(), 2);
+    watched.memory.assign_job(waiting.job(), 2);
     assert_eq!(watched.after(2 * HOUR_MS).await, "");
     assert_eq!(watched.after(21 * HOUR_MS + 1).await, "", "the hours are quiet again");
     assert_eq!(watched.after(HOUR_MS).await, "resolve because late");
@@ -187,15 +189,15 @@ async fn approval_is_told_once_by_whichever_node_and_not_when_it_is_over() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn each_break_glass_is_told_however_soon_it_ends() {
-    let mut watched = Watched::by(Alert { title: "{reason}".into(), ..alert(Watch::BreakGlass) });
+async fn each_break_glass_notifies_however_soon_it_ends() {
+    let mut watched = Watched::by(Alert { title: "{reason}".into(), ..alert(AlertSource::BreakGlass) });
     for number in 0..12 {
         watched.ask(&format!("short{number}"), true);
         watched.step(&format!("short{number}"), ApprovalStep::End);
     }
-    let told = watched.after(0).await;
-    assert!((0..12).all(|number| told.contains(&format!("raise because short{number},"))), "{told}");
-    assert_eq!((told.matches("raise").count(), told.matches("resolve").count()), (12, 12));
+    let reported = watched.after(0).await;
+    assert!((0..12).all(|number| reported.contains(&format!("raise because short{number},"))), "{reported}");
+    assert_eq!((reported.matches("raise").count(), reported.matches("resolve").count()), (12, 12));
     watched.ask("long", true);
     watched.ask("asked", false);
     assert_eq!(watched.after(0).await, "raise because long");

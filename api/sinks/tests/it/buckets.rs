@@ -85,7 +85,7 @@ async fn role_credentials_are_reused_and_renewed_before_they_expire() {
     let lake = security_lake().await;
     let sink = Sink { filter: [("action".into(), "node.keys".into())].into(), ..lake_sink(&lake) };
     let memory = Memory::with_sink(&sink);
-    memory.assign_duty(sink.duty(), 1);
+    memory.assign_job(sink.job(), 1);
     // The first write also reads the lifecycle configuration.
     for (minutes, requests, sessions) in [(1, 3, 1), (1, 4, 1), (50, 6, 2)] {
         memory.say(["event"]);

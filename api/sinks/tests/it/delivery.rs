@@ -42,7 +42,7 @@ async fn budget_levels_arrive_signed_in_order_and_once() {
         assert_eq!(body["event_hash"].as_str().unwrap().len(), 64);
     }
     let last: u64 = received[2].id().parse().unwrap();
-    eventually("the log has the cursor", || memory.duty("w").cursor.0 == last).await;
+    eventually("the log has the cursor", || memory.job("w").cursor.0 == last).await;
     assert_eq!(receiver.received().len(), 3, "no other event was sent");
     let metrics = memory.runner(0).metrics();
     assert_eq!((metrics.delivered, metrics.failed, metrics.held, metrics.failing), (3, 0, 1, 0));
@@ -79,11 +79,9 @@ async fn failed_delivery_is_repeated_with_same_id_in_order() {
     memory.spend(75);
     memory.spend(15);
     receiver.wait(1).await;
-    eventually("the log has the reason of the failure", || {
-        memory.duty("w").last_error == "answered HTTP 500"
-    })
-    .await;
-    assert_eq!(memory.duty("w").attempts, 1);
+    eventually("the log has the reason of the failure", || memory.job("w").last_error == "answered HTTP 500")
+        .await;
+    assert_eq!(memory.job("w").attempts, 1);
     let received = receiver.wait(4).await;
     let ids: Vec<&str> = received.iter().map(|received| received.id()).collect();
     assert!(ids[0] == ids[1] && ids[1] == ids[2] && ids[2] != ids[3], "{ids:?}");
@@ -91,8 +89,8 @@ async fn failed_delivery_is_repeated_with_same_id_in_order() {
         received[0].body == received[1].body && received[1].body == received[2].body,
         "a repetition has the same body"
     );
-    eventually("both events are delivered", || memory.duty("w").cursor.0.to_string() == ids[3]).await;
-    assert_eq!((memory.duty("w").attempts, memory.duty("w").last_error.as_str()), (0, ""));
+    eventually("both events are delivered", || memory.job("w").cursor.0.to_string() == ids[3]).await;
+    assert_eq!((memory.job("w").attempts, memory.job("w").last_error.as_str()), (0, ""));
     let metrics = memory.runner(0).metrics();
     assert_eq!((metrics.delivered, metrics.failed, metrics.failing), (2, 2, 0));
 }
@@ -105,12 +103,12 @@ async fn slow_answer_counts_and_missing_answer_times_out() {
     memory.webhook("w", &receiver.url, 1);
     memory.spend(75);
     let slow = receiver.wait(1).await[0].id().to_owned();
-    eventually("the slow answer counts", || memory.duty("w").cursor.0.to_string() == slow).await;
+    eventually("the slow answer counts", || memory.job("w").cursor.0.to_string() == slow).await;
     assert_eq!(receiver.received().len(), 1);
     memory.spend(15);
     let received = receiver.wait(3).await;
     assert_eq!(received[1].id(), received[2].id());
-    assert_eq!(memory.duty("w").last_error, "did not answer within 15 s");
+    assert_eq!(memory.job("w").last_error, "did not answer within 15 s");
 }
 
 #[tokio::test]
@@ -123,7 +121,7 @@ async fn redirect_and_gone_count_as_failures() {
     memory.spend(75);
     receiver.wait(3).await;
     eventually("the event is accepted in the end", || {
-        memory.duty("w").attempts == 0 && memory.duty("w").cursor.0 > 3
+        memory.job("w").attempts == 0 && memory.job("w").cursor.0 > 3
     })
     .await;
     assert!(elsewhere.received().is_empty());
@@ -136,11 +134,11 @@ async fn redirect_and_gone_count_as_failures() {
 async fn webhook_answer_bytes_max() {
     let memory = Memory::new();
     let _node = memory.node(1);
-    let receiver = Receiver::start(&[Answer::Endless]).await;
+    let receiver = Receiver::start(&[Answer::MissingExpiry]).await;
     memory.webhook("w", &receiver.url, 1);
     memory.spend(75);
     let id = receiver.wait(1).await[0].id().to_owned();
-    eventually("the event is accepted", || memory.duty("w").cursor.0.to_string() == id).await;
+    eventually("the event is accepted", || memory.job("w").cursor.0.to_string() == id).await;
     memory.spend(25);
     receiver.wait(2).await;
 }
@@ -161,7 +159,7 @@ async fn unavailable_receiver_delays_no_other_and_loses_nothing() {
     assert!(memory.runner(0).metrics().lag > 0);
     down.set_default_answer(Answer::Status(200));
     let last = up.received()[2].id().to_owned();
-    eventually("all events arrive", || memory.duty("down").cursor.0.to_string() == last).await;
+    eventually("all events arrive", || memory.job("down").cursor.0.to_string() == last).await;
     let ids: BTreeSet<String> = down.received().iter().map(|received| received.id().to_owned()).collect();
     assert_eq!(ids, up.received().iter().map(|received| received.id().to_owned()).collect());
 }
@@ -183,7 +181,7 @@ async fn webhook_filters_events_and_keeps_cursor_while_disabled() {
     assert!(overruns.received().is_empty());
 }
 
-/// A node with a stale state may have lost the duty without noticing.
+/// A node with a stale state may have lost the singleton job without noticing.
 #[tokio::test]
 async fn a_stale_node_sends_nothing() {
     let memory = Memory::new();
@@ -202,7 +200,7 @@ async fn a_stale_node_sends_nothing() {
     receiver.wait(2).await;
 }
 
-/// The duty may be another node's by the time a request slot is free.
+/// The singleton job may be another node's by the time a request slot is free.
 #[tokio::test]
 async fn node_that_becomes_stale_while_it_waits_for_a_slot_sends_nothing() {
     let memory = Memory::new();

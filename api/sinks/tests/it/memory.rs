@@ -12,7 +12,7 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{Batch, CallOutcome, Completion, Record};
-use only1mcp_domain::audit::{AuditEvent, SealedEvent, decode};
+use only1mcp_domain::audit::{AuditEvent, ChainedEvent, decode};
 use only1mcp_domain::command::*;
 use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::{AccountKey, Charge, LimitId};
@@ -24,7 +24,7 @@ use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_gateway::Outbound;
 use only1mcp_sinks::Runner;
-use only1mcp_sinks::ports::{DutyPort, HttpPort};
+use only1mcp_sinks::ports::{HttpPort, JobPort};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -39,12 +39,12 @@ pub fn other_tenant() -> TenantId {
     TenantId::new("globex").unwrap()
 }
 
-fn duty_of(tenant: TenantId, id: &str) -> DutyId {
-    DutyId::Webhook { tenant, webhook: WebhookId::new(id).unwrap() }
+fn job_of(tenant: TenantId, id: &str) -> JobId {
+    JobId::Webhook { tenant, webhook: WebhookId::new(id).unwrap() }
 }
 
-pub fn duty(id: &str) -> DutyId {
-    duty_of(tenant(), id)
+pub fn job(id: &str) -> JobId {
+    job_of(tenant(), id)
 }
 
 pub fn webhook_secret() -> String {
@@ -52,7 +52,7 @@ pub fn webhook_secret() -> String {
 }
 
 pub struct Memory {
-    inner: Mutex<(Arc<State>, Vec<SealedEvent>)>,
+    inner: Mutex<(Arc<State>, Vec<ChainedEvent>)>,
     applied: watch::Sender<u64>,
     runners: Mutex<Vec<Runner>>,
     sequence: AtomicU64,
@@ -79,7 +79,7 @@ pub struct Node {
     pub cut_off: AtomicBool,
 }
 
-impl DutyPort for Node {
+impl JobPort for Node {
     fn node(&self) -> NodeId {
         self.node
     }
@@ -96,7 +96,7 @@ impl DutyPort for Node {
         self.fresh.load(Ordering::SeqCst)
     }
 
-    fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<SealedEvent>, String> {
+    fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, String> {
         let inner = self.cluster.inner.lock().unwrap();
         Ok(inner.1.iter().skip(usize::try_from(from.0).unwrap() - 1).take(limit).cloned().collect())
     }
@@ -167,8 +167,8 @@ impl Memory {
         self.inner.lock().unwrap().0.clone()
     }
 
-    pub fn duty(&self, id: &str) -> Duty {
-        self.state().duties.get(&duty(id)).cloned().unwrap()
+    pub fn job(&self, id: &str) -> SingletonJob {
+        self.state().singleton_jobs.get(&job(id)).cloned().unwrap()
     }
 
     pub fn submit(&self, node: u64, command: Command) -> Result<Outcome, Rejection> {
@@ -203,13 +203,13 @@ impl Memory {
         applied.outcome
     }
 
-    /// Creates a webhook and assigns its duty to `node`. Returns the index of the assignment.
+    /// Creates a webhook and assigns its singleton job to `node`. Returns the index of the assignment.
     pub fn webhook(&self, id: &str, url: &str, node: u64) -> u64 {
         self.webhook_of(tenant(), id, url, node)
     }
 
     pub fn webhook_of(&self, tenant: TenantId, id: &str, url: &str, node: u64) -> u64 {
-        let duty = duty_of(tenant.clone(), id);
+        let job = job_of(tenant.clone(), id);
         let webhook = Webhook {
             tenant,
             id: WebhookId::new(id).unwrap(),
@@ -224,7 +224,7 @@ impl Memory {
             disabled: None,
         };
         self.put(webhook, false, None);
-        self.assign_duty(duty, node)
+        self.assign_job(job, node)
     }
 
     pub fn change(&self, id: &str, change: impl FnOnce(&mut Webhook)) {
@@ -274,13 +274,13 @@ impl Memory {
     }
 
     pub fn assign(&self, id: &str, node: u64) -> u64 {
-        self.assign_duty(duty(id), node)
+        self.assign_job(job(id), node)
     }
 
-    pub fn assign_duty(&self, duty: DutyId, node: u64) -> u64 {
-        let assigned_at = || self.state().duties.get(&duty).unwrap().assigned_at;
-        let (duty, after) = (duty.clone(), assigned_at());
-        self.submit(1, Command::AssignDuty { duty, node: NodeId(node), after }).unwrap();
+    pub fn assign_job(&self, job: JobId, node: u64) -> u64 {
+        let assigned_at = || self.state().singleton_jobs.get(&job).unwrap().assigned_at;
+        let (job, after) = (job.clone(), assigned_at());
+        self.submit(1, Command::AssignJob { job, node: NodeId(node), after }).unwrap();
         assigned_at()
     }
 

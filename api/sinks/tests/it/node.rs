@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use only1mcp_cluster::{NoSealing, PersonalPort, SinksPort as _};
+use only1mcp_cluster::{NoEncryption, PersonalPort, SinksPort as _};
 use only1mcp_domain::activity::{NoticeKind, Record};
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
-use only1mcp_domain::cost::{CostCharge, CostKind, CostPlace, CostRecord};
+use only1mcp_domain::cost::{CostCharge, CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, NodeId, RecordId, TenantId};
 use only1mcp_domain::ledger::{AccountKey, LimitId};
-use only1mcp_domain::model::{Alert, AnyRecord, Measure, Sink, SinkType, Watch};
+use only1mcp_domain::model::{Alert, AlertSource, AnyRecord, Measure, Sink, SinkType};
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_gateway::Outbound;
 use only1mcp_proofs::exported::ExportSigned;
@@ -30,7 +30,7 @@ pub fn sink(kind: SinkType) -> Sink {
 }
 
 impl Memory {
-    /// A cluster at feature level 18 that has this sink. Its duty is not assigned yet.
+    /// A cluster at feature level 18 that has this sink. Its singleton job is not assigned yet.
     pub fn with_sink(sink: &Sink) -> Arc<Self> {
         let memory = Self::with_two_nodes();
         memory.set_level(only1mcp_domain::limits::FEATURE_LEVEL_INTEROP);
@@ -50,11 +50,11 @@ impl Memory {
             group_by: vec!["details.detail".into()],
             title: "{details.detail}".into(),
             sinks: vec!["s".into()],
-            ..Alert::new(TenantId::system(), RecordId::new("a").unwrap(), Watch::Events)
+            ..Alert::new(TenantId::system(), RecordId::new("a").unwrap(), AlertSource::Events)
         };
         self.keep(alert.clone());
         self.say(titles);
-        self.assign_duty(alert.duty(), 1);
+        self.assign_job(alert.job(), 1);
         self.wait_for_notices(titles.len()).await;
     }
 
@@ -63,12 +63,13 @@ impl Memory {
         eventually("the alert has notified", || self.events_of("a").len() > count).await;
     }
 
-    /// Assigns the sink's duty, and waits until it has handled all present events. Returns its last error.
+    /// Assigns the sink's singleton job, and waits until it has handled all present events. Returns its last error.
     pub async fn deliver(&self, sink: &Sink) -> String {
         let head = self.state().chain.index;
-        self.assign_duty(sink.duty(), 1);
-        eventually("the sink has caught up", || self.state().duties[&sink.duty()].cursor >= head).await;
-        self.state().duties[&sink.duty()].last_error.clone()
+        self.assign_job(sink.job(), 1);
+        eventually("the sink has caught up", || self.state().singleton_jobs[&sink.job()].cursor >= head)
+            .await;
+        self.state().singleton_jobs[&sink.job()].last_error.clone()
     }
 
     pub fn with_two_nodes() -> Arc<Self> {
@@ -115,7 +116,7 @@ impl NodePort for Memory {
     }
 
     fn personal(&self) -> &dyn PersonalPort {
-        &NoSealing
+        &NoEncryption
     }
 
     fn zones(&self) -> &dyn Zones {
@@ -134,7 +135,7 @@ impl NodePort for Memory {
     fn costs<'a>(
         &'a self,
         tenant: &'a TenantId,
-        from: CostPlace,
+        from: CostPosition,
         to: TimestampMs,
     ) -> BoxFuture<'a, Result<Vec<CostRecord>, String>> {
         let account = AccountKey {
@@ -158,7 +159,10 @@ impl NodePort for Memory {
             corrects: None,
         });
         Box::pin(async move {
-            Ok(all.filter(|record| CostPlace::of(record) >= from && record.log_time < to).take(1).collect())
+            Ok(all
+                .filter(|record| CostPosition::of(record) >= from && record.log_time < to)
+                .take(1)
+                .collect())
         })
     }
 

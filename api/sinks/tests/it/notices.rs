@@ -56,9 +56,11 @@ async fn refused_notices_do_not_block_later_ones() {
 async fn notice_that_arrives_after_a_refusal_is_delivered() {
     let pager = Pager::start(|summary| if summary == "bad" { 400 } else { 202 }).await;
     pager.memory.fire(&["bad"]).await;
-    pager.memory.assign_duty(pager.sink.duty(), 1);
-    eventually("the refusal is reported", || pager.memory.state().duties[&pager.sink.duty()].attempts > 0)
-        .await;
+    pager.memory.assign_job(pager.sink.job(), 1);
+    eventually("the refusal is reported", || {
+        pager.memory.state().singleton_jobs[&pager.sink.job()].attempts > 0
+    })
+    .await;
     pager.memory.say(["later"]);
     eventually("the later notice arrives", || pager.accepted() == ["later"]).await;
 }

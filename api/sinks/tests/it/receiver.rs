@@ -30,7 +30,7 @@ pub enum Answer {
     /// The connection closes in the middle of the status line.
     Break,
     /// Status 200 with a body that never ends.
-    Endless,
+    MissingExpiry,
     Redirect(String),
     /// Status 204 as soon as the gate is open.
     Gated,
@@ -170,7 +170,7 @@ impl Receiver {
                 }
                 Answer::Hang => return std::future::pending().await,
                 Answer::Break => return drop(stream.write_all(b"HTTP/1.1 20").await),
-                Answer::Endless => {
+                Answer::MissingExpiry => {
                     let head = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n";
                     let _ = stream.write_all(head.as_bytes()).await;
                     let chunk = format!("1000\r\n{}\r\n", "x".repeat(0x1000));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_domain::command::{Command, DutyProgress};
+use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{RecordId, TenantId};
 use only1mcp_domain::model::{Sink, SinkType, TenantStatus};
 use serde_json::Value;
@@ -45,7 +45,7 @@ async fn hundred_thousand_events_arrive_in_order_across_broken_connections_and_a
         start(SinkType::Syslog, |sink, at| Sink { url: format!("tcp://{at}"), from_start: true, ..sink })
             .await;
     memory.say(0..100_000);
-    memory.assign_duty(sink.duty(), 1);
+    memory.assign_job(sink.job(), 1);
     let (mut hashes, mut repeated, mut connections) = (Vec::new(), 0, 0);
     while (hashes.len() as u64) < memory.state().chain.index.0 {
         let (stream, mut text) = (listener.accept().await.unwrap().0, String::new());
@@ -56,7 +56,7 @@ async fn hundred_thousand_events_arrive_in_order_across_broken_connections_and_a
             .await
             .unwrap();
         if connections == 100 {
-            memory.assign_duty(sink.duty(), 2);
+            memory.assign_job(sink.job(), 2);
         }
         let mut rest = text.as_str();
         while let Some((message, after)) =
@@ -85,7 +85,7 @@ async fn datadog_gets_what_waited_for_days_with_its_true_time() {
         ..sink
     })
     .await;
-    memory.assign_duty(sink.duty(), 1);
+    memory.assign_job(sink.job(), 1);
     for (status, hours) in [(503, 0), (202, 72)] {
         memory.advance_clock(hours * HOUR_MS);
         let sent: Value = serde_json::from_str(&take(&listener, status).await.1).unwrap();
@@ -107,7 +107,7 @@ async fn costs_of_a_day_are_written_once_it_is_over() {
         ..sink
     })
     .await;
-    memory.assign_duty(sink.duty(), 1);
+    memory.assign_job(sink.job(), 1);
     let last = memory.state().chain.index;
     memory.advance_clock(24 * HOUR_MS);
     memory.say(["next day"]);
@@ -118,7 +118,10 @@ async fn costs_of_a_day_are_written_once_it_is_over() {
         "{head}"
     );
     assert!(body.ends_with("cost_usd\n2027-01-15,system,force_closed,,,,,,2,0.5\n"), "{body}");
-    eventually("the cursor is at the day's end", || memory.state().duties[&sink.duty()].cursor == last).await;
+    eventually("the cursor is at the day's end", || {
+        memory.state().singleton_jobs[&sink.job()].cursor == last
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -126,17 +129,17 @@ async fn late_report_of_an_earlier_worker_stops_nothing_and_closing_the_tenant_d
     let (memory, sink, listener) =
         start(SinkType::Otlp, |sink, at| Sink { tenant: tenant(), url: format!("http://{at}"), ..sink })
             .await;
-    let fence = memory.assign_duty(sink.duty(), 1);
+    let fence = memory.assign_job(sink.job(), 1);
     take(&listener, 503).await;
     memory.say(["beyond the worker's head"]);
-    let late = DutyProgress {
-        duty: sink.duty(),
+    let late = JobProgress {
+        job: sink.job(),
         fence,
         cursor: memory.state().chain.index,
         attempts: 0,
         last_error: String::new(),
     };
-    memory.submit(1, Command::AdvanceDuty(late)).unwrap();
+    memory.submit(1, Command::AdvanceJob(late)).unwrap();
     take(&listener, 200).await;
     memory.spend(1);
     assert!(take(&listener, 200).await.1.contains("call.complete"));

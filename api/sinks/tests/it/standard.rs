@@ -105,7 +105,7 @@ async fn requested_pause_is_respected() {
         other.wait(3).await;
         assert_eq!(busy.received().len(), 1, "{header}");
         let why = format!("answered HTTP {status}: it asks for a pause of 600 s");
-        assert_eq!(memory.duty("busy").last_error, why);
+        assert_eq!(memory.job("busy").last_error, why);
     }
 }
 

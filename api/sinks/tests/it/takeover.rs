@@ -1,4 +1,4 @@
-//! Tests of a duty that moves from one node to another: every event arrives, and only the present holder advances the
+//! Tests of a singleton job that moves from one node to another: every event arrives, and only the present holder advances the
 //! cursor.
 
 use std::collections::BTreeSet;
@@ -14,15 +14,15 @@ async fn delivery_under_an_old_assignment_does_not_advance_cursor() {
     let receiver = Receiver::start(&[Answer::Gated]).await;
     memory.webhook("w", &receiver.url, 1);
     memory.spend(75);
-    let start = memory.duty("w").cursor;
+    let start = memory.job("w").cursor;
     let id = receiver.wait(1).await[0].id().to_owned();
-    // The leader has not heard from node 1 for a long time, and reassigns the duty while node 1 waits for the answer.
+    // The leader has not heard from node 1 for a long time, and reassigns the singleton job while node 1 waits for the answer.
     let fence = memory.assign("w", 2);
     let received = receiver.wait(2).await;
     assert_eq!(received[1].id(), id, "node 2 begins at the cursor and repeats the event");
     receiver.open_gate();
-    eventually("node 2 advances the cursor", || memory.duty("w").cursor.0.to_string() == id).await;
-    assert!(memory.duty("w").cursor > start && memory.duty("w").assigned_at == fence);
+    eventually("node 2 advances the cursor", || memory.job("w").cursor.0.to_string() == id).await;
+    assert!(memory.job("w").cursor > start && memory.job("w").assigned_at == fence);
     memory.spend(15);
     assert_eq!(receiver.wait(3).await.len(), 3);
     eventually("node 1 has ended its worker", || memory.runner(0).metrics().held == 0).await;
@@ -46,5 +46,5 @@ async fn next_holder_repeats_deliveries_missing_in_the_log() {
         (true, 2),
         "the first event came twice, with the same id"
     );
-    eventually("the log has the cursor", || memory.duty("w").cursor.0.to_string() == received[2].id()).await;
+    eventually("the log has the cursor", || memory.job("w").cursor.0.to_string() == received[2].id()).await;
 }

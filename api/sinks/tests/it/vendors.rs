@@ -26,7 +26,7 @@ async fn syslog_stream(form: &str, framing: &str) -> (String, usize) {
     };
     let (memory, count) = (Memory::with_sink(&sink), 100);
     memory.say((0..count).map(|number| format!("event\r\n{number}")));
-    memory.assign_duty(sink.duty(), 1);
+    memory.assign_job(sink.job(), 1);
     let mut stream = String::new();
     listener.accept().await.unwrap().0.read_to_string(&mut stream).await.unwrap();
     (stream, count)

@@ -16,7 +16,7 @@ const OTHER_WAYS: &str =
     "give a copy of the RustSec database with --advisories DIR, or do without: --skip-advisories";
 
 pub fn check(release: &Release, crates: &Crates, source: &str) -> Result<()> {
-    let installed = Some(crate::peers::folder()?.join("bin/cargo-audit")).filter(|file| file.is_file());
+    let installed = Some(crate::peers::directory()?.join("bin/cargo-audit")).filter(|file| file.is_file());
     let program = installed.or_else(|| run::which("cargo-audit")).context(
         "cargo-audit is missing: `cargo install --locked cargo-audit`, or `cargo xtask peers`, installs it",
     )?;
@@ -63,14 +63,14 @@ fn database(release: &Release, source: &str) -> Result<PathBuf> {
         ensure!(Path::new(source).is_dir(), "{source} is no folder: {OTHER_WAYS}");
         return Ok(std::path::absolute(source)?);
     }
-    let folder = release.work.join("advisories");
+    let directory = release.work.join("advisories");
     Cmd::new("git")
         .env("GIT_TERMINAL_PROMPT", "0")
         .args(["clone", "--quiet", "--depth=1", "--", source])
-        .args([&folder])
+        .args([&directory])
         .quiet()
         .with_context(|| format!("cannot fetch the advisories: {OTHER_WAYS}"))?;
-    Ok(folder)
+    Ok(directory)
 }
 
 /// Whether `.deny.toml` has a line `{ id = "ID", reason = "…" }`.

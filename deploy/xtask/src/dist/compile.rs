@@ -1,4 +1,4 @@
-//! Builds the release binary so that neither the folders of this machine nor the time of day are in it.
+//! Builds the release binary so that neither the directories of this machine nor the time of day are in it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -54,17 +54,17 @@ pub fn product(release: &Release, crates: &Crates) -> Result<PathBuf> {
     Ok(target.join(PROFILE).join(PRODUCT))
 }
 
-/// Returns the folders whose paths compilers write into the binary, each with the name that it gets. The last match wins.
+/// Returns the directories whose paths compilers write into the binary, each with the name that it gets. The last match wins.
 fn path_maps(release: &Release, crates: &Crates, target: &Path) -> Result<Vec<(PathBuf, String)>> {
     let rustc =
         |args: &[&str]| Cmd::new(std::env::var("RUSTC").unwrap_or("rustc".to_owned())).args(args).read();
     let about = rustc(&["--version", "--verbose"])?;
     let commit = about.lines().find_map(|line| line.strip_prefix("commit-hash: "));
     let registries: BTreeSet<&Path> =
-        crates.of_others().filter_map(|(_, known)| known.folder.parent()).collect();
+        crates.of_others().filter_map(|(_, known)| known.directory.parent()).collect();
     let mut maps =
         vec![(release.root.clone(), "/only1mcp".to_owned()), (target.to_owned(), "/target".to_owned())];
-    maps.extend(registries.into_iter().map(|folder| (folder.to_owned(), "/crates".to_owned())));
+    maps.extend(registries.into_iter().map(|directory| (directory.to_owned(), "/crates".to_owned())));
     // Where the standard library's sources are installed, rustc names them in place of `/rustc/COMMIT`.
     maps.push((
         Path::new(&rustc(&["--print", "sysroot"])?).join("lib/rustlib/src/rust"),

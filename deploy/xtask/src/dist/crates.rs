@@ -21,13 +21,13 @@ pub struct Crate {
     pub licence: Option<String>,
     /// Of its archive at crates.io. The workspace's own crates have none.
     pub sha256: Option<String>,
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     pub needs: BTreeSet<Id>,
 }
 
 pub struct Crates {
     pub all: BTreeMap<Id, Crate>,
-    /// Cargo's build folder.
+    /// Cargo's build directory.
     pub target: PathBuf,
 }
 
@@ -50,7 +50,7 @@ impl Crates {
             let licence = text("license").split('/').map(str::trim).collect::<Vec<_>>().join(" OR ");
             known.licence = Some(licence).filter(|licence| !licence.is_empty());
             known.sha256 = sums.get(&id).cloned();
-            known.folder = Path::new(&text("manifest_path")).with_file_name("");
+            known.directory = Path::new(&text("manifest_path")).with_file_name("");
         }
         Ok(Self { all, target: workspace::text_of(&metadata, "target_directory").into() })
     }

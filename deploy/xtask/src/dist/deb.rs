@@ -52,7 +52,7 @@ pub fn pack(release: &Release, payload: &Path) -> Result<()> {
         .replace("@GLIBC@", &glibc_needed(&payload.join(BINARY))?);
     package.write("DEBIAN/control", control)?;
     for script in ["postinst", "prerm", "postrm"] {
-        package.write_program(&format!("DEBIAN/{script}"), &source(&format!("debian/{script}"))?)?;
+        package.write_executable(&format!("DEBIAN/{script}"), &source(&format!("debian/{script}"))?)?;
     }
     package.settle(release)?;
 

@@ -16,7 +16,7 @@ use crate::run::Cmd;
 
 const USER: u32 = 65_532;
 const DATA: &str = "var/lib/only1mcp";
-/// The user's folders. A new volume takes over the owner and mode of the folder that it is mounted on.
+/// The user's directories. A new volume takes over the owner and mode of the directory that it is mounted on.
 const OWNED: [&str; 4] = ["home/nonroot", "run/only1mcp", DATA, "var/lib/only1mcp-keys"];
 const MEDIA: &str = "application/vnd.oci.image";
 /// All that is taken of `base-files`: scanners learn from it whose advisories apply.
@@ -117,14 +117,14 @@ fn system_layer(release: &Release, runtime: &[Package], archive: &Path) -> Resul
     for file in ["etc/hosts", "etc/hostname", "etc/resolv.conf"] {
         root.write(file, "")?;
     }
-    for folder in ["dev", "etc/only1mcp", "proc", "sys", "tmp"].into_iter().chain(OWNED) {
-        Tree::new(root.root.join(folder))?;
+    for directory in ["dev", "etc/only1mcp", "proc", "sys", "tmp"].into_iter().chain(OWNED) {
+        Tree::new(root.root.join(directory))?;
     }
     root.settle(release)?;
-    let apart = OWNED.into_iter().chain(["tmp"]).map(|folder| format!("--exclude=./{folder}"));
+    let apart = OWNED.into_iter().chain(["tmp"]).map(|directory| format!("--exclude=./{directory}"));
     root.tar(archive, 0).args(apart).args(["--create", "."]).read()?;
     root.tar(archive, 0).args(["--mode=1777", "--append", "./tmp"]).read()?;
-    let owned = OWNED.map(|folder| format!("./{folder}"));
+    let owned = OWNED.map(|directory| format!("./{directory}"));
     root.tar(archive, USER).args(["--mode=700", "--append"]).args(owned).read().map(drop)
 }
 

@@ -21,7 +21,7 @@ const COMPLETIONS: [(&str, &str); 3] = [
 /// How the names of a crate's legal texts begin.
 const NOTICES: [&str; 5] = ["LICENSE", "LICENCE", "COPYING", "COPYRIGHT", "NOTICE"];
 
-/// Returns the folder that holds it.
+/// Returns the directory that holds it.
 pub fn assemble(release: &Release, binary: &Path, crates: &Crates) -> Result<PathBuf> {
     let payload = Tree::new(release.work.join("payload").join(release.stem()))?;
     let program = payload.place(BINARY)?;
@@ -50,8 +50,8 @@ pub fn assemble(release: &Release, binary: &Path, crates: &Crates) -> Result<Pat
     for (from, to) in copies {
         payload.write(&format!("{DOCUMENTS}/{to}"), tree::read(&release.root.join(from))?)?;
     }
-    for folder in ["manual", "monitoring"] {
-        payload.copy(&release.root.join("deploy").join(folder), &format!("{DOCUMENTS}/{folder}"))?;
+    for directory in ["manual", "monitoring"] {
+        payload.copy(&release.root.join("deploy").join(directory), &format!("{DOCUMENTS}/{directory}"))?;
     }
     tree::remove(&payload.root.join(DOCUMENTS).join("monitoring/tests"))?;
     payload.settle(release)?;
@@ -73,7 +73,7 @@ fn notices(crates: &Crates) -> Result<String> {
     for ((name, version), known) in crates.of_others() {
         let licence = known.licence.as_deref().unwrap_or("see below");
         writeln!(page, "{name} {version} ({licence}): https://crates.io/crates/{name}/{version}")?;
-        for file in legal_texts(&known.folder, 3)? {
+        for file in legal_texts(&known.directory, 3)? {
             let users = texts.entry(tree::read(&file)?.trim().to_owned()).or_default();
             users.push(format!("{name} {version}"));
             users.dedup();
@@ -85,10 +85,12 @@ fn notices(crates: &Crates) -> Result<String> {
     Ok(page)
 }
 
-/// Looks into folders too, because crates with C code keep its licence beside that.
-fn legal_texts(folder: &Path, depth: u8) -> Result<Vec<PathBuf>> {
+/// Looks into directories too, because crates with C code keep its licence beside that.
+fn legal_texts(directory: &Path, depth: u8) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))? {
+    for entry in
+        std::fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?
+    {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().to_uppercase();
         if entry.file_type()?.is_dir() {

@@ -26,16 +26,16 @@ const SUMS: &str = "SHA256SUMS";
 
 #[derive(Args)]
 pub struct DistArgs {
-    /// The folder for the packages; `target/dist` by default.
+    /// The directory for the packages; `target/dist` by default.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// The RustSec database: a folder, or the address of a git repository.
+    /// The RustSec database: a directory, or the address of a git repository.
     #[arg(long, value_name = "DIR|URL", default_value = advisories::RUSTSEC)]
     advisories: String,
     /// Does not check against known advisories. Not for packages that others get.
     #[arg(long, conflicts_with = "advisories")]
     skip_advisories: bool,
-    /// Takes the image's Debian packages from this folder instead of the newest: `runtime` of an earlier release.
+    /// Takes the image's Debian packages from this directory instead of the newest: `runtime` of an earlier release.
     #[arg(long, value_name = "DIR")]
     runtime: Option<PathBuf>,
     /// Packs this build of the checkout instead of making one.
@@ -140,7 +140,7 @@ fn publish(release: &Release, out: &Path) -> Result<()> {
     // The list goes first and comes last, so that it never stands beside half a release.
     tree::remove(&out.join(SUMS))?;
     let out = Tree::new(out.to_owned())?;
-    // Two versions of one package would make the folder useless for `--runtime`.
+    // Two versions of one package would make the directory useless for `--runtime`.
     let earlier = Tree::new(out.root.join("runtime"))?;
     for file in tree::files(&earlier.root)?.iter().filter(|file| file.ends_with(".deb")) {
         tree::remove(&earlier.root.join(file))?;

@@ -23,7 +23,7 @@ impl Package {
     }
 }
 
-/// Downloads the newest that apt knows into an empty folder.
+/// Downloads the newest that apt knows into an empty directory.
 pub fn download(dir: &Path) -> Result<()> {
     let fetch = |names: &[&str]| {
         let done = Cmd::new("apt-get").dir(dir).args(["download"]).args(names).quiet();

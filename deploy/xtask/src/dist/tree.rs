@@ -1,4 +1,4 @@
-//! Folders that become archives, in which nothing shows who made them, when, or with which umask.
+//! Directories that become archives, in which nothing shows who made them, when, or with which umask.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -19,7 +19,7 @@ impl Tree {
         Ok(Self { root })
     }
 
-    /// Returns the path for a new file, whose folder exists then.
+    /// Returns the path for a new file, whose directory exists then.
     pub fn place(&self, inside: impl AsRef<Path>) -> Result<PathBuf> {
         let path = self.root.join(inside);
         Self::new(path.parent().context("a file needs a folder")?.to_owned())?;
@@ -31,12 +31,12 @@ impl Tree {
         fs::write(&path, content).with_context(|| format!("cannot write {}", path.display()))
     }
 
-    pub fn write_program(&self, inside: &str, content: &str) -> Result<()> {
+    pub fn write_executable(&self, inside: &str, content: &str) -> Result<()> {
         self.write(inside, content)?;
         Ok(fs::set_permissions(self.root.join(inside), fs::Permissions::from_mode(0o755))?)
     }
 
-    /// Copies a file, or a folder with all in it.
+    /// Copies a file, or a directory with all in it.
     pub fn copy(&self, from: &Path, inside: &str) -> Result<()> {
         Cmd::new("cp")
             .args(["--recursive", "--no-target-directory"])
@@ -53,7 +53,7 @@ impl Tree {
         Cmd::new("find").dir(&self.root).args(touch).read().map(drop)
     }
 
-    /// Returns the start of a tar command that takes files of this folder as those of `owner`.
+    /// Returns the start of a tar command that takes files of this directory as those of `owner`.
     pub fn tar(&self, archive: &Path, owner: u32) -> Cmd {
         Cmd::new("tar")
             .dir(&self.root)
@@ -77,7 +77,7 @@ pub fn sha256(file: &Path) -> Result<String> {
     Ok(line.split(' ').next().unwrap_or_default().to_owned())
 }
 
-/// Lists the regular files below a folder, relative to it and sorted.
+/// Lists the regular files below a directory, relative to it and sorted.
 pub fn files(dir: &Path) -> Result<Vec<String>> {
     let listed = Cmd::new("find").args([dir]).args(["-type", "f", "-printf", "%P\\n"]).read()?;
     let mut files: Vec<String> = listed.lines().map(str::to_owned).collect();
@@ -90,7 +90,7 @@ pub fn read(file: &Path) -> Result<String> {
     Ok(String::from_utf8_lossy(&bytes).replace("\r\n", "\n"))
 }
 
-/// Removes a file or a folder, if it exists.
+/// Removes a file or a directory, if it exists.
 pub fn remove(path: &Path) -> Result<()> {
     match fs::symlink_metadata(path) {
         Ok(found) if found.is_dir() => fs::remove_dir_all(path),

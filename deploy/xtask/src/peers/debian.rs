@@ -42,7 +42,7 @@ pub fn ensure_with_dependencies(kit: &Kit, program: &Program) -> Result<String> 
     Ok(format!("Debian package {package}"))
 }
 
-/// Unpacks packages into one folder, which is named after the first of them.
+/// Unpacks packages into one directory, which is named after the first of them.
 pub fn unpack(kit: &Kit, name: &str, packages: &[&str]) -> Result<PathBuf> {
     kit.install(packages.first().unwrap_or(&name), &format!("apt {}", packages.join(" ")), |dir| {
         fill(dir, name, &packages.join(", "), || Ok(packages.iter().map(ToString::to_string).collect()))

@@ -1,4 +1,4 @@
-//! The `.peers/` folder: installed programs, the scripts that start them, and the list of their versions. An
+//! The `.peers/` directory: installed programs, the scripts that start them, and the list of their versions. An
 //! installation is complete or made anew, and the scripts still work after the checkout has moved.
 
 use std::fs;
@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use super::Peer;
 use crate::run::Cmd;
 
-/// The folder of peers, open for installing.
+/// The directory of peers, open for installing.
 pub struct Kit {
     dir: PathBuf,
 }
@@ -24,8 +24,8 @@ impl Kit {
         self.dir.join(inside)
     }
 
-    /// Fills the folder `name` with `install`, unless it exists and was made from the same `recipe`.
-    /// A folder whose installation failed or was interrupted is made anew.
+    /// Fills the directory `name` with `install`, unless it exists and was made from the same `recipe`.
+    /// A directory whose installation failed or was interrupted is made anew.
     pub fn install(
         &self,
         name: &str,
@@ -54,9 +54,9 @@ impl Kit {
         self.script(name, &format!("exec {}{args}", self.quoted(program)))
     }
 
-    /// As `starter`, for a program whose shared libraries are in folders of the kit.
+    /// As `starter`, for a program whose shared libraries are in directories of the kit.
     pub fn starter_with_libraries(&self, name: &str, program: &Path, libraries: &[PathBuf]) -> Result<()> {
-        let libraries: Vec<String> = libraries.iter().map(|folder| self.quoted(folder)).collect();
+        let libraries: Vec<String> = libraries.iter().map(|directory| self.quoted(directory)).collect();
         self.script(name, &format!("LD_LIBRARY_PATH={} exec {}", libraries.join(":"), self.quoted(program)))
     }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use super::kit::Kit;
-use super::{folder, node, python};
+use super::{directory, node, python};
 use crate::run::Cmd;
 
 const NPM: [&str; 5] =
@@ -21,7 +21,7 @@ pub struct JavaScriptLinters {
 
 impl JavaScriptLinters {
     pub fn ensure() -> Result<Self> {
-        let kit = Kit::open(folder()?)?;
+        let kit = Kit::open(directory()?)?;
         let (node, _) = node::node(&kit)?;
         let install = |dir: &Path| node::npm(dir, &NPM.map(str::to_owned), node.parent());
         Ok(Self { dir: kit.install("javascript-linters", &NPM.join(" "), install)?, node })
@@ -40,7 +40,7 @@ pub struct PythonLinters {
 
 impl PythonLinters {
     pub fn ensure() -> Result<Self> {
-        let dir = python::environment(&Kit::open(folder()?)?, "python-linters", PYPI)?;
+        let dir = python::environment(&Kit::open(directory()?)?, "python-linters", PYPI)?;
         Ok(Self { python: dir.join("bin/python") })
     }
 

@@ -37,15 +37,15 @@ pub struct Peer {
     pub origin: String,
 }
 
-/// The folder that holds the peers.
-pub fn folder() -> Result<PathBuf> {
+/// The directory that holds the peers.
+pub fn directory() -> Result<PathBuf> {
     Ok(workspace::root()?.join(".peers"))
 }
 
 /// Finds or installs every peer.
 /// Errors: the first peer that cannot be installed, with what to do about it.
 pub fn ensure() -> Result<Vec<Peer>> {
-    let kit = kit::Kit::open(folder()?)?;
+    let kit = kit::Kit::open(directory()?)?;
     let found = std::thread::scope(|scope| {
         let threads = [
             scope.spawn(|| node::ensure(&kit).context("peers on Node.js")),
@@ -82,7 +82,7 @@ pub fn ensure() -> Result<Vec<Peer>> {
 
 /// Finds or installs the program that the named benchmark compares with, if there is one.
 pub fn ensure_for_bench(bench: &str) -> Result<Option<Peer>> {
-    bench_peers::ensure(&kit::Kit::open(folder()?)?, bench)
+    bench_peers::ensure(&kit::Kit::open(directory()?)?, bench)
 }
 
 /// `cargo xtask peers`.

@@ -59,7 +59,7 @@ fn browser(kit: &Kit, node: &Path) -> Result<[Peer; 2]> {
     }))
 }
 
-/// Installs the provider, a library: tests start it by a script of their own, which imports it from its folder.
+/// Installs the provider, a library: tests start it by a script of their own, which imports it from its directory.
 fn provider(kit: &Kit, node: &Path) -> Result<Peer> {
     let spec = format!("{PROVIDER}@{PROVIDER_VERSION}");
     kit.install(PROVIDER, &spec, |dir| {
@@ -105,7 +105,7 @@ pub fn npm(dir: &Path, specs: &[String], node_bin: Option<&Path>) -> Result<()> 
     if run::which("npm").is_none() {
         bail!("npm is not on PATH: install Node.js with npm (Debian: apt-get install nodejs npm)");
     }
-    // Without a package.json here, npm would use one in a parent folder.
+    // Without a package.json here, npm would use one in a parent directory.
     fs::write(dir.join("package.json"), "{\"private\": true}\n").context("cannot write package.json")?;
     let mut cmd =
         Cmd::new("npm").dir(dir).args(["install", "--no-audit", "--no-fund", "--save-exact"]).args(specs);

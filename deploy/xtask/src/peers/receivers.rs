@@ -19,7 +19,7 @@ pub fn ensure_rsyslog(kit: &Kit) -> Result<Peer> {
     let name = "rsyslogd";
     let has_tls = (debian::libraries(Path::new("/")).into_iter())
         .chain(["/usr/lib64", "/usr/lib"].map(PathBuf::from))
-        .any(|folder| folder.join("rsyslog/lmnsd_ossl.so").is_file());
+        .any(|directory| directory.join("rsyslog/lmnsd_ossl.so").is_file());
     let origin = if let Some(found) = debian::on_system(name).filter(|_| has_tls) {
         kit.starter(name, &found, &[])?;
         format!("system, {}", found.display())
@@ -52,7 +52,7 @@ pub fn ensure_postgres(kit: &Kit) -> Result<Peer> {
     Ok(Peer { name, version: kit.version(name, "--version")?, origin })
 }
 
-/// Debian keeps the server off PATH, in a folder for each major version.
+/// Debian keeps the server off PATH, in a directory for each major version.
 fn postgres_below(root: &Path) -> Option<PathBuf> {
     let versions = std::fs::read_dir(root.join("usr/lib/postgresql")).ok()?.flatten();
     versions.map(|entry| entry.path().join("bin")).filter(|bin| bin.join("postgres").is_file()).max()

@@ -33,7 +33,7 @@ impl Runner {
     pub fn run(self, tier: Tier, extra: &[String]) -> Result<(ExitStatus, Vec<Timing>)> {
         let command = Cmd::new(workspace::cargo())
             .args(self.args(tier, extra))
-            .env("ONLY1MCP_PEERS", peers::folder()?)
+            .env("ONLY1MCP_PEERS", peers::directory()?)
             .env("ONLY1MCP_BIN", workspace::product_binary()?);
         match self {
             Self::Nextest => {
@@ -105,16 +105,16 @@ mod tests {
     fn named_package_replaces_the_workspace() {
         assert_eq!(joined(Runner::Nextest, Tier::Default, &[]), "nextest run --profile default --workspace");
         assert_eq!(
-            joined(Runner::Nextest, Tier::Default, &["-p", "xtask", "house"]),
-            "nextest run --profile default -p xtask house"
+            joined(Runner::Nextest, Tier::Default, &["-p", "xtask", "layout"]),
+            "nextest run --profile default -p xtask layout"
         );
     }
 
     #[test]
     fn arguments_for_libtest_share_one_separator() {
-        let args = joined(Runner::CargoTest, Tier::Default, &["house", "--", "--exact"]);
+        let args = joined(Runner::CargoTest, Tier::Default, &["layout", "--", "--exact"]);
         assert!(
-            args.ends_with(" house -- --exact -Zunstable-options --report-time --skip ::extended_"),
+            args.ends_with(" layout -- --exact -Zunstable-options --report-time --skip ::extended_"),
             "{args}"
         );
     }

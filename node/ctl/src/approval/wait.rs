@@ -38,9 +38,9 @@ pub(crate) async fn wait(
                 let by = format!("by {}: {}", approval.decided_by, visible(&approval.answer));
                 if approval.status != "refused" {
                     let sentence = format!("approval {id} is given: {}", allows(&approval));
-                    let told =
+                    let message =
                         if approval.answer.is_empty() { sentence } else { format!("{sentence}\n{by}") };
-                    return session.printer.done(&told, &record);
+                    return session.printer.done(&message, &record);
                 }
                 if !session.printer.is_table() {
                     session.printer.record(&record)?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::{Args, Subcommand};
-use only1mcp_domain::audit::{self, ChainHead, SealedEvent};
+use only1mcp_domain::audit::{self, ChainHead, ChainedEvent};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::model::SlotPart;
 use only1mcp_proto::admin as pb;
@@ -455,9 +455,9 @@ fn digest(bytes: &[u8]) -> anyhow::Result<Digest> {
     Ok(Digest(bytes.try_into().context("the server's answer holds a hash that is none")?))
 }
 
-fn sealed(record: &pb::AuditRecord) -> anyhow::Result<SealedEvent> {
+fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
     let sealed = record.sealed.as_ref().context("the server's answer is incomplete")?;
-    Ok(SealedEvent {
+    Ok(ChainedEvent {
         index: AuditIndex(sealed.index),
         bytes: sealed.canonical.to_vec(),
         digest: digest(&sealed.digest)?,

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
-use only1mcp_proofs::exported::{Asked, Fault as ExportFault, Head, Report, readable, verify};
+use only1mcp_proofs::exported::{ExportError as ExportFault, Head, Report, VerifyOptions, readable, verify};
 use only1mcp_proofs::{
     Bundle, Consistency, Origin, Pinned, Proven, Receipt, Signed, SignerHistory, VerifierKey,
 };
@@ -80,8 +80,8 @@ impl From<anyhow::Error> for Failure {
     }
 }
 
-impl From<only1mcp_proofs::Fault> for Failure {
-    fn from(fault: only1mcp_proofs::Fault) -> Self {
+impl From<only1mcp_proofs::ProofError> for Failure {
+    fn from(fault: only1mcp_proofs::ProofError) -> Self {
         Self::Fault { code: fault.code, detail: fault.detail }
     }
 }
@@ -123,7 +123,7 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
     let followed = match (&keys, &args.since) {
         (Some(keys), None) => Some(SignerHistory::new(keys.clone())),
         (Some(_), Some(export)) => {
-            exported(export, &Asked { keys: keys.clone(), ..Asked::default() })?.followed
+            exported(export, &VerifyOptions { keys: keys.clone(), ..VerifyOptions::default() })?.followed
         }
         (None, _) => None,
     };
@@ -141,13 +141,19 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
         return Err(anyhow::anyhow!("name a file, a proof, or two checkpoints").into());
     };
     let checkpoints = args.checkpoint.iter().map(|path| text(path)).collect::<anyhow::Result<_>>()?;
-    let asked =
-        Asked { start: args.start, heads: args.head, receipts, keys, checkpoints, witnesses: args.witness };
+    let asked = VerifyOptions {
+        start: args.start,
+        heads: args.head,
+        receipts,
+        keys,
+        checkpoints,
+        witnesses: args.witness,
+    };
     let report = exported(&path, &asked)?;
     Ok((as_json(&report), in_words(&report, asked.keys.is_some())))
 }
 
-fn exported(path: &Path, asked: &Asked) -> Result<Report, Failure> {
+fn exported(path: &Path, asked: &VerifyOptions) -> Result<Report, Failure> {
     let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
     let verified = verify(BufReader::new(file), asked);
     verified.map_err(|fault| match fault {

@@ -175,8 +175,8 @@ fn bucket(port: u16) -> Bucket {
     Bucket::over(store, "s3://backups/daily").unwrap()
 }
 
-fn keys(folder: &std::path::Path) -> Protection {
-    let file = folder.join("keys.json");
+fn keys(directory: &std::path::Path) -> Protection {
+    let file = directory.join("keys.json");
     if !file.exists() {
         KeyFile::create(&file).unwrap();
     }
@@ -185,8 +185,8 @@ fn keys(folder: &std::path::Path) -> Protection {
 
 /// Returns whether one can open what the other sealed.
 fn have_same_keys(one: &OpenKeys, other: &OpenKeys) -> bool {
-    let sealed = one.sealer.seal_file("name", b"content").unwrap();
-    other.sealer.open_file("name", &sealed).is_ok_and(|opened| opened == b"content")
+    let sealed = one.encryptor.encrypt_file("name", b"content").unwrap();
+    other.encryptor.open_file("name", &sealed).is_ok_and(|opened| opened == b"content")
 }
 
 /// A place whose first read finds nothing, as if another first backup wrote its keys right after it.
@@ -238,9 +238,9 @@ impl Place for LateRing<'_> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_first_backups_use_the_same_keys() {
     let moto = Moto::start().await;
-    let folder = tempfile::tempdir().unwrap();
-    let protection = keys(folder.path());
-    let local = super::place::create(folder.path().join("backups").to_str().unwrap()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let protection = keys(directory.path());
+    let local = super::place::create(directory.path().join("backups").to_str().unwrap()).unwrap();
     let remote = bucket(moto.port);
     let places: [&dyn Place; 2] = [&*local, &remote];
     for place in places {
@@ -259,7 +259,7 @@ async fn two_first_backups_use_the_same_keys() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn store_without_conditional_puts_is_detected() {
     let moto = Moto::start().await;
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for behavior in [Behavior::IgnoresConditions, Behavior::RefusesConditions] {
         let (port, _) = start_proxy(moto.port, behavior).await;
         let bucket = bucket(port);
@@ -270,11 +270,11 @@ async fn store_without_conditional_puts_is_detected() {
     // A backup fails if its key ring was replaced while it was under way.
     let (port, _) = start_proxy(moto.port, Behavior::IgnoresConditions).await;
     let bucket = bucket(port);
-    let (_, ring) = OpenKeys::split(protection::begin(&bucket, &keys(folder.path())).await.unwrap());
+    let (_, ring) = OpenKeys::split(protection::begin(&bucket, &keys(directory.path())).await.unwrap());
     protection::ensure_unchanged(&bucket, ring.as_ref()).unwrap();
     let elsewhere = tempfile::tempdir().unwrap();
     let place = super::place::create(elsewhere.path().to_str().unwrap()).unwrap();
-    protection::begin(&*place, &keys(folder.path())).await.unwrap();
+    protection::begin(&*place, &keys(directory.path())).await.unwrap();
     bucket.write("key-ring", &place.read("key-ring", 1 << 20).unwrap().unwrap()).unwrap();
     let replaced = protection::ensure_unchanged(&bucket, ring.as_ref()).unwrap_err();
     assert!(replaced.to_string().contains("KEY_RING_REPLACED"), "{replaced}");
@@ -287,9 +287,9 @@ async fn store_without_conditional_puts_is_detected() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn refused_first_write_is_repeated() {
     let moto = Moto::start().await;
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let (port, _) = start_proxy(moto.port, Behavior::RefusesFirst).await;
-    let (bucket, protection) = (bucket(port), keys(folder.path()));
+    let (bucket, protection) = (bucket(port), keys(directory.path()));
     let begun = protection::begin(&bucket, &protection).await.unwrap().unwrap();
     assert!(have_same_keys(&begun, &protection::open(&bucket, &protection).await.unwrap().unwrap()));
 }

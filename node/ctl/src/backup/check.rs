@@ -13,7 +13,7 @@ use super::target::{Target, image_address};
 
 /// A defect that makes a backup unusable. Each kind has a stable code.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Fault {
+pub enum BackupDefect {
     #[error("the image: {0} (IMAGE_INVALID)")]
     Image(String),
     #[error("the segment of events {first} to {last}, {address}: {problem} (SEGMENT_INVALID)")]
@@ -24,20 +24,20 @@ pub enum Fault {
 
 /// A backup that can be restored.
 #[derive(Debug)]
-pub struct Checked {
+pub struct CheckedBackup {
     pub state: State,
     pub segments: Vec<SegmentName>,
 }
 
 /// Checks the image and every segment of a backup.
 /// Errors: all defects that were found.
-pub fn check(target: &Target, manifest: &Manifest) -> Result<Checked, Vec<Fault>> {
+pub fn check(target: &Target, manifest: &Manifest) -> Result<CheckedBackup, Vec<BackupDefect>> {
     let (state, segments) = image(target, manifest).map_err(|fault| vec![fault])?;
     let mut faults = Vec::new();
     let mut before = Digest::default();
     for name in &segments {
         if let Err(error) = SegmentCheck::of(*name, before, SegmentCopy::Whole).run(target.segments()) {
-            faults.push(Fault::Segment {
+            faults.push(BackupDefect::Segment {
                 first: name.first.0,
                 last: name.last.0,
                 address: name.address,
@@ -46,40 +46,40 @@ pub fn check(target: &Target, manifest: &Manifest) -> Result<Checked, Vec<Fault>
         }
         before = name.hash;
     }
-    if faults.is_empty() { Ok(Checked { state, segments }) } else { Err(faults) }
+    if faults.is_empty() { Ok(CheckedBackup { state, segments }) } else { Err(faults) }
 }
 
-fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentName>), Fault> {
-    let fault = |error: anyhow::Error| Fault::Image(format!("{error:#}"));
+fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentName>), BackupDefect> {
+    let fault = |error: anyhow::Error| BackupDefect::Image(format!("{error:#}"));
     let bytes = target.images().size(&image_address(&manifest.name()), SegmentCopy::Whole);
-    let bytes = bytes.map_err(|error| Fault::Image(error.to_string()))?;
-    let bytes = bytes.ok_or_else(|| Fault::Image("it is not there".to_owned()))?;
+    let bytes = bytes.map_err(|error| BackupDefect::Image(error.to_string()))?;
+    let bytes = bytes.ok_or_else(|| BackupDefect::Image("it is not there".to_owned()))?;
     if bytes != manifest.image.bytes {
-        return Err(Fault::Image(format!("it has {bytes} bytes, not {}", manifest.image.bytes)));
+        return Err(BackupDefect::Image(format!("it has {bytes} bytes, not {}", manifest.image.bytes)));
     }
     let mut check = ImageCheck::new(Table::is_outside_state);
     let mut hasher = Sha3_256::new();
     for frame in target.frames(manifest).map_err(fault)? {
         let frame = frame.map_err(fault)?;
         hasher.update(&frame);
-        check.take(&frame).map_err(|error| Fault::Image(error.to_string()))?;
+        check.take(&frame).map_err(|error| BackupDefect::Image(error.to_string()))?;
     }
     if Digest(hasher.finalize().into()).to_string() != manifest.image.sha3 {
-        return Err(Fault::Image("it is not what its hash says".to_owned()));
+        return Err(BackupDefect::Image("it is not what its hash says".to_owned()));
     }
-    let image = check.finish().map_err(|error| Fault::Image(error.to_string()))?;
+    let image = check.finish().map_err(|error| BackupDefect::Image(error.to_string()))?;
     let named = image.segments.iter().map(segment_name).collect::<anyhow::Result<Vec<_>>>().map_err(fault)?;
     if manifest.segment_names().map_err(fault)? != named {
-        return Err(Fault::Manifest("segments"));
+        return Err(BackupDefect::Manifest("segments"));
     }
-    let Some(cluster) = &image.state.cluster else { return Err(Fault::Manifest("cluster")) };
+    let Some(cluster) = &image.state.cluster else { return Err(BackupDefect::Manifest("cluster")) };
     let expected = (manifest.cluster_id.clone(), manifest.epoch);
     if (cluster.id.to_string(), cluster.epoch) != expected {
-        return Err(Fault::Manifest("cluster"));
+        return Err(BackupDefect::Manifest("cluster"));
     }
     let chain = image.state.chain;
     if (chain.index.0, chain.hash.to_string()) != (manifest.audit_index, manifest.audit_hash.clone()) {
-        return Err(Fault::Manifest("audit chain"));
+        return Err(BackupDefect::Manifest("audit chain"));
     }
     Ok((image.state, named))
 }

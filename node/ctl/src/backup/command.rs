@@ -7,13 +7,13 @@ use anyhow::{bail, ensure};
 use clap::Subcommand;
 use serde_json::{Value, json};
 
-use super::check::{Checked, check};
-use super::copy::{Copied, Progress, copy};
+use super::check::{CheckedBackup, check};
+use super::copy::{CopySummary, Progress, copy};
 use super::key_table::fetch;
-use super::manifest::{Found, Manifest};
+use super::manifest::{Manifest, StoredManifest};
+use super::manifest_mac::{ManifestMac, UNSEALED};
 use super::node_source::NodeSource;
 use super::protection::Protection;
-use super::seal::{Seal, UNSEALED};
 use super::target::Target;
 use crate::client::session::{Connection, Session};
 use crate::client::write::WriteArgs;
@@ -139,7 +139,7 @@ async fn create(
     if on_terminal {
         eprintln!();
     }
-    let Copied { manifest, segments_sent, segment_bytes_sent } = copied?;
+    let CopySummary { manifest, segments_sent, segment_bytes_sent } = copied?;
     let mut record = described(&manifest);
     if let Some(record) = record.as_object_mut() {
         record.insert("segments_sent".to_owned(), json!(segments_sent));
@@ -210,7 +210,7 @@ fn described(manifest: &Manifest) -> Value {
     })
 }
 
-fn found(found: &Found) -> Value {
+fn found(found: &StoredManifest) -> Value {
     let mut record = described(&found.manifest);
     if let Some(record) = record.as_object_mut() {
         record.insert("seal".to_owned(), json!(found.seal.name()));
@@ -230,9 +230,9 @@ fn list(printer: &Printer, target: &Target) -> anyhow::Result<()> {
 
 /// Returns whether a backup cannot be taken for the newest by a false time. Either it has a seal, or a sealed backup is
 /// newer.
-fn has_trusted_time(good: &[Found], one: &Found) -> bool {
-    let sealed = good.iter().filter(|found| found.seal == Seal::Sound);
-    one.seal != Seal::Missing
+fn has_trusted_time(good: &[StoredManifest], one: &StoredManifest) -> bool {
+    let sealed = good.iter().filter(|found| found.seal == ManifestMac::Sound);
+    one.seal != ManifestMac::Missing
         || sealed.map(|found| found.manifest.created_at_ms).max() > Some(one.manifest.created_at_ms)
 }
 
@@ -247,7 +247,7 @@ fn verify(printer: &Printer, target: &Target, at: Option<&str>) -> anyhow::Resul
     for one in &good {
         let mut record = found(one);
         let mut problems = match check(target, &one.manifest) {
-            Ok(Checked { .. }) => Vec::new(),
+            Ok(CheckedBackup { .. }) => Vec::new(),
             Err(found) => found.iter().map(ToString::to_string).collect(),
         };
         if at.is_none() && !has_trusted_time(&good, one) {

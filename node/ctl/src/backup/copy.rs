@@ -48,14 +48,14 @@ pub struct Replaced {
     pub first: AuditIndex,
 }
 
-pub type Pieces = BoxStream<'static, anyhow::Result<Bytes>>;
+pub type Chunks = BoxStream<'static, anyhow::Result<Bytes>>;
 
 /// A node from which a backup is made.
 pub trait Source: Send + Sync {
-    fn image(&self) -> BoxFuture<'_, anyhow::Result<(Origin, Pieces)>>;
+    fn image(&self) -> BoxFuture<'_, anyhow::Result<(Origin, Chunks)>>;
 
     /// Reads a segment from `offset` on. Errors: `Replaced`, instead of the pieces or as one of them.
-    fn segment<'a>(&'a self, name: &'a SegmentName, offset: u64) -> BoxFuture<'a, anyhow::Result<Pieces>>;
+    fn segment<'a>(&'a self, name: &'a SegmentName, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>>;
 }
 
 /// The progress of a backup.
@@ -71,7 +71,7 @@ pub struct Progress {
 
 /// A backup that was made, and how much of it was sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Copied {
+pub struct CopySummary {
     pub manifest: Manifest,
     pub segments_sent: usize,
     pub segment_bytes_sent: u64,
@@ -83,13 +83,13 @@ pub async fn copy(
     source: &dyn Source,
     target: &Target,
     mut report: impl FnMut(Progress),
-) -> anyhow::Result<Copied> {
+) -> anyhow::Result<CopySummary> {
     let (mut segments, mut bytes) = (0, 0);
     let mut images = 1;
     loop {
         match attempt(source, target, (&mut segments, &mut bytes), &mut report).await {
             Ok(manifest) => {
-                return Ok(Copied { manifest, segments_sent: segments, segment_bytes_sent: bytes });
+                return Ok(CopySummary { manifest, segments_sent: segments, segment_bytes_sent: bytes });
             }
             Err(error) if images < IMAGES && error.is::<Replaced>() => {
                 images += 1;
@@ -139,7 +139,7 @@ async fn attempt(
 }
 
 async fn take_image(
-    mut pieces: Pieces,
+    mut pieces: Chunks,
     name: &str,
     target: &Target,
     progress: &mut Progress,

@@ -25,9 +25,9 @@ impl Directory {
     pub(super) fn create(at: &str) -> anyhow::Result<Self> {
         let root = Path::new(at);
         for part in Part::ALL {
-            let folder = root.join(part.name());
-            let made = DirBuilder::new().recursive(true).mode(0o700).create(&folder);
-            made.with_context(|| format!("cannot make {}", folder.display()))?;
+            let directory = root.join(part.name());
+            let made = DirBuilder::new().recursive(true).mode(0o700).create(&directory);
+            made.with_context(|| format!("cannot make {}", directory.display()))?;
         }
         let path = root.join("lock");
         let lock = OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(&path);
@@ -58,12 +58,14 @@ impl Place for Directory {
     }
 
     fn names(&self, part: Part) -> anyhow::Result<Vec<String>> {
-        let folder = self.root.join(part.name());
+        let directory = self.root.join(part.name());
         let mut out = Vec::new();
-        if !folder.is_dir() {
+        if !directory.is_dir() {
             return Ok(out);
         }
-        for entry in std::fs::read_dir(&folder).with_context(|| format!("reading {}", folder.display()))? {
+        for entry in
+            std::fs::read_dir(&directory).with_context(|| format!("reading {}", directory.display()))?
+        {
             out.extend(entry?.file_name().to_str().map(str::to_owned));
         }
         out.sort_unstable();
@@ -91,7 +93,7 @@ impl Place for Directory {
         file.write_all(content).and_then(|()| file.sync_all()).with_context(failed)?;
         std::fs::rename(&part, &path).with_context(failed)?;
         // Without this, the new name could be lost in a crash.
-        path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())?;
+        path.parent().map_or(Ok(()), |directory| File::open(directory)?.sync_all())?;
         Ok(())
     }
 

@@ -224,8 +224,8 @@ mod tests {
     /// Covers the old format name as well.
     #[test]
     fn stored_key_tables_stay_readable() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("table");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("table");
         for (name, format) in [("key-table.v1.json", FORMAT), ("key-table-before.v1.json", FORMAT_OLD)] {
             table(format).write(&path).unwrap();
             let stored = golden(name, &std::fs::read(&path).unwrap());

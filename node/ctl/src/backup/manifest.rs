@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha3::{Digest as _, Sha3_256};
 
-use super::seal::{Seal, Seals};
+use super::manifest_mac::{ManifestMac, Seals};
 
 /// The name and version of the format.
 pub const FORMAT: &str = "only1mcp-backup-2";
@@ -64,9 +64,9 @@ struct ManifestFile<'a> {
 
 /// A manifest that was read, with the state of its seal.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Found {
+pub struct StoredManifest {
     pub manifest: Manifest,
-    pub seal: Seal,
+    pub seal: ManifestMac,
 }
 
 pub(super) fn digest_of(bytes: &[u8]) -> Digest {
@@ -98,7 +98,7 @@ impl Manifest {
     }
 
     /// Decodes a manifest. Errors: the file was changed or moved since it was written, or its format is unknown.
-    pub(super) fn decode(bytes: &[u8], file: &str, seals: &Seals) -> anyhow::Result<Found> {
+    pub(super) fn decode(bytes: &[u8], file: &str, seals: &Seals) -> anyhow::Result<StoredManifest> {
         let written: ManifestFile<'_> =
             serde_json::from_slice(bytes).context("it is no manifest (MANIFEST_DAMAGED)")?;
         let text = written.manifest.get();
@@ -109,7 +109,7 @@ impl Manifest {
         let format = format.get("format").and_then(|format| format.as_str()).unwrap_or_default();
         ensure!(format == FORMAT, "it is of format {format:?}; this version reads {FORMAT:?}");
         let manifest = serde_json::from_str(text).context("it is no manifest (MANIFEST_DAMAGED)")?;
-        Ok(Found { manifest, seal })
+        Ok(StoredManifest { manifest, seal })
     }
 
     pub fn segment_names(&self) -> anyhow::Result<Vec<SegmentName>> {
@@ -144,9 +144,9 @@ impl SegmentFile {
 mod tests {
     use std::sync::Arc;
 
-    use only1mcp_storage::{Key32, Sealer, SealerKeys};
+    use only1mcp_storage::{EncryptionKeys, Encryptor, Key32};
 
-    use super::super::seal::SealFault;
+    use super::super::manifest_mac::ManifestMacError;
     use super::*;
     use crate::golden_file::golden;
 
@@ -179,15 +179,15 @@ mod tests {
     fn sealed(ring: u8) -> Seals {
         let key = |byte: u8| Key32::take(&mut [byte; 32]);
         let (data, generations) = ([(1, key(0x11))].into(), [].into());
-        let keys = SealerKeys { ring: [ring; 16], data, current: 1, names: key(0x33), generations };
+        let keys = EncryptionKeys { ring: [ring; 16], data, current: 1, names: key(0x33), generations };
         let draw = |salt: &mut [u8; 32]| {
             *salt = [0x5a; 32];
             Ok(())
         };
-        Seals::Keys(Arc::new(Sealer::new(keys, Box::new(draw)).unwrap()))
+        Seals::Keys(Arc::new(Encryptor::new(keys, Box::new(draw)).unwrap()))
     }
 
-    fn decode(bytes: &[u8], seals: &Seals) -> anyhow::Result<Found> {
+    fn decode(bytes: &[u8], seals: &Seals) -> anyhow::Result<StoredManifest> {
         Manifest::decode(bytes, FILE, seals)
     }
 
@@ -195,15 +195,15 @@ mod tests {
     fn changed_or_cut_manifest_is_refused() {
         let manifest = manifest();
         assert_eq!(manifest.name(), "abababab-2-000000000077");
-        for (seals, seal) in [(Seals::None, Seal::Plain), (sealed(7), Seal::Sound)] {
+        for (seals, seal) in [(Seals::None, ManifestMac::Plain), (sealed(7), ManifestMac::Sound)] {
             let bytes = manifest.encode(FILE, &seals).unwrap();
-            assert_eq!(decode(&bytes, &seals).unwrap(), Found { manifest: manifest.clone(), seal });
+            assert_eq!(decode(&bytes, &seals).unwrap(), StoredManifest { manifest: manifest.clone(), seal });
             for at in 0..bytes.len() - 1 {
                 let mut bad = bytes.clone();
                 bad[at] ^= 1;
                 // A change in the word `seal` itself removes the seal.
                 let read = decode(&bad, &seals).map(|found| found.seal);
-                assert!(!matches!(read, Ok(Seal::Sound | Seal::Plain)), "byte {at}");
+                assert!(!matches!(read, Ok(ManifestMac::Sound | ManifestMac::Plain)), "byte {at}");
                 assert!(decode(&bytes[..at], &seals).is_err(), "cut at {at}");
             }
         }
@@ -217,11 +217,11 @@ mod tests {
     #[test]
     fn stored_manifests_stay_readable() {
         for (name, seals, seal) in [
-            ("backup-manifest.v2.json", Seals::None, Seal::Plain),
-            ("backup-manifest-sealed.v2.json", sealed(7), Seal::Sound),
+            ("backup-manifest.v2.json", Seals::None, ManifestMac::Plain),
+            ("backup-manifest-sealed.v2.json", sealed(7), ManifestMac::Sound),
         ] {
             let stored = golden(name, &manifest().encode(FILE, &seals).unwrap());
-            assert_eq!(decode(&stored, &seals).unwrap(), Found { manifest: manifest(), seal });
+            assert_eq!(decode(&stored, &seals).unwrap(), StoredManifest { manifest: manifest(), seal });
         }
     }
 
@@ -236,22 +236,22 @@ mod tests {
         let forged = unsealed.replace("}\n", &format!(",\"seal\"{seal}"));
         let fault = |text: &str, file, seals: &Seals| {
             let error = Manifest::decode(text.as_bytes(), file, seals).unwrap_err();
-            *error.downcast_ref::<SealFault>().unwrap()
+            *error.downcast_ref::<ManifestMacError>().unwrap()
         };
-        assert_eq!(fault(&forged, FILE, &seals), SealFault::Forged);
+        assert_eq!(fault(&forged, FILE, &seals), ManifestMacError::Forged);
         assert_eq!(
             fault(&good, "manifests/other.json", &seals),
-            SealFault::Forged,
+            ManifestMacError::Forged,
             "the seal is bound to another name"
         );
         assert_eq!(
             fault(&good, FILE, &sealed(8)),
-            SealFault::Forged,
+            ManifestMacError::Forged,
             "the seal was made with another key ring"
         );
-        assert_eq!(fault(&good, FILE, &Seals::None), SealFault::NoRing);
-        assert_eq!(decode(unsealed.as_bytes(), &seals).unwrap().seal, Seal::Missing);
-        assert_eq!(decode(good.as_bytes(), &Seals::Unopened).unwrap().seal, Seal::Unchecked);
-        assert_eq!(decode(unsealed.as_bytes(), &Seals::Unopened).unwrap().seal, Seal::Missing);
+        assert_eq!(fault(&good, FILE, &Seals::None), ManifestMacError::NoRing);
+        assert_eq!(decode(unsealed.as_bytes(), &seals).unwrap().seal, ManifestMac::Missing);
+        assert_eq!(decode(good.as_bytes(), &Seals::Unopened).unwrap().seal, ManifestMac::Unchecked);
+        assert_eq!(decode(unsealed.as_bytes(), &Seals::Unopened).unwrap().seal, ManifestMac::Missing);
     }
 }

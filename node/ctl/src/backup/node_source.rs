@@ -10,7 +10,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_storage::SegmentName;
 use tonic::Request;
 
-use super::copy::{Origin, Pieces, Replaced, Source};
+use super::copy::{Chunks, Origin, Replaced, Source};
 use crate::audit::without_deadline;
 use crate::client::session::{Connection, Session};
 use crate::client::write::WriteArgs;
@@ -89,7 +89,7 @@ fn followers(status: &pb::StatusResponse) -> Vec<String> {
 }
 
 impl Source for NodeSource {
-    fn image(&self) -> BoxFuture<'_, anyhow::Result<(Origin, Pieces)>> {
+    fn image(&self) -> BoxFuture<'_, anyhow::Result<(Origin, Chunks)>> {
         Box::pin(async move {
             let again = self.requested.swap(true, Ordering::Relaxed);
             let write = if again { self.write.with_new_command_id() } else { self.write };
@@ -114,12 +114,12 @@ impl Source for NodeSource {
                 created_at_ms: only1mcp_tls::host::HostClock.now_ms(),
             };
             let frames = parts.map(|part| Ok(part?.frame));
-            let pieces: Pieces = Box::pin(frames);
+            let pieces: Chunks = Box::pin(frames);
             Ok((origin, pieces))
         })
     }
 
-    fn segment<'a>(&'a self, name: &'a SegmentName, offset: u64) -> BoxFuture<'a, anyhow::Result<Pieces>> {
+    fn segment<'a>(&'a self, name: &'a SegmentName, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>> {
         Box::pin(async move {
             let address = Bytes::copy_from_slice(&name.address.0);
             let mut request = Request::new(pb::ReadSegmentRequest { first: name.first.0, address, offset });
@@ -127,7 +127,7 @@ impl Source for NodeSource {
             let answer = self.session.backups().read_segment(request).await;
             let chunks = answer.map_err(|status| failed(status, name))?.into_inner();
             let name = *name;
-            let pieces: Pieces = Box::pin(
+            let pieces: Chunks = Box::pin(
                 chunks.map(move |part| part.map(|part| part.chunk).map_err(|status| failed(status, &name))),
             );
             Ok(pieces)

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail, ensure};
 use only1mcp_keys::{KeyError, KeyRing, KeysConfig, Owner, RingError, source};
-use only1mcp_storage::Sealer;
+use only1mcp_storage::Encryptor;
 use serde::Deserialize;
 use tokio::time::{Duration, sleep};
 
@@ -88,7 +88,7 @@ pub fn key_uses(at: &str) -> anyhow::Result<BTreeMap<String, Vec<String>>> {
 
 /// The opened keys of a place.
 pub(super) struct OpenKeys {
-    pub(super) sealer: Arc<Sealer>,
+    pub(super) encryptor: Arc<Encryptor>,
     ring: KeyRing,
 }
 
@@ -114,7 +114,10 @@ pub(super) async fn begin(place: &dyn Place, protection: &Protection) -> anyhow:
     let (ring, keys) = KeyRing::begin(source.provider.as_ref(), &owner, recovery, now_ms).await?;
     match write_first_ring(place, &ring).await? {
         WriteOutcome::New => {
-            return Ok(Some(OpenKeys { sealer: Arc::new(Sealer::with_system_randomness(keys)?), ring }));
+            return Ok(Some(OpenKeys {
+                encryptor: Arc::new(Encryptor::with_system_randomness(keys)?),
+                ring,
+            }));
         }
         // Another first backup has stored its key ring meanwhile: this one uses the same keys.
         WriteOutcome::AlreadyExists => {}
@@ -155,7 +158,7 @@ pub(super) async fn open(place: &dyn Place, protection: &Protection) -> anyhow::
     };
     let source = source(keys).await?.context("the keys come from nowhere")?;
     let keys = ring.open(source.provider.as_ref()).await.map_err(|error| with_code(error, location))?;
-    Ok(Some(OpenKeys { sealer: Arc::new(Sealer::with_system_randomness(keys)?), ring }))
+    Ok(Some(OpenKeys { encryptor: Arc::new(Encryptor::with_system_randomness(keys)?), ring }))
 }
 
 /// Checks that a place still has the key ring with which it was opened. Errors: it has another one, which cannot open
@@ -176,8 +179,8 @@ pub(super) fn ensure_unchanged(place: &dyn Place, opened: Option<&KeyRing>) -> a
 }
 
 impl OpenKeys {
-    /// Returns the sealer, and the key ring for [`ensure_unchanged`].
-    pub(super) fn split(opened: Option<Self>) -> (Option<Arc<Sealer>>, Option<KeyRing>) {
-        opened.map_or((None, None), |Self { sealer, ring }| (Some(sealer), Some(ring)))
+    /// Returns the encryptor, and the key ring for [`ensure_unchanged`].
+    pub(super) fn split(opened: Option<Self>) -> (Option<Arc<Encryptor>>, Option<KeyRing>) {
+        opened.map_or((None, None), |Self { encryptor, ring }| (Some(encryptor), Some(ring)))
     }
 }

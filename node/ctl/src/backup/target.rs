@@ -11,13 +11,13 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::KeyRing;
 use only1mcp_storage::{
-    SealedSegments, Sealer, SegmentCopy, SegmentName, Segments, StorageError, segment_exists,
+    EncryptedSegments, Encryptor, SegmentCopy, SegmentName, Segments, StorageError, segment_exists,
 };
 
-use super::manifest::{Found, Manifest};
+use super::manifest::{Manifest, StoredManifest};
+use super::manifest_mac::{ManifestMac, Seals, UNSEALED};
 use super::place::{self, Part, Place};
 use super::protection::{self, OpenKeys, Protection};
-use super::seal::{Seal, Seals, UNSEALED};
 
 /// The largest manifest that is read. One with a million segments is smaller.
 const MANIFEST_BYTES_MAX: u64 = 512 << 20;
@@ -25,7 +25,7 @@ const EXTENSION: &str = ".json";
 const FRAME_BUFFER_BYTES: usize = 256 << 10;
 
 /// The name of a manifest, and why it cannot be read.
-pub type Unreadable = (String, String);
+pub type UnreadableManifest = (String, String);
 
 #[derive(Debug)]
 pub struct Target {
@@ -48,11 +48,11 @@ impl std::fmt::Debug for Stores {
 }
 
 impl Stores {
-    fn open(place: &dyn Place, keys: Option<&Arc<Sealer>>) -> Self {
+    fn open(place: &dyn Place, keys: Option<&Arc<Encryptor>>) -> Self {
         let files = |part| -> Arc<dyn Segments> {
             let files = place.files(part);
             match keys {
-                Some(keys) => Arc::new(SealedSegments::new(files, keys.clone())),
+                Some(keys) => Arc::new(EncryptedSegments::new(files, keys.clone())),
                 None => files,
             }
         };
@@ -126,7 +126,7 @@ impl Target {
 
     /// Returns all complete backups, the newest last, and the manifests that cannot be read. Manifests without a seal
     /// come first, because their time cannot be trusted.
-    pub fn manifests(&self) -> anyhow::Result<(Vec<Found>, Vec<Unreadable>)> {
+    pub fn manifests(&self) -> anyhow::Result<(Vec<StoredManifest>, Vec<UnreadableManifest>)> {
         let (mut good, mut bad) = (Vec::new(), Vec::new());
         for file in self.place.names(Part::Manifests)? {
             let Some(name) = file.strip_suffix(EXTENSION) else { continue };
@@ -135,18 +135,18 @@ impl Target {
                 Err(error) => bad.push((name.to_owned(), format!("{error:#}"))),
             }
         }
-        good.sort_by_key(|Found { manifest, seal }| {
-            (*seal != Seal::Missing, manifest.created_at_ms, manifest.epoch, manifest.log_index)
+        good.sort_by_key(|StoredManifest { manifest, seal }| {
+            (*seal != ManifestMac::Missing, manifest.created_at_ms, manifest.epoch, manifest.log_index)
         });
         Ok((good, bad))
     }
 
     /// Reads the manifest of a backup, by the backup's name or by the path of the file.
-    pub fn manifest(&self, name: &str) -> anyhow::Result<Found> {
+    pub fn manifest(&self, name: &str) -> anyhow::Result<StoredManifest> {
         let stem = Path::new(name).file_name().and_then(|name| name.to_str()).unwrap_or(name);
         let stem = stem.strip_suffix(EXTENSION).unwrap_or(stem);
         let file = manifest_file(stem);
-        let read = || -> anyhow::Result<Found> {
+        let read = || -> anyhow::Result<StoredManifest> {
             let bytes = self.place.read(&file, MANIFEST_BYTES_MAX)?.context("it is not there")?;
             let found = Manifest::decode(&bytes, &file, &self.stores.seals)?;
             let name = found.manifest.name();
@@ -164,7 +164,7 @@ impl Target {
             bail!("backup {name} may be the newest: choose a backup with --at; {problem}");
         }
         match good.pop() {
-            Some(Found { manifest, seal: Seal::Missing }) => bail!(
+            Some(StoredManifest { manifest, seal: ManifestMac::Missing }) => bail!(
                 "it is uncertain which backup is the newest: manifests have no seal, the last of them {}. Choose a backup \
                  with --at ({UNSEALED})",
                 manifest.name()

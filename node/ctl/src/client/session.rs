@@ -359,8 +359,8 @@ mod tests {
 
     #[test]
     fn key_file_must_hold_one_line() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("key");
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("key");
         let read = |text: &str| {
             std::fs::write(&file, text).unwrap();
             read_key(&file).map_err(|error| error.to_string())

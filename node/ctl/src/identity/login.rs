@@ -57,8 +57,8 @@ struct SavedLogin {
 
 /// The file that stores the tokens; `None` if the user has no configuration directory.
 fn place() -> Option<PathBuf> {
-    let folder = |name: &str| std::env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
-    let config = folder("XDG_CONFIG_HOME").or_else(|| Some(folder("HOME")?.join(".config")))?;
+    let directory = |name: &str| std::env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
+    let config = directory("XDG_CONFIG_HOME").or_else(|| Some(directory("HOME")?.join(".config")))?;
     Some(config.join("only1mcp").join("login.json"))
 }
 
@@ -74,8 +74,8 @@ impl SavedLogin {
         use std::io::Write as _;
         use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
         let path = place().context("neither HOME nor XDG_CONFIG_HOME is set, so the login cannot be kept")?;
-        let folder = path.parent().unwrap_or(Path::new("."));
-        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+        let directory = path.parent().unwrap_or(Path::new("."));
+        std::fs::DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
         let new = path.with_extension("new");
         let mut file =
             std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&new)?;
@@ -84,10 +84,12 @@ impl SavedLogin {
     }
 
     /// Takes over the answer to a request for tokens.
-    fn renewed(self, told: &Value) -> anyhow::Result<Self> {
-        let text =
-            |name: &str| text_of(told, name).map(str::to_owned).with_context(|| format!("no {name} came"));
-        let lasts = told.get("expires_in").and_then(Value::as_u64).unwrap_or_default().saturating_mul(1_000);
+    fn renewed(self, response: &Value) -> anyhow::Result<Self> {
+        let text = |name: &str| {
+            text_of(response, name).map(str::to_owned).with_context(|| format!("no {name} came"))
+        };
+        let lasts =
+            response.get("expires_in").and_then(Value::as_u64).unwrap_or_default().saturating_mul(1_000);
         let good_until = HostClock.now_ms().saturating_add(lasts);
         let (access_token, refresh_token) = (text("access_token")?, text("refresh_token")?);
         Ok(Self { access_token, refresh_token, good_until, ..self })
@@ -131,11 +133,11 @@ impl Gateway {
             .await
             .with_context(|| format!("{url} does not answer in time"))?
             .with_context(|| format!("cannot reach {url}"))?;
-        let told: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let response: Value = serde_json::from_slice(&body).unwrap_or_default();
         if status == StatusCode::OK || status == StatusCode::CREATED {
-            return Ok(told);
+            return Ok(response);
         }
-        match text_of(&told, "error_description").or(text_of(&told, "error")) {
+        match text_of(&response, "error_description").or(text_of(&response, "error")) {
             Some(why) => bail!("{why}"),
             None => bail!("{url} answers {status}: is it the address that MCP clients use?"),
         }
@@ -147,8 +149,8 @@ impl Gateway {
     }
 }
 
-fn text_of<'t>(told: &'t Value, name: &str) -> Option<&'t str> {
-    told.get(name).and_then(Value::as_str)
+fn text_of<'t>(response: &'t Value, name: &str) -> Option<&'t str> {
+    response.get(name).and_then(Value::as_str)
 }
 
 fn random() -> anyhow::Result<String> {
@@ -205,7 +207,7 @@ pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::
         ("client_id", &client_id),
         ("code_verifier", &verifier),
     ];
-    let told = gateway.token(&issuer, &form).await?;
+    let response = gateway.token(&issuer, &form).await?;
     let saved = SavedLogin {
         endpoints: connection.endpoints(),
         issuer,
@@ -214,7 +216,7 @@ pub(crate) async fn login(connection: &Connection, args: &LoginArgs) -> anyhow::
         refresh_token: String::new(),
         good_until: 0,
     };
-    saved.renewed(&told)?.write()?;
+    saved.renewed(&response)?.write()?;
     println!(
         "You are logged in. `only1mcp ctl` uses this login where no key is given; `ctl logout` revokes it."
     );
@@ -226,23 +228,23 @@ async fn returned(listener: &TcpListener, state: &str) -> anyhow::Result<String>
     loop {
         let (mut stream, _) = listener.accept().await?;
         let Ok(Ok(asked)) = timeout(ANSWER, read_address(&mut stream)).await else { continue };
-        let told = |name: &str| {
+        let response = |name: &str| {
             let found = asked.query_pairs().find(|(known, _)| known == name);
             found.map(|(_, value)| value.into_owned()).unwrap_or_default()
         };
         // Browsers also ask for an icon.
-        if told("state") != state {
+        if response("state") != state {
             let _ = stream.write_all(b"HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n").await;
             continue;
         }
-        let code = told("code");
+        let code = response("code");
         let text =
             if code.is_empty() { "You are not logged in." } else { "You are logged in. Close this page." };
         let head = "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\nconnection: close";
         let _ = stream
             .write_all(format!("{head}\r\ncontent-length: {}\r\n\r\n{text}", text.len()).as_bytes())
             .await;
-        ensure!(!code.is_empty(), "the login failed: {}", told("error_description"));
+        ensure!(!code.is_empty(), "the login failed: {}", response("error_description"));
         return Ok(code);
     }
 }
@@ -290,9 +292,9 @@ pub(crate) async fn token(connection: &Connection) -> anyhow::Result<Option<Stri
         ("refresh_token", saved.refresh_token.as_str()),
         ("client_id", saved.client_id.as_str()),
     ];
-    let told = Gateway::new(connection)?.token(&saved.issuer, &form).await;
-    let told = told.with_context(|| format!("run `only1mcp ctl login {}/mcp`", saved.issuer))?;
-    let saved = saved.renewed(&told)?;
+    let response = Gateway::new(connection)?.token(&saved.issuer, &form).await;
+    let response = response.with_context(|| format!("run `only1mcp ctl login {}/mcp`", saved.issuer))?;
+    let saved = saved.renewed(&response)?;
     saved.write()?;
     Ok(Some(saved.access_token))
 }

@@ -35,7 +35,7 @@ pub(crate) enum Command {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     let (Command::List { tenant } | Command::Show { tenant, .. }) = &command;
-    let (mut alerts, mut matters) = (Vec::new(), Vec::new());
+    let (mut alerts, mut instances) = (Vec::new(), Vec::new());
     for kind in ["alert", "matter"] {
         for stored in crate::records::list(session, kind, tenant).await? {
             let Some(pb::record::Kind::Plain(plain)) = stored.record.and_then(|record| record.kind) else {
@@ -43,7 +43,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             };
             match plain.kind {
                 Some(Kind::Alert(alert)) => alerts.push(alert),
-                Some(Kind::Matter(matter)) => matters.push(matter),
+                Some(Kind::Matter(instance)) => instances.push(instance),
                 _ => {}
             }
         }
@@ -51,7 +51,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     let Command::Show { id, .. } = &command else {
         let rows = alerts.iter().map(|alert| {
             let watch = if alert.watch.is_empty() { "events" } else { &alert.watch };
-            let open = matters.iter().filter(|matter| matter.alert == alert.id).count();
+            let open = instances.iter().filter(|instance| instance.alert == alert.id).count();
             json!({"id": alert.id, "watch": watch, "enabled": alert.enabled, "sinks": alert.sinks, "open": open})
         });
         return session.printer.list(
@@ -60,11 +60,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         );
     };
     anyhow::ensure!(alerts.iter().any(|alert| alert.id == *id), "there is no alert {id} in this tenant");
-    matters.sort_by_key(|matter| matter.opened_at_ms);
-    let rows = matters.iter().filter(|matter| matter.alert == *id).map(|matter| {
+    instances.sort_by_key(|instance| instance.opened_at_ms);
+    let rows = instances.iter().filter(|instance| instance.alert == *id).map(|instance| {
         json!({
-            "subject": matter.subject, "count": matter.count, "since": time_text(matter.opened_at_ms),
-            "last": time_text(matter.last_at_ms), "notices": matter.notices,
+            "subject": instance.subject, "count": instance.count, "since": time_text(instance.opened_at_ms),
+            "last": time_text(instance.last_at_ms), "notices": instance.notices,
         })
     });
     session.printer.list(

@@ -133,7 +133,7 @@ async fn reconcile(session: &Session, args: ReconcileArgs) -> anyhow::Result<()>
     let (from_ms, from_index) = from_index.map_or((from, 0), |index| (0, index));
     let mut request =
         pb::ReconcileSinkRequest { tenant, sink: id.clone(), from_index, to_index, from_ms, dry_run, all };
-    let (mut compared, mut missing, mut indexes, mut told_at) = (0, 0, Vec::new(), Instant::now());
+    let (mut compared, mut missing, mut indexes, mut reported_at) = (0, 0, Vec::new(), Instant::now());
     loop {
         let part = session.sinks().reconcile_sink(patient(request.clone())).await?.into_inner();
         let again = if compared == 0 {
@@ -148,9 +148,9 @@ async fn reconcile(session: &Session, args: ReconcileArgs) -> anyhow::Result<()>
             break;
         }
         (request.from_index, request.to_index, request.from_ms) = (part.next_index, part.to_index, 0);
-        if told_at.elapsed() > Duration::from_secs(2) {
+        if reported_at.elapsed() > Duration::from_secs(2) {
             eprintln!("at event {} of {}", part.next_index, part.to_index);
-            told_at = Instant::now();
+            reported_at = Instant::now();
         }
     }
     let sent = if dry_run { 0 } else { missing };

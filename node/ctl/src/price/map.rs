@@ -9,7 +9,7 @@ use std::fmt;
 
 use only1mcp_domain::ids::{PriceId, TenantId};
 use only1mcp_domain::money::ExactError;
-use only1mcp_domain::price::{Currency, Fault, PriceEntry, PriceLine, PriceSubject, model_of};
+use only1mcp_domain::price::{Currency, PriceEntry, PriceLine, PriceSubject, ValidationError, model_of};
 use only1mcp_domain::time::TimestampMs;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
@@ -106,7 +106,7 @@ pub enum SkipReason {
     #[error("is a price of a kind that is not counted: not taken")]
     UnknownPrice,
     #[error("cannot be an entry: {0}")]
-    Invalid(Fault),
+    Invalid(ValidationError),
     #[error("cannot be an id: {0}")]
     BadName(only1mcp_domain::ids::IdError),
 }

@@ -1,6 +1,6 @@
 //! Shows what an apply changes or would change, as text or as structured output.
 
-use only1mcp_files::{Document, SecretsAs, describe, to_value};
+use only1mcp_files::{Document, SecretPlaceholder, describe, to_value};
 use only1mcp_proto::admin as pb;
 use pb::record_difference::Action;
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::output::printable;
 
 fn value(record: Option<&pb::Record>) -> Option<Value> {
-    record.and_then(|record| to_value(record, SecretsAs::Nothing)).map(|(_, value)| value)
+    record.and_then(|record| to_value(record, SecretPlaceholder::Nothing)).map(|(_, value)| value)
 }
 
 fn sign(action: Action) -> char {

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use only1mcp_files::{Document, SecretsAs, to_yaml};
+use only1mcp_files::{Document, SecretPlaceholder, to_yaml};
 
 use super::apply::{make, rehearse};
 use super::differences::{summary, text};
@@ -30,7 +30,7 @@ pub(crate) struct EditArgs {
 
 pub(super) async fn edit(session: &Session, args: EditArgs) -> anyhow::Result<()> {
     let found = find(session, args.record).await?;
-    let before = to_yaml(found.record.as_slice(), SecretsAs::Nothing)?;
+    let before = to_yaml(found.record.as_slice(), SecretPlaceholder::Nothing)?;
     let file = tempfile::Builder::new().prefix("only1mcp-").suffix(".yaml").tempfile()?;
     std::fs::write(file.path(), &before)?;
     open_editor(file.path())?;

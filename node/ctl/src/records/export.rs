@@ -2,7 +2,7 @@
 
 use clap::Args;
 use only1mcp_domain::model::Approval;
-use only1mcp_files::{SecretsAs, groups, kind_named, to_yaml};
+use only1mcp_files::{SecretPlaceholder, groups, kind_named, to_yaml};
 use only1mcp_proto::admin::{self as pb, record::Kind};
 use tonic::Code;
 
@@ -41,7 +41,7 @@ pub(super) async fn export(session: &Session, args: ExportArgs) -> anyhow::Resul
         }
     }
     records.retain(|record| !is_made_by_approval(record));
-    let text = to_yaml(&records, SecretsAs::Variables)?;
+    let text = to_yaml(&records, SecretPlaceholder::Variables)?;
     let source = args.source.map(|source| format!("source: {source}\n")).unwrap_or_default();
     line(&format!("{source}{}", text.trim_end()))
 }

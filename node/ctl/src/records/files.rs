@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
 use clap::Args;
-use only1mcp_files::{Document, Fault, SecretsAs, Sources, Wanted, read, read_cases, to_value};
+use only1mcp_files::{
+    DesiredRecord, Document, FileError, SecretPlaceholder, Sources, read, read_cases, to_value,
+};
 use only1mcp_proto::admin as pb;
 
 /// The largest text from standard input.
@@ -118,8 +120,8 @@ impl FilesArgs {
 }
 
 /// Returns the tenant of a record, unless it names none.
-fn tenant_named(wanted: &Wanted) -> Option<String> {
-    let (group, record) = to_value(&wanted.record, SecretsAs::Nothing)?;
+fn tenant_named(wanted: &DesiredRecord) -> Option<String> {
+    let (group, record) = to_value(&wanted.record, SecretPlaceholder::Nothing)?;
     Some(record.get(if group == "tenants" { "id" } else { "tenant" })?.as_str()?.to_owned())
 }
 
@@ -134,7 +136,7 @@ fn input() -> anyhow::Result<String> {
 }
 
 /// Returns the errors of files, one per line.
-pub(super) fn list(faults: &[Fault]) -> String {
+pub(super) fn list(faults: &[FileError]) -> String {
     let lines: Vec<String> = faults.iter().map(ToString::to_string).collect();
     let many = if lines.len() == 1 { String::new() } else { format!("{} errors:\n", lines.len()) };
     format!("{many}{}", lines.join("\n"))

@@ -1,7 +1,7 @@
 //! `ctl get` and `ctl delete`.
 
 use clap::Args;
-use only1mcp_files::{SecretsAs, kind_named, to_value, to_yaml};
+use only1mcp_files::{SecretPlaceholder, kind_named, to_value, to_yaml};
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 use tonic::Status;
@@ -60,7 +60,7 @@ pub(super) async fn get(session: &Session, args: GetArgs) -> anyhow::Result<()> 
     if let Some(id) = args.id {
         let found = find(session, RecordArgs { kind: args.kind, id, tenant: args.tenant }).await?;
         if session.printer.is_table() {
-            return line(to_yaml(found.record.as_slice(), SecretsAs::Variables)?.trim_end());
+            return line(to_yaml(found.record.as_slice(), SecretPlaceholder::Variables)?.trim_end());
         }
         return session.printer.record(&to_json(&found));
     }
@@ -88,7 +88,7 @@ fn summarize(record: &mut Value) {
 
 fn to_json(known: &pb::KnownRecord) -> Value {
     let name = known.name.clone().unwrap_or_default();
-    let value = known.record.as_ref().and_then(|record| to_value(record, SecretsAs::Nothing));
+    let value = known.record.as_ref().and_then(|record| to_value(record, SecretPlaceholder::Nothing));
     json!({
         "kind": name.kind,
         "tenant": name.tenant,

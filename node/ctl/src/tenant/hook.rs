@@ -59,9 +59,13 @@ pub(super) struct Hook {
 impl Hook {
     /// Returns the executable in the directory that has the action's name.
     /// Errors: it exists but is unsafe or not executable.
-    pub(super) fn find(folder: Option<&Path>, action: &str, timeout_ms: u64) -> anyhow::Result<Option<Self>> {
+    pub(super) fn find(
+        directory: Option<&Path>,
+        action: &str,
+        timeout_ms: u64,
+    ) -> anyhow::Result<Option<Self>> {
         check_name(action)?;
-        let Some(folder) = folder else { return Ok(None) };
+        let Some(directory) = directory else { return Ok(None) };
         let mode = |path: &Path| {
             let found =
                 std::fs::metadata(path).map_err(|why| anyhow!("{}: {why} (HOOK_UNFIT)", path.display()))?;
@@ -69,8 +73,8 @@ impl Hook {
             ensure!(mode & 0o002 == 0, "everybody may change {shown}: run `chmod o-w` on it (HOOK_UNFIT)");
             Ok((found.is_dir(), mode))
         };
-        ensure!(mode(folder)?.0, "{} is not a directory (HOOK_UNFIT)", folder.display());
-        let program = std::path::absolute(folder.join(action))?;
+        ensure!(mode(directory)?.0, "{} is not a directory (HOOK_UNFIT)", directory.display());
+        let program = std::path::absolute(directory.join(action))?;
         if program.symlink_metadata().is_err_and(|why| why.kind() == std::io::ErrorKind::NotFound) {
             return Ok(None);
         }

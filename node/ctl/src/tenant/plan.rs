@@ -66,13 +66,13 @@ impl Plan {
             lines += &format!("\n  {name} {}", needs(*instead));
         }
         if !names.is_empty() {
-            let folder = options
+            let directory = options
                 .hooks
                 .as_ref()
                 .map_or("the directory that --hooks names".into(), |path| path.display().to_string());
             bail!(
                 "nothing was begun, because nobody would do these actions:{lines}\nA hook is a program with the action's \
-                 name in {folder}. To go without them, add --skip {} (HOOK_MISSING)",
+                 name in {directory}. To go without them, add --skip {} (HOOK_MISSING)",
                 names.join(",")
             );
         }

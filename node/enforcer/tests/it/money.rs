@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use only1mcp_cluster::Used;
+use only1mcp_cluster::ReportedUsage;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::{CallOutcome, Record};
 use only1mcp_domain::cost::Cost;
@@ -74,12 +74,15 @@ async fn world() -> World {
     .await
 }
 
-pub fn output(tokens: u64) -> Used {
+pub fn output(tokens: u64) -> ReportedUsage {
     let amounts = Amounts::default().with(Meter::Output, tokens).with(Meter::Call, 1);
-    Used { amounts: amounts.with(Meter::Second, 5).with(Meter::Byte, 9), model: Some("m1-x".to_owned()) }
+    ReportedUsage {
+        amounts: amounts.with(Meter::Second, 5).with(Meter::Byte, 9),
+        model: Some("m1-x".to_owned()),
+    }
 }
 
-async fn end(admitted: &Admitted, outcome: CallOutcome, used: &Used) {
+async fn end(admitted: &Admitted, outcome: CallOutcome, used: &ReportedUsage) {
     admitted.settle(outcome, Digest([6; 32]), 9, used).await.unwrap();
 }
 
@@ -203,9 +206,10 @@ fn free_calls(state: &mut State) {
 async fn unknown_usage_costs_the_hold() {
     let world = world().await;
     let (mut dollars, mut calls) = (0, 0);
-    let unknown = Used::default();
+    let unknown = ReportedUsage::default();
     // What the gateway reports for an answer without readable usage.
-    let counted = Used { amounts: Amounts::default().with(Meter::Call, 1).with(Meter::Byte, 3), model: None };
+    let counted =
+        ReportedUsage { amounts: Amounts::default().with(Meter::Call, 1).with(Meter::Byte, 3), model: None };
     for (outcome, used) in [
         (CallOutcome::Success, &counted),
         (CallOutcome::UpstreamFailed, &unknown),
@@ -226,7 +230,7 @@ async fn unsent_call_costs_only_the_call_itself() {
     let world = world().await;
     let admitted = world.admit().await.unwrap();
     let nothing = Meter::ALL.into_iter().fold(Amounts::default(), |all, meter| all.with(meter, 0));
-    end(&admitted, CallOutcome::UpstreamFailed, &Used { amounts: nothing, model: None }).await;
+    end(&admitted, CallOutcome::UpstreamFailed, &ReportedUsage { amounts: nothing, model: None }).await;
     wait_until_posted(&world, 0, 0, 1).await;
 }
 
@@ -376,7 +380,7 @@ async fn call_cancelled_in_line_holds_nothing() {
             () = world.wait_until("it waits", |state| !state.ledger.waiters.is_empty()) => {}
         }
     }
-    end(&first, CallOutcome::Success, &Used::default()).await;
+    end(&first, CallOutcome::Success, &ReportedUsage::default()).await;
     world.wait_until("it is posted", |_| world.posted()["budget/few"] == (1, 0)).await;
     tokio::time::timeout(std::time::Duration::from_secs(30), async {
         while !world.enforcer.held().is_empty() {

@@ -8,17 +8,17 @@ use only1mcp_domain::activity::{ItemKind, Record};
 use only1mcp_domain::decide::{Hints, Reason};
 use only1mcp_domain::ids::{Digest, GrantId, PrincipalId, RecordId, TenantId, UpstreamId};
 use only1mcp_domain::model::{ArgumentCondition, CallConditions, Constraints};
-use only1mcp_enforcer::{CallFacts, ClusterPort as _, Route};
+use only1mcp_enforcer::{CallFacts, ClusterPort as _, CompiledRoute};
 use tokio::time::Instant;
 
 use crate::world::{NOW, TOOL, World, acme, grant};
 
-fn route(world: &World, facts: &CallFacts, item: &str) -> Arc<Route> {
+fn route(world: &World, facts: &CallFacts, item: &str) -> Arc<CompiledRoute> {
     world.enforcer.view().route(facts.route_key(&UpstreamId::new("demo").unwrap(), item))
 }
 
 /// All calls have the same digest, so that it cannot stand in for their arguments.
-async fn call(world: &World, route: &Route, facts: &CallFacts) -> Result<(), Reason> {
+async fn call(world: &World, route: &CompiledRoute, facts: &CallFacts) -> Result<(), Reason> {
     let deadline = Instant::now() + Duration::from_secs(2);
     let admitted = world.enforcer.admit_on(route, facts, ItemKind::Tool, Digest([5; 32]), deadline).await;
     admitted.map(drop).map_err(|refused| refused.reason)

@@ -8,17 +8,17 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Digest, PrincipalId, UpstreamId};
 use only1mcp_domain::limits::ROUTES_MAX;
 use only1mcp_domain::model::{Constraints, Measure};
-use only1mcp_enforcer::{CallFacts, ClusterPort as _, Route};
+use only1mcp_enforcer::{CallFacts, ClusterPort as _, CompiledRoute};
 use tokio::time::Instant;
 
 use crate::world::{World, budget, grant};
 
-fn route(world: &World, tool: usize) -> Arc<Route> {
+fn route(world: &World, tool: usize) -> Arc<CompiledRoute> {
     let (upstream, item) = (UpstreamId::new("demo").unwrap(), format!("demo__{tool}"));
     world.enforcer.view().route(World::facts().route_key(&upstream, &item))
 }
 
-async fn refusal(world: &World, route: &Route, facts: CallFacts) -> Option<Reason> {
+async fn refusal(world: &World, route: &CompiledRoute, facts: CallFacts) -> Option<Reason> {
     world.enforcer.wait_view(world.cluster.state().last_applied).await;
     let deadline = Instant::now() + Duration::from_secs(2);
     let admitted = world.enforcer.admit_on(route, &facts, ItemKind::Tool, Digest([5; 32]), deadline).await;

@@ -240,7 +240,7 @@ impl World {
             clock: Arc::new(Wall(Instant::now())),
             entropy: Arc::new(Counter::default()),
             zones: Arc::new(SystemZones),
-            personal: Arc::new(only1mcp_cluster::NoSealing),
+            personal: Arc::new(only1mcp_cluster::NoEncryption),
         };
         let (enforcer, running) = start(&parts).await;
         Self { cluster, enforcer, parts, journal, running }

@@ -8,7 +8,7 @@ use only1mcp_domain::model::Mask;
 use only1mcp_domain::price::Metering;
 use only1mcp_enforcer::{Admitted, CallFacts, RouteKey};
 use only1mcp_gateway::ports::{
-    Admission, AdmittedCall, CallRequest, CallerInfo, Ending, Identity, Receipt, Refused, Route,
+    Admission, AdmittedCall, CallCompletion, CallRequest, CallerInfo, Identity, Receipt, Refused, Route,
     UpstreamDirectory as _,
 };
 
@@ -41,17 +41,17 @@ impl AdmittedCall for EnforcedCall {
         self.0.masks()
     }
 
-    fn complete(&self, ending: Ending) -> BoxFuture<'_, Result<(), Refused>> {
+    fn complete(&self, ending: CallCompletion) -> BoxFuture<'_, Result<(), Refused>> {
         Box::pin(async move {
-            let Ending { outcome, result_digest, result_bytes, used, taken_out } = ending;
-            self.0.took_out(taken_out);
+            let CallCompletion { outcome, result_digest, result_bytes, used, masked: taken_out } = ending;
+            self.0.record_masked(taken_out);
             self.0.settle(outcome, result_digest, result_bytes, &used).await
         })
     }
 }
 
 impl Admission for GatewayPort {
-    type Compiled = Arc<only1mcp_enforcer::Route>;
+    type Compiled = Arc<only1mcp_enforcer::CompiledRoute>;
 
     fn route(&self, caller: &CallerInfo, upstream: &UpstreamId, item: &str) -> Option<Route<Self::Compiled>> {
         let Identity { tenant: caller_tenant, principal, key } = &caller.identity;

@@ -6,12 +6,12 @@ use only1mcp_domain::command::{Actor, Command, Entry, Via};
 use only1mcp_domain::ids::{CommandId, RecordId, RuleId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    Approval, ApprovalChange, ApprovalStatus, ApprovalStep, Confidential, SlotPart, Wanted,
+    Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Confidential, SlotPart,
 };
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_enforcer::{CallFacts, View};
 use only1mcp_gateway::ports::{
-    Approvals, CallerInfo, ClusterView as _, NotParked, Parking, Pending, Verdict,
+    ApprovalError, ApprovalRequest, Approvals, CallerInfo, ClusterView as _, PendingApproval, Verdict,
 };
 use tokio::time::{Duration, Instant, sleep};
 
@@ -27,8 +27,8 @@ fn own<'v>(view: &'v View, caller: &CallerInfo, id: &RecordId) -> Option<&'v App
     found.filter(|found| (&found.tenant, &found.principal) == (&who.tenant, &who.principal))
 }
 
-fn pending(view: &View, approval: &Approval) -> Pending {
-    Pending {
+fn pending(view: &View, approval: &Approval) -> PendingApproval {
+    PendingApproval {
         id: approval.id.clone(),
         rule: approval.rule.clone(),
         verdict: match approval.status {
@@ -65,23 +65,30 @@ impl GatewayPort {
     }
 
     /// Checks what would keep the call from being parked whatever the cluster has decided meanwhile.
-    fn check_parking(&self, Parking { caller, arguments, .. }: &Parking<'_>) -> Result<(), NotParked> {
+    fn check_parking(
+        &self,
+        ApprovalRequest { caller, arguments, .. }: &ApprovalRequest<'_>,
+    ) -> Result<(), ApprovalError> {
         let state = self.state();
         if state.feature_level() < limits::FEATURE_LEVEL_POLICY {
-            return Err(NotParked::NotYet);
+            return Err(ApprovalError::NotYet);
         }
         // An impersonator could approve their own call.
         let is_own_key =
             state.api_keys.get(&caller.identity.key).is_some_and(|key| key.value.run_as.is_none());
         if !is_own_key || caller.identity.tenant != caller.tenant {
-            return Err(NotParked::Foreign);
+            return Err(ApprovalError::Foreign);
         }
         let bytes_max = limits::APPROVAL_ARGUMENTS_BYTES_MAX;
-        if arguments.len() > bytes_max { Err(NotParked::TooLarge { bytes_max }) } else { Ok(()) }
+        if arguments.len() > bytes_max { Err(ApprovalError::TooLarge { bytes_max }) } else { Ok(()) }
     }
 
-    async fn find_or_ask(&self, parking: &Parking<'_>, rule: &RuleId) -> Result<Option<Pending>, NotParked> {
-        let Parking { caller, item, argument_digest: digest, .. } = *parking;
+    async fn find_or_ask(
+        &self,
+        parking: &ApprovalRequest<'_>,
+        rule: &RuleId,
+    ) -> Result<Option<PendingApproval>, ApprovalError> {
+        let ApprovalRequest { caller, item, argument_digest: digest, .. } = *parking;
         let find = || {
             let view = self.enforcer.view();
             let all =
@@ -95,14 +102,16 @@ impl GatewayPort {
             return Ok(Some(found));
         }
         let id = RecordId::new(CommandId(self.enforcer.random()).to_string().get(..20).unwrap_or_default());
-        let id = id.map_err(|why| NotParked::Rejected(why.to_string()))?;
+        let id = id.map_err(|why| ApprovalError::Rejected(why.to_string()))?;
         let secrets = Confidential::new(parking.arguments.to_string());
         let step = ApprovalStep::Park { item: item.to_owned(), digest, rule: rule.clone(), secrets };
-        match self.take_step(caller, &id, step).await.ok_or(NotParked::Unavailable)? {
+        match self.take_step(caller, &id, step).await.ok_or(ApprovalError::Unavailable)? {
             // An equal call was quicker, or the rule has just been changed.
             Ok(()) | Err(Rejection::AlreadyExists { .. } | Rejection::NotFound { .. }) => {}
-            Err(bound @ Rejection::LimitReached { .. }) => return Err(NotParked::TooMany(bound.to_string())),
-            Err(other) => return Err(NotParked::Rejected(other.to_string())),
+            Err(bound @ Rejection::LimitReached { .. }) => {
+                return Err(ApprovalError::TooMany(bound.to_string()));
+            }
+            Err(other) => return Err(ApprovalError::Rejected(other.to_string())),
         }
         let found = find();
         if found.is_none() {
@@ -115,8 +124,8 @@ impl GatewayPort {
 impl Approvals for GatewayPort {
     fn park<'a>(
         &'a self,
-        parking: Parking<'a>,
-    ) -> BoxFuture<'a, Result<Option<Pending>, (RuleId, NotParked)>> {
+        parking: ApprovalRequest<'a>,
+    ) -> BoxFuture<'a, Result<Option<PendingApproval>, (RuleId, ApprovalError)>> {
         Box::pin(async move {
             let facts = CallFacts {
                 arguments: Some(parking.arguments.clone()),
@@ -125,22 +134,22 @@ impl Approvals for GatewayPort {
             };
             let argument_digest =
                 self.enforcer.recorded_digest(&facts, parking.item, parking.argument_digest);
-            let parking = Parking { argument_digest, ..parking };
+            let parking = ApprovalRequest { argument_digest, ..parking };
             let asking = || self.enforcer.rule_that_asks(&facts, parking.item, parking.argument_digest);
             let Some(rule) = asking() else { return Ok(None) };
             self.check_parking(&parking).map_err(|why| (rule.clone(), why))?;
             // An approver may have decided a moment ago, at another node.
             if !self.catch_up().await {
-                return Err((rule, NotParked::Unavailable));
+                return Err((rule, ApprovalError::Unavailable));
             }
             let Some(rule) = asking() else { return Ok(None) };
             self.find_or_ask(&parking, &rule).await.map_err(|why| (rule.clone(), why))
         })
     }
 
-    fn of_call(&self, caller: &CallerInfo, id: &RecordId) -> Vec<Pending> {
+    fn of_call(&self, caller: &CallerInfo, id: &RecordId) -> Vec<PendingApproval> {
         let view = self.enforcer.view();
-        let Some(Approval { tenant, principal, wanted: Wanted::Call { item, digest }, .. }) =
+        let Some(Approval { tenant, principal, wanted: ApprovalSubject::Call { item, digest }, .. }) =
             own(&view, caller, id)
         else {
             return Vec::new();

@@ -6,9 +6,9 @@ use futures_util::future::BoxFuture;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::{ApiKey, NodeRole, PrincipalKind, Protocol, TokenRule};
-use only1mcp_gateway::ports::{Authentication, Identity, Login, TokenRefused};
+use only1mcp_gateway::ports::{Authentication, Identity, LoginMetadata, TokenRefused};
 use only1mcp_identity::{Token, TokenError};
-use only1mcp_login::without_server;
+use only1mcp_login::strip_virtual_server;
 use tokio::time::{Duration, timeout};
 
 use super::GatewayPort;
@@ -62,7 +62,7 @@ impl GatewayPort {
             principal: key.principal.clone(),
             key: key.id.clone(),
         };
-        Some(key.map(identity).ok_or(TokenError::Ended))
+        Some(key.map(identity).ok_or(TokenError::LoginEnded))
     }
 }
 
@@ -83,14 +83,14 @@ impl Authentication for GatewayPort {
                 self.enforcer.unauthenticated(source);
                 match why {
                     TokenError::Scope(scopes) => TokenRefused::LacksScope(scopes),
-                    TokenError::NotNow => TokenRefused::Unavailable,
+                    TokenError::Unavailable => TokenRefused::Unavailable,
                     why => TokenRefused::Invalid(why.to_string()),
                 }
             })
         })
     }
 
-    fn login(&self, tenant: &TenantId, address: &str) -> Option<Login> {
+    fn login(&self, tenant: &TenantId, address: &str) -> Option<LoginMetadata> {
         let view = self.enforcer.view();
         let (state, now) = (&view.state, view.now());
         let is_here = |resource: &String| {
@@ -99,7 +99,7 @@ impl Authentication for GatewayPort {
         };
         for provider in state.browser_providers(tenant) {
             let resources = state.tenants.get(tenant).map(|record| provider.resources(&record.value));
-            let base = without_server(address);
+            let base = strip_virtual_server(address);
             let scheme = resources
                 .iter()
                 .flatten()
@@ -108,13 +108,13 @@ impl Authentication for GatewayPort {
             if let Some(resource) = scheme
                 .map(|(scheme, own)| format!("{scheme}://{}", if base == address { own } else { address }))
             {
-                return Some(Login { resource, issuers: vec![provider.own_issuer()] });
+                return Some(LoginMetadata { resource, issuers: vec![provider.own_issuer()] });
             }
         }
         let mut trusted =
             state.login_providers(tenant).filter(|provider| provider.protocol() == Protocol::Tokens);
         if let Some(provider) = trusted.find(|provider| is_here(&provider.audience)) {
-            return Some(Login {
+            return Some(LoginMetadata {
                 resource: provider.audience.clone(),
                 issuers: vec![provider.issuer.clone()],
             });
@@ -128,14 +128,14 @@ impl Authentication for GatewayPort {
             owner.is_some_and(|owner| owner.value.kind == PrincipalKind::Person)
         };
         let keys = state.lookup.token_keys(tenant).filter_map(|id| state.api_keys.get(id));
-        let mut login: Option<Login> = None;
+        let mut login: Option<LoginMetadata> = None;
         for key in keys.map(|record| &record.value) {
             // Anybody may ask, so the cheapest question comes first.
             let Some(rule) = key.token.as_deref().filter(|rule| is_for_address(rule)) else { continue };
             if key.check(now).is_err() || !is_of_person(key) {
                 continue;
             }
-            let new = || Login { resource: rule.audience.clone(), issuers: Vec::new() };
+            let new = || LoginMetadata { resource: rule.audience.clone(), issuers: Vec::new() };
             let issuers = &mut login.get_or_insert_with(new).issuers;
             // They come ordered by issuer.
             if issuers.last() != Some(&rule.issuer) {

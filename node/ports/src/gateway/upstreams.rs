@@ -7,10 +7,12 @@ use only1mcp_cluster::{NoToken, TokenRequest};
 use only1mcp_domain::apply::Holdings;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
-use only1mcp_domain::model::{Quota, Sighting, Upstream};
+use only1mcp_domain::model::{Quota, ToolObservation, Upstream};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::state::State;
-use only1mcp_gateway::ports::{CallerInfo, ClusterView as _, Confinement, UpstreamAccess, UpstreamDirectory};
+use only1mcp_gateway::ports::{
+    CallerInfo, ClusterView as _, ProcessLimits, UpstreamAccess, UpstreamDirectory,
+};
 use tokio::time::{Instant, timeout};
 
 use super::{GatewayPort, PROPOSAL_DEADLINE};
@@ -57,9 +59,9 @@ impl UpstreamDirectory for GatewayPort {
         upstreams.filter(|upstream| holdings.sees_some_item_of(&upstream.id, elsewhere)).collect()
     }
 
-    fn record_tools(&self, sighting: Sighting) -> BoxFuture<'_, bool> {
+    fn record_tools(&self, sighting: ToolObservation) -> BoxFuture<'_, bool> {
         Box::pin(async move {
-            let entry = Entry::of_node(self.node(), self.enforcer.now(), Command::SeeTools(sighting));
+            let entry = Entry::of_node(self.node(), self.enforcer.now(), Command::RecordTools(sighting));
             let outcome = self.cluster.propose(entry, Instant::now() + PROPOSAL_DEADLINE).await;
             let Ok(Ok(Outcome::Done { log_index })) = outcome else { return false };
             timeout(PROPOSAL_DEADLINE, self.enforcer.wait_view(log_index)).await.is_ok()
@@ -76,7 +78,7 @@ impl UpstreamAccess for GatewayPort {
         self.logins.identity_token((&caller.identity.tenant, &caller.identity.principal), upstream)
     }
 
-    fn confinement(&self, tenant: &TenantId) -> Option<Confinement> {
+    fn confinement(&self, tenant: &TenantId) -> Option<ProcessLimits> {
         let view = self.enforcer.view();
         let quotas = view
             .state
@@ -92,6 +94,6 @@ impl UpstreamAccess for GatewayPort {
         let cpus = cpu.map(|millicores| millicores.div_ceil(1_000).max(1));
         // The running binary, even if its file was replaced.
         let program = "/proc/self/exe".into();
-        (memory_mib.is_some() || cpus.is_some()).then_some(Confinement { program, memory_mib, cpus })
+        (memory_mib.is_some() || cpus.is_some()).then_some(ProcessLimits { program, memory_mib, cpus })
     }
 }

@@ -12,7 +12,7 @@ use crate::serve::listed::first_key::ADMINISTRATOR;
 use crate::serve::member::Authorities;
 use crate::serve::members::first_entry;
 use crate::serve::members::join;
-use crate::tls::{self, Keeper};
+use crate::tls::{self, CertificateStore};
 use crate::{keys, pki};
 
 /// The timeout for a key service.
@@ -48,10 +48,10 @@ pub fn certificates(config: &NodeConfig, now_ms: u64, report: &mut CheckReport) 
 fn certificate(files: &TlsFiles, now_ms: u64) -> anyhow::Result<String> {
     let TlsFiles { cert, key, ca } = files.clone();
     let shown = cert.display().to_string();
-    let keeper = Keeper::load(tls::TlsFiles { certificate: cert, key, ca })?;
-    let about = pki::describe(&keeper.certificate_der())?;
+    let cert_store = CertificateStore::load(tls::TlsFiles { certificate: cert, key, ca })?;
+    let about = pki::describe(&cert_store.certificate_der())?;
     ensure!(
-        pki::valid_from_ms(&keeper.certificate_der())? <= now_ms,
+        pki::valid_from_ms(&cert_store.certificate_der())? <= now_ms,
         "{shown} is valid from {} on, which this host's clock has not reached: set the clock",
         about.not_before
     );

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Context as _, anyhow, ensure};
-use only1mcp_storage::{DataFolder, StorageError, free_bytes};
+use only1mcp_storage::{DataDirectory, StorageError, free_bytes};
 use rustix::fs::{Access, access};
 
 use super::report::CheckReport;
@@ -23,7 +23,7 @@ const SET_BACK_MS_MAX: u64 = 3_600_000;
 pub enum DirectoryState {
     /// It does not exist yet, or is empty.
     New,
-    Found(DataFolder),
+    Found(DataDirectory),
     /// A node runs on it.
     InUse,
     Unusable(StorageError),
@@ -34,7 +34,7 @@ impl DirectoryState {
         if !config.data_dir.join("lock").exists() {
             return Self::New;
         }
-        match DataFolder::existing(&config.data_dir) {
+        match DataDirectory::existing(&config.data_dir) {
             Ok(directory) => Self::Found(directory),
             Err(StorageError::Locked { .. }) => Self::InUse,
             Err(error) => Self::Unusable(error),

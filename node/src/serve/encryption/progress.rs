@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
-use crate::serve::encryption::unused_keys::KeyPlaces;
+use crate::serve::encryption::unused_keys::KeyUsage;
 
 /// The progress of re-encryption, counted since the node started.
 #[derive(Default)]
@@ -17,7 +17,7 @@ pub struct Progress {
     pub(super) rounds: AtomicU64,
     pub(super) dropped: AtomicU64,
     /// The places that use each key, as of the last check.
-    pub(super) named: Mutex<KeyPlaces>,
+    pub(super) named: Mutex<KeyUsage>,
 }
 
 /// A snapshot of [`Progress`].

@@ -91,7 +91,7 @@ impl Reencryptor {
     /// Finds out which data keys are used, and drops the others.
     pub(super) async fn drop_unused(&self) -> anyhow::Result<()> {
         let progress = self.rotation.progress();
-        let looked = self.stored.find_key_uses(self.rotation.sealer()).await?;
+        let looked = self.stored.find_key_uses(self.rotation.encryptor()).await?;
         let ids = self.rotation.ring().await.data_keys().into_iter().map(|(id, _, _)| id);
         let unused = looked.unused(ids);
         *progress.named.lock().unwrap_or_else(PoisonError::into_inner) = looked.named;
@@ -115,7 +115,7 @@ impl Reencryptor {
         let mut after = Some(Vec::new());
         while let Some(from) = after {
             let engine = self.stored.engine.clone();
-            let step = blocking(move || engine.reseal(&from, ROWS)).await?;
+            let step = blocking(move || engine.reencrypt(&from, ROWS)).await?;
             progress.rows.fetch_add(to_u64(step.rows), Ordering::Relaxed);
             progress.bytes.fetch_add(to_u64(step.bytes), Ordering::Relaxed);
             self.pause(to_u64(step.bytes.max(step.rows.saturating_mul(ROW_BYTES)))).await;
@@ -126,13 +126,13 @@ impl Reencryptor {
         let segments = self.stored.segments.clone();
         for address in blocking(move || segments.addresses()).await? {
             let segments = self.stored.segments.clone();
-            let bytes = blocking(move || segments.reseal(&address)).await?;
+            let bytes = blocking(move || segments.reencrypt(&address)).await?;
             progress.segments.fetch_add(1, Ordering::Relaxed);
             progress.bytes.fetch_add(bytes, Ordering::Relaxed);
             self.pause(bytes).await;
         }
         let (directory, rotation) = (self.stored.directory.clone(), self.rotation.clone());
-        let bytes = blocking(move || proofs::reencrypt_signing_key(&directory, rotation.sealer())).await?;
+        let bytes = blocking(move || proofs::reencrypt_signing_key(&directory, rotation.encryptor())).await?;
         progress.bytes.fetch_add(bytes, Ordering::Relaxed);
         progress.rounds.fetch_add(1, Ordering::Relaxed);
         let bytes = progress.status().bytes.saturating_sub(before);

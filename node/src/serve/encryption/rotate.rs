@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use only1mcp_keys::{KeyRing, RingError};
-use only1mcp_storage::{DataFolder, Key32, Sealer};
+use only1mcp_storage::{DataDirectory, Encryptor, Key32};
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
@@ -27,9 +27,9 @@ const SEALED_STEP: u64 = 1 << 20;
 const DAY_MS: u64 = 86_400_000;
 
 pub struct Rotation {
-    directory: Arc<DataFolder>,
+    directory: Arc<DataDirectory>,
     ring: tokio::sync::Mutex<KeyRing>,
-    sealer: Arc<Sealer>,
+    encryptor: Arc<Encryptor>,
     source: Source,
     age_ms_max: u64,
     bytes_max: u64,
@@ -71,13 +71,13 @@ impl KeyCounters {
 }
 
 impl Rotation {
-    pub fn new(directory: Arc<DataFolder>, opened: &Opened, source: &Source, config: &KeysConfig) -> Self {
+    pub fn new(directory: Arc<DataDirectory>, opened: &Opened, source: &Source, config: &KeysConfig) -> Self {
         let counters = KeyCounters::default();
         counters.update_keys(&opened.ring);
         match directory.sealed_bytes() {
             Ok(sealed) => {
                 if let Some((data_key, bytes)) = sealed {
-                    opened.sealer.add_sealed_bytes(data_key, bytes);
+                    opened.encryptor.add_sealed_bytes(data_key, bytes);
                 }
             }
             Err(error) => {
@@ -87,7 +87,7 @@ impl Rotation {
         Self {
             directory,
             ring: tokio::sync::Mutex::new(opened.ring.clone()),
-            sealer: opened.sealer.clone(),
+            encryptor: opened.encryptor.clone(),
             source: source.clone(),
             age_ms_max: u64::from(config.rotate_days).saturating_mul(DAY_MS),
             bytes_max: u64::from(config.rotate_gib) << 30,
@@ -155,7 +155,7 @@ impl Rotation {
         let recovery = self.source.recovery.as_deref();
         let (id, key) =
             ring.rotate(&self.directory, self.source.provider.as_ref(), recovery, HostClock.now_ms()).await?;
-        self.sealer.use_key(id, key)?;
+        self.encryptor.use_key(id, key)?;
         self.sealed_noted.store(0, Ordering::Relaxed);
         self.counters.update_keys(&ring);
         self.counters.rotated.fetch_add(1, Ordering::Relaxed);
@@ -169,12 +169,12 @@ impl Rotation {
         let mut ring = self.ring.lock().await;
         ring.drop_data_keys(&self.directory, unused)?;
         self.counters.update_keys(&ring);
-        self.sealer.forget(unused);
+        self.encryptor.forget(unused);
         Ok(())
     }
 
-    pub fn sealer(&self) -> &Sealer {
-        &self.sealer
+    pub fn encryptor(&self) -> &Encryptor {
+        &self.encryptor
     }
 
     /// Stores how much the current data key has encrypted, for the next process. A crash loses what was encrypted
@@ -182,9 +182,9 @@ impl Rotation {
     pub async fn note_sealed(&self) -> Result<(), RingError> {
         // The lock keeps another data key from coming into use meanwhile.
         let _ring = self.ring.lock().await;
-        let sealed = self.sealer.sealed_bytes();
+        let sealed = self.encryptor.sealed_bytes();
         if sealed.saturating_sub(self.sealed_noted.load(Ordering::Relaxed)) >= SEALED_STEP {
-            self.directory.write_sealed_bytes(self.sealer.current(), sealed)?;
+            self.directory.write_sealed_bytes(self.encryptor.current(), sealed)?;
             self.sealed_noted.store(sealed, Ordering::Relaxed);
         }
         Ok(())
@@ -240,7 +240,7 @@ impl Rotation {
 
     /// Returns the id of the current data key.
     pub fn sealing_key(&self) -> u32 {
-        self.sealer.current()
+        self.encryptor.current()
     }
 
     /// Returns the number of data keys in the ring.
@@ -286,7 +286,7 @@ impl Rotation {
             if let Err(error) = self.note_sealed().await {
                 tracing::warn!(code = "SEALED_BYTES_UNKNOWN", %error, "the number of bytes encrypted under the data key could not be stored");
             }
-            if self.is_due(now_ms, self.sealer.sealed_bytes()).await
+            if self.is_due(now_ms, self.encryptor.sealed_bytes()).await
                 && let Err(error) = self.rotate().await
             {
                 self.counters.failed.fetch_add(1, Ordering::Relaxed);
@@ -313,7 +313,7 @@ mod tests {
     const NOW_MS: u64 = 1_800_000_000_000;
 
     async fn rotation(directory: &std::path::Path, keys: &std::path::Path) -> Rotation {
-        let directory = Arc::new(DataFolder::open(directory).unwrap());
+        let directory = Arc::new(DataDirectory::open(directory).unwrap());
         let provider = Arc::new(KeyFile::create(&keys.join("keys.json")).unwrap());
         let source = Source { provider, recovery: None };
         let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
@@ -373,12 +373,12 @@ mod tests {
         let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let first = rotation(directory.path(), keys.path()).await;
         let (data_key, step) = (first.sealing_key(), usize::try_from(SEALED_STEP).unwrap());
-        first.sealer().seal_file("small", &vec![7; step / 2]).unwrap();
+        first.encryptor().encrypt_file("small", &vec![7; step / 2]).unwrap();
         first.note_sealed().await.unwrap();
         assert_eq!(first.directory.sealed_bytes().unwrap(), None, "coarse steps");
-        first.sealer().seal_file("large", &vec![7; step / 2]).unwrap();
+        first.encryptor().encrypt_file("large", &vec![7; step / 2]).unwrap();
         first.note_sealed().await.unwrap();
-        let sealed = first.sealer().sealed_bytes();
+        let sealed = first.encryptor().sealed_bytes();
         assert_eq!(first.directory.sealed_bytes().unwrap(), Some((data_key, sealed)));
         let (directory, source) = (first.directory.clone(), first.source.clone());
         let again = async || {
@@ -387,11 +387,11 @@ mod tests {
             Rotation::new(directory.clone(), &opened, &source, &KeysConfig::default())
         };
         let second = again().await;
-        assert_eq!(second.sealer().sealed_bytes(), sealed);
+        assert_eq!(second.encryptor().sealed_bytes(), sealed);
         second.rotate().await.unwrap();
-        assert_eq!(again().await.sealer().sealed_bytes(), 0, "of another data key");
+        assert_eq!(again().await.encryptor().sealed_bytes(), 0, "of another data key");
         std::fs::write(directory.root().join("sealed-bytes"), "damaged").unwrap();
-        assert_eq!(again().await.sealer().sealed_bytes(), 0, "no reason not to start");
+        assert_eq!(again().await.encryptor().sealed_bytes(), 0, "no reason not to start");
     }
 
     #[tokio::test]

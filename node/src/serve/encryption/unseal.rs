@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use only1mcp_keys::{KeyError, KeyRing, RingError};
-use only1mcp_storage::{DataFolder, Key32};
+use only1mcp_storage::{DataDirectory, Key32};
 use tokio::time::{Duration, sleep};
 
 use crate::config::NodeConfig;
@@ -24,11 +24,11 @@ pub struct Unsealed(Option<(Opened, Source)>);
 
 impl Unsealed {
     pub fn keys(&self) -> stores::Keys<'_> {
-        self.0.as_ref().map(|(opened, _)| &opened.sealer)
+        self.0.as_ref().map(|(opened, _)| &opened.encryptor)
     }
 
     /// Returns the generation keys that the directory holds.
-    pub fn generations(&self, directory: &DataFolder) -> anyhow::Result<BTreeMap<u32, Key32>> {
+    pub fn generations(&self, directory: &DataDirectory) -> anyhow::Result<BTreeMap<u32, Key32>> {
         match &self.0 {
             Some((opened, _)) => Ok(opened.generations.clone()),
             None => plain_generations(directory),
@@ -36,7 +36,7 @@ impl Unsealed {
     }
 
     /// Returns the rotation of the directory's keys; `None` if nothing is encrypted.
-    pub fn rotation(&self, directory: &Arc<DataFolder>, config: &NodeConfig) -> Option<Arc<Rotation>> {
+    pub fn rotation(&self, directory: &Arc<DataDirectory>, config: &NodeConfig) -> Option<Arc<Rotation>> {
         let (opened, source) = self.0.as_ref()?;
         Some(Arc::new(Rotation::new(directory.clone(), opened, source, &config.keys)))
     }
@@ -46,7 +46,7 @@ impl Unsealed {
 /// Errors: a problem that only the operator can solve.
 pub async fn unseal(
     config: &NodeConfig,
-    directory: &DataFolder,
+    directory: &DataDirectory,
     readiness: &Readiness,
 ) -> anyhow::Result<Unsealed> {
     let mut pause = AGAIN_MIN;
@@ -102,7 +102,7 @@ async fn wait(
 
 /// Checks that this node would get its keys if it were started now.
 /// Errors: the reason why it would not.
-pub async fn check_keys_available(config: &NodeConfig, directory: &DataFolder) -> anyhow::Result<()> {
+pub async fn check_keys_available(config: &NodeConfig, directory: &DataDirectory) -> anyhow::Result<()> {
     let Some(source) = keys::source(&config.keys).await? else { return Ok(()) };
     if let Some(ring) = KeyRing::read(directory)? {
         ring.open(source.provider.as_ref()).await?;

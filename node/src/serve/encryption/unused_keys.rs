@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 
 use only1mcp_storage::{
-    DataFolder, Engine, Journal, RaftLog, SealedHead, Sealer, SegmentCopy, Segments, StorageError,
+    CiphertextHeader, DataDirectory, Encryptor, Engine, Journal, RaftLog, SegmentCopy, Segments, StorageError,
 };
 use tokio::time::{Duration, sleep};
 
@@ -28,15 +28,15 @@ pub struct Stored {
     /// Weak, so that a check does not keep the files open: a node that restarts opens them again.
     pub log: Weak<dyn RaftLog>,
     pub journal: Weak<dyn Journal>,
-    pub directory: Arc<DataFolder>,
+    pub directory: Arc<DataDirectory>,
 }
 
 /// The places that use each data key, by the key's id.
-pub type KeyPlaces = BTreeMap<u32, BTreeSet<&'static str>>;
+pub type KeyUsage = BTreeMap<u32, BTreeSet<&'static str>>;
 
 /// The result of a check. Data that is still being written may use `oldest_key_in_use` or a newer key.
 pub struct KeyUses {
-    pub named: KeyPlaces,
+    pub named: KeyUsage,
     pub oldest_key_in_use: u32,
 }
 
@@ -50,10 +50,10 @@ impl KeyUses {
 impl Stored {
     /// Checks all stored data for the keys it uses, and makes the checked rows durable.
     /// Errors: something could not be read, so any key may be in use.
-    pub async fn find_key_uses(&self, sealer: &Sealer) -> Result<KeyUses, StorageError> {
+    pub async fn find_key_uses(&self, encryptor: &Encryptor) -> Result<KeyUses, StorageError> {
         // Read before the check: data written from here on uses this key or a newer one.
-        let oldest_key_in_use = sealer.oldest_key_in_use();
-        let mut named = KeyPlaces::new();
+        let oldest_key_in_use = encryptor.oldest_key_in_use();
+        let mut named = KeyUsage::new();
         let mut add = |place: &'static str, keys: BTreeSet<u32>| {
             for key in keys {
                 named.entry(key).or_default().insert(place);
@@ -106,7 +106,7 @@ impl Stored {
 
     fn signing_key(&self) -> Result<BTreeSet<u32>, StorageError> {
         let Some(stored) = self.directory.signing_key()? else { return Ok(BTreeSet::new()) };
-        let head = SealedHead::of(&stored).ok_or_else(|| StorageError::Corrupt {
+        let head = CiphertextHeader::of(&stored).ok_or_else(|| StorageError::Corrupt {
             what: "signing-key".into(),
             detail: "it is not encrypted".into(),
         })?;
@@ -144,19 +144,19 @@ mod tests {
     }
 
     async fn open(root: &std::path::Path, key_file: &std::path::Path) -> World {
-        let directory = Arc::new(DataFolder::open(root).unwrap());
+        let directory = Arc::new(DataDirectory::open(root).unwrap());
         let provider = if key_file.exists() { KeyFile::open(key_file) } else { KeyFile::create(key_file) };
         let provider = provider.unwrap();
         let source = Source { provider: Arc::new(provider), recovery: None };
         let owner = Owner { cluster: String::new(), node: "node-1".to_owned() };
         let opened = keys::open(&directory, &source, &owner, 1).await.unwrap();
-        let sealer = Some(&opened.sealer);
-        proofs::signing_key(&directory, sealer).unwrap();
-        let log = stores::log(directory.log(), sealer).unwrap();
-        let journal = stores::journal(directory.journal(), sealer).unwrap();
+        let encryptor = Some(&opened.encryptor);
+        proofs::signing_key(&directory, encryptor).unwrap();
+        let log = stores::log(directory.log(), encryptor).unwrap();
+        let journal = stores::journal(directory.journal(), encryptor).unwrap();
         let stored = Stored {
-            engine: stores::engine(&directory, sealer).unwrap(),
-            segments: stores::segments(FileSegments::open(directory.segments()).unwrap(), sealer),
+            engine: stores::engine(&directory, encryptor).unwrap(),
+            segments: stores::segments(FileSegments::open(directory.segments()).unwrap(), encryptor),
             log: Arc::downgrade(&log),
             journal: Arc::downgrade(&journal),
             directory: directory.clone(),
@@ -188,7 +188,7 @@ mod tests {
     }
 
     async fn places(world: &World, key: u32) -> Vec<&'static str> {
-        let looked = world.stored.find_key_uses(world.rotation.sealer()).await.unwrap();
+        let looked = world.stored.find_key_uses(world.rotation.encryptor()).await.unwrap();
         looked.named.get(&key).into_iter().flatten().copied().collect()
     }
 

@@ -10,7 +10,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{NodeRole, Offer, Principal, SubjectKey};
+use only1mcp_domain::model::{GenerationOffer, NodeRole, Principal, SubjectKey};
 use only1mcp_keys::{RingError, generation_check, new_generation_key};
 use tokio::time::{Duration, sleep, timeout};
 
@@ -182,7 +182,7 @@ async fn report_held(handle: &Handle, keys: &PersonalKeys, state: &State) -> any
     if state.erasure.held.get(&handle.node()) == Some(&held) {
         return Ok(false);
     }
-    propose(handle, Command::TellGenerations { node: handle.node(), held }).await?;
+    propose(handle, Command::ReportGenerations { node: handle.node(), held }).await?;
     Ok(true)
 }
 
@@ -215,10 +215,10 @@ async fn leader_command(own: NodeId, keys: &PersonalKeys, state: &State) -> anyh
     };
     let check = generation_check(&key);
     tracing::info!(generation, "the key of a new generation is offered to the members");
-    Ok(Some(Command::OfferGeneration(Offer { generation, check, node: own })))
+    Ok(Some(Command::OfferGeneration(GenerationOffer { generation, check, node: own })))
 }
 
-fn holders(state: &State, voters: &[NodeId], offer: &Offer) -> usize {
+fn holders(state: &State, voters: &[NodeId], offer: &GenerationOffer) -> usize {
     let holds = |node: &&NodeId| {
         let held = state.erasure.held.get(*node);
         held.is_some_and(|held| (held.newest, held.check) == (offer.generation, offer.check))

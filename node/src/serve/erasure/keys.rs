@@ -9,7 +9,9 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Held, Personal, Principal, Slot, SlotPart, Tags, WrappedKey};
+use only1mcp_domain::model::{
+    EncryptedSlot, HeldGenerations, Personal, Principal, SlotPart, Tags, WrappedKey,
+};
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_keys::{
@@ -66,7 +68,7 @@ fn no_generation_yet() -> KeyError {
 }
 
 /// Encrypts an address and a user agent under a person's key.
-fn context((id, key): (SubjectKeyId, Key32), ip: Option<IpAddr>, user_agent: &str) -> Option<Slot> {
+fn context((id, key): (SubjectKeyId, Key32), ip: Option<IpAddr>, user_agent: &str) -> Option<EncryptedSlot> {
     let ip = ip.map(|ip| ip.to_string()).unwrap_or_default();
     let fields = [("ip_address", ip.as_str()), ("user_agent", user_agent)];
     seal_slot((id, &key), SlotPart::Context, &fields)
@@ -140,7 +142,7 @@ impl PersonalKeys {
     }
 
     /// Returns the generations whose keys this node holds, as it reports them to the cluster; `None` if it holds none.
-    pub(super) fn held(&self, state: &State) -> Option<Held> {
+    pub(super) fn held(&self, state: &State) -> Option<HeldGenerations> {
         let level = state.feature_level();
         let reports_destruction = level >= limits::FEATURE_LEVEL_GENERATION_KEYS;
         let destroyed_at = TimestampMs(if reports_destruction { self.store.destroyed_at_ms() } else { 0 });
@@ -150,7 +152,7 @@ impl PersonalKeys {
         // A key that was removed here can still be opened until the key that wrapped it is destroyed.
         let reported = state.erasure.held.get(&self.handle.node()).map(|held| held.oldest);
         let oldest = reported.filter(|_| self.is_destruction_pending()).unwrap_or(*oldest).min(*oldest);
-        Some(Held { oldest, newest: *newest, check: generation_check(key), destroyed_at })
+        Some(HeldGenerations { oldest, newest: *newest, check: generation_check(key), destroyed_at })
     }
 
     /// Stores a generation key. Durable on return.
@@ -254,7 +256,7 @@ impl PersonalKeys {
         person: (&TenantId, &PrincipalId),
         ip: Option<IpAddr>,
         user_agent: &str,
-    ) -> Option<Slot> {
+    ) -> Option<EncryptedSlot> {
         context(self.of(state, person.0, person.1)?, ip, user_agent)
     }
 

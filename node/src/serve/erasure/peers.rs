@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use only1mcp_consensus::{GenerationHandler, Handle};
 use only1mcp_domain::State;
 use only1mcp_domain::ids::{Digest, NodeId};
-use only1mcp_keys::{Asking, Handover, generation_check, hand_over, question};
+use only1mcp_keys::{Handover, KeyRequester, generation_check, hand_over, question};
 use only1mcp_proofs::verifies;
 use only1mcp_proto::peer;
 use only1mcp_storage::Key32;
@@ -102,7 +102,7 @@ pub(super) async fn fetch(
     for node in nodes.filter(|node| *node != handle.node()) {
         let Some(mut peer) = handle.peer(node) else { continue };
         let handover = Handover { from: handle.node(), to: node, generation };
-        let Ok(asking) = Asking::new(handover) else { continue };
+        let Ok(asking) = KeyRequester::new(handover) else { continue };
         let request = peer::FetchGenerationRequest {
             from: handle.node().0,
             generation,
@@ -135,7 +135,7 @@ pub(super) async fn fetch(
 
 #[cfg(test)]
 mod tests {
-    use only1mcp_domain::model::{NodeRecord, NodeRole, Offer};
+    use only1mcp_domain::model::{GenerationOffer, NodeRecord, NodeRole};
     use only1mcp_domain::state::Versioned;
     use only1mcp_domain::time::TimestampMs;
     use only1mcp_proofs::SigningKey;
@@ -171,7 +171,8 @@ mod tests {
         }
         state.erasure.generation = 2;
         state.erasure.check = Some(Digest([2; 32]));
-        state.erasure.offer = Some(Offer { generation: 3, check: Digest([3; 32]), node: NodeId(1) });
+        state.erasure.offer =
+            Some(GenerationOffer { generation: 3, check: Digest([3; 32]), node: NodeId(1) });
         state
     }
 

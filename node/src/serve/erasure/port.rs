@@ -1,14 +1,14 @@
 //! Implements the port for personal data: encryption, decryption for authorized readers, and the key table for
 //! backups.
 
-use only1mcp_cluster::{NotSealed, Opened, PersonalPort, Sealing, WrappedGenerationKey};
+use only1mcp_cluster::{Encrypting, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Caller;
 use only1mcp_domain::audit::DigestKey;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
-use only1mcp_domain::model::{Slot, SlotPart, Tags, Upstream};
+use only1mcp_domain::model::{EncryptedSlot, SlotPart, Tags, Upstream};
 use only1mcp_keys::{RecoveryPublic, open_slot};
 
 use super::generations::is_first_generation_pending;
@@ -16,23 +16,23 @@ use super::keys::{EncryptError, PersonalKeys, attributes_of};
 use super::residents::Residence;
 use crate::keys::table_context;
 
-fn not_sealed(error: EncryptError) -> NotSealed {
+fn not_sealed(error: EncryptError) -> NotEncrypted {
     match error {
-        EncryptError::Elsewhere { region } => NotSealed::Elsewhere { region },
-        EncryptError::Locked => NotSealed::TenantKey { detail: error.to_string() },
+        EncryptError::Elsewhere { region } => NotEncrypted::Elsewhere { region },
+        EncryptError::Locked => NotEncrypted::TenantKey { detail: error.to_string() },
         EncryptError::Key(error) => {
             tracing::warn!(code = "NOT_SEALED", %error, "cannot encrypt an entry: its provider gives no key");
-            NotSealed::TenantKey { detail: error.to_string() }
+            NotEncrypted::TenantKey { detail: error.to_string() }
         }
         EncryptError::NoGeneration(_) => {
             tracing::error!(code = "NOT_SEALED", %error, "cannot encrypt an entry: this node lacks the key of the current generation");
-            NotSealed::NoKey
+            NotEncrypted::NoKey
         }
     }
 }
 
 impl PersonalPort for PersonalKeys {
-    fn seal_entry<'a>(&'a self, entry: &'a mut Entry) -> Sealing<'a> {
+    fn seal_entry<'a>(&'a self, entry: &'a mut Entry) -> Encrypting<'a> {
         Box::pin(async move { self.seal_all(entry).await.map_err(not_sealed) })
     }
 
@@ -67,7 +67,7 @@ impl PersonalPort for PersonalKeys {
         Some(attributes_of(open_slot(&key, SlotPart::After, slot).ok()?).1)
     }
 
-    fn open(&self, state: &State, part: SlotPart, slot: &Slot) -> Opened {
+    fn open(&self, state: &State, part: SlotPart, slot: &EncryptedSlot) -> Opened {
         let Some((tenant, _)) = state.lookup.subject_of(slot.key) else { return Opened::Erased };
         if let Residence::Elsewhere { region } = self.residents().of(state, tenant) {
             return Opened::Elsewhere(region);

@@ -6,17 +6,17 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use only1mcp_domain::ids::Digest;
-use only1mcp_storage::{DataFolder, Key32};
+use only1mcp_storage::{DataDirectory, Key32};
 
 use crate::serve::encryption::rotate::Rotation;
 
 pub enum GenerationStore {
     Ring(Arc<Rotation>),
-    Plain(Arc<DataFolder>),
+    Plain(Arc<DataDirectory>),
 }
 
 /// Reads the generation keys of a directory that is not encrypted.
-pub fn plain_generations(directory: &DataFolder) -> anyhow::Result<BTreeMap<u32, Key32>> {
+pub fn plain_generations(directory: &DataDirectory) -> anyhow::Result<BTreeMap<u32, Key32>> {
     let Some(bytes) = directory.generations()? else { return Ok(BTreeMap::new()) };
     let texts: BTreeMap<u32, String> = serde_json::from_slice(&bytes).context("generations")?;
     let key = |(generation, text): (u32, String)| {
@@ -26,14 +26,14 @@ pub fn plain_generations(directory: &DataFolder) -> anyhow::Result<BTreeMap<u32,
     texts.into_iter().map(key).collect()
 }
 
-fn write_plain(directory: &DataFolder, keys: &BTreeMap<u32, Key32>) -> anyhow::Result<()> {
+fn write_plain(directory: &DataDirectory, keys: &BTreeMap<u32, Key32>) -> anyhow::Result<()> {
     let texts = keys.iter().map(|(generation, key)| (*generation, Digest(*key.bytes()).to_string()));
     let texts: BTreeMap<u32, String> = texts.collect();
     Ok(directory.write_generations(&serde_json::to_vec(&texts)?)?)
 }
 
 /// Adds a generation key to a directory that is not encrypted. Durable on return.
-pub fn keep_plain_generation(directory: &DataFolder, generation: u32, key: &Key32) -> anyhow::Result<()> {
+pub fn keep_plain_generation(directory: &DataDirectory, generation: u32, key: &Key32) -> anyhow::Result<()> {
     let mut keys = plain_generations(directory)?;
     keys.insert(generation, key.clone());
     write_plain(directory, &keys)

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use tokio::time::{Duration, sleep};
 
 use crate::host::HostClock;
-use crate::tls::{Domains, Keeper};
+use crate::tls::{CertificateStore, Domains};
 
 /// The log warns this many days before a certificate expires.
 const WARN_DAYS: i64 = 30;
@@ -31,28 +31,30 @@ impl Expiry {
     }
 }
 
-type PortKeeper = (&'static str, Arc<Keeper>);
+type PortKeeper = (&'static str, Arc<CertificateStore>);
 
 /// The certificates of all ports of one node.
 #[derive(Clone, Default)]
 pub struct Certificates(Arc<Mutex<Vec<PortKeeper>>>, Arc<OnceLock<Arc<Domains>>>);
 
 impl Certificates {
-    pub fn add(&self, port: &'static str, keeper: Arc<Keeper>) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push((port, keeper));
+    pub fn add(&self, port: &'static str, cert_store: Arc<CertificateStore>) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).push((port, cert_store));
     }
 
     pub fn add_domains(&self, domains: Arc<Domains>) {
         let _ = self.1.set(domains);
     }
 
-    fn keepers(&self) -> Vec<PortKeeper> {
-        let mut keepers = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let domains = self.1.get().into_iter().flat_map(|domains| domains.keepers());
-        keepers.extend(
-            domains.min_by_key(|keeper| keeper.current().ends.certificate_ms).map(|first| ("domains", first)),
+    fn cert_stores(&self) -> Vec<PortKeeper> {
+        let mut cert_stores = self.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let domains = self.1.get().into_iter().flat_map(|domains| domains.cert_stores());
+        cert_stores.extend(
+            domains
+                .min_by_key(|cert_store| cert_store.current().ends.certificate_ms)
+                .map(|first| ("domains", first)),
         );
-        keepers
+        cert_stores
     }
 
     /// Returns the expiry of each certificate and CA that has one.
@@ -60,8 +62,8 @@ impl Certificates {
         let now = i64::try_from(HostClock.now_ms()).unwrap_or(i64::MAX);
         let left = |at: u64| i64::try_from(at).unwrap_or(i64::MAX).saturating_sub(now);
         let mut expiries = Vec::new();
-        for (port, keeper) in self.keepers() {
-            let (ends, files) = (keeper.current().ends, keeper.files());
+        for (port, cert_store) in self.cert_stores() {
+            let (ends, files) = (cert_store.current().ends, cert_store.files());
             if let Some(at) = ends.certificate_ms {
                 let file = files.certificate.display().to_string();
                 expiries.push(Expiry { port, kind: "certificate", file, left_ms: left(at) });
@@ -86,8 +88,8 @@ impl Certificates {
             .filter(|expiry| expiry.left_ms < 0 && expiry.port == "peer")
             .map(|expiry| format!("{} has expired", name(&expiry.file)))
             .collect();
-        let met = self.keepers().into_iter().filter(|(port, _)| *port == "peer");
-        for peer in met.flat_map(|(_, keeper)| keeper.expired_peers().recent()) {
+        let met = self.cert_stores().into_iter().filter(|(port, _)| *port == "peer");
+        for peer in met.flat_map(|(_, cert_store)| cert_store.expired_peers().recent()) {
             ended.push(format!("the certificate of {peer} has expired"));
         }
         ended.sort_unstable();

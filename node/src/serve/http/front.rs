@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use only1mcp_ports::{Later, Threads};
+use only1mcp_ports::{DeferredRoutes, Threads};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::config::NodeConfig;
 use crate::serve::http::health;
 use crate::serve::http::readiness::Readiness;
-use crate::serve::member::{keeper, listen};
+use crate::serve::member::{cert_store, listen};
 use crate::tls::{self, AcceptLimits, ClientCertificate, ServerTls};
 
 pub struct Front {
@@ -22,7 +22,7 @@ impl Front {
     pub async fn open(
         config: &NodeConfig,
         readiness: &Readiness,
-        later: &Later,
+        later: &DeferredRoutes,
         threads: &Threads,
         stop: &CancellationToken,
     ) -> anyhow::Result<Self> {
@@ -30,8 +30,8 @@ impl Front {
         let listener = listen(config.http.listen, "http").await?;
         let server_tls = match &config.http.tls {
             Some(files) => {
-                let keeper = keeper("http", files, readiness.certificates(), &stop).await?;
-                let port = ServerTls::new(keeper, ClientCertificate::None, &["h2", "http/1.1"])?;
+                let cert_store = cert_store("http", files, readiness.certificates(), &stop).await?;
+                let port = ServerTls::new(cert_store, ClientCertificate::None, &["h2", "http/1.1"])?;
                 if let Some(dir) = config.http.domains_dir.clone() {
                     readiness.certificates().add_domains(port.domains().clone());
                     tokio::spawn(stop.clone().run_until_cancelled_owned(port.domains().clone().watch(dir)));

@@ -16,7 +16,7 @@ use super::survey;
 use crate::config::ClusterConfig;
 use crate::serve::members::join;
 use crate::serve::members::own::propose_own;
-use crate::tls::{Expect, Keeper};
+use crate::tls::{CertificateStore, ExpectedPeer};
 
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(3);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -26,7 +26,7 @@ const NO_QUORUM: &str =
 pub struct Admissions {
     pub handle: Handle,
     pub config: ClusterConfig,
-    pub keeper: Arc<Keeper>,
+    pub cert_store: Arc<CertificateStore>,
 }
 
 fn not_now(why: impl ToString) -> Status {
@@ -57,7 +57,8 @@ impl Listed for Admissions {
         // Probed after the state was read, so that an abandoned request cannot replace the member that a later
         // request created, and a certificate used from another address replaces nobody.
         // INVARIANT: P6
-        let there = survey::ask(&self.keeper, &node.peer_address, Expect::Node(node.name.clone())).await;
+        let there =
+            survey::ask(&self.cert_store, &node.peer_address, ExpectedPeer::Node(node.name.clone())).await;
         if attempt.is_empty() || there.map_err(not_now)?.attempt != attempt {
             return Err(not_now(format!("another process answers at {}", node.peer_address)));
         }

@@ -19,7 +19,7 @@ use crate::serve::http::readiness::{Phase, Readiness};
 use crate::serve::member::listen;
 use crate::serve::members::identity::Identity;
 use crate::serve::members::{form, join, peer_port};
-use crate::tls::{self, Expect, Keeper};
+use crate::tls::{self, CertificateStore, ExpectedPeer};
 
 const ROUND_PAUSE: Duration = Duration::from_millis(250);
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -47,7 +47,7 @@ fn new_attempt() -> Bytes {
 pub async fn seek(
     config: &NodeConfig,
     peers: &[String],
-    keeper: &Arc<Keeper>,
+    cert_store: &Arc<CertificateStore>,
     readiness: &Readiness,
 ) -> anyhow::Result<Identity> {
     let own = watch::Sender::new(SurveyResponse {
@@ -58,11 +58,11 @@ pub async fn seek(
     });
     let stop = CancellationToken::new();
     let stopping = stop.clone().drop_guard();
-    let incoming = peer_port::accept(listen(config.peer.listen, "peer").await?, keeper, &stop)?;
+    let incoming = peer_port::accept(listen(config.peer.listen, "peer").await?, cert_store, &stop)?;
     let routes = Routes::new(ListedServer::new(Seeker(own.subscribe()))).into_axum_router();
     let limits = tls::HttpLimits { drain_ms_max: 1_000, ..tls::HttpLimits::default() };
     let serving = tokio::spawn(tls::serve_http(incoming, routes.into(), limits, stop));
-    let identity = ask_around(config, peers, keeper, &own, readiness).await;
+    let identity = ask_around(config, peers, cert_store, &own, readiness).await;
     own.send_modify(|own| own.is_empty = false);
     drop(stopping);
     serving.await?;
@@ -79,14 +79,14 @@ pub async fn seek(
 async fn ask_around(
     config: &NodeConfig,
     peers: &[String],
-    keeper: &Arc<Keeper>,
+    cert_store: &Arc<CertificateStore>,
     own: &watch::Sender<SurveyResponse>,
     readiness: &Readiness,
 ) -> Identity {
     let (address, mut before, mut round) = (config.peer_address(), Vec::new(), 0_usize);
     loop {
         // The node probes itself too, to detect a second process with the same configuration.
-        let ask = async |peer: &String| match survey::ask(keeper, peer, Expect::AnyNode).await {
+        let ask = async |peer: &String| match survey::ask(cert_store, peer, ExpectedPeer::AnyNode).await {
             Ok(answer) if *peer == address && answer != *own.borrow() => {
                 Err("another process has this node's address".to_owned())
             }
@@ -100,7 +100,7 @@ async fn ask_around(
             SurveyVerdict::Join(members) => {
                 // Round robin, because only some members may have the newest list or a quorum.
                 let member = members.get(round % members.len()).map_or("", String::as_str);
-                match ask_to_be_admitted(config, member, keeper, own).await {
+                match ask_to_be_admitted(config, member, cert_store, own).await {
                     Ok(admitted) => return join::identity(admitted),
                     Err(why) => format!("a member admits it: {why}"),
                 }
@@ -119,13 +119,15 @@ async fn ask_around(
 async fn ask_to_be_admitted(
     config: &NodeConfig,
     member: &str,
-    keeper: &Arc<Keeper>,
+    cert_store: &Arc<CertificateStore>,
     own: &watch::Sender<SurveyResponse>,
 ) -> Result<JoinResponse, String> {
     let attempt = new_attempt();
     own.send_modify(|own| (own.is_empty, own.attempt) = (false, attempt.clone()));
     let request = AdmitRequest { node: Some(join::request(config, String::new())), attempt };
-    let answer = timeout(ADMIT_TIMEOUT, survey::client(keeper, member, Expect::AnyNode).admit(request)).await;
+    let answer =
+        timeout(ADMIT_TIMEOUT, survey::client(cert_store, member, ExpectedPeer::AnyNode).admit(request))
+            .await;
     let answer = answer.map_err(|_| format!("{member} does not answer in time"))?;
     answer.map(Response::into_inner).map_err(|status| status.message().to_owned())
 }

@@ -8,7 +8,7 @@ use only1mcp_proto::peer::{SurveyRequest, SurveyResponse};
 use tokio::time::{Duration, timeout};
 use tonic::transport::{Channel, Endpoint};
 
-use crate::tls::{Expect, Keeper, NodeConnector};
+use crate::tls::{CertificateStore, ExpectedPeer, NodeConnector};
 
 const CONNECT_MS_MAX: u64 = 2_000;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
@@ -27,8 +27,13 @@ pub(super) enum SurveyVerdict {
 }
 
 /// Returns a client with a connection of its own, so that a host name is looked up again each time.
-pub(super) fn client(keeper: &Arc<Keeper>, address: &str, expect: Expect) -> ListedClient<Channel> {
-    let target = Arc::new((NodeConnector::new(keeper.clone(), CONNECT_MS_MAX), address.to_owned(), expect));
+pub(super) fn client(
+    cert_store: &Arc<CertificateStore>,
+    address: &str,
+    expect: ExpectedPeer,
+) -> ListedClient<Channel> {
+    let target =
+        Arc::new((NodeConnector::new(cert_store.clone(), CONNECT_MS_MAX), address.to_owned(), expect));
     let connect = tower::service_fn(move |_| {
         let target = target.clone();
         async move {
@@ -39,8 +44,12 @@ pub(super) fn client(keeper: &Arc<Keeper>, address: &str, expect: Expect) -> Lis
     ListedClient::new(Endpoint::from_static("http://peer.only1mcp").connect_with_connector_lazy(connect))
 }
 
-pub(super) async fn ask(keeper: &Arc<Keeper>, address: &str, expect: Expect) -> PeerAnswer {
-    let answer = timeout(ANSWER_TIMEOUT, client(keeper, address, expect).survey(SurveyRequest {})).await;
+pub(super) async fn ask(
+    cert_store: &Arc<CertificateStore>,
+    address: &str,
+    expect: ExpectedPeer,
+) -> PeerAnswer {
+    let answer = timeout(ANSWER_TIMEOUT, client(cert_store, address, expect).survey(SurveyRequest {})).await;
     let answer = answer.map_err(|_| "no answer in time".to_owned())?;
     answer.map(tonic::Response::into_inner).map_err(|status| match status.code() {
         tonic::Code::Unimplemented => "it runs without a list of peers, or an older version".to_owned(),

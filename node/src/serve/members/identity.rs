@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 use only1mcp_consensus::{Seed, Timing};
 use only1mcp_domain::ids::NodeId;
-use only1mcp_storage::DataFolder;
+use only1mcp_storage::DataDirectory;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -53,14 +53,14 @@ impl Identity {
     }
 
     /// `None` for a directory that never took part in a cluster.
-    pub fn read(directory: &DataFolder) -> anyhow::Result<Option<Self>> {
+    pub fn read(directory: &DataDirectory) -> anyhow::Result<Option<Self>> {
         let Some(bytes) = directory.identity()? else { return Ok(None) };
         let identity: Self = serde_json::from_slice(&bytes).context("the identity file is not readable")?;
         anyhow::ensure!(identity.format == FORMAT, "the identity file has format {}", identity.format);
         Ok(Some(identity))
     }
 
-    pub fn write(&self, directory: &DataFolder) -> anyhow::Result<()> {
+    pub fn write(&self, directory: &DataDirectory) -> anyhow::Result<()> {
         directory.write_identity(&serde_json::to_vec_pretty(self)?)?;
         Ok(())
     }
@@ -68,7 +68,7 @@ impl Identity {
     /// Binds the directory to the node of that name.
     /// Errors: the directory belongs to another node. Peers know each id by one certificate, so the node would wait for
     /// them forever.
-    pub fn belong_to(&mut self, name: &str, directory: &DataFolder) -> anyhow::Result<()> {
+    pub fn belong_to(&mut self, name: &str, directory: &DataDirectory) -> anyhow::Result<()> {
         if self.name.is_empty() {
             name.clone_into(&mut self.name);
         }
@@ -87,7 +87,7 @@ impl Identity {
     }
 
     /// Stores the timing that the node is about to run with, because it must remember how long its promises last.
-    pub fn runs_with(&mut self, timing: Timing, directory: &DataFolder) -> anyhow::Result<()> {
+    pub fn runs_with(&mut self, timing: Timing, directory: &DataDirectory) -> anyhow::Result<()> {
         if timing == self.timing() && timing.election_ms_max <= self.promised_ms_max {
             return Ok(());
         }
@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn identity_file_format_is_stable() {
         let directory = tempfile::tempdir().unwrap();
-        let directory = DataFolder::open(directory.path()).unwrap();
+        let directory = DataDirectory::open(directory.path()).unwrap();
         let timing = Timing { heartbeat_ms: 100, election_ms_min: 500, election_ms_max: 1_000 };
         let seed = KnownMember { node: 1, name: "node-1".into(), peer_address: "10.0.0.1:7401".into() };
         let mut identity = Identity::new(NodeId(3), "one".into(), timing, vec![seed]);
@@ -140,7 +140,7 @@ mod tests {
     #[test]
     fn directory_is_refused_to_another_node() {
         let directory = tempfile::tempdir().unwrap();
-        let directory = DataFolder::open(directory.path()).unwrap();
+        let directory = DataDirectory::open(directory.path()).unwrap();
         let timing = Timing { heartbeat_ms: 100, election_ms_min: 500, election_ms_max: 1_000 };
         let mut identity = Identity::new(NodeId(2), "one".into(), timing, Vec::new());
         identity.belong_to("node-2", &directory).unwrap();

@@ -60,7 +60,7 @@ fn is_readable_by(state: &State, mut nodes: impl Iterator<Item = NodeId>) -> boo
 /// peers ignore it, so another node has to do both steps of the removal.
 pub async fn request_removal(handle: &Handle, deadline: Instant) -> anyhow::Result<()> {
     let node = handle.node();
-    let sealed = propose_own(handle, Command::SealJournal { node }, PROPOSE_TIMEOUT).await?;
+    let sealed = propose_own(handle, Command::CloseJournal { node }, PROPOSE_TIMEOUT).await?;
     sealed.outcome.map_err(|rejection| anyhow::anyhow!("{rejection}"))?;
     let mut last = "no leader is known".to_owned();
     while Instant::now() < deadline {
@@ -127,7 +127,7 @@ pub async fn count_removal_reports(handle: &Handle) -> usize {
 #[cfg(test)]
 mod tests {
     use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
-    use only1mcp_domain::model::{Held, Subject, WrappedKey};
+    use only1mcp_domain::model::{HeldGenerations, Subject, WrappedKey};
     use only1mcp_domain::time::TimestampMs;
 
     use super::*;
@@ -139,7 +139,7 @@ mod tests {
         let mut state = State::default();
         (state.erasure.generation, state.erasure.check) = (3, Some(CHECK));
         if let Some((oldest, newest, check)) = held {
-            let held = Held { oldest, newest, check, destroyed_at: TimestampMs(0) };
+            let held = HeldGenerations { oldest, newest, check, destroyed_at: TimestampMs(0) };
             state.erasure.held.insert(NodeId(2), held);
         }
         let key = WrappedKey { id: SubjectKeyId([1; 16]), generation: persons_in, bytes: Vec::new() };

@@ -16,16 +16,18 @@ use crate::config::NodeConfig;
 use crate::pki::CertIdentity;
 use crate::serve::listed::admit::Admissions;
 use crate::serve::member::listen;
-use crate::tls::{self, AcceptLimits, ClientCertificate, ConnectionInfo, Incoming, Keeper, ServerTls};
+use crate::tls::{
+    self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, Incoming, ServerTls,
+};
 
 const STREAMS_MAX: u32 = 1_024;
 
 pub fn accept(
     listener: TcpListener,
-    keeper: &Arc<Keeper>,
+    cert_store: &Arc<CertificateStore>,
     stop: &CancellationToken,
 ) -> anyhow::Result<Incoming> {
-    let server_tls = ServerTls::new(keeper.clone(), ClientCertificate::Required, &["h2"])?;
+    let server_tls = ServerTls::new(cert_store.clone(), ClientCertificate::Required, &["h2"])?;
     let admit =
         Arc::new(|identity: Option<&CertIdentity>| matches!(identity, Some(CertIdentity::Node { .. })));
     Ok(tls::accept(listener, Some(server_tls), admit, AcceptLimits::default(), stop.clone()))
@@ -35,17 +37,17 @@ pub async fn serve(
     config: &NodeConfig,
     consensus: &Consensus,
     handlers: Handlers,
-    keeper: &Arc<Keeper>,
+    cert_store: &Arc<CertificateStore>,
     threads: &Threads,
     stop: &CancellationToken,
     tasks: &mut JoinSet<()>,
 ) -> anyhow::Result<()> {
     let listener = listen(config.peer.listen, "peer").await?;
     let _with_consensus = threads.consensus.enter();
-    let incoming = accept(listener, keeper, stop)?;
+    let incoming = accept(listener, cert_store, stop)?;
     let mut routes = Routes::new(InterceptedService::new(consensus.peer_service(handlers), identify));
     if let Some(config) = config.cluster.clone() {
-        let admissions = Admissions { handle: consensus.handle(), config, keeper: keeper.clone() };
+        let admissions = Admissions { handle: consensus.handle(), config, cert_store: cert_store.clone() };
         routes = routes.add_service(InterceptedService::new(ListedServer::new(admissions), identify));
     }
     let routes = only1mcp_ports::peer_port(routes.into_axum_router(), threads.clone());

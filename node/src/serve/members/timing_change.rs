@@ -12,7 +12,7 @@ use only1mcp_consensus::{Handle, Timing};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proto::peer;
-use only1mcp_storage::DataFolder;
+use only1mcp_storage::DataDirectory;
 use tokio::time::{Duration, Instant, sleep, timeout};
 
 use crate::config::{NodeConfig, TimingConfig};
@@ -59,7 +59,7 @@ pub fn refuse_different_timing(config: &NodeConfig, cluster: Timing) -> anyhow::
 }
 
 /// Returns when it is this node's turn to restart. Never returns if its configuration forbids the timing in force.
-pub async fn wait_for_turn(config: NodeConfig, directory: Arc<DataFolder>, handle: Handle) {
+pub async fn wait_for_turn(config: NodeConfig, directory: Arc<DataDirectory>, handle: Handle) {
     let mut changed_at = None;
     loop {
         sleep(CHECK_INTERVAL).await;

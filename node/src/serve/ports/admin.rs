@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, join_all};
 use only1mcp_admin::ports::{
-    AdminRefusal, ClusterPort, ClusterStatus, Committed, Consistency, CostPlace, HostPort, Letter,
-    MemberObservation, MembershipError, NodeRecall, PersonalPort, ProposeError, ReadError, Rehearsal,
-    RetentionDue, TrailFailure, Trial, TrialFailure, UpstreamHealth, UpstreamStatus, View, WriteFailure,
+    AdminRefusal, AuditReadError, ClusterPort, ClusterStatus, Committed, Consistency, CostPosition, DryRun,
+    Email, HostPort, MemberObservation, MembershipError, NodeRecall, PersonalPort, ProposeError, ReadError,
+    RetentionDue, UpstreamHealth, UpstreamStatus, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
 };
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{AuditRead, ItemKind, Refusal};
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{ApiKeyId, AuditIndex, NodeId, TenantId, UpstreamId};
@@ -149,12 +149,12 @@ impl ClusterPort for AdminCluster {
         })
     }
 
-    fn rehearse(
+    fn dry_run(
         &self,
         mut entry: Entry,
-        judged: bool,
+        authorize: bool,
         deadline: Instant,
-    ) -> BoxFuture<'_, Result<Rehearsal, WriteFailure>> {
+    ) -> BoxFuture<'_, Result<DryRun, WriteFailure>> {
         Box::pin(async move {
             match timeout_at(deadline, self.personal.seal_entry(&mut entry)).await {
                 Ok(sealed) => sealed?,
@@ -166,10 +166,10 @@ impl ClusterPort for AdminCluster {
             };
             let bytes = codec::encode_entry(&entry).len().saturating_add(signatures);
             let state = self.enforcer.view().state.clone();
-            let rehearsed = tokio::task::spawn_blocking(move || state.rehearse(&entry, judged)).await;
+            let dry_run = tokio::task::spawn_blocking(move || state.dry_run(&entry, authorize)).await;
             let stopped = |error: tokio::task::JoinError| ProposeError::Stopped { detail: error.to_string() };
-            let (state, outcome) = rehearsed.map_err(stopped)?;
-            Ok(Rehearsal { state: Arc::new(state), outcome, bytes })
+            let (state, outcome) = dry_run.map_err(stopped)?;
+            Ok(DryRun { state: Arc::new(state), outcome, bytes })
         })
     }
 
@@ -216,7 +216,7 @@ impl ClusterPort for AdminCluster {
         to: AuditIndex,
         limit: usize,
         reverse: bool,
-    ) -> BoxFuture<'_, Result<Vec<SealedEvent>, TrailFailure>> {
+    ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>> {
         Box::pin(async move {
             let last = to.0.min(self.handle.state().chain.index.0);
             let first = from.0.max(1);
@@ -236,14 +236,14 @@ impl ClusterPort for AdminCluster {
         })
     }
 
-    fn retention_due(&self, from: AuditIndex) -> BoxFuture<'_, Result<Option<RetentionDue>, TrailFailure>> {
+    fn retention_due(&self, from: AuditIndex) -> BoxFuture<'_, Result<Option<RetentionDue>, AuditReadError>> {
         Box::pin(async move { Ok(self.handle.retention_due(from).await?) })
     }
 
     fn cost_scan(
         &self,
         tenant: &TenantId,
-        from: CostPlace,
+        from: CostPosition,
         to: TimestampMs,
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>> {
@@ -372,7 +372,7 @@ impl HostPort for AdminHost {
         Box::pin(async move { try_provider(&provider, self.issuers.clone(), now).await })
     }
 
-    fn send_mail(&self, sender: Sender, letter: Letter) -> BoxFuture<'_, Result<(), String>> {
+    fn send_mail(&self, sender: Sender, letter: Email) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let Sender { url, certificate_authority: authority, user, password, from, .. } = &sender;
             let token = mail_token(&*self.issuers, &sender).await?;
@@ -450,13 +450,14 @@ impl HostPort for AdminHost {
         self.gateway.known_tools(tenant, upstream)
     }
 
-    fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, Trial> {
+    fn try_upstream(&self, upstream: Upstream, deadline: Instant) -> BoxFuture<'_, UpstreamTest> {
         Box::pin(async move {
             let probe = self.gateway.probe(upstream, deadline).await;
-            let tools = probe
-                .tools
-                .map_err(|ProbeFailure { error, advice }| TrialFailure { error, advice: advice.to_owned() });
-            Trial { tools, left_out: probe.left_out }
+            let tools = probe.tools.map_err(|ProbeFailure { error, advice }| UpstreamTestFailure {
+                error,
+                advice: advice.to_owned(),
+            });
+            UpstreamTest { tools, left_out: probe.left_out }
         })
     }
 }

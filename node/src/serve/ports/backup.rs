@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::try_unfold;
-use only1mcp_admin::ports::{ReadError, TrailFailure};
+use only1mcp_admin::ports::{AuditReadError, ReadError};
 use only1mcp_admin::{BackupImage, BackupPort};
 use only1mcp_consensus::Handle;
 use only1mcp_domain::ids::{AuditIndex, Digest};
@@ -68,7 +68,7 @@ impl BackupPort for NodeBackup {
         first: AuditIndex,
         address: Digest,
         offset: u64,
-    ) -> BoxFuture<'_, Result<Option<Bytes>, TrailFailure>> {
+    ) -> BoxFuture<'_, Result<Option<Bytes>, AuditReadError>> {
         Box::pin(async move { Ok(self.0.segment_chunk(first, address, offset).await?) })
     }
 }

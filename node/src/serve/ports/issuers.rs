@@ -13,9 +13,9 @@ const DEADLINE: Duration = Duration::from_secs(5);
 const BODY_BYTES_MAX: usize = 1 << 20;
 
 /// The HTTP client for requests to issuers.
-pub struct FromIssuers(pub Outbound);
+pub struct IssuerClient(pub Outbound);
 
-impl Fetch for FromIssuers {
+impl Fetch for IssuerClient {
     fn send(&self, request: Request<Vec<u8>>) -> BoxFuture<'static, Result<Response<Vec<u8>>, String>> {
         let outside = self.0.clone();
         Box::pin(async move {

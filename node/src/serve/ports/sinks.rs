@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{ClusterPort, PersonalPort, ProofPort};
 use only1mcp_domain::audit::merkle::Frontier;
-use only1mcp_domain::cost::{CostPlace, CostRecord};
+use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_enforcer::SystemZones;
@@ -87,7 +87,7 @@ impl NodePort for SinksNode {
     fn costs<'a>(
         &'a self,
         tenant: &'a TenantId,
-        from: CostPlace,
+        from: CostPosition,
         to: TimestampMs,
     ) -> BoxFuture<'a, Result<Vec<CostRecord>, String>> {
         self.cluster.cost_scan(tenant, from, to, 500)

@@ -5,7 +5,7 @@ use tokio::time::{Duration, Instant, sleep_until, timeout};
 
 /// How long to wait for answers.
 #[derive(Clone, Copy, Debug)]
-pub struct Patience {
+pub struct GatherTimeouts {
     /// The timeout for each party. All are asked at the same time.
     pub each: Duration,
     /// How long to wait for the rest once there are enough answers.
@@ -15,7 +15,7 @@ pub struct Patience {
 /// Returns the answers in the order of their arrival. A future that yields `None` gave no answer.
 pub async fn gather<T, F: Future<Output = Option<T>>>(
     asked: impl IntoIterator<Item = F>,
-    patience: Patience,
+    patience: GatherTimeouts,
     enough: impl Fn(&[T]) -> bool,
 ) -> Vec<T> {
     let asked = asked.into_iter().map(|one| timeout(patience.each, one));
@@ -45,7 +45,8 @@ pub async fn gather<T, F: Future<Output = Option<T>>>(
 mod tests {
     use super::*;
 
-    const PATIENCE: Patience = Patience { each: Duration::from_secs(3), rest: Duration::from_secs(1) };
+    const PATIENCE: GatherTimeouts =
+        GatherTimeouts { each: Duration::from_secs(3), rest: Duration::from_secs(1) };
 
     async fn one(answers: bool) -> Option<()> {
         if answers { Some(()) } else { std::future::pending().await }

@@ -8,7 +8,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits;
 use only1mcp_proofs::SigningKey;
-use only1mcp_storage::{DataFolder, SealedHead, Sealer, StorageError};
+use only1mcp_storage::{CiphertextHeader, DataDirectory, Encryptor, StorageError};
 use tokio::time::{Duration, sleep};
 use zeroize::Zeroizing;
 
@@ -22,10 +22,10 @@ const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 /// Reads the seed of the directory's signing key; `None` if it has none.
 /// Errors: the file is damaged.
-pub fn stored_seed(directory: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Result<Option<[u8; 32]>> {
+pub fn stored_seed(directory: &DataDirectory, keys: stores::Keys<'_>) -> anyhow::Result<Option<[u8; 32]>> {
     let Some(stored) = directory.signing_key()? else { return Ok(None) };
     let plain = Zeroizing::new(match keys {
-        Some(sealer) => sealer.open_file(PLACE, &stored)?,
+        Some(encryptor) => encryptor.open_file(PLACE, &stored)?,
         None => stored,
     });
     let seed = plain.as_slice().try_into();
@@ -33,13 +33,13 @@ pub fn stored_seed(directory: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Re
 }
 
 /// Returns the directory's signing key. Makes a new one if there is none; removing the file is how a key is changed.
-pub fn signing_key(directory: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Result<Arc<SigningKey>> {
+pub fn signing_key(directory: &DataDirectory, keys: stores::Keys<'_>) -> anyhow::Result<Arc<SigningKey>> {
     let seed = match stored_seed(directory, keys)? {
         Some(seed) => seed,
         None => {
             let seed = HostEntropy.bytes();
             let stored = match keys {
-                Some(sealer) => sealer.seal_file(PLACE, &seed)?,
+                Some(encryptor) => encryptor.encrypt_file(PLACE, &seed)?,
                 None => seed.to_vec(),
             };
             directory.write_signing_key(&stored)?;
@@ -50,13 +50,13 @@ pub fn signing_key(directory: &DataFolder, keys: stores::Keys<'_>) -> anyhow::Re
 }
 
 /// Re-encrypts the file if it is encrypted under another data key than the current one. Returns the bytes written.
-pub fn reencrypt_signing_key(directory: &DataFolder, sealer: &Sealer) -> Result<u64, StorageError> {
+pub fn reencrypt_signing_key(directory: &DataDirectory, encryptor: &Encryptor) -> Result<u64, StorageError> {
     let Some(stored) = directory.signing_key()? else { return Ok(0) };
-    if SealedHead::of(&stored).is_some_and(|head| head.data_key == sealer.current()) {
+    if CiphertextHeader::of(&stored).is_some_and(|head| head.data_key == encryptor.current()) {
         return Ok(0);
     }
-    let plain = Zeroizing::new(sealer.open_file(PLACE, &stored)?);
-    let sealed = sealer.seal_file(PLACE, &plain)?;
+    let plain = Zeroizing::new(encryptor.open_file(PLACE, &stored)?);
+    let sealed = encryptor.encrypt_file(PLACE, &plain)?;
     directory.write_signing_key(&sealed)?;
     Ok(u64::try_from(sealed.len()).unwrap_or(u64::MAX))
 }

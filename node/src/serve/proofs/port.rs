@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{ExportSignature, ProofPort, TrailFailure};
+use only1mcp_admin::ports::{AuditReadError, ExportSignature, ProofPort};
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use tokio::time::{Instant, timeout_at};
@@ -35,15 +35,15 @@ impl ProofPort for Proofs {
         Some((known.note.to_string(), known.checkpoint.tree.size))
     }
 
-    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, TrailFailure> {
+    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, AuditReadError> {
         Ok(self.0.handle.tree().inclusion(index, size)?)
     }
 
-    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, TrailFailure> {
+    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, AuditReadError> {
         Ok(self.0.handle.tree().consistency(old, size)?)
     }
 
-    fn frontier(&self, size: u64) -> Result<Frontier, TrailFailure> {
+    fn frontier(&self, size: u64) -> Result<Frontier, AuditReadError> {
         Ok(self.0.handle.tree().frontier(size)?)
     }
 

@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_proofs::{Checkpoint, Note};
-use only1mcp_storage::{DataFolder, StorageError};
+use only1mcp_storage::{DataDirectory, StorageError};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -19,7 +19,7 @@ struct File {
 
 impl File {
     /// Reads the file; `None` if there is none. Errors: it is damaged.
-    fn read(directory: &DataFolder) -> anyhow::Result<Option<Self>> {
+    fn read(directory: &DataDirectory) -> anyhow::Result<Option<Self>> {
         let Some(content) = directory.checkpoints()? else { return Ok(None) };
         let file = serde_json::from_slice(&content);
         file.map(Some).map_err(|error| anyhow::anyhow!("the file `checkpoints` is corrupt: {error}"))
@@ -28,7 +28,7 @@ impl File {
 
 /// Returns the number of events in the last checkpoint that the directory's node signed; `None` if it never signed.
 /// Errors: the file is damaged.
-pub fn last_signed(directory: &DataFolder) -> anyhow::Result<Option<u64>> {
+pub fn last_signed(directory: &DataDirectory) -> anyhow::Result<Option<u64>> {
     let text = File::read(directory)?.and_then(|file| file.signed);
     let signed = text.map(|text| Checkpoint::parse(&text)).transpose();
     let signed = signed.map_err(|error| anyhow::anyhow!("the file `checkpoints` is corrupt: {error}"))?;
@@ -50,7 +50,7 @@ impl Complete {
 }
 
 pub struct Record {
-    directory: Arc<DataFolder>,
+    directory: Arc<DataDirectory>,
     file: Mutex<File>,
     newest: watch::Sender<Option<Complete>>,
 }
@@ -67,7 +67,7 @@ pub enum SignError {
 impl Record {
     /// Errors: the file is damaged. It must not be treated as missing, because this node might then sign two
     /// different histories.
-    pub fn open(directory: Arc<DataFolder>) -> anyhow::Result<Self> {
+    pub fn open(directory: Arc<DataDirectory>) -> anyhow::Result<Self> {
         last_signed(&directory)?;
         let file = File::read(&directory)?.unwrap_or_default();
         let newest = file.newest.as_deref().and_then(Complete::parse);
@@ -141,7 +141,7 @@ mod tests {
     #[test]
     fn checkpoints_file_format_is_stable() {
         let directory = tempfile::tempdir().unwrap();
-        let directory = Arc::new(DataFolder::open(directory.path()).unwrap());
+        let directory = Arc::new(DataDirectory::open(directory.path()).unwrap());
         let of = |size| Checkpoint {
             origin: Origin { cluster: Digest([1; 32]), epoch: 2 },
             tree: TreeHead { size, root: Digest([3; 32]) },
@@ -167,7 +167,7 @@ mod tests {
             tree: TreeHead { size, root: Digest([root; 32]) },
             chain: Digest([root; 32]),
         };
-        let open = || Record::open(Arc::new(DataFolder::open(directory.path()).unwrap())).unwrap();
+        let open = || Record::open(Arc::new(DataDirectory::open(directory.path()).unwrap())).unwrap();
         let sign = |record: &Record, checkpoint| record.sign(&checkpoint, str::to_owned);
         let record = open();
         assert!(sign(&record, at(1, 7, 1)).is_ok());

@@ -14,7 +14,7 @@ use tokio::time::{Duration, Instant, sleep, timeout};
 use tonic::Status;
 
 use super::checkpoint_age::Uncovered;
-use super::gather::{Patience, gather};
+use super::gather::{GatherTimeouts, gather};
 use super::key::signs;
 use super::record::{Complete, Record};
 use super::witness::Witnesses;
@@ -24,7 +24,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// The shortest time between two checkpoints.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(2);
 /// How long to wait for other nodes' signatures. Those of a majority suffice; the rest get a moment more.
-const PATIENCE: Patience = Patience { each: Duration::from_secs(3), rest: Duration::from_secs(1) };
+const PATIENCE: GatherTimeouts =
+    GatherTimeouts { each: Duration::from_secs(3), rest: Duration::from_secs(1) };
 /// The maximum wait until this node's tree has the size of the checkpoint.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 

@@ -14,7 +14,7 @@ use only1mcp_gateway::Outbound;
 use only1mcp_proofs::{NoteSignature, VerifierKey, base64};
 use tokio::time::Duration;
 
-use super::gather::{Patience, gather};
+use super::gather::{GatherTimeouts, gather};
 use super::record::Complete;
 use super::witness_answer::{WitnessAnswer, WitnessRequest};
 use crate::config::WitnessConfig;
@@ -22,7 +22,7 @@ use crate::config::WitnessConfig;
 /// How long to wait for the witnesses, which are all asked at once. P3's bound is ten seconds: an event that just
 /// missed a checkpoint waits for the rest of that round and for the next one, which is 7.5 s if a node and every
 /// witness hang.
-const PATIENCE: Patience = Patience { each: Duration::from_secs(2), rest: Duration::ZERO };
+const PATIENCE: GatherTimeouts = GatherTimeouts { each: Duration::from_secs(2), rest: Duration::ZERO };
 /// The maximum number of requests to one witness for one checkpoint. A witness may first answer with the size it has.
 const ATTEMPTS: usize = 2;
 

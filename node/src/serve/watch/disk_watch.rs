@@ -19,11 +19,11 @@ const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The free space below which the disk counts as low. It counts as low until a quarter more is free.
 #[derive(Clone, Copy, Debug)]
-pub struct Mark {
+pub struct LowDiskThreshold {
     pub low: u64,
 }
 
-impl Mark {
+impl LowDiskThreshold {
     /// Whether space is low, given whether it `was` low before.
     fn is_low(self, was: bool, free: u64) -> bool {
         let enough = self.low.saturating_add(self.low / 4);
@@ -32,7 +32,7 @@ impl Mark {
 }
 
 /// Watches the free space until the node stops.
-pub async fn run(handle: Handle, enforcer: Arc<Enforcer>, directory: PathBuf, mark: Mark) {
+pub async fn run(handle: Handle, enforcer: Arc<Enforcer>, directory: PathBuf, mark: LowDiskThreshold) {
     let mut was = false;
     loop {
         // Unreadable free space counts as sufficient: a full disk still surfaces as a failed write.
@@ -96,9 +96,9 @@ mod tests {
 
     #[test]
     fn space_is_enough_again_a_quarter_above_the_mark() {
-        let mark = Mark { low: 1_000 };
+        let mark = LowDiskThreshold { low: 1_000 };
         assert!(!mark.is_low(false, 1_000) && mark.is_low(false, 999));
         assert!(mark.is_low(true, 1_249) && !mark.is_low(true, 1_250));
-        assert!(!Mark { low: u64::MAX }.is_low(true, u64::MAX), "nothing overflows");
+        assert!(!LowDiskThreshold { low: u64::MAX }.is_low(true, u64::MAX), "nothing overflows");
     }
 }

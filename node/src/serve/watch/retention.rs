@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
-use only1mcp_domain::command::{Command, DutyProgress};
+use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{AuditIndex, NodeId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Duty, DutyId};
+use only1mcp_domain::model::{JobId, SingletonJob};
 use only1mcp_enforcer::Enforcer;
 use tokio::time::{Duration, sleep};
 
@@ -30,13 +30,13 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
     loop {
         sleep(CHECK_INTERVAL).await;
         let state = handle.state();
-        let Some(duty) = assigned_job(&state, handle.node()).filter(|duty| is_time(&state, duty)) else {
+        let Some(job) = assigned_job(&state, handle.node()).filter(|job| is_time(&state, job)) else {
             continue;
         };
         if enforcer.is_disk_low() {
             continue;
         }
-        let looked = drop_due_payloads(&handle, duty.assigned_at).await;
+        let looked = drop_due_payloads(&handle, job.assigned_at).await;
         let (attempts, last_error) = match &looked {
             Ok(payloads) => {
                 tracing::info!(payloads, "retention: all payloads past their retention time were dropped");
@@ -44,17 +44,17 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
             }
             Err(error) => {
                 tracing::warn!(code = "RETENTION_FAILED", %error, "retention: not all segments could be checked");
-                (duty.attempts.saturating_add(1), shorten(error))
+                (job.attempts.saturating_add(1), shorten(error))
             }
         };
-        let progress = DutyProgress {
-            duty: DutyId::Retention,
-            fence: duty.assigned_at,
+        let progress = JobProgress {
+            job: JobId::Retention,
+            fence: job.assigned_at,
             cursor: handle.state().chain.index,
             attempts,
             last_error,
         };
-        match propose_own(&handle, Command::AdvanceDuty(progress), PROPOSE_TIMEOUT).await {
+        match propose_own(&handle, Command::AdvanceJob(progress), PROPOSE_TIMEOUT).await {
             Ok(committed) if committed.outcome.is_ok() => {}
             Ok(committed) => {
                 tracing::info!(refused = ?committed.outcome, "retention: another node owns this job now")
@@ -64,24 +64,24 @@ pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
     }
 }
 
-fn assigned_job(state: &State, node: NodeId) -> Option<Duty> {
-    state.duties.get(&DutyId::Retention).filter(|duty| duty.node == Some(node)).cloned()
+fn assigned_job(state: &State, node: NodeId) -> Option<SingletonJob> {
+    state.singleton_jobs.get(&JobId::Retention).filter(|job| job.node == Some(node)).cloned()
 }
 
-fn is_time(state: &State, duty: &Duty) -> bool {
-    let (asked, failed) = (state.retention.wanted, duty.attempts > 0);
-    let never = duty.cursor.0 == 0;
+fn is_time(state: &State, job: &SingletonJob) -> bool {
+    let (asked, failed) = (state.retention.wanted, job.attempts > 0);
+    let never = job.cursor.0 == 0;
     let pause_ms = match (asked || never, failed) {
         (true, false) => return true,
         (true, true) => ASKED_AGAIN_MS,
         (false, true) => AGAIN_MS,
         (false, false) => EVERY_MS,
     };
-    state.log_time >= duty.told_at.plus_ms(pause_ms)
+    state.log_time >= job.reported_at.plus_ms(pause_ms)
 }
 
 fn shorten(error: &str) -> String {
-    error.chars().filter(|c| !c.is_control()).take(limits::DUTY_ERROR_BYTES_MAX / 4).collect()
+    error.chars().filter(|c| !c.is_control()).take(limits::JOB_ERROR_BYTES_MAX / 4).collect()
 }
 
 /// Proposes to drop all payloads that are due. Returns their number.
@@ -108,12 +108,12 @@ mod tests {
     #[test]
     fn retention_runs_daily_on_request_and_after_failures() {
         let at = |log_time: u64| State { log_time: TimestampMs(log_time), ..State::default() };
-        let new = Duty::unassigned();
+        let new = SingletonJob::unassigned();
         assert!(is_time(&at(0), &new), "it never looked");
-        let looked = Duty { cursor: AuditIndex(9), told_at: TimestampMs(1_000), ..new };
+        let looked = SingletonJob { cursor: AuditIndex(9), reported_at: TimestampMs(1_000), ..new };
         assert!(!is_time(&at(1_000 + EVERY_MS - 1), &looked));
         assert!(is_time(&at(1_000 + EVERY_MS), &looked));
-        let failed = Duty { attempts: 1, ..looked.clone() };
+        let failed = SingletonJob { attempts: 1, ..looked.clone() };
         assert!(!is_time(&at(1_000 + AGAIN_MS - 1), &failed));
         assert!(is_time(&at(1_000 + AGAIN_MS), &failed));
         let asked = |log_time| {
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn shortened_error_fits_the_log() {
-        let long = shorten(&"é\n".repeat(limits::DUTY_ERROR_BYTES_MAX));
-        assert!(long.len() <= limits::DUTY_ERROR_BYTES_MAX && !long.contains('\n'));
+        let long = shorten(&"é\n".repeat(limits::JOB_ERROR_BYTES_MAX));
+        assert!(long.len() <= limits::JOB_ERROR_BYTES_MAX && !long.contains('\n'));
     }
 }

@@ -9,14 +9,14 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use only1mcp_consensus::{AppliedNote, Handle, ProposeError, Role};
 use only1mcp_domain::State;
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, NodeId};
 use only1mcp_domain::limits;
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::Outbound;
-use only1mcp_sinks::ports::{DutyPort, HttpPort};
+use only1mcp_sinks::ports::{HttpPort, JobPort};
 use only1mcp_sinks::{Runner, plan, silence};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
@@ -42,7 +42,7 @@ struct Port {
     enforcer: Arc<Enforcer>,
 }
 
-impl DutyPort for Port {
+impl JobPort for Port {
     fn node(&self) -> NodeId {
         self.handle.node()
     }
@@ -59,7 +59,7 @@ impl DutyPort for Port {
         self.enforcer.freshness().is_fresh(staleness_ms_max(&self.handle.state()))
     }
 
-    fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<SealedEvent>, String> {
+    fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, String> {
         self.handle.audit_events(from, limit).map_err(|error| error.to_string())
     }
 
@@ -155,12 +155,12 @@ async fn assign_jobs(handle: Handle) {
             .map(|member| member.node)
             .filter(|node| state.is_member(*node))
             .collect();
-        for only1mcp_sinks::Assignment { duty, node, after } in plan(&state, &alive) {
-            let duty_text = duty.to_string();
-            match propose_own(&handle, Command::AssignDuty { duty, node, after }, PROPOSE_TIMEOUT).await {
-                Ok(_) => tracing::info!(duty = duty_text, %node, "a singleton job was assigned"),
+        for only1mcp_sinks::Assignment { job, node, after } in plan(&state, &alive) {
+            let job_text = job.to_string();
+            match propose_own(&handle, Command::AssignJob { job, node, after }, PROPOSE_TIMEOUT).await {
+                Ok(_) => tracing::info!(job = job_text, %node, "a singleton job was assigned"),
                 Err(error) => {
-                    tracing::info!(duty = duty_text, %error, "a singleton job could not be assigned yet");
+                    tracing::info!(job = job_text, %error, "a singleton job could not be assigned yet");
                     break;
                 }
             }

@@ -1,6 +1,6 @@
 //! P6: a bit is flipped in a file of a stopped node. `doctor` names the file. The node, when it is started all the
 //! same, either repairs the file, or ends and logs which file is damaged and what to do. The cluster loses no data.
-//! Segments and the key ring of an encrypted folder are tested in `scrub.rs` and `doctor.rs`.
+//! Segments and the key ring of an encrypted directory are tested in `scrub.rs` and `doctor.rs`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -30,9 +30,9 @@ struct Flip {
     start: Start,
 }
 
-/// The last file of the folder, by name, whose name ends in `suffix`.
-fn newest(folder: &Path, suffix: &str) -> PathBuf {
-    let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+/// The last file of the directory, by name, whose name ends in `suffix`.
+fn newest(directory: &Path, suffix: &str) -> PathBuf {
+    let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     files.filter(|path| path.to_str().unwrap().ends_with(suffix)).max().unwrap()
 }
 

@@ -1,4 +1,4 @@
-//! File systems for data folders: a small one that can fill up, and one that can lose unsynced data or break.
+//! File systems for data directories: a small one that can fill up, and one that can lose unsynced data or break.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -12,7 +12,7 @@ use crate::faults::world::World;
 use crate::faults::writer::Writer;
 use crate::mcp::{Client, Receipt};
 
-/// A pause after each call, which leaves processor time to the nodes. Throughput is not tested here.
+/// A pause after each call, which leaves CPU time to the nodes. Throughput is not tested here.
 const PAUSE: Duration = Duration::from_millis(5);
 const PAUSE_BROKEN: Duration = Duration::from_millis(50);
 

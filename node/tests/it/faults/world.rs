@@ -50,7 +50,7 @@ pub struct Setup {
     pub proxied: bool,
     /// The size of the third node's disk, and the free space below which it counts as low. Units: bytes.
     pub small_disk: Option<(u64, u64)>,
-    /// Every node's data folder is on a disk that can lose unsynced data.
+    /// Every node's data directory is on a disk that can lose unsynced data.
     pub forgetful: bool,
 }
 
@@ -65,9 +65,9 @@ pub struct World {
     /// The principals whose creation was acknowledged. See `writer.rs`.
     pub written: Rc<RefCell<Vec<String>>>,
     proxy: Option<Proxy>,
-    /// The disks by node. They must be dropped before the folder in which they are mounted.
+    /// The disks by node. They must be dropped before the directory in which they are mounted.
     disks: BTreeMap<usize, Disk>,
-    folder: TempDir,
+    directory: TempDir,
     // The last field, so that it is dropped after all processes in it have ended.
     pub net: Net,
 }
@@ -96,7 +96,7 @@ pub fn run_scenario_with(subnet: u8, setup: Setup, scenario: impl AsyncFnOnce(&m
             written: Rc::default(),
             proxy: None,
             disks: BTreeMap::new(),
-            folder: tempfile::tempdir().unwrap(),
+            directory: tempfile::tempdir().unwrap(),
             net,
         };
         world.form().await;
@@ -196,12 +196,12 @@ impl World {
     }
 
     fn mount(&mut self, number: usize) {
-        let folder = self.path(&format!("node-{number}"));
+        let directory = self.path(&format!("node-{number}"));
         let disk = match self.setup {
-            Setup { small_disk: Some((bytes, _)), .. } if number == SMALL => Disk::small(&folder, bytes),
+            Setup { small_disk: Some((bytes, _)), .. } if number == SMALL => Disk::small(&directory, bytes),
             Setup { forgetful: true, .. } => {
                 let image = self.path(&format!("disk-{number}"));
-                Disk::forgetful(&folder, &image, FORGETFUL_BYTES)
+                Disk::forgetful(&directory, &image, FORGETFUL_BYTES)
             }
             _ => return,
         };
@@ -217,7 +217,7 @@ impl World {
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     fn start(&self, number: usize, args: &[&str], what: &str) -> Child {

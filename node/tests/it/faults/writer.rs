@@ -9,7 +9,7 @@ use tokio::time::{Duration, sleep, timeout};
 
 use crate::faults::world::{NODES, TENANT, World};
 
-/// A pause after each write, which leaves processor time to the nodes.
+/// A pause after each write, which leaves CPU time to the nodes.
 const PAUSE: Duration = Duration::from_millis(250);
 /// The timeout of a command.
 const TIMEOUT: Duration = Duration::from_secs(8);

@@ -82,8 +82,11 @@ async fn every_import_is_applied_and_its_tools_are_called() {
     let sent = relay().await;
     let desk = Desk::new();
     let (script, started) = (desk.path("server.sh"), desk.path("started"));
-    let tells = r#"printf '%s\n' "$*|$TOKEN|$LOG_LEVEL|$DATA_PATH""#;
-    desk.write("server.sh", format!("{tells} >> '{}'\nexec '{BINARY}' demo --stdio\n", started.display()));
+    let print_args = r#"printf '%s\n' "$*|$TOKEN|$LOG_LEVEL|$DATA_PATH""#;
+    desk.write(
+        "server.sh",
+        format!("{print_args} >> '{}'\nexec '{BINARY}' demo --stdio\n", started.display()),
+    );
 
     for product in PRODUCTS {
         let (content, secrets) =

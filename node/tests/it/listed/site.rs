@@ -13,7 +13,7 @@ use crate::http;
 /// Nodes are numbered from 1.
 pub struct Site {
     pub program: String,
-    folder: TempDir,
+    directory: TempDir,
     base_port: usize,
     nodes: [Option<Child>; 3],
     /// Whether nodes are `node-N.test`, by a file `hosts` that they alone see. That needs root.
@@ -24,7 +24,7 @@ impl Site {
     pub async fn new(base_port: usize, has_hosts: bool) -> Self {
         let site = Self {
             program: BINARY.to_owned(),
-            folder: tempfile::tempdir().unwrap(),
+            directory: tempfile::tempdir().unwrap(),
             base_port,
             nodes: [None, None, None],
             has_hosts,
@@ -38,7 +38,7 @@ impl Site {
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     pub fn file(&self, name: &str) -> String {
@@ -95,7 +95,7 @@ impl Site {
         let log =
             std::fs::File::options().append(true).create(true).open(self.path(&format!("node-{node}.log")));
         command.args(["serve", "--until-stdin-closes", "--config", &self.file(&format!("node-{node}.yaml"))]);
-        command.current_dir(&self.folder).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(log.unwrap());
+        command.current_dir(&self.directory).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(log.unwrap());
         self.kill(node);
         self.nodes[node - 1] = Some(command.spawn().unwrap());
     }

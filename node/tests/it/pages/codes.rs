@@ -19,7 +19,7 @@ fn sources() -> Vec<String> {
             || name.ends_with("tests.rs")
             || name.ends_with("build.rs")
     };
-    let all = ["api", "node", "proto", "raft", "storage"].map(|folder| files(folder, ".rs"));
+    let all = ["api", "node", "proto", "raft", "storage"].map(|directory| files(directory, ".rs"));
     all.concat().into_iter().filter(|name| !is_test(name)).collect()
 }
 

@@ -21,8 +21,8 @@ fn read(text: &str) -> Result<(), String> {
     let shown: Mapping = serde_norway::from_str(text).map_err(|error| error.to_string())?;
     let mut whole: Mapping = serde_norway::from_str(REQUIRED).unwrap();
     whole.extend(shown);
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("node.yaml");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("node.yaml");
     std::fs::write(&file, serde_norway::to_string(&Value::Mapping(whole)).unwrap()).unwrap();
     NodeConfig::load(&file).map(drop).map_err(|error| error.to_string())
 }
@@ -65,8 +65,8 @@ fn every_documented_file_of_records_is_read() {
 /// Prometheus takes its configuration and the alerting rules, and the rules name metrics that exist.
 #[test]
 fn every_documented_prometheus_file_is_valid() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("prometheus.yaml");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("prometheus.yaml");
     let page = Page::read("deploy/manual/operations/monitoring.md");
     let metrics = Page::read(METRICS).entries("metric");
     let blocks: Vec<_> = page.blocks.iter().filter(|block| block.kind == "yaml prometheus").collect();

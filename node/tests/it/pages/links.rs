@@ -15,8 +15,8 @@ fn is_external(target: &str) -> bool {
 /// Why the link `target` on `page` is broken, or `None`.
 fn fault(page: &Page, target: &str) -> Option<String> {
     let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
-    let folder = root().join(&page.name).parent().unwrap().to_path_buf();
-    let file = if path.is_empty() { root().join(&page.name) } else { folder.join(path) };
+    let directory = root().join(&page.name).parent().unwrap().to_path_buf();
+    let file = if path.is_empty() { root().join(&page.name) } else { directory.join(path) };
     if !file.exists() {
         return Some(format!("there is no {path}"));
     }

@@ -24,11 +24,11 @@ pub fn root() -> PathBuf {
 }
 
 /// The sorted paths, within the repository, of all files below `folder` whose names end in `ending`.
-pub fn files(folder: &str, ending: &str) -> Vec<String> {
+pub fn files(directory: &str, ending: &str) -> Vec<String> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(root().join(folder)).unwrap() {
+    for entry in std::fs::read_dir(root().join(directory)).unwrap() {
         let entry = entry.unwrap();
-        let name = format!("{folder}/{}", entry.file_name().into_string().unwrap());
+        let name = format!("{directory}/{}", entry.file_name().into_string().unwrap());
         if entry.file_type().unwrap().is_dir() {
             found.extend(files(&name, ending));
         } else if name.ends_with(ending) {

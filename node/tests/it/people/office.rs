@@ -79,10 +79,10 @@ impl Office {
             .write_all(format!("{}\n", json!(order)).as_bytes())
             .await
             .unwrap();
-        let told: Value = serde_json::from_str(&self.desk.line().await).unwrap();
-        told["text"]
+        let output: Value = serde_json::from_str(&self.desk.line().await).unwrap();
+        output["text"]
             .as_str()
-            .unwrap_or_else(|| panic!("{order:?}: {}", told["error"].as_str().unwrap()))
+            .unwrap_or_else(|| panic!("{order:?}: {}", output["error"].as_str().unwrap()))
             .to_owned()
     }
 

@@ -91,8 +91,8 @@ async fn extended_scim_checker_finds_nothing_wrong() {
     let key =
         cluster.ctl(1, &["key", "create", "--principal", "directory", "--tenant", "acme", "--wait"]).await;
     let header = format!("Authorization: Bearer {}", key["key"].as_str().unwrap());
-    let told =
+    let output =
         succeed("scim2", &["--url", &format!("{address}/t/acme/scim/own"), "--header", &header, "test"])
             .await;
-    assert!(told.matches("SUCCESS").count() > 200, "{told}");
+    assert!(output.matches("SUCCESS").count() > 200, "{output}");
 }

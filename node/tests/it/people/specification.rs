@@ -26,13 +26,13 @@ pub async fn file_is_taken_once_somebody_can_go_on(cluster: &Cluster) {
         .as_str()
         .unwrap()
         .to_owned();
-    let told = apply(&admin).await.unwrap();
-    has(&told, &["AZURE_TENANT_ID"]);
+    let output = apply(&admin).await.unwrap();
+    has(&output, &["AZURE_TENANT_ID"]);
     has(ctl(&admin, "principal list").await.unwrap_err(), &["MFA_REQUIRED"]);
     assert_eq!(apply(&pipeline).await.unwrap()["unchanged"], 5);
     has(ctl(&pipeline, "provider test azure_ad").await.unwrap_err(), &["{tenant}"]);
     let (exported, trail) =
         (ctl(&pipeline, "export").await.unwrap(), ctl(&pipeline, "audit query").await.unwrap());
     has(&exported, &["${CORPORATE_AD_BIND_PASSWORD}", "${DEFAULT_JWT_SECRET}"]);
-    assert!(!format!("{told}{exported}{trail}").contains("hunter2"));
+    assert!(!format!("{output}{exported}{trail}").contains("hunter2"));
 }

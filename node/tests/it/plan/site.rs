@@ -67,8 +67,8 @@ impl Site {
         std::fs::create_dir(&home).unwrap();
         let mut text = self.plan.read(&format!("nodes/{name}.yaml"));
         text = text.replace("/etc/only1mcp/", &self.plan.path(""));
-        for folder in ["/var/lib/only1mcp-keys", "/var/lib/only1mcp", "/run/only1mcp"] {
-            text = text.replace(folder, &home);
+        for directory in ["/var/lib/only1mcp-keys", "/var/lib/only1mcp", "/run/only1mcp"] {
+            text = text.replace(directory, &home);
         }
         text = text.replace("0.0.0.0:740", &format!("127.0.0.1:{}", self.port(name) / 10));
         // Only the port for MCP keeps its name, which HAProxy looks up and expects in the certificate.

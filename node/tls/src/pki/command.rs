@@ -12,7 +12,7 @@ use crate::host::HostClock;
 use super::authority::{Authority, ClientSubject, NodeSubject, Validity};
 use super::describe::{describe, hosts};
 use super::error::PkiError;
-use super::files::{CA_BUNDLE_FILE, CertificateFiles, Overwrite, PkiFolder, certificates_in};
+use super::files::{CA_BUNDLE_FILE, CertificateFiles, Overwrite, PkiDirectory, certificates_in};
 
 /// The cluster's private certificate authority.
 #[derive(Args, Debug)]
@@ -149,7 +149,7 @@ pub fn run_at(args: &PkiArgs, now: TimestampMs) -> Result<String, PkiError> {
     match &args.command {
         PkiCommand::Secret => Ok(super::JoinSecret::generate()),
         PkiCommand::Ca(ca) => {
-            let directory = PkiFolder::new(&ca.directory.dir);
+            let directory = PkiDirectory::new(&ca.directory.dir);
             let root = Authority::create(Validity::new(now, ca.days)?)?;
             directory.save_authority(&root, Overwrite::forced(ca.force))?;
             Ok(format!(
@@ -158,7 +158,7 @@ pub fn run_at(args: &PkiArgs, now: TimestampMs) -> Result<String, PkiError> {
             ))
         }
         PkiCommand::Node(node) => {
-            let directory = PkiFolder::new(&node.issue.directory.dir);
+            let directory = PkiDirectory::new(&node.issue.directory.dir);
             let (dns, ips) = hosts_of(node, &directory)?;
             let subject = NodeSubject { name: node.name.clone(), dns, ips };
             let issued = directory.authority()?.issue_node(&subject, Validity::new(now, node.issue.days)?)?;
@@ -167,7 +167,7 @@ pub fn run_at(args: &PkiArgs, now: TimestampMs) -> Result<String, PkiError> {
         PkiCommand::Client(client) => {
             let subject =
                 ClientSubject { tenant: client.tenant.clone(), principal: client.principal.clone() };
-            let directory = PkiFolder::new(&client.issue.directory.dir);
+            let directory = PkiDirectory::new(&client.issue.directory.dir);
             let issued =
                 directory.authority()?.issue_client(&subject, Validity::new(now, client.issue.days)?)?;
             save(&directory, &client.issue, &client_file_name(&subject), &issued)
@@ -178,7 +178,7 @@ pub fn run_at(args: &PkiArgs, now: TimestampMs) -> Result<String, PkiError> {
 }
 
 /// Returns the host names and addresses that were given. A replaced certificate passes its own on if none were.
-fn hosts_of(node: &NodeArgs, directory: &PkiFolder) -> Result<(Vec<String>, Vec<IpAddr>), PkiError> {
+fn hosts_of(node: &NodeArgs, directory: &PkiDirectory) -> Result<(Vec<String>, Vec<IpAddr>), PkiError> {
     let dir = node.issue.out.as_deref().unwrap_or(directory.dir());
     let replaced = dir.join(format!("{}.pem", node.name));
     if !node.dns.is_empty() || !node.ip.is_empty() || !node.issue.force || !replaced.exists() {
@@ -191,14 +191,14 @@ fn hosts_of(node: &NodeArgs, directory: &PkiFolder) -> Result<(Vec<String>, Vec<
 }
 
 fn save(
-    directory: &PkiFolder,
+    directory: &PkiDirectory,
     args: &IssueArgs,
     name: &str,
     issued: &super::Issued,
 ) -> Result<String, PkiError> {
     let dir = args.out.as_deref().unwrap_or(directory.dir());
     let CertificateFiles { certificate, key } =
-        PkiFolder::save_issued(dir, name, issued, Overwrite::forced(args.force))?;
+        PkiDirectory::save_issued(dir, name, issued, Overwrite::forced(args.force))?;
     Ok(format!("{}\n{}", certificate.display(), key.display()))
 }
 
@@ -213,7 +213,7 @@ fn client_file_name(subject: &ClientSubject) -> String {
 fn run_rotate(step: &RotateStep, now: TimestampMs) -> Result<String, PkiError> {
     match step {
         RotateStep::Start { directory, days } => {
-            let directory = PkiFolder::new(&directory.dir);
+            let directory = PkiDirectory::new(&directory.dir);
             directory.rotate_start(Validity::new(now, *days)?)?;
             Ok(format!(
                 "{} also contains the new root: give it to every node and client, then run `pki rotate switch`",
@@ -221,13 +221,13 @@ fn run_rotate(step: &RotateStep, now: TimestampMs) -> Result<String, PkiError> {
             ))
         }
         RotateStep::Switch { directory } => {
-            PkiFolder::new(&directory.dir).rotate_switch()?;
+            PkiDirectory::new(&directory.dir).rotate_switch()?;
             Ok("the new root now issues certificates: reissue every certificate with --force, give it to its node, \
                 then run `pki rotate finish`"
                 .to_owned())
         }
         RotateStep::Finish { directory, force } => {
-            let directory = PkiFolder::new(&directory.dir);
+            let directory = PkiDirectory::new(&directory.dir);
             directory.rotate_finish(*force)?;
             Ok(format!(
                 "{} contains only the new root: give it to every node and client",

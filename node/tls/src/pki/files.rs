@@ -51,11 +51,11 @@ pub struct CertificateFiles {
 
 /// The directory of an authority, and by default also of the certificates that it issued.
 #[derive(Clone, Debug)]
-pub struct PkiFolder {
+pub struct PkiDirectory {
     dir: PathBuf,
 }
 
-impl PkiFolder {
+impl PkiDirectory {
     pub fn new(dir: impl Into<PathBuf>) -> Self {
         Self { dir: dir.into() }
     }

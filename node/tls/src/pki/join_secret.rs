@@ -14,7 +14,7 @@ use zeroize::Zeroizing;
 
 use super::authority::{Authority, Issued, NodeSubject, VALID_DAYS_MAX, Validity};
 use super::error::PkiError;
-use super::files::{CA_BUNDLE_FILE, Overwrite, PkiFolder, write_public};
+use super::files::{CA_BUNDLE_FILE, Overwrite, PkiDirectory, write_public};
 use crate::host::HostEntropy;
 
 /// Any handshake enables offline guessing, so the secret must be long and random.
@@ -66,7 +66,7 @@ impl JoinSecret {
     /// Writes `ca.pem`, `node.pem` and `node-key.pem`. The authority's key is never written.
     pub fn certify(&self, subject: &NodeSubject, dir: &Path, now: TimestampMs) -> Result<(), PkiError> {
         let issued = self.authority.issue_node(subject, Validity::new(now, CERTIFICATE_DAYS)?)?;
-        PkiFolder::save_issued(dir, "node", &issued, Overwrite::Replace)?;
+        PkiDirectory::save_issued(dir, "node", &issued, Overwrite::Replace)?;
         write_public(&dir.join(CA_BUNDLE_FILE), &self.roots_pem)
     }
 }

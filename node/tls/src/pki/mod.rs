@@ -18,7 +18,7 @@ pub use authority::{Authority, ClientSubject, Issued, NodeSubject, Validity};
 pub use command::{PkiArgs, run};
 pub use describe::{Description, describe, expires_at_ms};
 pub use error::PkiError;
-pub use files::{CA_BUNDLE_FILE, CA_KEY_FILE, CertificateFiles, Overwrite, PkiFolder, write_private};
+pub use files::{CA_BUNDLE_FILE, CA_KEY_FILE, CertificateFiles, Overwrite, PkiDirectory, write_private};
 pub use identity::{CertIdentity, node_urn};
 pub use join_secret::JoinSecret;
 pub use node_certificate::{check_node_certificate, valid_from_ms};

@@ -10,11 +10,11 @@ use std::path::Path;
 use super::authority::{Authority, Validity};
 use super::error::PkiError;
 use super::files::{
-    CA_BUNDLE_FILE, CA_KEY_FILE, NEXT_KEY_FILE, Overwrite, PkiFolder, Root, certificates_in, refuse_existing,
-    rename, write_private, write_public,
+    CA_BUNDLE_FILE, CA_KEY_FILE, NEXT_KEY_FILE, Overwrite, PkiDirectory, Root, certificates_in,
+    refuse_existing, rename, write_private, write_public,
 };
 
-impl PkiFolder {
+impl PkiDirectory {
     /// Creates the new root and adds it to the trusted ones.
     /// Errors: `RotationStarted` if a rotation has already begun.
     pub fn rotate_start(&self, validity: Validity) -> Result<(), PkiError> {

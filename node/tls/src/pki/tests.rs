@@ -96,8 +96,8 @@ fn rotation_finishes_only_after_all_certificates_are_reissued() {
     assert!(matches!(pki(dir, "rotate switch --dir DIR"), Err(PkiError::RotationNotStarted { .. })));
     assert!(matches!(pki(dir, "rotate finish --dir DIR"), Err(PkiError::NothingToDrop)));
 
-    let roots = || PkiFolder::new(dir).roots().unwrap();
-    let issuing = || PkiFolder::new(dir).issuing_root().unwrap();
+    let roots = || PkiDirectory::new(dir).roots().unwrap();
+    let issuing = || PkiDirectory::new(dir).issuing_root().unwrap();
     let old = issuing();
     pki(dir, "rotate start --dir DIR").unwrap();
     assert_eq!((roots().len(), issuing()), (2, old.clone()), "not both trusted with the old one issuing");

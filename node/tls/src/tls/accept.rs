@@ -108,7 +108,7 @@ async fn establish(
                 .map_err(|_| TlsError::HandshakeTimeout { deadline_ms: handshake_ms_max })?
                 .map_err(|error| {
                     if expired_certificate_owner(&error) == Some(CertificateOwner::Peer) {
-                        tls.keeper().expired_peers().record(&remote.ip().to_string());
+                        tls.cert_store().expired_peers().record(&remote.ip().to_string());
                     }
                     TlsError::HandshakeFailed(error)
                 })?;

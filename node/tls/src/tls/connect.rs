@@ -15,14 +15,14 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::TlsError;
+use super::certificate_store::CertificateStore;
 use super::expired::{CertificateOwner, expired_certificate_owner};
 use super::files::{TlsFiles, provider};
-use super::keeper::Keeper;
 use crate::pki::CertIdentity;
 
 /// The node that must answer.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Expect {
+pub enum ExpectedPeer {
     /// The node with this name.
     Node(String),
     /// Any node certified by this cluster's authority. Used for joining, when only an address is known.
@@ -32,18 +32,22 @@ pub enum Expect {
 /// Connects to peer ports with this node's own certificate.
 #[derive(Clone, Debug)]
 pub struct NodeConnector {
-    keeper: Arc<Keeper>,
+    cert_store: Arc<CertificateStore>,
     connect_ms_max: u64,
 }
 
 impl NodeConnector {
-    pub fn new(keeper: Arc<Keeper>, connect_ms_max: u64) -> Self {
-        Self { keeper, connect_ms_max }
+    pub fn new(cert_store: Arc<CertificateStore>, connect_ms_max: u64) -> Self {
+        Self { cert_store, connect_ms_max }
     }
 
     /// Connects to `address` (host and port) over HTTP/2, and verifies that the expected node answers.
     /// Errors: `Handshake` if it is another node, or not certified by a trusted authority. No data was sent to it then.
-    pub async fn connect(&self, address: &str, expect: &Expect) -> Result<TlsStream<TcpStream>, TlsError> {
+    pub async fn connect(
+        &self,
+        address: &str,
+        expect: &ExpectedPeer,
+    ) -> Result<TlsStream<TcpStream>, TlsError> {
         let config = self.config(expect)?;
         // rustls requires a name, but `NodeVerifier` does not use it.
         let name = ServerName::try_from("node.only1mcp.internal").map_err(|_| TlsError::NoRoots)?;
@@ -68,7 +72,7 @@ impl NodeConnector {
         let address = address.to_owned();
         match expired_certificate_owner(&source) {
             Some(CertificateOwner::Peer) => {
-                self.keeper.expired_peers().record(&address);
+                self.cert_store.expired_peers().record(&address);
                 TlsError::Expired { address }
             }
             Some(CertificateOwner::Own) => TlsError::OwnExpired { address },
@@ -76,8 +80,8 @@ impl NodeConnector {
         }
     }
 
-    fn config(&self, expect: &Expect) -> Result<ClientConfig, TlsError> {
-        let material = self.keeper.current();
+    fn config(&self, expect: &ExpectedPeer) -> Result<ClientConfig, TlsError> {
+        let material = self.cert_store.current();
         let verifier = NodeVerifier {
             roots: material.roots.clone().ok_or(TlsError::NoRoots)?,
             expect: expect.clone(),
@@ -99,7 +103,7 @@ impl NodeConnector {
 #[derive(Debug)]
 struct NodeVerifier {
     roots: Arc<RootCertStore>,
-    expect: Expect,
+    expect: ExpectedPeer,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -122,8 +126,8 @@ impl ServerCertVerifier for NodeVerifier {
         )?;
         let wrong_name = rustls::Error::InvalidCertificate(CertificateError::NotValidForName);
         match (CertIdentity::of_der(end_entity), &self.expect) {
-            (Ok(CertIdentity::Node { .. }), Expect::AnyNode) => Ok(ServerCertVerified::assertion()),
-            (Ok(CertIdentity::Node { name }), Expect::Node(expected)) if name == *expected => {
+            (Ok(CertIdentity::Node { .. }), ExpectedPeer::AnyNode) => Ok(ServerCertVerified::assertion()),
+            (Ok(CertIdentity::Node { name }), ExpectedPeer::Node(expected)) if name == *expected => {
                 Ok(ServerCertVerified::assertion())
             }
             _ => Err(wrong_name),
@@ -155,7 +159,7 @@ impl ServerCertVerifier for NodeVerifier {
 
 /// Returns the configuration of a client such as `ctl`. It verifies the server's host name and its certificate against
 /// the roots in `ca`, and presents the certificate in `identity` if the server asks for one.
-/// Errors: as `Keeper::load`.
+/// Errors: as `CertificateStore::load`.
 pub fn client_config(
     ca: &std::path::Path,
     identity: Option<(&std::path::Path, &std::path::Path)>,

@@ -10,16 +10,16 @@ use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use tokio::time::{Duration, sleep};
 
-use super::{Keeper, RELOAD_EVERY_MS, TlsError, TlsFiles};
+use super::{CertificateStore, RELOAD_EVERY_MS, TlsError, TlsFiles};
 
 const DOMAINS_MAX: usize = 1_000;
 
 /// The certificates in use, by domain.
 #[derive(Debug, Default)]
-pub struct Domains(ArcSwap<BTreeMap<String, Arc<Keeper>>>);
+pub struct Domains(ArcSwap<BTreeMap<String, Arc<CertificateStore>>>);
 
 impl Domains {
-    pub fn keepers(&self) -> Vec<Arc<Keeper>> {
+    pub fn cert_stores(&self) -> Vec<Arc<CertificateStore>> {
         self.0.load().values().cloned().collect()
     }
 
@@ -41,19 +41,19 @@ impl Domains {
                 break;
             }
             let domain = name.to_ascii_lowercase();
-            let keeper = match known.get(&domain) {
-                Some(keeper) => {
-                    problems.extend(keeper.reload().await.err());
-                    Ok(keeper.clone())
+            let cert_store = match known.get(&domain) {
+                Some(cert_store) => {
+                    problems.extend(cert_store.reload().await.err());
+                    Ok(cert_store.clone())
                 }
-                None => Keeper::load(TlsFiles {
+                None => CertificateStore::load(TlsFiles {
                     certificate: dir.join(format!("{name}.pem")),
                     key: entry.path(),
                     ca: None,
                 }),
             };
-            match keeper {
-                Ok(keeper) => drop(found.insert(domain, keeper)),
+            match cert_store {
+                Ok(cert_store) => drop(found.insert(domain, cert_store)),
                 Err(problem) => problems.push(problem),
             }
         }

@@ -30,13 +30,13 @@ pub struct Material {
     pub generation: u64,
     pub certified: Arc<CertifiedKey>,
     pub roots: Option<Arc<RootCertStore>>,
-    pub ends: Ends,
+    pub ends: Expiries,
 }
 
 /// The times at which the certificates of one set of files expire.
 /// Units: milliseconds since the Unix epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Ends {
+pub struct Expiries {
     /// The earliest expiry in the chain. `None` if no certificate could be read.
     pub certificate_ms: Option<u64>,
     /// The latest expiry among the roots. During a rotation there are two, and the old one may expire.
@@ -81,7 +81,7 @@ impl TlsFiles {
             certificate: self.certificate.clone(),
         })?;
         let end = |der: &CertificateDer<'_>| expires_at_ms(der).ok();
-        let mut ends = Ends { certificate_ms: certified.cert.iter().filter_map(end).min(), ca_ms: None };
+        let mut ends = Expiries { certificate_ms: certified.cert.iter().filter_map(end).min(), ca_ms: None };
         let roots = match (&self.ca, &contents.ca) {
             (Some(path), Some(bytes)) => {
                 ends.ca_ms = certificates(path, bytes)?.iter().filter_map(end).max();

@@ -8,9 +8,9 @@ use rustls::ServerConfig;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 
 use super::TlsError;
+use super::certificate_store::CertificateStore;
 use super::domains::{ByName, Domains};
 use super::files::{Material, provider};
-use super::keeper::Keeper;
 
 /// Whether clients of a port must present a certificate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -25,7 +25,7 @@ pub enum ClientCertificate {
 
 /// The server side of TLS on one port.
 pub struct ServerTls {
-    keeper: Arc<Keeper>,
+    cert_store: Arc<CertificateStore>,
     domains: Arc<Domains>,
     clients: ClientCertificate,
     alpn: Vec<Vec<u8>>,
@@ -42,12 +42,12 @@ impl ServerTls {
     /// Creates the configuration of a port for the protocols `alpn` (ALPN names, best first).
     /// Errors: `NoRoots` if client certificates must be checked but no CA file is set.
     pub fn new(
-        keeper: Arc<Keeper>,
+        cert_store: Arc<CertificateStore>,
         clients: ClientCertificate,
         alpn: &[&str],
     ) -> Result<Arc<Self>, TlsError> {
         let alpn = alpn.iter().map(|name| name.as_bytes().to_vec()).collect();
-        let port = Self { keeper, domains: Arc::default(), clients, alpn, built: ArcSwapOption::empty() };
+        let port = Self { cert_store, domains: Arc::default(), clients, alpn, built: ArcSwapOption::empty() };
         port.config()?;
         Ok(Arc::new(port))
     }
@@ -57,13 +57,13 @@ impl ServerTls {
         &self.domains
     }
 
-    pub(super) fn keeper(&self) -> &Keeper {
-        &self.keeper
+    pub(super) fn cert_store(&self) -> &CertificateStore {
+        &self.cert_store
     }
 
     /// Returns the configuration for the next connection.
     pub fn config(&self) -> Result<Arc<ServerConfig>, TlsError> {
-        let material = self.keeper.current();
+        let material = self.cert_store.current();
         if let Some(built) = self.built.load().as_ref()
             && built.generation == material.generation
         {
@@ -104,7 +104,7 @@ impl ServerTls {
 impl fmt::Debug for ServerTls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ServerTls")
-            .field("keeper", &self.keeper)
+            .field("keeper", &self.cert_store)
             .field("clients", &self.clients)
             .finish_non_exhaustive()
     }

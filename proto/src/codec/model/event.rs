@@ -1,10 +1,10 @@
 //! Audit events, in their readable form and in the sealed form of the chain.
 
 use only1mcp_domain::audit::{
-    AuditEvent, EventActor, EventKind, EventOutcome, EventResource, SealedEvent, Severity,
+    AuditEvent, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Severity,
 };
 use only1mcp_domain::ids::{NodeId, Revision};
-use only1mcp_domain::model::{Slot, SlotPart};
+use only1mcp_domain::model::{EncryptedSlot, SlotPart};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
@@ -144,7 +144,7 @@ impl TryFrom<model::AuditEvent> for AuditEvent {
 }
 
 /// Encodes a sealed part without its content, which a node with the key can add.
-fn write_part((part, slot): &(SlotPart, Slot)) -> model::SealedPart {
+fn write_part((part, slot): &(SlotPart, EncryptedSlot)) -> model::SealedPart {
     model::SealedPart {
         part: part.number().into(),
         slot: Some(slot.into()),
@@ -153,11 +153,11 @@ fn write_part((part, slot): &(SlotPart, Slot)) -> model::SealedPart {
     }
 }
 
-fn read_part(wire: model::SealedPart) -> Result<(SlotPart, Slot), DecodeError> {
+fn read_part(wire: model::SealedPart) -> Result<(SlotPart, EncryptedSlot), DecodeError> {
     let number = u8::try_from(wire.part).ok().and_then(SlotPart::from_number);
     Ok((required("SealedPart.part", number)?, record("SealedPart.slot", wire.slot)?))
 }
 
 messages! {
-    SealedEvent <=> model::SealedEvent { index: number, bytes as canonical: byte_vec, digest: raw, hash: raw }
+    ChainedEvent <=> model::SealedEvent { index: number, bytes as canonical: byte_vec, digest: raw, hash: raw }
 }

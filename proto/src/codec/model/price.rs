@@ -5,7 +5,7 @@ use std::sync::Arc;
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{
     Amounts, CacheDiscount, CommitmentDiscount, Currency, Discount, DiscountKind, Discounts, ExchangeRate,
-    Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine, QuoteRate, Step, Taken,
+    HeldDiscount, Meter, Metering, PriceEntry, PriceLine, PriceSubject, Quote, QuoteLine, QuoteRate, Step,
     UsageSource, VolumeDiscount, VolumeTier,
 };
 use only1mcp_domain::time::TimestampMs;
@@ -316,7 +316,7 @@ impl From<&Quote> for model::Quote {
 }
 
 /// Encodes a discount in a quote. Only its terms and version matter, so tenant and start are left empty.
-fn write_taken<T>(taken: &Taken<T>, kind: DiscountKind) -> model::Discount {
+fn write_taken<T>(taken: &HeldDiscount<T>, kind: DiscountKind) -> model::Discount {
     model::Discount {
         tenant: String::new(),
         id: taken.id.to_wire(),
@@ -355,12 +355,14 @@ impl TryFrom<model::Quote> for Quote {
             let id = text("Quote.discounts.id", &discount.id)?;
             let version = discount.version;
             let twice = match read_kind(required("Quote.discounts.kind", discount.kind)?)? {
-                DiscountKind::Cache(terms) => discounts.cache.replace(Taken { id, version, terms }).is_some(),
+                DiscountKind::Cache(terms) => {
+                    discounts.cache.replace(HeldDiscount { id, version, terms }).is_some()
+                }
                 DiscountKind::Volume(terms) => {
-                    discounts.volume.replace(Taken { id, version, terms }).is_some()
+                    discounts.volume.replace(HeldDiscount { id, version, terms }).is_some()
                 }
                 DiscountKind::Commitment(terms) => {
-                    discounts.commitment.replace(Taken { id, version, terms }).is_some()
+                    discounts.commitment.replace(HeldDiscount { id, version, terms }).is_some()
                 }
             };
             if twice {

@@ -64,7 +64,7 @@ pub fn open(stores: &Stores, election_ms_max: u64, now: Instant) -> Result<Opene
     let last = log.last.max(log.purged);
     let behind_purge =
         loaded.meta.last_log_id.as_ref().map(|id| id.index) < log.purged.map(|purged| purged.index);
-    let cut = stores.log.cut_at_open();
+    let cut = stores.log.truncated_at_open();
     if let Some(cut) = &cut {
         tracing::warn!(cut, "opening the log removed a torn tail");
     }

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use only1mcp_domain::State;
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::row::{RowKey, RowValue, Table};
@@ -137,7 +137,7 @@ pub fn audit_events(
     engine: &dyn Engine,
     from: AuditIndex,
     limit: usize,
-) -> Result<Vec<SealedEvent>, LoadError> {
+) -> Result<Vec<ChainedEvent>, LoadError> {
     let end = [Table::Audit.number().saturating_add(1)];
     let page = engine.scan(&RowKey::audit(from).0, &end, limit)?;
     page.into_iter().map(|(key, value)| audit_event(&key, &value)).collect()
@@ -164,7 +164,7 @@ fn cost_key(record: &CostRecord) -> RowKey {
     RowKey::cost(&record.tenant, record.log_time, record.audit_index, record.part)
 }
 
-pub fn audit_event(key: &[u8], value: &[u8]) -> Result<SealedEvent, LoadError> {
+pub fn audit_event(key: &[u8], value: &[u8]) -> Result<ChainedEvent, LoadError> {
     match codec::decode_row(Table::Audit, value).map_err(|error| bad_row(key, error))? {
         RowValue::Audit(event) if key == RowKey::audit(event.index).0 => Ok(event),
         _ => Err(bad_row(key, "not the audit event its key names")),

@@ -103,7 +103,7 @@ impl SideTableRows {
             }
             None => {}
         }
-        let row = |event: only1mcp_domain::audit::SealedEvent| {
+        let row = |event: only1mcp_domain::audit::ChainedEvent| {
             (RowKey::audit(event.index).0, codec::encode_row(&RowValue::Audit(event)))
         };
         Ok(events.into_iter().map(row).collect())

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use only1mcp_cluster::Background;
-use only1mcp_domain::audit::{ChainHead, SealedEvent};
+use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_storage::{SegmentCopy, SegmentDraft, SegmentWriter, StorageError};
 use tokio::task::yield_now;
@@ -108,7 +108,7 @@ async fn close_segment(
 async fn for_each_event(
     trail: &Trail,
     after: ChainHead,
-    mut take: impl FnMut(&SealedEvent, bool) -> Result<(), StorageError>,
+    mut take: impl FnMut(&ChainedEvent, bool) -> Result<(), StorageError>,
 ) -> Result<(), TrailError> {
     let count = |events: usize| u64::try_from(events).unwrap_or(u64::MAX);
     let (mut done, end) = (after.index, after.index.0.saturating_add(count(trail.segment_events())));

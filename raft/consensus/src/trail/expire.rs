@@ -8,9 +8,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use only1mcp_domain::audit::{self, ChainHead, DropRule, Expired, RetentionClass, SealedEvent};
+use only1mcp_domain::audit::{self, ChainHead, ChainedEvent, DropRule, Expired, RetentionClass};
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_domain::model::{Dropped, PayloadDrop};
+use only1mcp_domain::model::{AppliedDrop, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{
     SegmentCopy, SegmentDraft, SegmentName, SegmentPlan, SegmentWriter, StorageError, read_segment,
@@ -52,21 +52,21 @@ impl Rewrite {
 /// Returns the event as it will be stored, its class if its payload is dropped, and its log time. An event whose bytes
 /// cannot be read stays as it is.
 fn without_payload(
-    event: &SealedEvent,
+    event: &ChainedEvent,
     rule: &DropRule,
     number: u32,
-) -> (SealedEvent, Option<RetentionClass>, Option<TimestampMs>) {
+) -> (ChainedEvent, Option<RetentionClass>, Option<TimestampMs>) {
     let read = audit::decode(&event.bytes).ok();
     let class = read.as_ref().and_then(|read| rule.takes(read));
     let bytes = class.map_or_else(|| event.bytes.clone(), |class| Expired { class, number }.bytes());
-    (SealedEvent { bytes, ..event.clone() }, class, read.map(|read| read.log_time))
+    (ChainedEvent { bytes, ..event.clone() }, class, read.map(|read| read.log_time))
 }
 
 /// Calls `take` with each event of a segment on this node.
 async fn for_each_event(
     trail: &Trail,
     name: &SegmentName,
-    mut take: impl FnMut(&SealedEvent) -> Result<(), StorageError>,
+    mut take: impl FnMut(&ChainedEvent) -> Result<(), StorageError>,
 ) -> Result<(), StorageError> {
     let mut next = name.first;
     while next <= name.last {
@@ -172,10 +172,10 @@ impl PayloadDropper {
     pub(super) async fn apply_drops(
         &mut self,
         trail: &Trail,
-        drops: impl Iterator<Item = &Arc<Dropped>>,
+        drops: impl Iterator<Item = &Arc<AppliedDrop>>,
     ) -> Result<bool, TrailError> {
         let mut all = true;
-        for Dropped { drop, .. } in drops.map(|dropped| &**dropped) {
+        for AppliedDrop { drop, .. } in drops.map(|dropped| &**dropped) {
             let key = (drop.first, drop.number);
             if drop.from == drop.address || self.refused.contains(&key) {
                 continue;

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 
 use only1mcp_domain::audit::{
-    self, AuditEvent, ChainHead, DropRule, EventActor, EventKind, EventOutcome, EventResource,
-    RetentionClass, SealedEvent, Severity,
+    self, AuditEvent, ChainHead, ChainedEvent, DropRule, EventActor, EventKind, EventOutcome, EventResource,
+    RetentionClass, Severity,
 };
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, TenantId};
-use only1mcp_domain::model::{Dropped, PayloadDrop};
+use only1mcp_domain::model::{AppliedDrop, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{
     MemDisk, MemOptions, SegmentCopy, SegmentDraft, SegmentName, SegmentWriter, Segments as _,
@@ -54,7 +54,7 @@ fn event(number: u64) -> AuditEvent {
 /// Writes the segment as it was when it was closed.
 fn close_segment(disk: &MemDisk) -> SegmentName {
     let mut head = ChainHead::default();
-    let events: Vec<SealedEvent> = (1..=EVENTS).map(|n| head.append(audit::encode(&event(n)))).collect();
+    let events: Vec<ChainedEvent> = (1..=EVENTS).map(|n| head.append(audit::encode(&event(n)))).collect();
     let mut draft = SegmentDraft::after(ChainHead::default(), 4).unwrap();
     events.iter().for_each(|event| draft.add(event).unwrap());
     let plan = draft.finish().unwrap();
@@ -70,7 +70,7 @@ struct World {
     trail: Trail,
     old: ChainedSegment,
     new: SegmentName,
-    drops: [Arc<Dropped>; 1],
+    drops: [Arc<AppliedDrop>; 1],
 }
 
 /// A trail of one segment, and an entry that drops all its payloads.
@@ -95,7 +95,7 @@ async fn world() -> World {
         digest: made.digest,
     };
     assert_eq!((u64::from(drop.dropped), drop.address == drop.from), (EVENTS, false));
-    World { disk, trail, old, new, drops: [Arc::new(Dropped { drop, record: AuditIndex(9) })] }
+    World { disk, trail, old, new, drops: [Arc::new(AppliedDrop { drop, record: AuditIndex(9) })] }
 }
 
 impl World {

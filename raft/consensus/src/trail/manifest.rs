@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use only1mcp_cluster::TrailFailure;
-use only1mcp_domain::audit::{ChainHead, SealedEvent};
+use only1mcp_cluster::AuditReadError;
+use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::row::{RowKey, Table};
 use only1mcp_storage::{Engine, Rows, SegmentName, Segments, StorageError, read_segment, segment_exists};
@@ -44,7 +44,7 @@ impl TrailError {
     }
 }
 
-impl From<TrailError> for TrailFailure {
+impl From<TrailError> for AuditReadError {
     fn from(error: TrailError) -> Self {
         match &error {
             TrailError::Rows(_) => Self::Unreadable(error.to_string()),
@@ -307,8 +307,8 @@ impl Trail {
 
     /// Returns contiguous events from `from` on: `limit` of them, or all there are.
     /// Errors: `TrailError`. An error is never hidden by returning fewer events.
-    pub fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<SealedEvent>, TrailError> {
-        let mut out: Vec<SealedEvent> = Vec::new();
+    pub fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, TrailError> {
+        let mut out: Vec<ChainedEvent> = Vec::new();
         while out.len() < limit {
             let next = out.last().map_or(from.0.max(1), |event| event.index.0.saturating_add(1));
             let read = self.read_events(AuditIndex(next), limit.saturating_sub(out.len()))?;
@@ -320,7 +320,7 @@ impl Trail {
         Ok(out)
     }
 
-    fn read_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<SealedEvent>, TrailError> {
+    fn read_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, TrailError> {
         if self.installing.load(Ordering::Acquire) {
             return Err(TrailError::Lacking { first: from, last: from });
         }

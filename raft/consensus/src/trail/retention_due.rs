@@ -5,7 +5,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::audit::{self, DropRule, RetentionClass};
 use only1mcp_domain::ids::{AuditIndex, PrincipalId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Dropped, PayloadDrop};
+use only1mcp_domain::model::{AppliedDrop, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::StorageError;
 use tokio::task::yield_now;
@@ -24,7 +24,8 @@ impl Handle {
         loop {
             let Some(segment) = trail.next_segment(next) else { return Ok(None) };
             next = AuditIndex(segment.name.last.0.saturating_add(1));
-            let drops: Vec<&Dropped> = state.drops_of(segment.name.first).map(|dropped| &**dropped).collect();
+            let drops: Vec<&AppliedDrop> =
+                state.drops_of(segment.name.first).map(|dropped| &**dropped).collect();
             // Skipped for now if this node has not carried out the last drop yet, or lacks the segment.
             let number = drops.last().map_or(0, |last| last.drop.number).saturating_add(1);
             let current = drops.last().is_none_or(|last| last.drop.address == segment.name.address);
@@ -65,7 +66,7 @@ impl Handle {
 }
 
 /// Returns whether payloads of this class were dropped before, and all persons who were exempt then are still on hold.
-fn already_dropped(state: &State, drops: &[&Dropped], class: RetentionClass) -> bool {
+fn already_dropped(state: &State, drops: &[&AppliedDrop], class: RetentionClass) -> bool {
     let held = |whose: &(TenantId, PrincipalId)| {
         state.subjects.get(whose).is_some_and(|subject| !subject.hold.is_empty())
     };

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use only1mcp_cluster::TrailFailure;
+use only1mcp_cluster::AuditReadError;
 use only1mcp_domain::audit::merkle::{self, Complete, Frontier, Nodes, TreeHead};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_storage::{Rows, StorageError};
@@ -42,7 +42,7 @@ pub enum TreeError {
     Behind { asked: u64, have: u64 },
 }
 
-impl From<TreeError> for TrailFailure {
+impl From<TreeError> for AuditReadError {
     fn from(error: TreeError) -> Self {
         match error {
             TreeError::Trail(error) => error.into(),

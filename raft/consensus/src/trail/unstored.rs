@@ -8,7 +8,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use only1mcp_domain::audit::SealedEvent;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::row::{RowChange, RowKey, RowValue, Table};
@@ -20,13 +20,13 @@ use crate::types::{LogId, SnapshotMeta};
 const ROW_BYTES: usize = 1 << 10;
 
 /// The events of one entry or a few.
-pub type Events = Arc<[SealedEvent]>;
+pub type Events = Arc<[ChainedEvent]>;
 
 /// The result of applying some entries.
 #[derive(Default)]
 pub struct Produced {
     pub rows: Vec<RowChange>,
-    pub events: Vec<SealedEvent>,
+    pub events: Vec<ChainedEvent>,
     /// The size of those entries whose rows may be large. Units: bytes.
     pub bytes: usize,
 }

@@ -14,7 +14,7 @@ use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{
     Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal,
 };
-use only1mcp_domain::audit::{Expired, RetentionClass, SealedEvent, Verifier};
+use only1mcp_domain::audit::{ChainedEvent, Expired, RetentionClass, Verifier};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite, Secret32, Via};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{
@@ -24,10 +24,11 @@ use only1mcp_domain::ids::{
 use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, Charge, LimitId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{
-    AnyRecord, ApiKey, Budget, BudgetScope, Confidential, Counter, DutyId, Glob, Held, Kept, Login,
-    LoginPolicy, Measure, Method, NewLogin, Note, Offer, PeriodKind, Personal, Principal, PrincipalKind,
-    Proof, Provider, Provision, Provisioned, Renewal, Reset, RetentionDays, RunAs, SealMode, Sender, Slot,
-    Step, TenantKey, TokenRule, ToolRestriction, Webhook, WebhookEvent, WrappedKey,
+    AnyRecord, ApiKey, AuthStep, Budget, BudgetScope, Confidential, Counter, EncryptedSlot, GenerationOffer,
+    Glob, HeldGenerations, JobId, Login, LoginPolicy, Measure, Method, NewLogin, Note, PeriodKind, Personal,
+    Principal, PrincipalKind, Proof, Provider, Provision, Provisioned, Renewal, Reset, RetentionDays, RunAs,
+    SealMode, Sender, StoredSecrets, TenantKey, TokenRule, ToolRestriction, Webhook, WebhookEvent,
+    WrappedKey,
 };
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{Engine, FileRaftLog, FileSegments, RaftLogOptions, SledEngine};
@@ -130,7 +131,7 @@ async fn open_fixture(version: &str, with_rows: bool) {
     handle.wait_applied(index, soon()).await.unwrap();
     assert_eq!(hex(&handle.state_digest().digest.0), expected[1], "{version}, rows kept: {with_rows}");
     let dropped: usize = expected.get(3).map_or(0, |dropped| dropped.parse().unwrap());
-    let is_dropped = |event: &SealedEvent| Expired::parse(&event.bytes).is_some();
+    let is_dropped = |event: &ChainedEvent| Expired::parse(&event.bytes).is_some();
     let all = || handle.audit_events(AuditIndex(1), 1_000).unwrap();
     let as_before = || all().into_iter().filter(is_dropped).count() == dropped;
     retention::until("the same payloads are dropped", as_before).await;
@@ -155,13 +156,13 @@ async fn add_sealed_persons(world: &mut World) {
     let (node, check) = (NodeId(1), Digest([0xc1; 32]));
     let own = Via::Node(node);
     world.command(1, Command::SetSigningKey { node, key: PublicKey([0x51; 32]) }, own).await;
-    world.command(1, Command::OfferGeneration(Offer { generation: 1, check, node }), own).await;
-    let held = Held { oldest: 1, newest: 1, check, destroyed_at: TimestampMs(0) };
-    world.command(1, Command::TellGenerations { node, held }, own).await;
+    world.command(1, Command::OfferGeneration(GenerationOffer { generation: 1, check, node }), own).await;
+    let held = HeldGenerations { oldest: 1, newest: 1, check, destroyed_at: TimestampMs(0) };
+    world.command(1, Command::ReportGenerations { node, held }, own).await;
     world.command(1, Command::BeginGeneration { generation: 1 }, own).await;
     for number in 0..4_u8 {
         let id = SubjectKeyId([number; 16]);
-        let slot = Slot { key: id, commitment: Digest([0xab; 32]), ciphertext: vec![number; 60] };
+        let slot = EncryptedSlot { key: id, commitment: Digest([0xab; 32]), ciphertext: vec![number; 60] };
         let key = Some(WrappedKey { id, generation: 1, bytes: vec![number; 60] });
         let Command::Record(RecordCommand::CreatePrincipal(open)) = principal(&format!("sealed-{number}"))
         else {
@@ -318,11 +319,11 @@ async fn add_disabled_webhook(world: &mut World) {
         });
         world.command(1, put, Via::ApiKey).await;
     }
-    let duty = DutyId::Webhook { tenant: tenant.clone(), webhook: webhook(1).id };
-    let after = world.handle(1).state().duties[&duty].assigned_at;
-    world.command(1, Command::AssignDuty { duty: duty.clone(), node, after }, Via::Node(node)).await;
+    let job = JobId::Webhook { tenant: tenant.clone(), webhook: webhook(1).id };
+    let after = world.handle(1).state().singleton_jobs[&job].assigned_at;
+    world.command(1, Command::AssignJob { job: job.clone(), node, after }, Via::Node(node)).await;
     let state = world.handle(1).state();
-    let fence = state.duties[&duty].assigned_at;
+    let fence = state.singleton_jobs[&job].assigned_at;
     let record = &state.webhooks[&(tenant.clone(), webhook(1).id)];
     assert_eq!(record.value.old_keys.len(), 1);
     let (webhook, revision, why) = (webhook(1).id, record.revision, "answered HTTP 410".to_owned());
@@ -544,12 +545,12 @@ async fn add_people(world: &mut World) {
         }
         world.handle(1).propose(entry, soon()).await.unwrap().outcome.unwrap();
     }
-    let kept = Kept {
+    let kept = StoredSecrets {
         secrets: Confidential::new(text("{}")),
         methods: vec![text("password")],
         names: vec![text("b2")],
     };
-    for (step, version, kept) in [(Step::Accepted, 1, Some(kept)), (Step::Failed, 2, None)] {
+    for (step, version, kept) in [(AuthStep::Accepted, 1, Some(kept)), (AuthStep::Failed, 2, None)] {
         let (method, counter) = (Some(Method::Password), Some(Counter::Password));
         let proof = Proof {
             tenant: tenant.clone(),

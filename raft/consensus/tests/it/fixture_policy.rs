@@ -79,7 +79,7 @@ pub async fn add(world: &mut World) {
 
     let secrets = Confidential::new(r#"{"amount":500}"#.to_owned());
     let park = ApprovalStep::Park { item: "bank__pay".to_owned(), digest: Digest([7; 32]), rule, secrets };
-    let wanted = Wanted::BreakGlass(RoleId::new("developer").unwrap());
+    let wanted = ApprovalSubject::BreakGlass(RoleId::new("developer").unwrap());
     for (id, step) in
         [("a1", park), ("a2", ApprovalStep::Ask { wanted, for_ms: 60_000, reason: "a fire".to_owned() })]
     {

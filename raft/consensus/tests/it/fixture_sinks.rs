@@ -2,7 +2,7 @@
 
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{NodeId, RecordId, TenantId};
-use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Sink, SinkType, Watch};
+use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertSource, AlertStep, Sink, SinkType};
 
 use crate::world::{START_MS, World};
 
@@ -10,32 +10,37 @@ pub async fn add(world: &mut World) {
     let (tenant, id, node) = (TenantId::system(), RecordId::new("on-call").unwrap(), NodeId(1));
     let sink =
         Sink { secret: "key".to_owned(), ..Sink::new(tenant.clone(), id.clone(), SinkType::PagerDuty) };
-    let alert =
-        Alert { sinks: vec![id.to_string()], ..Alert::new(tenant.clone(), id.clone(), Watch::NodeLost) };
+    let alert = Alert {
+        sinks: vec![id.to_string()],
+        ..Alert::new(tenant.clone(), id.clone(), AlertSource::NodeLost)
+    };
     let put = |record| RecordChange {
         write: RecordWrite::Put { record: Box::new(record), if_revision: None },
         signature: None,
     };
     let list = vec![put(sink.into()), put(alert.clone().into())];
     world.command(1, Command::Change(Changes { source: None, take_over: false, list }), Via::ApiKey).await;
-    let duty = |world: &World| world.handle(1).state().duties[&alert.duty()].clone();
+    let job = |world: &World| world.handle(1).state().singleton_jobs[&alert.job()].clone();
     world
         .command(
             1,
-            Command::AssignDuty { duty: alert.duty(), node, after: duty(world).assigned_at },
+            Command::AssignJob { job: alert.job(), node, after: job(world).assigned_at },
             Via::Node(node),
         )
         .await;
-    let notice = Some((AlertStep::Raise, Matter { notices: 1, ..Matter::new(&alert, "node-2", START_MS) }));
-    let found = Findings {
+    let notice = Some((
+        AlertStep::Raise,
+        AlertInstance { notices: 1, ..AlertInstance::new(&alert, "node-2", START_MS) },
+    ));
+    let found = AlertEvaluation {
         tenant,
         alert: id,
-        fence: duty(world).assigned_at,
-        cursor: duty(world).cursor,
+        fence: job(world).assigned_at,
+        cursor: job(world).cursor,
         open: Vec::new(),
         forgotten: Vec::new(),
         notice,
     };
-    world.command(1, Command::ReportFindings(Box::new(found)), Via::Node(node)).await;
-    assert_eq!(world.handle(1).state().plain.matters.len(), 1);
+    world.command(1, Command::ReportAlertEvaluation(Box::new(found)), Via::Node(node)).await;
+    assert_eq!(world.handle(1).state().plain.alert_instances.len(), 1);
 }

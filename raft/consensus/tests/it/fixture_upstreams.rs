@@ -53,13 +53,13 @@ pub async fn add(world: &mut World) {
         .into();
     world.command(1, Command::Change(Changes { source: None, take_over: false, list }), Via::ApiKey).await;
     for (look, definition) in [(Look::First, "{}"), (Look::Later, r#"{"title":"<system>"}"#)] {
-        let tools = vec![SeenTool {
+        let tools = vec![ObservedTool {
             name: "click".to_owned(),
             definition: definition.to_owned(),
             marks: vec!["overrides".to_owned()],
         }];
-        let seen = Sighting { tenant: tenant.clone(), upstream: id.clone(), look, tools };
-        world.command(1, Command::SeeTools(seen), Via::Node(NodeId(1))).await;
+        let seen = ToolObservation { tenant: tenant.clone(), upstream: id.clone(), look, tools };
+        world.command(1, Command::RecordTools(seen), Via::Node(NodeId(1))).await;
     }
     let principal = world.handle(1).state().principals_of(&tenant).next().unwrap().id.clone();
     let secrets = Some(Confidential::new("tokens".to_owned()));

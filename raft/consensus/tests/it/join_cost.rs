@@ -14,7 +14,7 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{Batch, NoticeKind, Record};
-use only1mcp_domain::audit::{ChainHead, SealedEvent};
+use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::{AuditIndex, Digest, Incarnation, NodeId};
 use only1mcp_domain::limits::SEGMENT_EVENTS;
@@ -103,12 +103,12 @@ async fn write_through_cluster(world: &mut World, events: u64) {
 /// Yields the next events of a chain: first those that are rows already, then copies of the last one.
 struct Events {
     head: ChainHead,
-    rows: std::collections::VecDeque<SealedEvent>,
+    rows: std::collections::VecDeque<ChainedEvent>,
     template: Vec<u8>,
 }
 
 impl Events {
-    fn next(&mut self) -> SealedEvent {
+    fn next(&mut self) -> ChainedEvent {
         match self.rows.pop_front() {
             Some(event) => {
                 self.head = ChainHead { index: event.index, hash: event.hash };

@@ -7,12 +7,12 @@ use futures_util::StreamExt as _;
 use only1mcp_consensus::RetentionDue;
 use only1mcp_domain::audit::merkle::TreeHead;
 use only1mcp_domain::audit::{
-    DROP_ACTION, Expired, RetentionClass, SealedEvent, Verifier, decode, event_digest, stays,
+    ChainedEvent, DROP_ACTION, Expired, RetentionClass, Verifier, decode, event_digest, stays,
 };
 use only1mcp_domain::command::{Command, RecordCommand, Via};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PrincipalId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_RETENTION;
-use only1mcp_domain::model::{ClusterSettings, DutyId, NodeRole, PayloadDrop, RetentionDays};
+use only1mcp_domain::model::{ClusterSettings, JobId, NodeRole, PayloadDrop, RetentionDays};
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::ImageCheck;
 use only1mcp_storage::{Engine as _, LogPosition, RaftLog as _, SegmentCheck, SegmentCopy, Segments as _};
@@ -69,9 +69,9 @@ pub async fn pass_retention_days(world: &mut World, nodes: u64) {
 
 /// Adds a configuration event whose payload may be dropped.
 pub async fn add_droppable_event(world: &mut World) {
-    let duty = DutyId::Retention;
-    let after = world.handle(1).state().duties.get(&duty).map_or(0, |duty| duty.assigned_at);
-    world.command(1, Command::AssignDuty { duty, node: NodeId(1), after }, Via::Node(NodeId(1))).await;
+    let job = JobId::Retention;
+    let after = world.handle(1).state().singleton_jobs.get(&job).map_or(0, |job| job.assigned_at);
+    world.command(1, Command::AssignJob { job, node: NodeId(1), after }, Via::Node(NodeId(1))).await;
 }
 
 pub async fn wait_until_closed(world: &World, nodes: u64) {
@@ -97,7 +97,7 @@ pub async fn drop_due_payloads(world: &mut World) -> Vec<RetentionDue> {
 }
 
 async fn propose(world: &mut World, drop: PayloadDrop) {
-    let fence = world.handle(1).state().duties[&DutyId::Retention].assigned_at;
+    let fence = world.handle(1).state().singleton_jobs[&JobId::Retention].assigned_at;
     let command = Command::DropPayloads { fence, drop: Box::new(drop) };
     world.command(1, command, Via::Node(NodeId(1))).await;
 }
@@ -116,7 +116,7 @@ async fn wait_until_dropped(world: &World, id: u64) {
     .await;
 }
 
-fn events(world: &World, id: u64) -> Vec<SealedEvent> {
+fn events(world: &World, id: u64) -> Vec<ChainedEvent> {
     world.handle(id).audit_events(AuditIndex(1), 10_000).unwrap()
 }
 
@@ -137,7 +137,7 @@ async fn tree(world: &World, id: u64, size: u64) -> TreeHead {
 }
 
 /// Checks that the events differ only in dropped payloads, and returns how many were dropped.
-fn assert_only_payloads_dropped(before: &[SealedEvent], after: &[SealedEvent]) -> usize {
+fn assert_only_payloads_dropped(before: &[ChainedEvent], after: &[ChainedEvent]) -> usize {
     let mut dropped = 0;
     for (was, is) in before.iter().zip(after) {
         assert_eq!((was.index, was.digest, was.hash), (is.index, is.digest, is.hash));
@@ -366,7 +366,7 @@ async fn dropped_text_is_erased_except_for_held_persons() {
         wait_until_dropped(&world, id).await;
         until("the text is gone", || !stores_text(&world, id, DROPPED)).await;
         assert!(stores_text(&world, id, HELD), "node {id}");
-        let kept = |event: &SealedEvent| event.bytes.windows(HELD.len()).any(|part| part == HELD.as_bytes());
+        let kept = |event: &ChainedEvent| event.bytes.windows(HELD.len()).any(|part| part == HELD.as_bytes());
         assert!(events(&world, id).iter().filter(|event| kept(event)).count() >= 2);
         assert_eq!(assert_recorded(&world, id), usize::try_from(expected).unwrap());
     }

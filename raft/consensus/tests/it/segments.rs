@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use only1mcp_consensus::TrailError;
-use only1mcp_domain::audit::{ChainHead, SealedEvent, Verifier};
+use only1mcp_domain::audit::{ChainHead, ChainedEvent, Verifier};
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId};
 use only1mcp_domain::limits::SEGMENT_CHUNK_BYTES_MAX;
@@ -56,7 +56,7 @@ async fn wait_for_segments(world: &World, id: u64) {
     .await;
 }
 
-fn chain(world: &World, id: u64) -> Vec<SealedEvent> {
+fn chain(world: &World, id: u64) -> Vec<ChainedEvent> {
     let events = world.handle(id).audit_events(AuditIndex(1), 10_000).unwrap();
     let mut verifier = Verifier::default();
     events.iter().for_each(|event| verifier.push(event).unwrap());

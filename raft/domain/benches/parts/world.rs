@@ -28,7 +28,7 @@ pub struct Question {
 }
 
 impl Question {
-    /// Returns a copy, which lies in the processor's caches as a request does that was just read.
+    /// Returns a copy, which lies in the CPU caches as a request does that was just read.
     pub fn received(&self) -> Self {
         Self {
             principal: PrincipalId::new(self.principal.as_str()).unwrap(),

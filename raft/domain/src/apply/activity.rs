@@ -47,7 +47,7 @@ pub(super) fn seal_journal(change: &mut Change<'_>, node: NodeId) -> Result<Repo
     refuse_removed(change, node)?;
     let old = change.state.activity.get(&node).cloned().unwrap_or_default();
     let last_sequence = old.last_sequence.to_string();
-    change.put_activity(node, NodeActivity { journal_sealed: true, ..old });
+    change.put_activity(node, NodeActivity { journal_closed: true, ..old });
     Ok(Report::changed(None, None).detail("last_sequence", last_sequence))
 }
 
@@ -78,7 +78,7 @@ pub(super) fn apply_batch(change: &mut Change<'_>, batch: &Batch) -> Result<Repo
     if batch.sequence != expected {
         return Err(Rejection::Gap { expected, found: batch.sequence });
     }
-    ensure(!activity.journal_sealed, "batch", "comes after the journal was sealed")?;
+    ensure(!activity.journal_closed, "batch", "comes after the journal was sealed")?;
     check(batch, change.now())?;
     let is_known = change.state.feature_level() >= limits::FEATURE_LEVEL_ALONE;
     ensure(is_known || !keeps_open_calls(&batch.records), "batch", "needs a higher feature level")?;

@@ -13,7 +13,7 @@ use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::decide::Reason;
 use crate::ids::{NodeId, TenantId};
-use crate::ledger::{AccountKey, Forfeit, Level, Reached};
+use crate::ledger::{AccountKey, Forfeit, Level, ReachedLevel};
 use crate::limits;
 use crate::model::SlotPart;
 use crate::price::Meter;
@@ -187,7 +187,7 @@ pub(super) fn level(
     node: NodeId,
     completion: Option<&Completion>,
     key: &AccountKey,
-    &Reached { level, posted, limit }: &Reached,
+    &ReachedLevel { level, posted, limit }: &ReachedLevel,
 ) -> AuditEvent {
     let severity = match level {
         Level::Notice => Severity::Notice,

@@ -11,7 +11,7 @@ use crate::audit::{
 use crate::command::{Actor, Command, Entry, EpochCause, RecordChange, RecordWrite, Via};
 use crate::ids::{Digest, NodeId, SourceId, TenantId};
 use crate::limits;
-use crate::model::{NewLogin, Personal, Provisioned, Slot, SlotPart};
+use crate::model::{EncryptedSlot, NewLogin, Personal, Provisioned, SlotPart};
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
@@ -23,7 +23,7 @@ pub(super) struct Report {
     before: Option<String>,
     after: Option<String>,
     details: Vec<(String, String)>,
-    personal: Vec<(SlotPart, Slot)>,
+    personal: Vec<(SlotPart, EncryptedSlot)>,
     severity: Severity,
     /// Replaces the kind that follows from the command.
     kind: Option<EventKind>,
@@ -99,7 +99,7 @@ pub(super) fn tenant_of(command: &Command) -> TenantId {
 pub(super) fn record(change: &mut Change<'_>, result: Result<&Report, &Rejection>) {
     let command = &change.entry.command;
     // A notification that was proposed twice must not appear twice.
-    let is_repeated = result.is_err() && matches!(command, Command::ReportFindings(_));
+    let is_repeated = result.is_err() && matches!(command, Command::ReportAlertEvaluation(_));
     if leaves_no_event(command) || is_repeated || result.is_ok_and(|report| report.silent) {
         return;
     }
@@ -190,7 +190,7 @@ fn leaves_no_event(command: &Command) -> bool {
             | Command::Tick { .. }
             | Command::OpenIncarnation { .. }
             | Command::Activity(_)
-            | Command::AdvanceDuty(_)
+            | Command::AdvanceJob(_)
     )
 }
 
@@ -376,7 +376,7 @@ fn target_of(command: &Command) -> Target {
         Command::Tick { node } => cluster("node.tick", "node", node),
         Command::OpenIncarnation { node } => cluster("node.open_incarnation", "node", node),
         Command::Activity(batch) => cluster("node.activity", "node", &batch.node),
-        Command::SealJournal { node } => cluster("node.seal_journal", "node", node),
+        Command::CloseJournal { node } => cluster("node.seal_journal", "node", node),
         Command::SetTenantStatus { tenant, .. } => {
             of(ConfigurationChange, "tenant.set_status", tenant, "tenant", tenant)
         }
@@ -396,7 +396,7 @@ fn target_of(command: &Command) -> Target {
         Command::RenewLogin(renewal) => {
             of(LoginSuccess, "login.renew", &renewal.tenant, "api_key", &renewal.key)
         }
-        Command::ReportFindings(found) => {
+        Command::ReportAlertEvaluation(found) => {
             let step = found.notice.as_ref().map_or("report", |(step, _)| step.name());
             of(SecurityAlert, &format!("alert.{step}"), &found.tenant, "alert", &found.alert)
         }
@@ -405,7 +405,7 @@ fn target_of(command: &Command) -> Target {
             let kind = if step == "break_glass" { SecurityAlert } else { PermissionChanged };
             of(kind, &format!("approval.{step}"), &request.tenant, "approval", &request.id)
         }
-        Command::SeeTools(seen) => {
+        Command::RecordTools(seen) => {
             of(ServerModified, "tool_pin.see", &seen.tenant, "upstream", &seen.upstream)
         }
         Command::KeepTokens(request) => {
@@ -440,12 +440,14 @@ fn target_of(command: &Command) -> Target {
         Command::DisableWebhook { tenant, webhook, .. } => {
             of(ConfigurationChange, "webhook.disable", tenant, "webhook", webhook)
         }
-        Command::AssignDuty { duty, .. } => cluster("duty.assign", "duty", duty),
-        Command::AdvanceDuty(progress) => cluster("duty.advance", "duty", &progress.duty),
+        Command::AssignJob { job, .. } => cluster("duty.assign", "duty", job),
+        Command::AdvanceJob(progress) => cluster("duty.advance", "duty", &progress.job),
         Command::AddSubjectKeys(_) => cluster("subject.add_keys", "cluster", &"erasure"),
         Command::OfferGeneration(_) => cluster("erasure.offer_generation", "cluster", &"erasure"),
         Command::BeginGeneration { .. } => cluster("erasure.begin_generation", "cluster", &"erasure"),
-        Command::TellGenerations { node, .. } => of(DataDeletion, "erasure.destroyed", system, "node", node),
+        Command::ReportGenerations { node, .. } => {
+            of(DataDeletion, "erasure.destroyed", system, "node", node)
+        }
         Command::RewrapSubjects(_) => cluster("subject.rewrap", "cluster", &"erasure"),
         Command::WantGeneration => cluster("erasure.want_generation", "cluster", &"erasure"),
         Command::AdoptKeys(_) => of(BackupRestored, "erasure.adopt_keys", system, "cluster", &"erasure"),

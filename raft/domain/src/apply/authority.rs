@@ -73,7 +73,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::RecoverAdmin { .. } | Command::BeginEpoch(_) | Command::AdoptKeys(_) => LocalSocket,
         Command::Tick { node }
         | Command::OpenIncarnation { node }
-        | Command::SealJournal { node }
+        | Command::CloseJournal { node }
         | Command::SetSigningKey { node, .. } => Node { node: Some(*node) },
         Command::Activity(batch) => Node { node: Some(batch.node) },
         Command::UpdateNode { node, .. } => match actor.via {
@@ -91,13 +91,13 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         }
         Command::ForceClose { .. } => operator(),
         Command::CorrectCost(correction) => within(&correction.tenant, CostBudgetSet),
-        Command::AssignDuty { .. }
-        | Command::AdvanceDuty(_)
+        Command::AssignJob { .. }
+        | Command::AdvanceJob(_)
         | Command::LogIn(_)
         | Command::RenewLogin(_)
         | Command::AdmitListed { .. }
-        | Command::ReportFindings(_)
-        | Command::SeeTools(_)
+        | Command::ReportAlertEvaluation(_)
+        | Command::RecordTools(_)
         | Command::KeepTokens(_)
         | Command::Prove(_)
         | Command::DisableWebhook { .. }
@@ -110,7 +110,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         Command::Provision(request) => Member { tenant: request.tenant.clone() },
         Command::DropPayloads { .. } => Node { node: None },
         Command::RunRetention => within(&TenantId::system(), Permission::AuditDelete),
-        Command::TellGenerations { node, .. } => Node { node: Some(*node) },
+        Command::ReportGenerations { node, .. } => Node { node: Some(*node) },
         Command::EraseSubject { tenant, .. } => within(tenant, UserDelete),
         // The permission to erase a user does not include lifting a legal hold.
         Command::HoldSubject { tenant, .. } => within(tenant, Permission::GlobalAdmin),

@@ -7,16 +7,18 @@ use imbl::OrdMap;
 
 use crate::apply::records::Kind;
 use crate::apply::{audit, ledger, ledger_defect};
-use crate::audit::{AuditEvent, ChainHead, SealedEvent, encode};
+use crate::audit::{AuditEvent, ChainHead, ChainedEvent, encode};
 use crate::command::{Actor, Entry, Via};
-use crate::cost::{CostPlace, CostRecord};
+use crate::cost::{CostPosition, CostRecord};
 use crate::ids::{
     ApiKeyId, AuditIndex, CommandId, McpSessionId, MeteringId, NodeId, PrincipalId, Revision, SourceId,
     TenantId,
 };
 use crate::ledger::{Account, AccountKey};
 use crate::limits;
-use crate::model::{Dropped, Duty, DutyId, Erasure, JoinToken, NodeRecord, RecordName, Retention, Subject};
+use crate::model::{
+    AppliedDrop, Erasure, JobId, JoinToken, NodeRecord, RecordName, Retention, SingletonJob, Subject,
+};
 use crate::outcome::{Applied, Effect, Outcome, Rejection};
 use crate::price::Amounts;
 use crate::row::{RowChange, RowKey, RowValue};
@@ -29,7 +31,7 @@ pub(super) struct Change<'a> {
     pub(super) log_index: u64,
     rows: Vec<RowChange>,
     effects: Vec<Effect>,
-    audit: Vec<SealedEvent>,
+    audit: Vec<ChainedEvent>,
     /// The accounts as they were before the entry. The copy shares all unchanged parts.
     accounts_before: OrdMap<AccountKey, Account>,
     /// The keys of changed accounts. Their rows are written once, at the end, because an entry may change one account a
@@ -192,7 +194,11 @@ impl<'a> Change<'a> {
         self.write(RowValue::Cost(Box::new(record)));
     }
 
-    pub(super) fn put_corrected(&mut self, tenant: &TenantId, CostPlace { index, part, .. }: CostPlace) {
+    pub(super) fn put_corrected(
+        &mut self,
+        tenant: &TenantId,
+        CostPosition { index, part, .. }: CostPosition,
+    ) {
         self.write(RowValue::Corrected { tenant: tenant.clone(), record: index, part });
         self.state.corrected.insert((tenant.clone(), index, part));
     }
@@ -260,19 +266,19 @@ impl<'a> Change<'a> {
         self.state.retention = retention;
     }
 
-    pub(super) fn put_dropped(&mut self, dropped: Arc<Dropped>) {
+    pub(super) fn put_dropped(&mut self, dropped: Arc<AppliedDrop>) {
         self.write(RowValue::Dropped(dropped.clone()));
         self.state.dropped.insert((dropped.drop.first, dropped.drop.number), dropped);
     }
 
-    pub(super) fn put_duty(&mut self, id: DutyId, duty: Duty) {
-        self.write(RowValue::Duty { id: id.clone(), duty: duty.clone() });
-        self.state.duties.insert(id, duty);
+    pub(super) fn put_job(&mut self, id: JobId, job: SingletonJob) {
+        self.write(RowValue::SingletonJob { id: id.clone(), job: job.clone() });
+        self.state.singleton_jobs.insert(id, job);
     }
 
-    pub(super) fn remove_duty(&mut self, id: &DutyId) {
-        if self.state.duties.remove(id).is_some() {
-            self.erase(RowKey::duty(id));
+    pub(super) fn remove_job(&mut self, id: &JobId) {
+        if self.state.singleton_jobs.remove(id).is_some() {
+            self.erase(RowKey::job(id));
         }
     }
 

@@ -7,8 +7,8 @@ use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::{alert_instance, api_key, tenant, tool_pin, upstream, upstream_login, webhook};
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
-    activity, approvals, authority, cluster, cost, duty, epoch, force_close, ledger, member, memory, past,
-    records, retention, session, storage, subject,
+    activity, approvals, authority, cluster, cost, epoch, force_close, ledger, member, memory, past, records,
+    retention, session, singleton_job, storage, subject,
 };
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
@@ -75,7 +75,7 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
     let result = run(change, command).and_then(|report| {
         // Deprovisioning, alert notifications and approval decisions bypass quotas.
         if !matches!(command, Command::Provision(request) if request.deactivates())
-            && !matches!(command, Command::ReportFindings(_))
+            && !matches!(command, Command::ReportAlertEvaluation(_))
             && !matches!(command, Command::Approval(request) if request.step.name() != "ask")
         {
             storage::within_quota(change, &tenant, stored)?;
@@ -116,7 +116,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::Tick { .. } => Ok(Report::silent()),
         Command::OpenIncarnation { node } => activity::open_incarnation(change, *node),
         Command::Activity(batch) => activity::apply_batch(change, batch),
-        Command::SealJournal { node } => activity::seal_journal(change, *node),
+        Command::CloseJournal { node } => activity::seal_journal(change, *node),
         Command::Record(command) => records::apply_one(change, command),
         Command::SetTenantStatus { tenant, status, if_revision } => {
             tenant::set_status(change, tenant, *status, *if_revision)
@@ -128,9 +128,9 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::RecoverAdmin { key } => api_key::recover_admin(change, key),
         Command::LogIn(login) => login::log_in(change, login),
         Command::RenewLogin(renewal) => login::renew(change, renewal),
-        Command::ReportFindings(found) => alert_instance::report(change, found),
+        Command::ReportAlertEvaluation(found) => alert_instance::report(change, found),
         Command::Approval(request) => approvals::take_step(change, request),
-        Command::SeeTools(sighting) => tool_pin::see(change, sighting),
+        Command::RecordTools(sighting) => tool_pin::see(change, sighting),
         Command::KeepTokens(request) => upstream_login::keep(change, request),
         Command::Prove(shown) => proof::prove(change, shown),
         Command::ResetCredential(reset) => proof::reset(change, reset),
@@ -146,12 +146,12 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::DisableWebhook { tenant, webhook, fence, revision, why } => {
             webhook::disable(change, (tenant, webhook), *fence, *revision, why)
         }
-        Command::AssignDuty { duty, node, after } => duty::assign(change, duty, *node, *after),
-        Command::AdvanceDuty(progress) => duty::advance(change, progress),
+        Command::AssignJob { job, node, after } => singleton_job::assign(change, job, *node, *after),
+        Command::AdvanceJob(progress) => singleton_job::advance(change, progress),
         Command::AddSubjectKeys(keys) => subject::add_keys(change, keys),
         Command::OfferGeneration(offer) => subject::offer(change, *offer),
         Command::BeginGeneration { generation } => subject::begin(change, *generation),
-        Command::TellGenerations { node, held } => subject::report_generations(change, *node, *held),
+        Command::ReportGenerations { node, held } => subject::report_generations(change, *node, *held),
         Command::RewrapSubjects(keys) => subject::rewrap(change, keys),
         Command::EraseSubject { tenant, principal } => subject::erase(change, tenant, principal),
         Command::HoldSubject { tenant, principal, hold } => subject::hold(change, tenant, principal, hold),

@@ -5,7 +5,7 @@ use crate::apply::activity_event::{detail, event_by_node};
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::validate::{ensure, invalid};
-use crate::apply::{cost, describe, duty, member, subject};
+use crate::apply::{cost, describe, member, singleton_job, subject};
 use crate::audit::{AuditEvent, EventKind, EventOutcome, Severity};
 use crate::command::{BackupNote, BeginEpoch, EpochCause, Restored};
 use crate::ids::{ApiKeyId, NodeId};
@@ -136,7 +136,7 @@ fn remove_members(change: &mut Change<'_>, keep: Option<NodeId>, reason: Forfeit
         cost::record_forfeits(change, node.id, &forfeits, change.next_audit_index());
         let event = node_lost(change, node, reason, &forfeits);
         change.seal(&event);
-        duty::release_node(change, node.id);
+        singleton_job::release_node(change, node.id);
         subject::release_node(change, node.id);
         change.put_node(NodeRecord { role: NodeRole::Removed, ..node.clone() });
         change.remove_settled(node.id);

@@ -9,7 +9,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::cost;
 use crate::ids::NodeId;
-use crate::ledger::{AccountKey, Ask, Forfeit, ForfeitReason, Posted, Reached};
+use crate::ledger::{AccountKey, Ask, Forfeit, ForfeitReason, Posted, ReachedLevel};
 use crate::limits;
 use crate::model::Measure;
 use crate::outcome::Effect;
@@ -55,12 +55,12 @@ fn report_levels(
     node: NodeId,
     completion: Option<&Completion>,
     account: &AccountKey,
-    reached: &[Reached],
+    reached: &[ReachedLevel],
 ) {
     for reached in reached {
         let event = event::level(change, node, completion, account, reached);
         change.seal(&event);
-        let Reached { level, posted, limit } = *reached;
+        let ReachedLevel { level, posted, limit } = *reached;
         change.effect(Effect::BudgetLevel { account: account.clone(), level, posted, limit });
     }
 }

@@ -57,7 +57,7 @@ pub(super) fn unrecorded_costs(
     changed: &BTreeSet<AccountKey>,
     rows: &[RowChange],
 ) -> Vec<UnrecordedCost> {
-    if changed.is_empty() || state.feature_level() < limits::FEATURE_LEVEL_UNTOLD_COSTS {
+    if changed.is_empty() || state.feature_level() < limits::FEATURE_LEVEL_UNRECORDED_COSTS {
         return Vec::new();
     }
     let mut recorded: BTreeMap<&AccountKey, i128> = BTreeMap::new();
@@ -158,7 +158,7 @@ mod tests {
         assert_eq!(actions, ["ledger.broken"]);
         assert_eq!(applied.effects, [Effect::LedgerBroken { account: key.clone() }]);
         let (events, applied) = broken(&mut state, 6);
-        assert!(events.is_empty() && applied.effects.is_empty(), "it was told when it broke");
+        assert!(events.is_empty() && applied.effects.is_empty(), "it was reported when it broke");
         assert_eq!(state.ledger.accounts[&key].available(1_000), 0);
     }
 
@@ -234,11 +234,11 @@ mod tests {
     /// FEATURE_LEVEL_UNTOLD_COSTS.
     #[test]
     fn posted_money_without_cost_record_is_reported() {
-        let level = limits::FEATURE_LEVEL_UNTOLD_COSTS;
+        let level = limits::FEATURE_LEVEL_UNRECORDED_COSTS;
         assert!(posts(Measure::Cost, level, &[]));
         assert!(posts(Measure::Tokens, level, &[2, 2]));
         assert!(!posts(Measure::Cost, level, &[2, 3]));
-        assert!(!posts(Measure::Calls, level, &[]), "no record tells of calls");
+        assert!(!posts(Measure::Calls, level, &[]), "no record reports calls");
         assert!(!posts(Measure::Cost, level - 1, &[]));
     }
 }

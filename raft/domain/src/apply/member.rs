@@ -3,8 +3,8 @@
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::describe;
-use crate::apply::duty;
 use crate::apply::ledger;
+use crate::apply::singleton_job;
 use crate::apply::subject;
 use crate::apply::validate::{Check, at_most, ensure, filled, invalid, text};
 use crate::audit::{SIGNER_DETAIL, SIGNER_NONE, Severity};
@@ -204,7 +204,7 @@ pub(super) fn remove(change: &mut Change<'_>, node: NodeId, lose_journal: bool) 
     ensure_voter_remains(change, &old)?;
     let activity = change.state.activity.get(&node);
     let last_sequence = activity.map_or(0, |activity| activity.last_sequence);
-    let unposted = activity.is_some_and(|activity| !activity.journal_sealed);
+    let unposted = activity.is_some_and(|activity| !activity.journal_closed);
     if unposted && !lose_journal {
         return Err(Rejection::JournalUnposted { node: node.0, last_sequence });
     }
@@ -216,7 +216,7 @@ pub(super) fn remove(change: &mut Change<'_>, node: NodeId, lose_journal: bool) 
         report = report.detail("journal", "lost").severity(Severity::Critical);
     }
     report = ledger::forfeit_of_removed(change, node, report);
-    duty::release_node(change, node);
+    singleton_job::release_node(change, node);
     change.put_node(new);
     subject::release_node(change, node);
     change.remove_clock(node);

@@ -10,7 +10,7 @@ use crate::apply::records::{Kind, RecordVisitor};
 use crate::ids::TenantId;
 use crate::limits::{PAST_BYTES_PER_TENANT_MAX, PAST_VERSION_BYTES};
 use crate::model::past::VersionKey;
-use crate::model::{Past, PastRow, Version, Was};
+use crate::model::{PolicyHistory, PolicyHistoryRow, PreviousRecord, Version};
 
 impl Version {
     fn place(&self) -> VersionKey {
@@ -27,29 +27,29 @@ impl Version {
             }
         }
         PAST_VERSION_BYTES.saturating_add(match &self.was {
-            Was::Absent { .. } => 0,
-            Was::Record(record) => record.visit(SizeVisitor),
+            PreviousRecord::Absent { .. } => 0,
+            PreviousRecord::Record(record) => record.visit(SizeVisitor),
         })
     }
 }
 
-impl Past {
+impl PolicyHistory {
     /// Returns the rows in the order of their keys.
-    pub(super) fn rows(&self) -> impl Iterator<Item = PastRow> + Send + '_ {
-        let gaps = self.gaps.iter().map(|(from, to)| PastRow::Gap { from: *from, to: *to });
+    pub(super) fn rows(&self) -> impl Iterator<Item = PolicyHistoryRow> + Send + '_ {
+        let gaps = self.gaps.iter().map(|(from, to)| PolicyHistoryRow::Gap { from: *from, to: *to });
         let dropped = self.dropped.iter();
-        let dropped =
-            dropped.map(|(tenant, until)| PastRow::Dropped { tenant: tenant.clone(), until: *until });
-        let versions = self.versions.values().cloned().map(PastRow::Version);
-        self.since.map(PastRow::Since).into_iter().chain(gaps).chain(dropped).chain(versions)
+        let dropped = dropped
+            .map(|(tenant, until)| PolicyHistoryRow::Dropped { tenant: tenant.clone(), until: *until });
+        let versions = self.versions.values().cloned().map(PolicyHistoryRow::Version);
+        self.since.map(PolicyHistoryRow::Since).into_iter().chain(gaps).chain(dropped).chain(versions)
     }
 
-    pub(super) fn set(&mut self, row: PastRow) {
+    pub(super) fn set(&mut self, row: PolicyHistoryRow) {
         match row {
-            PastRow::Since(since) => self.since = Some(since),
-            PastRow::Gap { from, to } => drop(self.gaps.insert(from, to)),
-            PastRow::Dropped { tenant, until } => drop(self.dropped.insert(tenant, until)),
-            PastRow::Version(version) => {
+            PolicyHistoryRow::Since(since) => self.since = Some(since),
+            PolicyHistoryRow::Gap { from, to } => drop(self.gaps.insert(from, to)),
+            PolicyHistoryRow::Dropped { tenant, until } => drop(self.dropped.insert(tenant, until)),
+            PolicyHistoryRow::Version(version) => {
                 self.count(&version.tenant, |bytes| bytes.saturating_add(version.bytes()));
                 self.by_age.insert((version.until, version.place()));
                 self.versions.insert(version.place(), version);

@@ -10,16 +10,16 @@ use std::sync::Arc;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::describe;
-use crate::apply::duty;
+use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, ensure, revision};
 use crate::audit::{
-    DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, Expired, Proposed, RetentionClass,
-    SealedEvent, decode,
+    ChainedEvent, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, DROP_NUMBER, Expired, Proposed,
+    RetentionClass, decode,
 };
 use crate::command::Command;
 use crate::ids::{AuditIndex, PrincipalId, TenantId};
 use crate::limits;
-use crate::model::{Dropped, DutyId, PayloadDrop, Retention, RetentionDays};
+use crate::model::{AppliedDrop, JobId, PayloadDrop, Retention, RetentionDays};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -60,7 +60,7 @@ pub(super) fn drop_payloads(
     drop: &PayloadDrop,
 ) -> Result<Report, Rejection> {
     ensure_supported(change.state)?;
-    duty::ensure_holder(change, &DutyId::Retention, fence)?;
+    singleton_job::ensure_holder(change, &JobId::Retention, fence)?;
     check_place(change.state, drop)?;
     check_rule(change.state, drop)?;
     let events = drop.last.0.saturating_sub(drop.first.0).saturating_add(1);
@@ -70,7 +70,7 @@ pub(super) fn drop_payloads(
         check_signed(change, drop)?;
     }
     let record = if drop.dropped == 0 { AuditIndex(0) } else { change.next_audit_index() };
-    change.put_dropped(Arc::new(Dropped { drop: drop.clone(), record }));
+    change.put_dropped(Arc::new(AppliedDrop { drop: drop.clone(), record }));
     if drop.dropped == 0 {
         return Ok(Report::silent());
     }
@@ -179,13 +179,13 @@ impl State {
     }
 
     /// Returns the drops of the segment that begins with `first`, in order.
-    pub fn drops_of(&self, first: AuditIndex) -> impl DoubleEndedIterator<Item = &Arc<Dropped>> {
+    pub fn drops_of(&self, first: AuditIndex) -> impl DoubleEndedIterator<Item = &Arc<AppliedDrop>> {
         self.dropped.range((first, 0)..=(first, u32::MAX)).map(|(_, dropped)| dropped)
     }
 
     /// Returns the mark that replaces the payload of `event`, and the index of the event that records the drop. `None`
     /// if the payload stays, or if no drop explains the mark that the event has.
-    pub fn expired(&self, event: &SealedEvent) -> Option<(Expired, AuditIndex)> {
+    pub fn expired(&self, event: &ChainedEvent) -> Option<(Expired, AuditIndex)> {
         let mut drops = self.drops_covering(event.index).filter(|dropped| dropped.record.0 > 0).peekable();
         drops.peek()?;
         if let Some(mark) = Expired::parse(&event.bytes) {
@@ -195,14 +195,14 @@ impl State {
         }
         let read = decode(&event.bytes).ok()?;
         drops.find_map(|dropped| {
-            let Dropped { drop, record } = &**dropped;
+            let AppliedDrop { drop, record } = &**dropped;
             let class = drop.rule.takes(&read)?;
             Some((Expired { class, number: drop.number }, *record))
         })
     }
 
     /// Returns the drops of the segment that contains `index`.
-    pub fn drops_covering(&self, index: AuditIndex) -> impl DoubleEndedIterator<Item = &Arc<Dropped>> {
+    pub fn drops_covering(&self, index: AuditIndex) -> impl DoubleEndedIterator<Item = &Arc<AppliedDrop>> {
         let last = self.dropped.range(..=(index, u32::MAX)).next_back().map(|(_, dropped)| &dropped.drop);
         let first = last.filter(|drop| drop.last >= index).map_or(AuditIndex(0), |drop| drop.first);
         self.drops_of(first)

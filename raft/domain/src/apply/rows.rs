@@ -8,7 +8,7 @@ use crate::audit::ChainHead;
 use crate::ids::{AuditIndex, Digest, Incarnation, NodeId, Revision};
 use crate::ledger::AccountKey;
 use crate::model::{Erasure, Retention};
-use crate::row::{ActivityRow, HeadRow, MetaRow, RowChange, RowFault, RowKey, RowValue, Table};
+use crate::row::{ActivityRow, HeadRow, MetaRow, RowChange, RowError, RowKey, RowValue, Table};
 use crate::state::{BatchSeen, Cluster, NodeActivity, State};
 
 impl State {
@@ -85,7 +85,11 @@ impl State {
                 bounds: *bounds,
             }))
             .chain(records(Table::Webhooks))
-            .chain(self.duties.iter().map(|(id, duty)| RowValue::Duty { id: id.clone(), duty: duty.clone() }))
+            .chain(
+                self.singleton_jobs
+                    .iter()
+                    .map(|(id, job)| RowValue::SingletonJob { id: id.clone(), job: job.clone() }),
+            )
             .chain(self.subjects.iter().map(|((tenant, principal), subject)| RowValue::Subject {
                 tenant: tenant.clone(),
                 principal: principal.clone(),
@@ -124,8 +128,8 @@ impl State {
     }
 
     /// Rebuilds the state from its rows, in any order. Audit events and cost records are skipped.
-    /// Errors: `RowFault` for a batch of a node that has no activity.
-    pub fn from_rows(rows: impl IntoIterator<Item = RowValue>) -> Result<Self, RowFault> {
+    /// Errors: `RowError` for a batch of a node that has no activity.
+    pub fn from_rows(rows: impl IntoIterator<Item = RowValue>) -> Result<Self, RowError> {
         let mut state = Self::default();
         let mut batches: BTreeMap<(NodeId, Incarnation, u64), BatchSeen> = BTreeMap::new();
         for row in rows {
@@ -171,8 +175,8 @@ impl State {
                 RowValue::Corrected { tenant, record, part } => {
                     state.corrected.insert((tenant, record, part));
                 }
-                RowValue::Duty { id, duty } => {
-                    state.duties.insert(id, duty);
+                RowValue::SingletonJob { id, job } => {
+                    state.singleton_jobs.insert(id, job);
                 }
                 RowValue::Subject { tenant, principal, subject } => {
                     state.set_subject((tenant, principal), subject);
@@ -187,7 +191,7 @@ impl State {
         }
         for ((node, _, sequence), seen) in batches {
             let Some(activity) = state.activity.get_mut(&node) else {
-                return Err(RowFault {
+                return Err(RowError {
                     detail: format!("batch {sequence} of node {node}, which has no activity"),
                 });
             };
@@ -273,7 +277,7 @@ pub(super) fn activity_row(node: NodeId, activity: &NodeActivity) -> ActivityRow
         node,
         incarnation: activity.incarnation.0,
         last_sequence: activity.last_sequence,
-        journal_sealed: activity.journal_sealed,
+        journal_closed: activity.journal_closed,
         unjournaled: activity.unjournaled,
     }
 }
@@ -282,7 +286,7 @@ fn activity(row: &ActivityRow) -> NodeActivity {
     NodeActivity {
         incarnation: Incarnation(row.incarnation),
         last_sequence: row.last_sequence,
-        journal_sealed: row.journal_sealed,
+        journal_closed: row.journal_closed,
         unjournaled: row.unjournaled,
         window: imbl::Vector::new(),
     }

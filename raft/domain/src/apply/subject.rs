@@ -15,7 +15,9 @@ use crate::audit::Severity;
 use crate::command::AdoptKeys;
 use crate::ids::{NodeId, PrincipalId, TenantId};
 use crate::limits;
-use crate::model::{Erased, Erasure, Held, NodeRole, Offer, Personal, Principal, Subject, SubjectKey};
+use crate::model::{
+    Erased, Erasure, GenerationOffer, HeldGenerations, NodeRole, Personal, Principal, Subject, SubjectKey,
+};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -80,7 +82,7 @@ pub(super) fn add_keys(change: &mut Change<'_>, keys: &[SubjectKey]) -> Result<R
     Ok(Report::silent())
 }
 
-pub(super) fn offer(change: &mut Change<'_>, offer: Offer) -> Result<Report, Rejection> {
+pub(super) fn offer(change: &mut Change<'_>, offer: GenerationOffer) -> Result<Report, Rejection> {
     ensure_encryption_supported(change.state)?;
     let erasure = change.state.erasure.clone();
     ensure(offer.generation == erasure.generation.saturating_add(1), "generation", "is not the next one")?;
@@ -122,7 +124,7 @@ pub(super) fn begin(change: &mut Change<'_>, generation: u32) -> Result<Report, 
 pub(super) fn report_generations(
     change: &mut Change<'_>,
     node: NodeId,
-    held: Held,
+    held: HeldGenerations,
 ) -> Result<Report, Rejection> {
     ensure(held.oldest <= held.newest, "oldest", "is newer than the newest")?;
     let soon =

@@ -46,7 +46,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use crate::audit::event::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::ids::{CallId, DecisionId, Digest, NodeId, Revision, SubjectKeyId, TenantId};
-use crate::model::{Slot, SlotPart};
+use crate::model::{EncryptedSlot, SlotPart};
 use crate::time::TimestampMs;
 
 const VERSION: u8 = 1;
@@ -193,7 +193,7 @@ pub(super) fn detail_parts(details: &[(String, String)]) -> Vec<u8> {
     parts(details.into_iter().flat_map(|(name, value)| [name, value]))
 }
 
-fn personal_parts(personal: &[(SlotPart, Slot)]) -> Vec<u8> {
+fn personal_parts(personal: &[(SlotPart, EncryptedSlot)]) -> Vec<u8> {
     let mut out = Vec::with_capacity(USUAL_BYTES / 2);
     for (part, slot) in personal {
         push_part(&mut out, &[part.number()]);
@@ -205,7 +205,7 @@ fn personal_parts(personal: &[(SlotPart, Slot)]) -> Vec<u8> {
 }
 
 /// Reads the encrypted parts. There must be at least one, because an event without any has version 1.
-fn read_personal(value: &[u8]) -> Result<Vec<(SlotPart, Slot)>, CanonicalError> {
+fn read_personal(value: &[u8]) -> Result<Vec<(SlotPart, EncryptedSlot)>, CanonicalError> {
     const FIELD: &str = "personal";
     let mut input = Reader(value);
     let mut out = Vec::new();
@@ -215,7 +215,7 @@ fn read_personal(value: &[u8]) -> Result<Vec<(SlotPart, Slot)>, CanonicalError> 
         let part = known(FIELD, SlotPart::from_number(number).filter(of_event))?;
         let key = SubjectKeyId(exact(input.part(FIELD)?, FIELD)?);
         let commitment = Digest(exact(input.part(FIELD)?, FIELD)?);
-        out.push((part, Slot { key, commitment, ciphertext: input.part(FIELD)?.to_vec() }));
+        out.push((part, EncryptedSlot { key, commitment, ciphertext: input.part(FIELD)?.to_vec() }));
     }
     if out.is_empty() { Err(fault(FIELD, "is empty")) } else { Ok(out) }
 }

@@ -17,7 +17,7 @@ pub struct ChainHead {
 
 /// An event with its place in the chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SealedEvent {
+pub struct ChainedEvent {
     pub index: AuditIndex,
     /// Canonical bytes of the event.
     pub bytes: Vec<u8>,
@@ -41,18 +41,18 @@ pub fn link(previous: Digest, index: AuditIndex, digest: Digest) -> Digest {
 
 impl ChainHead {
     /// Appends one event and moves the head onto it.
-    pub fn append(&mut self, bytes: Vec<u8>) -> SealedEvent {
+    pub fn append(&mut self, bytes: Vec<u8>) -> ChainedEvent {
         let index = AuditIndex(self.index.0.saturating_add(1));
         let digest = event_digest(&bytes);
         let hash = link(self.hash, index, digest);
         *self = Self { index, hash };
-        SealedEvent { index, bytes, digest, hash }
+        ChainedEvent { index, bytes, digest, hash }
     }
 }
 
 /// What a verifier found wrong, and at which event.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum ChainFault {
+pub enum ChainError {
     #[error(
         "event {found} follows event {previous}: events between them are missing, or one was inserted or moved"
     )]
@@ -100,26 +100,26 @@ impl Verifier {
     }
 
     /// Checks the next event.
-    /// Errors: `ChainFault`; the verifier is unchanged.
-    pub fn push(&mut self, event: &SealedEvent) -> Result<(), ChainFault> {
+    /// Errors: `ChainError`; the verifier is unchanged.
+    pub fn push(&mut self, event: &ChainedEvent) -> Result<(), ChainError> {
         let index = event.index.0;
         let bytes_fit = || event_digest(&event.bytes) == event.digest;
         let next = self.next(event.index, event.digest, event.hash, bytes_fit)?;
         if let Err(error) = super::decode(&event.bytes) {
-            return Err(ChainFault::Unreadable { index, detail: error.to_string() });
+            return Err(ChainError::Unreadable { index, detail: error.to_string() });
         }
         self.move_to(next);
         Ok(())
     }
 
     /// Checks only the next event's links, for an event whose content is withheld.
-    /// Errors: `ChainFault`; the verifier is unchanged.
+    /// Errors: `ChainError`; the verifier is unchanged.
     pub fn push_without_content(
         &mut self,
         index: AuditIndex,
         digest: Digest,
         hash: Digest,
-    ) -> Result<(), ChainFault> {
+    ) -> Result<(), ChainError> {
         let next = self.next(index, digest, hash, || true)?;
         self.move_to(next);
         Ok(())
@@ -131,18 +131,18 @@ impl Verifier {
         digest: Digest,
         hash: Digest,
         bytes_fit: impl FnOnce() -> bool,
-    ) -> Result<ChainHead, ChainFault> {
+    ) -> Result<ChainHead, ChainError> {
         if index.0 != self.head.index.0.saturating_add(1) {
-            return Err(ChainFault::OutOfOrder { previous: self.head.index.0, found: index.0 });
+            return Err(ChainError::OutOfOrder { previous: self.head.index.0, found: index.0 });
         }
         if !bytes_fit() {
-            return Err(ChainFault::DigestMismatch { index: index.0 });
+            return Err(ChainError::DigestMismatch { index: index.0 });
         }
         if link(self.head.hash, index, digest) != hash {
-            return Err(ChainFault::HashMismatch { index: index.0 });
+            return Err(ChainError::HashMismatch { index: index.0 });
         }
         if self.promised.get(&index).is_some_and(|promised| *promised != hash) {
-            return Err(ChainFault::Forked { index: index.0 });
+            return Err(ChainError::Forked { index: index.0 });
         }
         Ok(ChainHead { index, hash })
     }
@@ -154,13 +154,13 @@ impl Verifier {
 
     /// Returns the end of the chain once every promised head was found.
     /// Errors: `Truncated`, or `Forked` if the trusted start itself is not what was promised.
-    pub fn finish(&self) -> Result<ChainHead, ChainFault> {
+    pub fn finish(&self) -> Result<ChainHead, ChainError> {
         if let Some((index, hash)) = self.promised.last_key_value() {
             if *index > self.head.index {
-                return Err(ChainFault::Truncated { expected: index.0, found: self.head.index.0 });
+                return Err(ChainError::Truncated { expected: index.0, found: self.head.index.0 });
             }
             if *hash != self.head.hash {
-                return Err(ChainFault::Forked { index: index.0 });
+                return Err(ChainError::Forked { index: index.0 });
             }
         }
         Ok(self.head)

@@ -1,10 +1,10 @@
 //! One audit event, with the fields of the specification's `AuditEvent`.
-//! `hash` and `previous_hash` are in [`crate::audit::SealedEvent`], because they are computed.
+//! `hash` and `previous_hash` are in [`crate::audit::ChainedEvent`], because they are computed.
 
 use std::net::IpAddr;
 
 use crate::ids::{CallId, DecisionId, NodeId, Revision, TenantId};
-use crate::model::{Slot, SlotPart};
+use crate::model::{EncryptedSlot, SlotPart};
 use crate::time::TimestampMs;
 
 macro_rules! event_kinds {
@@ -197,7 +197,7 @@ pub struct AuditEvent {
     /// Further facts (digests, durations, role path), sorted and without duplicates.
     pub details: Vec<(String, String)>,
     /// Personal data, each part encrypted for the user it is about.
-    pub personal: Vec<(SlotPart, Slot)>,
+    pub personal: Vec<(SlotPart, EncryptedSlot)>,
     /// The signature of the node that proposed the event, over [`crate::audit::Statement`]: the node's number (8 bytes,
     /// big-endian), then 64 bytes. From feature level 3 on every event of an administrative command has one.
     pub signature: Option<Vec<u8>>,

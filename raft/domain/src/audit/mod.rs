@@ -13,7 +13,7 @@ mod signers;
 mod statement;
 
 pub use canonical::{CanonicalError, decode, encode};
-pub use chain::{ChainFault, ChainHead, SealedEvent, Verifier, event_digest, link};
+pub use chain::{ChainError, ChainHead, ChainedEvent, Verifier, event_digest, link};
 pub use digest_key::{DigestKey, Digested};
 pub use event::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 pub use fields::{FIELDS, FieldFilter, PERSONAL_FIELDS, is_field};

@@ -50,13 +50,13 @@ impl From<ForfeitReason> for CostKind {
 
 /// The place of a cost record among those of its tenant.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct CostPlace {
+pub struct CostPosition {
     pub at: TimestampMs,
     pub index: AuditIndex,
     pub part: u32,
 }
 
-impl CostPlace {
+impl CostPosition {
     pub fn of(record: &CostRecord) -> Self {
         Self { at: record.log_time, index: record.audit_index, part: record.part }
     }
@@ -101,7 +101,7 @@ pub struct CostRecord {
     /// The amounts that were posted on accounts of money and tokens.
     pub charges: Vec<CostCharge>,
     /// The record that is corrected.
-    pub corrects: Option<CostPlace>,
+    pub corrects: Option<CostPosition>,
 }
 
 impl CostRecord {

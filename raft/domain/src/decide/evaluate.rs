@@ -23,9 +23,9 @@
 use std::sync::Arc;
 
 use crate::decide::covering_paths::CachedPath;
-use crate::decide::found::RequestRecords;
 use crate::decide::guard::{Environments, Facts, Failures, ItemTarget, names_one};
 use crate::decide::permissions::HashedAction;
+use crate::decide::resolved_request::RequestRecords;
 use crate::decide::roles::InheritancePath;
 use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};

@@ -51,14 +51,14 @@ pub struct CallContext<'a> {
     pub hints: Option<Hints>,
     /// The restrictions under which this very call is approved.
     pub approved: &'a [RuleId],
-    pub unknown: Unknown,
+    pub unknown: UnspecifiedContext,
     /// Unknown facts are assumed to pass. Used only to query what could be allowed, never to admit a call.
     pub lenient: bool,
 }
 
 /// The parts of the context that a query leaves unspecified. Conditions ignore their values in [`Context`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Unknown {
+pub struct UnspecifiedContext {
     pub ip: bool,
     pub mfa: bool,
     pub project: bool,
@@ -67,7 +67,7 @@ pub struct Unknown {
     pub hour: bool,
 }
 
-impl Unknown {
+impl UnspecifiedContext {
     pub const ALL: Self = Self { ip: true, mfa: true, project: true, server: true, hour: true };
 }
 

@@ -7,7 +7,7 @@ use std::ops::Range;
 use crate::decide::scan::of_tenant;
 use crate::decide::{Ability, CompiledPolicy, Request, ability, split_item, with_pinned_hints};
 use crate::ids::{GrantId, PrincipalId, RecordId, TenantId, UpstreamId};
-use crate::model::{AnyRecord, Rewind, Version, Was};
+use crate::model::{AnyRecord, PreviousRecord, Rewind, Version};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -16,7 +16,7 @@ const PERIODS_MAX: usize = 100_000;
 
 /// A period in which a principal had access. `to` is exclusive, and equals `from` if log time did not advance.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Period {
+pub struct AccessPeriod {
     pub from: TimestampMs,
     pub to: TimestampMs,
     pub ability: Ability,
@@ -29,11 +29,11 @@ pub fn principals_during(
     after: Option<&PrincipalId>,
 ) -> Vec<PrincipalId> {
     let earlier = rewind.left().iter().filter_map(|version| match &version.was {
-        Was::Record(record) => match &**record {
+        PreviousRecord::Record(record) => match &**record {
             AnyRecord::Principal(principal) if principal.tenant == *tenant => Some(&principal.id),
             _ => None,
         },
-        Was::Absent { .. } => None,
+        PreviousRecord::Absent { .. } => None,
     });
     let all = rewind.state().principals_of(tenant).map(|principal| &principal.id).chain(earlier);
     all.filter(|id| Some(*id) > after).collect::<BTreeSet<_>>().into_iter().cloned().collect()
@@ -49,13 +49,13 @@ pub fn could_during(
     principals: &[PrincipalId],
     span: Range<TimestampMs>,
     is_wanted: &dyn Fn() -> bool,
-) -> Option<BTreeMap<PrincipalId, Vec<Period>>> {
+) -> Option<BTreeMap<PrincipalId, Vec<AccessPeriod>>> {
     let next_time = |rewind: &Rewind| rewind.next_step().first().map(|version| version.until);
     while next_time(&rewind).is_some_and(|until| until >= span.end) {
         rewind.step();
     }
     // For each principal the time back to which it is decided, and its periods, newest first.
-    let mut all: BTreeMap<&PrincipalId, (TimestampMs, Vec<Period>)> =
+    let mut all: BTreeMap<&PrincipalId, (TimestampMs, Vec<AccessPeriod>)> =
         principals.iter().map(|id| (id, (span.end, Vec::new()))).collect();
     let (mut policy, mut count) = (policy.clone(), 0);
     loop {
@@ -100,8 +100,8 @@ fn concerned(
     let mut found = BTreeSet::new();
     for version in versions {
         let (kind, name) = match &version.was {
-            Was::Absent { kind, name } => (kind.as_str(), name.as_str()),
-            Was::Record(record) => match &**record {
+            PreviousRecord::Absent { kind, name } => (kind.as_str(), name.as_str()),
+            PreviousRecord::Record(record) => match &**record {
                 AnyRecord::Principal(old) => ("principal", old.id.as_str()),
                 AnyRecord::Upstream(old) => ("upstream", old.id.as_str()),
                 AnyRecord::ToolPin(old) => ("tool_pin", old.id.as_str()),
@@ -139,7 +139,7 @@ fn add_periods(
     request: &Request<'_>,
     span: Range<TimestampMs>,
     denies: &[TimestampMs],
-    periods: &mut Vec<Period>,
+    periods: &mut Vec<AccessPeriod>,
 ) {
     let grants = state.lookup.grants_of(request.caller_tenant, request.principal);
     let grants = grants.filter_map(|id| state.grants.get(&(request.caller_tenant.clone(), id.clone())));
@@ -152,7 +152,7 @@ fn add_periods(
         request.context.now = from;
         match (ability(policy, state, &request), periods.last_mut()) {
             (Some(ability), Some(later)) if later.from == to && later.ability == ability => later.from = from,
-            (Some(ability), _) => periods.push(Period { from, to, ability }),
+            (Some(ability), _) => periods.push(AccessPeriod { from, to, ability }),
             (None, _) => {}
         }
         to = from;

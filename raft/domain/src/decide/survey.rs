@@ -14,7 +14,7 @@ use crate::state::State;
 
 /// A permission at the end of a role path. Denies and restrictions apply on top of it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Held {
+pub struct HeldPermission {
     pub permission: Permission,
     pub path: Arc<RolePath>,
     /// Human-readable conditions, all of which must hold.
@@ -23,7 +23,7 @@ pub struct Held {
 
 /// Returns the permissions that the caller can use under any circumstances that the request leaves open, ascending. One
 /// that is held without conditions is listed once. The request's action is not read.
-pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Vec<Held> {
+pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Vec<HeldPermission> {
     let request = Request { action: Action::Administer(&Permission::ToolAll), ..*request };
     let (named, lenient, strict) =
         (policy.named_by(&request), leaning(&request, true), leaning(&request, false));
@@ -46,7 +46,7 @@ pub fn held(policy: &CompiledPolicy, state: &State, request: &Request<'_>) -> Ve
             let counts = |permission: &&Permission| {
                 caller.covering(path, HashedAction::Administer(permission)).is_some()
             };
-            found.extend(role.permissions.iter().filter(counts).map(|permission| Held {
+            found.extend(role.permissions.iter().filter(counts).map(|permission| HeldPermission {
                 permission: permission.clone(),
                 path: proof.clone(),
                 conditions: if concerns_items(permission) { &of_calls } else { &plain }.clone(),
@@ -73,7 +73,7 @@ pub fn known_tools(
     policy: &CompiledPolicy,
     state: &State,
     request: &Request<'_>,
-    held: &[Held],
+    held: &[HeldPermission],
 ) -> BTreeSet<String> {
     let named = held.iter().filter_map(|held| match &held.permission {
         Permission::ToolExecute(glob) if glob.is_exact() => Some(glob.to_string()),

@@ -40,7 +40,7 @@ impl Level {
 
 /// A level reached for the first time in its period.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Reached {
+pub struct ReachedLevel {
     pub level: Level,
     /// The amount when the level was reached. Units: those of the limit's measure.
     pub posted: i128,
@@ -50,7 +50,7 @@ pub struct Reached {
 impl State {
     /// Returns the levels that a budget's account has reached and that were not reported yet, lowest first, and marks
     /// them as reported.
-    pub(crate) fn take_new_levels(&mut self, key: &AccountKey) -> Vec<Reached> {
+    pub(crate) fn take_new_levels(&mut self, key: &AccountKey) -> Vec<ReachedLevel> {
         let mut due = self.unreported_levels(key);
         if !self.reports_every_level() {
             due.drain(..due.len().saturating_sub(1));
@@ -63,7 +63,7 @@ impl State {
         due
     }
 
-    fn unreported_levels(&self, key: &AccountKey) -> Vec<Reached> {
+    fn unreported_levels(&self, key: &AccountKey) -> Vec<ReachedLevel> {
         if !matches!(key.limit, LimitId::Budget(_)) {
             return Vec::new();
         }
@@ -71,7 +71,7 @@ impl State {
         let Some((account, limit)) = found else { return Vec::new() };
         let (posted, limit) = (account.posted, limit.amount);
         let due = |level: &Level| level.percent() > account.level && level.reached(posted, limit);
-        Level::ALL.into_iter().filter(due).map(|level| Reached { level, posted, limit }).collect()
+        Level::ALL.into_iter().filter(due).map(|level| ReachedLevel { level, posted, limit }).collect()
     }
 
     /// Returns the accounts of one limit that have unreported levels, in periods that are not over.

@@ -37,7 +37,7 @@ mod uses;
 pub use account::{Account, Lent};
 pub use key::{AccountKey, LimitId, LimitIdError, Period, subject};
 pub use lend::{Ask, AskPart, Waiter};
-pub use level::{Level, Reached};
+pub use level::{Level, ReachedLevel};
 pub use limit::{Limit, limit_of_account};
 pub use post::{Charge, Posted};
 pub use settle::{Forfeit, ForfeitReason};

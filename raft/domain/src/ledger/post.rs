@@ -1,7 +1,7 @@
 //! Posts the charges of a call, in the same entry as its completion.
 
 use crate::ids::NodeId;
-use crate::ledger::{AccountKey, Period, Reached, limit_of_account};
+use crate::ledger::{AccountKey, Period, ReachedLevel, limit_of_account};
 use crate::state::State;
 use crate::time::TimestampMs;
 
@@ -31,7 +31,7 @@ pub struct Posted {
     /// The part that was already posted when the node was thought lost, and is not posted again.
     pub covered: i128,
     /// The levels that it reached, to be reported.
-    pub levels: Vec<Reached>,
+    pub levels: Vec<ReachedLevel>,
 }
 
 impl State {

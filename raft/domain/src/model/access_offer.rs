@@ -1,7 +1,7 @@
 //! Access offers: the roles and tools that users may request, and who approves the requests.
 
 use crate::ids::{RecordId, RoleId, TenantId};
-use crate::model::{Approvers, Glob, Wanted};
+use crate::model::{ApprovalSubject, Approvers, Glob};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AccessOffer {
@@ -22,12 +22,12 @@ pub struct AccessOffer {
 
 impl AccessOffer {
     /// Whether the offer covers the request, regardless of requester and duration.
-    pub fn offers(&self, wanted: &Wanted) -> bool {
+    pub fn offers(&self, wanted: &ApprovalSubject) -> bool {
         match wanted {
-            Wanted::Role(role) => !self.break_glass && self.roles.contains(role),
-            Wanted::BreakGlass(role) => self.break_glass && self.roles.contains(role),
-            Wanted::Tool(item) => self.tools.iter().any(|tools| tools.matches(item)),
-            Wanted::Call { .. } => false,
+            ApprovalSubject::Role(role) => !self.break_glass && self.roles.contains(role),
+            ApprovalSubject::BreakGlass(role) => self.break_glass && self.roles.contains(role),
+            ApprovalSubject::Tool(item) => self.tools.iter().any(|tools| tools.matches(item)),
+            ApprovalSubject::Call { .. } => false,
         }
     }
 }

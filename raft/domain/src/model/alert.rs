@@ -2,7 +2,7 @@
 
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::{DutyId, TimeWindow, named};
+use crate::model::{JobId, TimeWindow, named};
 use std::collections::BTreeMap;
 
 /// Maximum number of first-use alerts per tenant, and of uses that each remembers. Their instances are not subject to a
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub(crate) const FIRST_USES_MAX: (usize, usize) = (2, 20_000);
 
 named! {
-    Watch {
+    AlertSource {
         Events = "events",
         FirstUse = "first_use",
         Budget = "budget",
@@ -22,7 +22,7 @@ named! {
     }
 }
 
-impl Watch {
+impl AlertSource {
     /// The fields that approvals have instead of event fields.
     pub const APPROVAL_FIELDS: [&str; 10] =
         ["tenant", "approval", "actor", "wanted", "item", "rule", "reason", "terms", "until", "link"];
@@ -85,7 +85,7 @@ pub fn fill_template(template: &str, mut value: impl FnMut(&str) -> Option<Strin
 
 impl Alert {
     /// An enabled alert with default settings.
-    pub fn new(tenant: TenantId, id: RecordId, watch: Watch) -> Self {
+    pub fn new(tenant: TenantId, id: RecordId, watch: AlertSource) -> Self {
         Self {
             tenant,
             id,
@@ -107,15 +107,15 @@ impl Alert {
         }
     }
 
-    pub fn watch(&self) -> Watch {
-        Watch::parse(&self.watch).unwrap_or(Watch::Events)
+    pub fn watch(&self) -> AlertSource {
+        AlertSource::parse(&self.watch).unwrap_or(AlertSource::Events)
     }
 
-    pub fn matters_max(&self) -> usize {
-        if self.watch() == Watch::FirstUse { FIRST_USES_MAX.1 } else { limits::MATTERS_PER_ALERT_MAX }
+    pub fn instances_max(&self) -> usize {
+        if self.watch() == AlertSource::FirstUse { FIRST_USES_MAX.1 } else { limits::INSTANCES_PER_ALERT_MAX }
     }
 
-    pub fn duty(&self) -> DutyId {
-        DutyId::Watch { tenant: self.tenant.clone(), alert: self.id.clone() }
+    pub fn job(&self) -> JobId {
+        JobId::Watch { tenant: self.tenant.clone(), alert: self.id.clone() }
     }
 }

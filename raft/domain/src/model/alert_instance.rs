@@ -14,7 +14,7 @@ named! {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Matter {
+pub struct AlertInstance {
     pub tenant: TenantId,
     pub id: RecordId,
     pub alert: RecordId,
@@ -36,19 +36,19 @@ pub struct Matter {
 
 /// The results of evaluating an alert up to `cursor`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Findings {
+pub struct AlertEvaluation {
     pub tenant: TenantId,
     pub alert: RecordId,
     pub fence: u64,
     pub cursor: AuditIndex,
-    pub open: Vec<Matter>,
+    pub open: Vec<AlertInstance>,
     /// Instances that resolve without a notification.
     pub forgotten: Vec<RecordId>,
     /// The notification step, and the instance after it.
-    pub notice: Option<(AlertStep, Matter)>,
+    pub notice: Option<(AlertStep, AlertInstance)>,
 }
 
-impl Matter {
+impl AlertInstance {
     pub fn new(alert: &Alert, subject: &str, at_ms: u64) -> Self {
         Self {
             tenant: alert.tenant.clone(),
@@ -74,7 +74,7 @@ impl Matter {
 }
 
 impl State {
-    pub fn matters_of(&self, alert: &Alert) -> Vec<&Matter> {
-        under(&self.plain.matters, &alert.tenant, &alert.id)
+    pub fn alert_instances_of(&self, alert: &Alert) -> Vec<&AlertInstance> {
+        under(&self.plain.alert_instances, &alert.tenant, &alert.id)
     }
 }

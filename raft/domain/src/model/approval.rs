@@ -27,7 +27,7 @@ pub struct StandingApproval {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Wanted {
+pub enum ApprovalSubject {
     /// One call, with the SHA3-256 of its arguments as they were sent.
     Call {
         item: String,
@@ -40,7 +40,7 @@ pub enum Wanted {
     BreakGlass(RoleId),
 }
 
-impl Wanted {
+impl ApprovalSubject {
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Call { .. } => "call",
@@ -89,7 +89,7 @@ pub struct Approval {
     pub id: RecordId,
     /// The requester.
     pub principal: PrincipalId,
-    pub wanted: Wanted,
+    pub wanted: ApprovalSubject,
     /// The restriction that requires it (for calls), or the offer under which it was requested.
     pub rule: RuleId,
     pub rule_revision: u64,
@@ -129,7 +129,7 @@ pub enum ApprovalStep {
     /// approval gives `AlreadyExists`, with that approval's id.
     Park { item: String, digest: Digest, rule: RuleId, secrets: Confidential },
     /// `wanted` is not a call. The matching offer with the lowest id applies.
-    Ask { wanted: Wanted, for_ms: u64, reason: String },
+    Ask { wanted: ApprovalSubject, for_ms: u64, reason: String },
     Decide {
         approves: bool,
         reason: String,
@@ -147,7 +147,7 @@ impl ApprovalStep {
     /// The suffix of its event's action.
     pub fn name(&self) -> &'static str {
         match self {
-            Self::Ask { wanted: Wanted::BreakGlass(_), .. } => "break_glass",
+            Self::Ask { wanted: ApprovalSubject::BreakGlass(_), .. } => "break_glass",
             Self::Park { .. } | Self::Ask { .. } => "ask",
             Self::Decide { approves: true, .. } => "approve",
             Self::Decide { approves: false, .. } => "refuse",

@@ -11,7 +11,6 @@ mod call_conditions;
 mod catalogue;
 mod constraint;
 mod credential;
-mod duty;
 mod grant;
 mod link;
 mod login;
@@ -37,12 +36,13 @@ mod scim_group;
 mod scim_user;
 mod sender;
 mod settings;
-mod sighting;
+mod singleton_job;
 mod sink;
 pub(crate) mod sink_type;
 mod subject;
 mod tags;
 mod tenant;
+mod tool_observation;
 mod tool_pin;
 mod upstream;
 mod upstream_login;
@@ -50,11 +50,11 @@ mod virtual_server;
 mod webhook;
 
 pub use access_offer::AccessOffer;
-pub use alert::{Alert, Watch, fill_template};
-pub use alert_instance::{AlertStep, Findings, Matter};
+pub use alert::{Alert, AlertSource, fill_template};
+pub use alert_instance::{AlertEvaluation, AlertInstance, AlertStep};
 pub use api_key::{ApiKey, JoinToken, RunAs, TokenRule};
 pub use approval::{
-    Approval, ApprovalChange, ApprovalStatus, ApprovalStep, Approvers, StandingApproval, Wanted,
+    Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Approvers, StandingApproval,
 };
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use call_conditions::{
@@ -63,7 +63,6 @@ pub use call_conditions::{
 pub use catalogue::Catalogue;
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
-pub use duty::{Duty, DutyId};
 pub use grant::Grant;
 pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};
@@ -72,37 +71,38 @@ pub use mask::Mask;
 pub use node::{NodeRecord, NodeRole};
 pub use note::Note;
 pub use oauth::{Flow, OAuth, TokenChange, TokenStep};
-pub use past::{Past, PastRow, Version, Was};
+pub use past::{PolicyHistory, PolicyHistoryRow, PreviousRecord, Version};
 pub use permission::{Glob, GlobError, Permission};
 pub use principal::{Principal, PrincipalKind};
 pub use project::Project;
 pub(crate) use proof::named;
-pub use proof::{Counter, Kept, Method, Proof, Reset, Step};
+pub use proof::{AuthStep, Counter, Method, Proof, Reset, StoredSecrets};
 pub use protocol::{Preset, Protocol};
 pub use provider::Provider;
 pub use provision::{Provision, Provisioned};
 pub(crate) use record::for_all_kinds;
 pub use record::{AnyRecord, PlainRecords, RecordName};
-pub use retention::{Dropped, PayloadDrop, Retention, RetentionDays};
-pub use rewind::{NotKept, Rewind};
+pub use retention::{AppliedDrop, PayloadDrop, Retention, RetentionDays};
+pub use rewind::{HistoryUnavailable, Rewind};
 pub use role::{BUILT_IN_ROLES, Role, built_in_roles};
 pub use rule::{DenyRule, DenySubject, RateLimit, RatePeriod, ToolRestriction};
 pub use scim_group::ScimGroup;
 pub use scim_user::ScimUser;
 pub use sender::Sender;
 pub use settings::{ClusterSettings, SealMode};
-pub use sighting::{Look, SeenTool, Sighting};
+pub use singleton_job::{JobId, SingletonJob};
 pub use sink::Sink;
 pub use sink_type::SinkType;
 pub use subject::{
-    Confidential, Erased, Erasure, Held, Offer, Personal, Slot, SlotPart, Subject, SubjectKey, TenantKey,
-    WrappedKey,
+    Confidential, EncryptedSlot, Erased, Erasure, GenerationOffer, HeldGenerations, Personal, SlotPart,
+    Subject, SubjectKey, TenantKey, WrappedKey,
 };
 pub use tags::{CostTags, Tags, is_tag_key, is_tag_value};
 pub use tenant::{
     BillingAccount, Branding, IsolationMode, NetworkConfig, Quota, ResourceQuotas, Tenant, TenantStatus,
     TenantTier,
 };
+pub use tool_observation::{Look, ObservedTool, ToolObservation};
 pub use tool_pin::ToolPin;
 pub use upstream::{Handling, HeaderSecret, SessionMode, Transport, Upstream};
 pub use upstream_login::UpstreamLogin;

@@ -17,11 +17,11 @@ pub struct Version {
     pub ordinal: u32,
     /// The log time of the entry.
     pub until: TimestampMs,
-    pub was: Was,
+    pub was: PreviousRecord,
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub enum Was {
+pub enum PreviousRecord {
     /// The entry created the record.
     Absent { kind: String, name: String },
     /// Only the fields that affect decisions; see [`AnyRecord::deciding_part`].
@@ -30,7 +30,7 @@ pub enum Was {
 
 /// A row of `Table::Past`.
 #[derive(Clone, PartialEq, Debug)]
-pub enum PastRow {
+pub enum PolicyHistoryRow {
     /// Every change from this time on is recorded.
     Since(TimestampMs),
     /// Changes between these times may have been lost with an earlier epoch.
@@ -51,7 +51,7 @@ pub(crate) type VersionKey = (TenantId, u64, u32);
 
 /// The policy history. It is empty below the feature level that introduced it.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Past {
+pub struct PolicyHistory {
     pub(crate) since: Option<TimestampMs>,
     pub(crate) gaps: OrdMap<TimestampMs, TimestampMs>,
     pub(crate) dropped: OrdMap<TenantId, TimestampMs>,
@@ -63,7 +63,7 @@ pub struct Past {
     pub(crate) overfull: OrdSet<TenantId>,
 }
 
-impl Past {
+impl PolicyHistory {
     /// Returns the versions of a tenant, oldest first.
     pub(crate) fn of_tenant<'p>(
         &'p self,

@@ -47,7 +47,7 @@ impl Method {
 named! {
     /// A failure counter with its own lockout.
     Counter {
-        /// Wrong passwords from anywhere: the only one that a stranger can lock.
+        /// Wrong passwords from anywhere: the only one that an unauthenticated caller can lock.
         Password = "password",
         /// Wrong passwords from browsers in which the user has logged in before.
         KnownBrowser = "known_browser",
@@ -61,7 +61,7 @@ named! {
 
 named! {
     /// An authentication step.
-    Step {
+    AuthStep {
         Failed = "fail",
         Passed = "pass",
         /// Asked for a code by text message.
@@ -84,7 +84,7 @@ pub struct Proof {
     pub tenant: TenantId,
     pub principal: PrincipalId,
     pub provider: RecordId,
-    pub step: Step,
+    pub step: AuthStep,
     pub method: Option<Method>,
     /// `None` for methods that cannot be guessed.
     pub counter: Option<Counter>,
@@ -93,12 +93,12 @@ pub struct Proof {
     /// The login within which it happens.
     pub login: Option<ApiKeyId>,
     /// What the credential holds afterwards; `None`: the same.
-    pub kept: Option<Kept>,
+    pub kept: Option<StoredSecrets>,
 }
 
 /// The fields of [`crate::model::Credential`] that nodes write.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Kept {
+pub struct StoredSecrets {
     pub secrets: Confidential,
     pub methods: Vec<String>,
     pub names: Vec<String>,

@@ -6,9 +6,9 @@ use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
 use crate::model::{
-    AccessOffer, Alert, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule, Grant, Link, LoginPolicy,
-    Mask, Matter, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink, Tenant,
-    ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
+    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule, Grant,
+    Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink,
+    Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
 };
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
@@ -55,7 +55,7 @@ macro_rules! for_all_kinds {
                 /// Redactions of tool results.
                 Mask(Mask) in masks;
                 /// Alert instances.
-                Matter(Matter) in matters;
+                Matter(AlertInstance) in alert_instances;
                 /// Notes for administrators.
                 Note(Note) in notes;
                 /// The environments of projects.

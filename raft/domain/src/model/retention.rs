@@ -94,7 +94,7 @@ pub struct PayloadDrop {
 
 /// A drop that was applied.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Dropped {
+pub struct AppliedDrop {
     pub drop: PayloadDrop,
     /// The audit event that records the drop; 0 if no payload was dropped, which leaves no event.
     pub record: AuditIndex,

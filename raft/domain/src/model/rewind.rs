@@ -10,7 +10,7 @@ use crate::time::TimestampMs;
 
 /// Why the policy of a past time is not known.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum NotKept {
+pub enum HistoryUnavailable {
     /// The feature level is too low.
     NotBegun,
     /// It is known from this time on.
@@ -34,18 +34,23 @@ impl State {
     /// Returns the current state, ready to be rolled back as far as `from`. `system` is rolled back with the named
     /// tenants, because they share its upstreams and roles.
     /// Errors: the policy is unknown for some time between `from` and `to`.
-    pub fn rewind(&self, named: &[&TenantId], from: TimestampMs, to: TimestampMs) -> Result<Rewind, NotKept> {
+    pub fn rewind(
+        &self,
+        named: &[&TenantId],
+        from: TimestampMs,
+        to: TimestampMs,
+    ) -> Result<Rewind, HistoryUnavailable> {
         let past = &self.past;
         let mut tenants: Vec<TenantId> = named.iter().copied().cloned().chain([TenantId::system()]).collect();
         tenants.sort();
         tenants.dedup();
         let dropped = tenants.iter().filter_map(|tenant| past.dropped.get(tenant).copied());
-        let complete = dropped.fold(past.since.ok_or(NotKept::NotBegun)?, TimestampMs::max);
+        let complete = dropped.fold(past.since.ok_or(HistoryUnavailable::NotBegun)?, TimestampMs::max);
         if from < complete {
-            return Err(NotKept::Before(complete));
+            return Err(HistoryUnavailable::Before(complete));
         }
         if let Some((begin, end)) = past.gaps.iter().find(|(begin, end)| **begin < to && from < **end) {
-            return Err(NotKept::Gap { from: *begin, to: *end });
+            return Err(HistoryUnavailable::Gap { from: *begin, to: *end });
         }
         let (mut left, mut earlier) = (Vec::new(), 0);
         for tenant in &tenants {

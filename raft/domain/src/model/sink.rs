@@ -1,7 +1,7 @@
 //! Sinks: destinations for audit events and alert notifications.
 
 use crate::ids::{RecordId, TenantId};
-use crate::model::{DutyId, SinkType};
+use crate::model::{JobId, SinkType};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -140,7 +140,7 @@ impl Sink {
         }
     }
 
-    pub fn duty(&self) -> DutyId {
-        DutyId::Sink { tenant: self.tenant.clone(), sink: self.id.clone() }
+    pub fn job(&self) -> JobId {
+        JobId::Sink { tenant: self.tenant.clone(), sink: self.id.clone() }
     }
 }

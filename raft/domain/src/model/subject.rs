@@ -14,14 +14,14 @@ use crate::time::TimestampMs;
 
 /// Encrypted personal data. The proposer encrypts it once, and it is never encrypted again.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Slot {
+pub struct EncryptedSlot {
     pub key: SubjectKeyId,
     /// The HMAC of the content under the user's key. Without that key it reveals and proves nothing.
     pub commitment: Digest,
     pub ciphertext: Vec<u8>,
 }
 
-impl fmt::Debug for Slot {
+impl fmt::Debug for EncryptedSlot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Slot({}, {} bytes)", self.key, self.ciphertext.len())
     }
@@ -33,7 +33,7 @@ impl fmt::Debug for Slot {
 pub struct Confidential {
     /// Empty once it is encrypted.
     pub text: String,
-    pub slot: Option<Slot>,
+    pub slot: Option<EncryptedSlot>,
 }
 
 impl Confidential {
@@ -125,7 +125,7 @@ impl fmt::Debug for TenantKey {
 /// The encrypted part of a principal's record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Personal {
-    pub slot: Slot,
+    pub slot: EncryptedSlot,
     /// The wrapped key of a new user, in the command that creates the user. It is then stored in the user's own row.
     pub key: Option<WrappedKey>,
 }
@@ -168,16 +168,16 @@ pub struct Erasure {
     pub check: Option<Digest>,
     /// Log time at which it began.
     pub since: TimestampMs,
-    pub offer: Option<Offer>,
+    pub offer: Option<GenerationOffer>,
     /// An operator asked for the next generation.
     pub wanted: bool,
     /// The last report of each member.
-    pub held: OrdMap<NodeId, Held>,
+    pub held: OrdMap<NodeId, HeldGenerations>,
 }
 
 /// A generation that begins once enough members hold its key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Offer {
+pub struct GenerationOffer {
     pub generation: u32,
     pub check: Digest,
     /// The node that made the key.
@@ -186,7 +186,7 @@ pub struct Offer {
 
 /// The generation keys that a member has on its disk, as it reports them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Held {
+pub struct HeldGenerations {
     /// The oldest generation whose key it holds. It will never hold an older one.
     pub oldest: u32,
     pub newest: u32,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::ids::{TenantId, UpstreamId};
-use crate::model::{Environment, Flow, OAuth, Slot};
+use crate::model::{EncryptedSlot, Environment, Flow, OAuth};
 use crate::time::TimestampMs;
 
 /// How the gateway reaches the server. `Debug` shows no secret, see [`crate::redact`].
@@ -67,7 +67,7 @@ pub struct Upstream {
     pub headers: Vec<HeaderSecret>,
     /// The encrypted values of headers and environment variables, for a tenant whose data stays in a region. The plain
     /// values are empty then.
-    pub secrets: Option<Slot>,
+    pub secrets: Option<EncryptedSlot>,
     pub enabled: bool,
     /// Tools that nobody may call, by their own name.
     pub disabled_tools: Vec<String>,

@@ -8,8 +8,8 @@ use crate::model::Glob;
 use crate::price::names::by_any_name;
 use crate::price::quote::ApplicableRecords;
 use crate::price::{
-    Amounts, Currency, Discount, DiscountKind, Discounts, ExchangeRate, Metering, PriceEntry, PriceSubject,
-    Quote, QuoteFault, Taken,
+    Amounts, Currency, Discount, DiscountKind, Discounts, ExchangeRate, HeldDiscount, Metering, PriceEntry,
+    PriceSubject, Quote, QuoteError,
 };
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -101,8 +101,8 @@ impl PriceBook {
     }
 
     /// Returns the price of a call at the requested time.
-    /// Errors: under a hard limit on cost, `QuoteFault` if a meter of the call has no price or no bound.
-    pub fn quote(&self, request: &QuoteRequest<'_>) -> Result<Quote, QuoteFault> {
+    /// Errors: under a hard limit on cost, `QuoteError` if a meter of the call has no price or no bound.
+    pub fn quote(&self, request: &QuoteRequest<'_>) -> Result<Quote, QuoteError> {
         let QuoteRequest { tenant, tool, at, .. } = *request;
         let metering = self.metering(tenant, tool).map(Arc::as_ref);
         let model =
@@ -136,9 +136,9 @@ impl PriceBook {
         for discount in kinds.into_iter().flatten() {
             let (id, version) = (discount.id.clone(), discount.version);
             match discount.kind.clone() {
-                DiscountKind::Cache(terms) => all.cache = Some(Taken { id, version, terms }),
-                DiscountKind::Volume(terms) => all.volume = Some(Taken { id, version, terms }),
-                DiscountKind::Commitment(terms) => all.commitment = Some(Taken { id, version, terms }),
+                DiscountKind::Cache(terms) => all.cache = Some(HeldDiscount { id, version, terms }),
+                DiscountKind::Volume(terms) => all.volume = Some(HeldDiscount { id, version, terms }),
+                DiscountKind::Commitment(terms) => all.commitment = Some(HeldDiscount { id, version, terms }),
             }
         }
         all
@@ -212,7 +212,7 @@ mod tests {
         PriceEntry { tenant: TenantId::system(), ..entry }
     }
 
-    fn quote(book: &PriceBook, at: TimestampMs, hard: bool) -> Result<Quote, QuoteFault> {
+    fn quote(book: &PriceBook, at: TimestampMs, hard: bool) -> Result<Quote, QuoteError> {
         let used_before = &Amounts::default();
         book.quote(&QuoteRequest {
             tenant: &acme(),
@@ -255,7 +255,7 @@ mod tests {
         assert_eq!(price(&book(vec![shared.clone()]), 5).as_deref(), Some("shared"));
         assert_eq!(price(&book(vec![shared, of("own", tool("*"), 5)]), 5).as_deref(), Some("own"));
         let foreign = PriceEntry { tenant: TenantId::new("other").unwrap(), ..of("o", tool("*"), 0) };
-        assert_eq!(quote(&book(vec![foreign]), NOW, true), Err(QuoteFault::NoPrice { meter: Meter::Call }));
+        assert_eq!(quote(&book(vec![foreign]), NOW, true), Err(QuoteError::NoPrice { meter: Meter::Call }));
     }
 
     #[test]
@@ -345,7 +345,7 @@ mod tests {
         };
         book.add_rate(rate("1.25", 20, 8));
         book.add_rate(rate("1.1", 10, 7));
-        let fault = QuoteFault::NoRate { currency: eur };
+        let fault = QuoteError::NoRate { currency: eur };
         assert_eq!((quote(&book, TimestampMs(9), true), fault.code()), (Err(fault), "no_price"));
         assert_eq!(quote(&book, TimestampMs(9), false).unwrap().lines[0].rate, None);
         let hold = |at| quote(&book, TimestampMs(at), true).unwrap().hold().unwrap().to_string();

@@ -2,7 +2,7 @@
 
 use crate::limits::EXCHANGE_RATE_MAX;
 use crate::money::Exact;
-use crate::price::{Fault, Problem};
+use crate::price::{Problem, ValidationError};
 use crate::time::TimestampMs;
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -46,8 +46,8 @@ pub struct ExchangeRate {
 }
 
 impl ExchangeRate {
-    pub fn validate(&self) -> Result<(), Fault> {
-        let fault = |field: &str, problem| Err(Fault::new(field, problem));
+    pub fn validate(&self) -> Result<(), ValidationError> {
+        let fault = |field: &str, problem| Err(ValidationError::new(field, problem));
         if self.currency == Currency::USD {
             return fault("currency", Problem::Usd);
         }

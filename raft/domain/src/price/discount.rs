@@ -6,9 +6,9 @@ use std::num::NonZeroU64;
 use crate::ids::{DiscountId, TenantId};
 use crate::limits::{DECIMAL_SCALE_MAX, DISCOUNTS_PER_TENANT_MAX, TIERS_MAX, UNITS_MAX};
 use crate::money::{Exact, Overflow, Wide};
-use crate::price::fault::ensure;
 use crate::price::tier::{pieces, reachable};
-use crate::price::{Amounts, Fault, Meter, Problem};
+use crate::price::validation::ensure;
+use crate::price::{Amounts, Meter, Problem, ValidationError};
 use crate::time::TimestampMs;
 
 /// A discount for calls whose input came largely from a cache.
@@ -59,7 +59,7 @@ pub struct Discount {
 }
 
 impl Discount {
-    pub fn validate(&self) -> Result<(), Fault> {
+    pub fn validate(&self) -> Result<(), ValidationError> {
         match &self.kind {
             DiscountKind::Cache(CacheDiscount { share_above, factor }) => {
                 check_factor(|| "cache.share_above".to_owned(), *share_above)?;
@@ -74,7 +74,7 @@ impl Discount {
 }
 
 impl VolumeDiscount {
-    fn validate(&self) -> Result<(), Fault> {
+    fn validate(&self) -> Result<(), ValidationError> {
         const FIELD: &str = "volume.tiers";
         let count = self.tiers.len();
         ensure(count > 0, || FIELD.to_owned(), Problem::Empty)?;
@@ -91,13 +91,13 @@ impl VolumeDiscount {
     }
 }
 
-fn check_factor(field: impl Fn() -> String, factor: Exact) -> Result<(), Fault> {
+fn check_factor(field: impl Fn() -> String, factor: Exact) -> Result<(), ValidationError> {
     ensure(factor <= Exact::ONE, field, Problem::NotAFactor)
 }
 
 /// Checks the discounts of one tenant together.
 /// Errors: too many discounts, or two of one kind that are valid from the same time.
-pub fn check_discounts(of_one_tenant: &[&Discount]) -> Result<(), Fault> {
+pub fn check_discounts(of_one_tenant: &[&Discount]) -> Result<(), ValidationError> {
     let (count, max) = (of_one_tenant.len(), DISCOUNTS_PER_TENANT_MAX);
     ensure(count <= max, || "discounts".to_owned(), Problem::TooMany { count, max })?;
     let key = |discount: &&Discount| (std::mem::discriminant(&discount.kind), discount.valid_from);
@@ -110,7 +110,7 @@ pub fn check_discounts(of_one_tenant: &[&Discount]) -> Result<(), Fault> {
 
 /// A discount as it is stored in a hold.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Taken<T> {
+pub struct HeldDiscount<T> {
     pub id: DiscountId,
     pub version: u64,
     pub terms: T,
@@ -119,9 +119,9 @@ pub struct Taken<T> {
 /// The discounts of one call: at most one of each kind.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Discounts {
-    pub cache: Option<Taken<CacheDiscount>>,
-    pub volume: Option<Taken<VolumeDiscount>>,
-    pub commitment: Option<Taken<CommitmentDiscount>>,
+    pub cache: Option<HeldDiscount<CacheDiscount>>,
+    pub volume: Option<HeldDiscount<VolumeDiscount>>,
+    pub commitment: Option<HeldDiscount<CommitmentDiscount>>,
 }
 
 impl Discounts {
@@ -219,8 +219,8 @@ mod tests {
         discount("d", kind).validate().err().map(|fault| (fault.field, fault.problem))
     }
 
-    fn taken<T>(terms: T) -> Option<Taken<T>> {
-        Some(Taken { id: DiscountId::new("d").unwrap(), version: 1, terms })
+    fn taken<T>(terms: T) -> Option<HeldDiscount<T>> {
+        Some(HeldDiscount { id: DiscountId::new("d").unwrap(), version: 1, terms })
     }
 
     /// Returns the factor in millionths, rounded up.
@@ -281,11 +281,14 @@ mod tests {
         };
         let problem = |all: Vec<Discount>| check_discounts(&all.iter().collect::<Vec<_>>()).err();
         assert_eq!(problem(all(max)), None);
-        let many = Fault::new("discounts", Problem::TooMany { count: max + 1, max });
+        let many = ValidationError::new("discounts", Problem::TooMany { count: max + 1, max });
         assert_eq!(problem(all(max + 1)), Some(many));
         let mut twice = all(2);
         twice[1].valid_from = TimestampMs(0);
-        assert_eq!(problem(twice.clone()), Some(Fault::new("valid_from", Problem::DiscountOverlap)));
+        assert_eq!(
+            problem(twice.clone()),
+            Some(ValidationError::new("valid_from", Problem::DiscountOverlap))
+        );
         twice[1].kind = DiscountKind::Commitment(CommitmentDiscount { factor: Exact::ONE });
         assert_eq!(problem(twice), None);
     }

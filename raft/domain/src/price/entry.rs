@@ -6,8 +6,8 @@ use crate::ids::{PriceId, TenantId};
 use crate::limits::{NAME_BYTES_MAX, PRICE_LINES_MAX, PRICE_MAX, PRICE_UNIT_MAX, TIERS_MAX, UNITS_MAX};
 use crate::model::Glob;
 use crate::money::Exact;
-use crate::price::fault::{check_text, ensure};
-use crate::price::{Currency, Fault, Meter, Problem};
+use crate::price::validation::{check_text, ensure};
+use crate::price::{Currency, Meter, Problem, ValidationError};
 use crate::time::TimestampMs;
 
 /// The model or the tools that a price is for.
@@ -65,7 +65,7 @@ impl PriceEntry {
 
     /// Checks the entry. `has_rate` returns whether a currency other than USD has an exchange rate.
     /// Errors: the first validation error, with its field.
-    pub fn validate(&self, has_rate: impl Fn(Currency) -> bool) -> Result<(), Fault> {
+    pub fn validate(&self, has_rate: impl Fn(Currency) -> bool) -> Result<(), ValidationError> {
         if let PriceSubject::Model { provider, model } = &self.subject {
             check_text("subject.provider", provider, NAME_BYTES_MAX)?;
             check_text("subject.model", model, NAME_BYTES_MAX)?;
@@ -96,7 +96,10 @@ impl PriceEntry {
 
     /// Checks that no other entry of the tenant is valid for the same subject from the same time.
     /// Errors: `Overlap`.
-    pub fn check_overlap<'a>(&self, others: impl IntoIterator<Item = &'a Self>) -> Result<(), Fault> {
+    pub fn check_overlap<'a>(
+        &self,
+        others: impl IntoIterator<Item = &'a Self>,
+    ) -> Result<(), ValidationError> {
         let overlaps = |other: &&Self| {
             other.id != self.id
                 && other.valid_from == self.valid_from
@@ -104,7 +107,7 @@ impl PriceEntry {
                 && other.subject == self.subject
         };
         let Some(other) = others.into_iter().find(overlaps) else { return Ok(()) };
-        Err(Fault::new("valid_from", Problem::Overlap { other: other.id.clone() }))
+        Err(ValidationError::new("valid_from", Problem::Overlap { other: other.id.clone() }))
     }
 
     /// Whether the entry has a price for `meter`, or lists it as free.
@@ -117,7 +120,7 @@ fn check_line(
     line: &PriceLine,
     before: Option<&PriceLine>,
     path: &impl Fn(&str) -> String,
-) -> Result<(), Fault> {
+) -> Result<(), ValidationError> {
     let meter = line.meter;
     match before {
         None => ensure(line.tier_from == 0, || path("tier_from"), Problem::TierGap { meter })?,
@@ -142,7 +145,7 @@ mod tests {
 
     #[track_caller]
     fn refused(entry: &PriceEntry, field: &str, problem: Problem) {
-        assert_eq!(entry.validate(|_| false), Err(Fault::new(field, problem)));
+        assert_eq!(entry.validate(|_| false), Err(ValidationError::new(field, problem)));
     }
 
     fn with(lines: Vec<PriceLine>) -> PriceEntry {
@@ -199,7 +202,7 @@ mod tests {
     #[test]
     fn entries_with_equal_start_and_subject_overlap() {
         let (one, two) = (entry("one", tool("a*"), &[]), entry("two", tool("a*"), &[]));
-        let overlap = Fault::new("valid_from", Problem::Overlap { other: one.id.clone() });
+        let overlap = ValidationError::new("valid_from", Problem::Overlap { other: one.id.clone() });
         assert_eq!(two.check_overlap([&one]), Err(overlap));
         assert_eq!(two.check_overlap([&two]), Ok(()), "an entry replaces itself");
         let later = PriceEntry { valid_from: TimestampMs(9), ..one.clone() };

@@ -7,8 +7,8 @@ use crate::limits::{
     UNITS_MAX,
 };
 use crate::model::{Glob, Tags, is_tag_key};
-use crate::price::fault::{check_text, ensure};
-use crate::price::{Amounts, Fault, Meter, Problem};
+use crate::price::validation::{check_text, ensure};
+use crate::price::{Amounts, Meter, Problem, ValidationError};
 
 /// The source of one meter's units. Pointers refer to whole numbers in the `result` of the response.
 /// Source: RFC 6901.
@@ -64,7 +64,7 @@ pub struct Metering {
 impl Metering {
     /// Checks the metering.
     /// Errors: the first validation error, with its field.
-    pub fn validate(&self) -> Result<(), Fault> {
+    pub fn validate(&self) -> Result<(), ValidationError> {
         check_text("provider", &self.provider, NAME_BYTES_MAX)?;
         check_text("model", &self.model, NAME_BYTES_MAX)?;
         for (field, pointer) in
@@ -109,7 +109,7 @@ impl Metering {
     }
 }
 
-fn check_pointer(field: &str, pointer: &str) -> Result<(), Fault> {
+fn check_pointer(field: &str, pointer: &str) -> Result<(), ValidationError> {
     check_text(field, pointer, POINTER_BYTES_MAX)?;
     let escapes = pointer.split('~').skip(1).all(|rest| rest.starts_with(['0', '1']));
     ensure(pointer.starts_with('/') && escapes, || field.to_owned(), Problem::NotAPointer)
@@ -141,7 +141,7 @@ pub(super) mod tests {
 
     #[track_caller]
     fn refused(metering: Metering, field: &str, problem: Problem) {
-        assert_eq!(metering.validate(), Err(Fault::new(field, problem)));
+        assert_eq!(metering.validate(), Err(ValidationError::new(field, problem)));
     }
 
     fn one(source: UsageSource) -> Metering {

@@ -4,7 +4,7 @@
 //! states what the units of some meters cost, for one model or for the tools of one pattern, from a certain time on. A
 //! metering (`metering.rs`) states, for the tools of one pattern, which model they use, where a response contains their
 //! usage, and the most that one call can use. `names.rs` knows the names of one model. A discount (`discount.rs`)
-//! reduces the cost by a factor. Records are checked once, when they are written; `fault.rs` lists what can be wrong
+//! reduces the cost by a factor. Records are checked once, when they are written; `validation.rs` lists what can be wrong
 //! with them.
 //!
 //! **Pricing one call.** The price book (`book.rs`) finds what applies to the call at that moment: the tenant's own
@@ -30,7 +30,6 @@ mod cost;
 mod currency;
 mod discount;
 mod entry;
-mod fault;
 mod meter;
 mod metering;
 mod names;
@@ -41,19 +40,20 @@ mod quote_tests;
 mod samples;
 mod tier;
 mod usage;
+mod validation;
 
 pub use book::{PriceBook, QuoteRequest};
 pub use cost::{CostError, CostLine, Costed};
 pub use currency::{Currency, CurrencyError, ExchangeRate};
 pub use discount::{
-    CacheDiscount, CommitmentDiscount, Discount, DiscountKind, Discounts, Taken, VolumeDiscount, VolumeTier,
-    check_discounts,
+    CacheDiscount, CommitmentDiscount, Discount, DiscountKind, Discounts, HeldDiscount, VolumeDiscount,
+    VolumeTier, check_discounts,
 };
 pub(crate) use entry::FREE_CALLS;
 pub use entry::{PriceEntry, PriceLine, PriceSubject};
-pub use fault::{Fault, Problem};
 pub use meter::{Amounts, CostClass, Meter};
 pub use metering::{Metering, UsageSource};
 pub use names::model_of;
-pub use quote::{Quote, QuoteFault, QuoteLine, QuoteRate, Step};
-pub use usage::{Counted, Unreadable, read_usage};
+pub use quote::{Quote, QuoteError, QuoteLine, QuoteRate, Step};
+pub use usage::{Counted, UsageError, read_usage};
+pub use validation::{Problem, ValidationError};

@@ -47,7 +47,7 @@ pub struct Step {
 
 /// Why a call under a hard limit on cost cannot be sent.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum QuoteFault {
+pub enum QuoteError {
     #[error("there is no price for {meter}")]
     NoPrice { meter: Meter },
     #[error("there is no bound on {meter}")]
@@ -56,7 +56,7 @@ pub enum QuoteFault {
     NoRate { currency: Currency },
 }
 
-impl QuoteFault {
+impl QuoteError {
     /// The public code of the refusal.
     pub fn code(self) -> &'static str {
         match self {
@@ -87,23 +87,23 @@ impl Quote {
         found: ApplicableRecords<'_>,
         rate_of: impl Fn(Currency) -> Option<&'r ExchangeRate>,
         hard: bool,
-    ) -> Result<Self, QuoteFault> {
+    ) -> Result<Self, QuoteError> {
         let mut lines = Vec::new();
         for meter in Meter::ALL.into_iter().filter(|meter| found.uses(*meter)) {
             let rate = match found.price(meter) {
-                None => Err(QuoteFault::NoPrice { meter }),
+                None => Err(QuoteError::NoPrice { meter }),
                 Some(entry) => rate(entry, meter, found.used_before.get(meter).unwrap_or(0), &rate_of),
             };
             let bound = found.bound(meter);
             if hard && bound.is_none() {
                 // A missing price is reported first: without one a bound is of no use.
-                return Err(rate.err().unwrap_or(QuoteFault::NoBound { meter }));
+                return Err(rate.err().unwrap_or(QuoteError::NoBound { meter }));
             }
             let rate = if hard { Some(rate?) } else { rate.ok() };
             lines.push(QuoteLine { meter, bound, rate });
         }
         if hard && lines.is_empty() {
-            return Err(QuoteFault::NoPrice { meter: Meter::Call });
+            return Err(QuoteError::NoPrice { meter: Meter::Call });
         }
         Ok(Self { lines, discounts: found.discounts, used_before: found.used_before })
     }
@@ -146,12 +146,12 @@ fn rate<'r>(
     meter: Meter,
     used: u64,
     rate_of: impl Fn(Currency) -> Option<&'r ExchangeRate>,
-) -> Result<QuoteRate, QuoteFault> {
+) -> Result<QuoteRate, QuoteError> {
     let currency = entry.currency;
     let (usd_per_unit, exchange_version) = if currency == Currency::USD {
         (Exact::ONE, 0)
     } else {
-        let rate = rate_of(currency).ok_or(QuoteFault::NoRate { currency })?;
+        let rate = rate_of(currency).ok_or(QuoteError::NoRate { currency })?;
         (rate.usd_per_unit, rate.version)
     };
     let lines: Vec<&PriceLine> = entry.lines.iter().filter(|line| line.meter == meter).collect();

@@ -29,7 +29,7 @@ fn bounds() -> Amounts {
     Amounts::default().with(Meter::UncachedInput, 1_000).with(Meter::Output, 100).with(Meter::Second, 60_000)
 }
 
-fn resolve(book: &PriceBook, tool: &str, hard: bool) -> Result<Quote, QuoteFault> {
+fn resolve(book: &PriceBook, tool: &str, hard: bool) -> Result<Quote, QuoteError> {
     let (tenant, used_before) = (&acme(), &Amounts::default());
     book.quote(&QuoteRequest {
         tenant,
@@ -82,17 +82,17 @@ fn unknown_usage_costs_the_hold() {
 fn hard_budget_requires_price_and_bound_for_every_meter() {
     let refused = |bounds, tool| resolve(&book(bounds), tool, true).unwrap_err();
     let unbounded = Amounts::default().with(Meter::UncachedInput, 1).with(Meter::Second, 1);
-    assert_eq!(refused(unbounded, "demo__echo"), QuoteFault::NoBound { meter: Meter::Output });
+    assert_eq!(refused(unbounded, "demo__echo"), QuoteError::NoBound { meter: Meter::Output });
     let no_time = Amounts::default().with(Meter::UncachedInput, 1).with(Meter::Output, 1);
-    assert_eq!(refused(no_time, "demo__echo"), QuoteFault::NoBound { meter: Meter::Second });
+    assert_eq!(refused(no_time, "demo__echo"), QuoteError::NoBound { meter: Meter::Second });
     assert!(resolve(&book(no_time), "other", true).is_ok(), "there seconds are not priced");
     let nothing = PriceBook::default();
-    assert_eq!(resolve(&nothing, "t", true).unwrap_err(), QuoteFault::NoPrice { meter: Meter::Call });
+    assert_eq!(resolve(&nothing, "t", true).unwrap_err(), QuoteError::NoPrice { meter: Meter::Call });
     let mut unpriced = PriceBook::default();
     unpriced.add_metering(Arc::new(metering(&[(Meter::Reasoning, at("/r"))], Amounts::default())));
-    assert_eq!(resolve(&unpriced, "t", true).unwrap_err(), QuoteFault::NoPrice { meter: Meter::Reasoning });
-    assert_eq!(QuoteFault::NoPrice { meter: Meter::Call }.code(), "no_price");
-    assert_eq!(QuoteFault::NoBound { meter: Meter::Call }.code(), "no_bound");
+    assert_eq!(resolve(&unpriced, "t", true).unwrap_err(), QuoteError::NoPrice { meter: Meter::Reasoning });
+    assert_eq!(QuoteError::NoPrice { meter: Meter::Call }.code(), "no_price");
+    assert_eq!(QuoteError::NoBound { meter: Meter::Call }.code(), "no_bound");
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn without_hard_budget_unpriced_meters_cost_nothing() {
 fn token_price_without_source_has_no_bound() {
     let mut book = PriceBook::default();
     book.add_price(Arc::new(entry("t", tool("*"), &[line(Meter::Output, "1")])));
-    assert_eq!(resolve(&book, "t", true).unwrap_err(), QuoteFault::NoBound { meter: Meter::Output });
+    assert_eq!(resolve(&book, "t", true).unwrap_err(), QuoteError::NoBound { meter: Meter::Output });
 }
 
 #[test]
@@ -161,8 +161,8 @@ fn none() -> Discounts {
     Discounts::default()
 }
 
-fn taken<T>(terms: T) -> Option<Taken<T>> {
-    Some(Taken { id: DiscountId::new("d").unwrap(), version: 1, terms })
+fn taken<T>(terms: T) -> Option<HeldDiscount<T>> {
+    Some(HeldDiscount { id: DiscountId::new("d").unwrap(), version: 1, terms })
 }
 
 fn plain_rate(unit: u64, steps: Vec<(u64, Exact)>) -> QuoteRate {

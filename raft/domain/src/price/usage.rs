@@ -8,7 +8,7 @@ use crate::price::{Amounts, Meter, Metering, UsageSource};
 
 /// Why the usage of a call is unknown. The call then costs its hold.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Unreadable {
+pub enum UsageError {
     #[error("the answer has no whole number at {pointer}")]
     Missing { pointer: String },
     #[error("what is taken off {meter} is more than there is")]
@@ -37,12 +37,12 @@ impl Counted {
 
 /// Returns the usage of one call: what is counted, and what `metering` reads through `number_at`. That function looks
 /// up a JSON pointer in the result, and returns `None` for anything but a whole number from 0.
-/// Errors: `Unreadable`. `Counted::amounts` is still valid then.
+/// Errors: `UsageError`. `Counted::amounts` is still valid then.
 pub fn read_usage(
     metering: Option<&Metering>,
     counted: Counted,
     number_at: impl Fn(&str) -> Option<u64>,
-) -> Result<Amounts, Unreadable> {
+) -> Result<Amounts, UsageError> {
     let number = |pointer: &str| number_at(pointer).ok_or_else(|| missing(pointer));
     let mut amounts = counted.amounts();
     let sources = metering.map(|metering| metering.usage.as_slice()).unwrap_or_default();
@@ -54,7 +54,7 @@ pub fn read_usage(
             UsageSource::Difference { of, minus } => {
                 let mut units = number(of)?;
                 for pointer in minus {
-                    units = units.checked_sub(number(pointer)?).ok_or(Unreadable::Negative { meter })?;
+                    units = units.checked_sub(number(pointer)?).ok_or(UsageError::Negative { meter })?;
                 }
                 units
             }
@@ -62,16 +62,16 @@ pub fn read_usage(
         amounts.set(meter, units);
     }
     if let Some((meter, _)) = amounts.iter().find(|(_, units)| *units > UNITS_MAX) {
-        return Err(Unreadable::TooLarge { meter });
+        return Err(UsageError::TooLarge { meter });
     }
     match metering.and_then(|metering| metering.total_pointer.as_deref()) {
-        Some(pointer) if amounts.tokens() != Ok(number(pointer)?) => Err(Unreadable::Total),
+        Some(pointer) if amounts.tokens() != Ok(number(pointer)?) => Err(UsageError::Total),
         _ => Ok(amounts),
     }
 }
 
-fn missing(pointer: &str) -> Unreadable {
-    Unreadable::Missing { pointer: pointer.to_owned() }
+fn missing(pointer: &str) -> UsageError {
+    UsageError::Missing { pointer: pointer.to_owned() }
 }
 
 #[cfg(test)]
@@ -120,11 +120,11 @@ mod tests {
     fn inconsistent_answer_gives_unknown_usage() {
         let read =
             |changed, value| read_usage(Some(&inclusive()), COUNTED, answer(changed, value)).unwrap_err();
-        assert_eq!(read("/total", Some(131)), Unreadable::Total);
+        assert_eq!(read("/total", Some(131)), UsageError::Total);
         assert_eq!(read("/total", None), missing("/total"));
         assert_eq!(read("/cached", None), missing("/cached"));
-        assert_eq!(read("/cached", Some(101)), Unreadable::Negative { meter: Meter::UncachedInput });
-        assert_eq!(read("/in", Some(u64::MAX)), Unreadable::TooLarge { meter: Meter::UncachedInput });
+        assert_eq!(read("/cached", Some(101)), UsageError::Negative { meter: Meter::UncachedInput });
+        assert_eq!(read("/in", Some(u64::MAX)), UsageError::TooLarge { meter: Meter::UncachedInput });
     }
 
     #[test]
@@ -134,7 +134,7 @@ mod tests {
             read_usage(Some(&one), COUNTED, answer("/out", Some(units)))
         };
         assert_eq!(read(UNITS_MAX).unwrap().get(Meter::Output), Some(UNITS_MAX));
-        assert_eq!(read(UNITS_MAX + 1), Err(Unreadable::TooLarge { meter: Meter::Output }));
+        assert_eq!(read(UNITS_MAX + 1), Err(UsageError::TooLarge { meter: Meter::Output }));
     }
 
     #[test]
@@ -143,7 +143,7 @@ mod tests {
         let all: Vec<_> = read.iter().collect();
         assert_eq!(all, [(Meter::Call, 1), (Meter::Second, 2), (Meter::Byte, 77)]);
         let endless = Counted { duration: Duration::MAX, ..COUNTED };
-        let over = Unreadable::TooLarge { meter: Meter::Second };
+        let over = UsageError::TooLarge { meter: Meter::Second };
         assert_eq!(read_usage(None, endless, answer("", None)), Err(over));
     }
 }

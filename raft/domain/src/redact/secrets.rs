@@ -48,7 +48,7 @@ impl Secrets {
         Self(all)
     }
 
-    pub fn take_out(&self, text: &str) -> String {
+    pub fn redact(&self, text: &str) -> String {
         self.0.iter().fold(text.to_owned(), |text, secret| {
             if secret.len() >= ANYWHERE_BYTES_MIN {
                 text.replace(secret, REDACTED)
@@ -138,7 +138,7 @@ mod tests {
             ("pin 42, line 142, 42", "pin [redacted], line 142, [redacted]"),
             ("nothing of it", "nothing of it"),
         ] {
-            assert_eq!(secrets.take_out(text), expected);
+            assert_eq!(secrets.redact(text), expected);
         }
     }
 
@@ -146,12 +146,12 @@ mod tests {
     fn short_values_and_parts_are_removed_only_alone() {
         let (long, short) = ("k".repeat(ANYWHERE_BYTES_MIN), "m".repeat(ANYWHERE_BYTES_MIN - 1));
         let secrets = Secrets::new([long.as_str(), short.as_str()].into_iter(), [].into_iter());
-        assert_eq!(secrets.take_out(&format!("x{long}")), "x[redacted]");
-        assert_eq!(secrets.take_out(&format!("x{short} {short}")), format!("x{short} [redacted]"));
+        assert_eq!(secrets.redact(&format!("x{long}")), "x[redacted]");
+        assert_eq!(secrets.redact(&format!("x{short} {short}")), format!("x{short} [redacted]"));
         let (part, shorter) = ("p".repeat(PART_BYTES_MIN), "q".repeat(PART_BYTES_MIN - 1));
         let value = format!("a,{part},{shorter},z");
         let text =
-            Secrets::new([value.as_str()].into_iter(), [].into_iter()).take_out(&format!("{part} {shorter}"));
+            Secrets::new([value.as_str()].into_iter(), [].into_iter()).redact(&format!("{part} {shorter}"));
         assert_eq!(text, format!("[redacted] {shorter}"));
     }
 
@@ -160,13 +160,13 @@ mod tests {
         let program = upstream(stdio("server", &["--token=ARGKEY", "-v"]));
         let text = "server -v: --token=ARGKEY (ARGKEY, ENVKEY, HEADKEY) is refused";
         let to_some = "server -v: [redacted] ([redacted], [redacted], [redacted]) is refused";
-        assert_eq!(Secrets::all(&program).take_out(text), to_some);
+        assert_eq!(Secrets::all(&program).redact(text), to_some);
         let to_all = "server -v: --token=ARGKEY (ARGKEY, [redacted], [redacted]) is refused";
-        assert_eq!(Secrets::stored(&program).take_out(text), to_all);
+        assert_eq!(Secrets::stored(&program).redact(text), to_all);
         let url = "https://user:PASSKEY@h.example/s/PATHKEY/mcp?k=QUERYKEY";
         let hosted = upstream(Transport::Http { url: url.into() });
         let text = "nothing at /s/PATHKEY/mcp?k=QUERYKEY of h.example for PASSKEY";
         let shown = "nothing at /s/[redacted]/mcp?k=[redacted] of h.example for [redacted]";
-        assert_eq!(Secrets::all(&hosted).take_out(text), shown);
+        assert_eq!(Secrets::all(&hosted).redact(text), shown);
     }
 }

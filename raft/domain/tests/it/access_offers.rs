@@ -43,19 +43,25 @@ fn offered() -> World {
     world
 }
 
-fn auditor() -> Wanted {
-    Wanted::Role(role_id("auditor"))
+fn auditor() -> ApprovalSubject {
+    ApprovalSubject::Role(role_id("auditor"))
 }
 
-fn admin_at_once() -> Wanted {
-    Wanted::BreakGlass(role_id("admin"))
+fn admin_at_once() -> ApprovalSubject {
+    ApprovalSubject::BreakGlass(role_id("admin"))
 }
 
-fn tool(name: &str) -> Wanted {
-    Wanted::Tool(name.to_owned())
+fn tool(name: &str) -> ApprovalSubject {
+    ApprovalSubject::Tool(name.to_owned())
 }
 
-fn ask(world: &mut World, who: &str, of: &str, wanted: Wanted, for_ms: u64) -> Result<(), Rejection> {
+fn ask(
+    world: &mut World,
+    who: &str,
+    of: &str,
+    wanted: ApprovalSubject,
+    for_ms: u64,
+) -> Result<(), Rejection> {
     take(world, &by(who), of, ApprovalStep::Ask { wanted, for_ms, reason: "incident 7".to_owned() })
 }
 
@@ -99,8 +105,8 @@ fn only_what_is_offered_can_be_asked_for() {
     for (who, wanted) in [
         ("eve", auditor()),
         ("eve", admin_at_once()),
-        ("dev", Wanted::Role(role_id("admin"))),
-        ("dev", Wanted::BreakGlass(role_id("auditor"))),
+        ("dev", ApprovalSubject::Role(role_id("admin"))),
+        ("dev", ApprovalSubject::BreakGlass(role_id("auditor"))),
         ("dev", tool("files__read")),
     ] {
         assert_refused(ask(&mut world, who, "a1", wanted, HOUR_MS), "NOT_FOUND", "offer");
@@ -196,13 +202,13 @@ fn break_glass_is_given_at_once_is_critical_and_ends_by_itself() {
         |world: &World| world.clone().submit(&by("dev"), put_role("acme", "new", &[], &[])).outcome.is_ok();
     assert!(!administers(&world));
     ask(&mut world, "dev", "a1", admin_at_once(), HOUR_MS).unwrap();
-    let told = world.last_event();
+    let reported = world.last_event();
     assert_eq!(
-        (&*told.action, told.kind, told.severity),
+        (&*reported.action, reported.kind, reported.severity),
         ("approval.break_glass", EventKind::SecurityAlert, Severity::Critical)
     );
     assert_eq!(
-        (&*told.actor.id, told.detail("name"), told.detail("why")),
+        (&*reported.actor.id, reported.detail("name"), reported.detail("why")),
         ("dev", Some("admin"), Some("incident 7"))
     );
     assert_refused(take(&mut world, &by("boss"), "a1", yes()), "INVALID", "granted already");
@@ -223,7 +229,7 @@ fn break_glass_does_not_renew_itself() {
     let mut world = offered();
     world.must(put_role("acme", "rescuer", &["ServerModify"], &["developer"]));
     world.must(put(AccessOffer { roles: vec![role_id("rescuer")], ..glass() }));
-    let wanted = Wanted::BreakGlass(role_id("rescuer"));
+    let wanted = ApprovalSubject::BreakGlass(role_id("rescuer"));
     ask(&mut world, "dev", "a1", wanted.clone(), HOUR_MS).unwrap();
     world.must(delete("grant", "g-dev"));
     assert_refused(ask(&mut world, "dev", "a2", wanted, HOUR_MS), "NOT_FOUND", "offer");

@@ -7,7 +7,7 @@ use only1mcp_domain::limits::FEATURE_LEVEL_REDACTED_ADDRESSES;
 use only1mcp_domain::model::*;
 
 use crate::apply_world::*;
-use crate::duties::{put, webhook};
+use crate::singleton_jobs::{put, webhook};
 
 const ADDRESS: &str = "https://h.example/s/PATHKEY/mcp?key=QUERYKEY";
 

@@ -69,7 +69,7 @@ fn a_new_incarnation_fences_the_old_one() {
     let old = world.open(1);
     assert_eq!(old.0, world.state.last_applied);
     assert!(post(&mut world, batch(1, old, 1, Vec::new())).is_ok());
-    assert!(world.submit(&node(1), Command::SealJournal { node: NodeId(1) }).outcome.is_ok());
+    assert!(world.submit(&node(1), Command::CloseJournal { node: NodeId(1) }).outcome.is_ok());
     let late = post(&mut world, batch(1, old, 2, Vec::new()));
     assert!(matches!(late, Err(Rejection::Invalid { .. })), "a sealed journal takes no more batches");
 

@@ -167,7 +167,7 @@ fn node_commands_are_accepted_only_from_that_node() {
     let own = [
         Command::Tick { node: one },
         Command::OpenIncarnation { node: one },
-        Command::SealJournal { node: one },
+        Command::CloseJournal { node: one },
         Command::Activity(batch(
             1,
             Incarnation(1),

@@ -95,7 +95,7 @@ fn node_may_remove_only_itself_with_posted_journal() {
     let leave = |lose_journal| Command::RemoveNode { node: n2, lose_journal };
     assert!(forbidden(world.submit(&node(3), leave(false)).outcome));
     assert!(forbidden(world.submit(&node(2), leave(true)).outcome));
-    assert!(world.submit(&node(2), Command::SealJournal { node: n2 }).outcome.is_ok());
+    assert!(world.submit(&node(2), Command::CloseJournal { node: n2 }).outcome.is_ok());
     assert!(world.submit(&node(2), leave(false)).outcome.is_ok());
     world.assert_mirrored();
 }
@@ -111,7 +111,7 @@ fn removing_a_node_with_unposted_journal_needs_force() {
     assert_eq!(world.refused(remove(false)), Rejection::JournalUnposted { node: 2, last_sequence: 1 });
 
     let mut sealed = world.clone();
-    assert!(sealed.submit(&node(2), Command::SealJournal { node: n2 }).outcome.is_ok());
+    assert!(sealed.submit(&node(2), Command::CloseJournal { node: n2 }).outcome.is_ok());
     sealed.must(remove(false));
     assert_eq!(sealed.last_event().severity, Severity::Notice);
     sealed.assert_mirrored();

@@ -10,7 +10,7 @@ use only1mcp_domain::audit::{
 use only1mcp_domain::command::{
     Actor, Command, CorrectCost, Entry, Origin, RecordCommand, RegisterNode, Secret32, Signed,
 };
-use only1mcp_domain::cost::CostPlace;
+use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::{AccountKey, LimitId};
@@ -108,7 +108,7 @@ fn command(dice: &mut Dice<'_>, state: &State) -> Command {
         4 => Command::RemoveNode { node: node_id, lose_journal: dice.chance() },
         5 => Command::Tick { node: node_id },
         6 => Command::OpenIncarnation { node: node_id },
-        7 => Command::SealJournal { node: node_id },
+        7 => Command::CloseJournal { node: node_id },
         8 => Command::Record(RecordCommand::CreateTenant(Box::new(self::tenant(tenant_name)))),
         9 => {
             let custom_domain = dice.chance().then(|| "x.example".to_owned());
@@ -278,7 +278,7 @@ fn cost_command(dice: &mut Dice<'_>, tenant_name: &str, if_revision: Option<u64>
         11 => Command::Record(RecordCommand::DeleteWebhook { tenant, webhook: WebhookId::new(id).unwrap() }),
         _ => {
             let record =
-                CostPlace { at: valid_from, index: AuditIndex(dice.roll(4)), part: dice.roll(3) as u32 };
+                CostPosition { at: valid_from, index: AuditIndex(dice.roll(4)), part: dice.roll(3) as u32 };
             let account = AccountKey {
                 tenant: tenant.clone(),
                 limit: LimitId::Budget(BudgetId::new(id).unwrap()),

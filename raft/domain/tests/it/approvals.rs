@@ -65,8 +65,8 @@ pub fn id(text: &str) -> RecordId {
 }
 
 pub fn take(world: &mut World, actor: &Actor, of: &str, step: ApprovalStep) -> Result<(), Rejection> {
-    let told = ApprovalChange { tenant: tenant_id("acme"), id: id(of), step };
-    world.submit(actor, Command::Approval(Box::new(told))).outcome.map(drop)
+    let reported = ApprovalChange { tenant: tenant_id("acme"), id: id(of), step };
+    world.submit(actor, Command::Approval(Box::new(reported))).outcome.map(drop)
 }
 
 pub fn by(who: &str) -> Actor {
@@ -169,9 +169,9 @@ fn binds_caller_tool_and_arguments_once() {
     let mut world = parked();
     assert!(!stands(&mut world, &["a1"], |_| ()), "nobody has decided");
     take(&mut world, &by("boss"), "a1", yes()).unwrap();
-    let told = world.last_event();
+    let reported = world.last_event();
     assert_eq!(
-        (&*told.action, told.detail("approver"), told.detail("why")),
+        (&*reported.action, reported.detail("approver"), reported.detail("why")),
         ("approval.approve", Some("acme/boss"), Some("fine"))
     );
     world.assert_mirrored();

@@ -8,7 +8,7 @@ use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::*;
 use only1mcp_domain::ledger::{Account, AccountKey, AskPart, Level};
 use only1mcp_domain::limits::{
-    FEATURE_LEVEL_BUDGET_LEVELS, FEATURE_LEVEL_OVERRUNS, FEATURE_LEVEL_REFUSED_LIMITS, LEVELS_TOLD_MAX,
+    FEATURE_LEVEL_BUDGET_LEVELS, FEATURE_LEVEL_OVERRUNS, FEATURE_LEVEL_REFUSED_LIMITS, LEVELS_REPORTED_MAX,
 };
 use only1mcp_domain::model::*;
 use only1mcp_domain::outcome::Effect;
@@ -155,14 +155,14 @@ fn changed_limit_reports_nothing_for_ended_periods() {
 /// Up to the bound all accounts are reported. Beyond it the event says how many were not, and the next change reports
 /// them.
 #[test]
-fn levels_told_max() {
+fn levels_reported_max() {
     let each = |amount| Budget { per: Some(Dimension::Tool), ..budget("each", amount) };
     for more in [0, 1] {
         let books = books(FEATURE_LEVEL_BUDGET_LEVELS, &[each(100)]);
         let of = |n: usize| AccountKey { subject: format!("t{n:05}").into(), ..account("each") };
         let mut full = with_rows(
             &books.world,
-            (0..LEVELS_TOLD_MAX + more).map(|n| {
+            (0..LEVELS_REPORTED_MAX + more).map(|n| {
                 let account =
                     Account { posted: 80, ceiling: 100, level: 75, ..Account::new(TimestampMs(u64::MAX)) };
                 RowValue::Account { key: of(n), account }
@@ -171,7 +171,7 @@ fn levels_told_max() {
         let applied = full.submit(&operator(), put(each(80)));
         assert_eq!(
             reported_levels(&applied.effects).len(),
-            2 * LEVELS_TOLD_MAX,
+            2 * LEVELS_REPORTED_MAX,
             "a warning and an exceeded level each"
         );
         let event = full.events.iter().rfind(|event| event.action == "budget.put").unwrap();

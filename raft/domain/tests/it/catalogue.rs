@@ -45,7 +45,7 @@ fn world() -> World {
 fn see(world: &mut World, look: Look, tools: &[(&str, &str)]) -> bool {
     let tools = tools
         .iter()
-        .map(|(name, text)| SeenTool {
+        .map(|(name, text)| ObservedTool {
             name: (*name).to_owned(),
             definition: (*text).to_owned(),
             marks: Vec::new(),
@@ -54,7 +54,12 @@ fn see(world: &mut World, look: Look, tools: &[(&str, &str)]) -> bool {
     world
         .submit(
             &node(1),
-            Command::SeeTools(Sighting { tenant: tenant_id("system"), upstream: up(), look, tools }),
+            Command::RecordTools(ToolObservation {
+                tenant: tenant_id("system"),
+                upstream: up(),
+                look,
+                tools,
+            }),
         )
         .outcome
         .is_ok()
@@ -104,7 +109,7 @@ fn refresh_claim_ms() {
         world.state.upstream_login(&tenant, &principal, &up()).map_or(0, |found| found.revision)
     };
     let keep = |world: &mut World, step, revision| {
-        let told = TokenChange {
+        let reported = TokenChange {
             tenant: tenant.clone(),
             principal: principal.clone(),
             upstream: up(),
@@ -112,7 +117,7 @@ fn refresh_claim_ms() {
             revision,
             secrets: None,
         };
-        world.submit(&node(1), Command::KeepTokens(Box::new(told))).outcome.is_ok()
+        world.submit(&node(1), Command::KeepTokens(Box::new(reported))).outcome.is_ok()
     };
     assert!(!keep(&mut world, TokenStep::Claimed, 0) && keep(&mut world, TokenStep::LoggedIn, 0));
     let read = revision(&world);

@@ -82,7 +82,7 @@ fn golden_events() -> [AuditEvent; 3] {
     [plain(EventKind::LoginSuccess), usual, full]
 }
 
-fn chain(events: &[AuditEvent]) -> Vec<SealedEvent> {
+fn chain(events: &[AuditEvent]) -> Vec<ChainedEvent> {
     let mut head = ChainHead::default();
     events.iter().map(|event| head.append(encode(event))).collect()
 }
@@ -203,13 +203,13 @@ prop_compose! {
     }
 }
 
-fn verify(events: &[SealedEvent], promised: ChainHead) -> Result<ChainHead, ChainFault> {
+fn verify(events: &[ChainedEvent], promised: ChainHead) -> Result<ChainHead, ChainError> {
     let mut verifier = Verifier::default().expecting_head(promised);
     events.iter().try_for_each(|event| verifier.push(event))?;
     verifier.finish()
 }
 
-fn head(events: &[SealedEvent]) -> ChainHead {
+fn head(events: &[ChainedEvent]) -> ChainHead {
     events.last().map_or(ChainHead::default(), |last| ChainHead { index: last.index, hash: last.hash })
 }
 
@@ -285,11 +285,11 @@ proptest! {
         doubled.insert(at, sealed[at].clone());
         let cut = sealed[..=at].to_vec();
         for forged in [deleted, swapped, doubled] {
-            let out_of_order = matches!(verify(&forged, promised), Err(ChainFault::OutOfOrder { .. }));
+            let out_of_order = matches!(verify(&forged, promised), Err(ChainError::OutOfOrder { .. }));
             prop_assert!(out_of_order);
         }
         let found = at as u64 + 1;
-        prop_assert_eq!(verify(&cut, promised), Err(ChainFault::Truncated { expected: promised.index.0, found }));
+        prop_assert_eq!(verify(&cut, promised), Err(ChainError::Truncated { expected: promised.index.0, found }));
     }
 }
 
@@ -299,9 +299,9 @@ fn a_verifier_may_start_from_a_trusted_head() {
     let middle = head(&sealed[..1]);
     let mut verifier =
         Verifier::after(middle).expecting_head(head(&sealed)).expecting_head(ChainHead::default());
-    assert_eq!(verifier.finish(), Err(ChainFault::Truncated { expected: 3, found: 1 }));
+    assert_eq!(verifier.finish(), Err(ChainError::Truncated { expected: 3, found: 1 }));
     assert!(sealed[1..].iter().all(|event| verifier.push(event).is_ok()));
     assert_eq!(verifier.finish(), Ok(head(&sealed)));
     let forked = Verifier::after(middle).expecting_head(ChainHead { hash: Digest([1; 32]), ..middle });
-    assert_eq!(forked.finish(), Err(ChainFault::Forked { index: 1 }));
+    assert_eq!(forked.finish(), Err(ChainError::Forked { index: 1 }));
 }

@@ -11,7 +11,7 @@ use crate::logins::*;
 
 fn failure(method: Method, counter: Counter) -> Command {
     let (tenant, principal, provider) = (tenant_id("acme"), principal_id("dev"), provider().id);
-    let (step, method, counter) = (Step::Failed, Some(method), Some(counter));
+    let (step, method, counter) = (AuthStep::Failed, Some(method), Some(counter));
     Command::Prove(Box::new(Proof {
         tenant,
         principal,

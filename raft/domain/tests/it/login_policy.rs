@@ -64,8 +64,11 @@ fn refusal(world: &World, compiled: &CompiledPolicy, key: &str) -> Option<Reason
 fn second_factor_binds_once_an_administrator_can_show_one() {
     let mut world = with(provider());
     let strict = put(LoginPolicy { mfa_roles: vec!["admin".to_owned()], ..policy() });
-    let told = world.refused(strict.clone()).to_string();
-    assert!(told.contains("no administrator who can work") && told.contains("--waive-mfa"), "{told}");
+    let reported = world.refused(strict.clone()).to_string();
+    assert!(
+        reported.contains("no administrator who can work") && reported.contains("--waive-mfa"),
+        "{reported}"
+    );
     let mut by_waiver = world.clone();
     by_waiver.must(put(Grant { waive_mfa: true, ..grant("acme", "g", "bot", "admin") }));
     by_waiver.must(strict.clone());
@@ -108,8 +111,11 @@ fn logins_end_by_themselves_each_with_an_event() {
         assert!(is_good(&world, "k1"));
         world.assert_mirrored();
         pass_ms(&mut world, 1);
-        let told = world.last_event();
-        assert_eq!((told.kind, &*told.reason, &*told.actor.id), (EventKind::SessionExpired, reason, person));
+        let reported = world.last_event();
+        assert_eq!(
+            (reported.kind, &*reported.reason, &*reported.actor.id),
+            (EventKind::SessionExpired, reason, person)
+        );
         assert!(!is_good(&world, "k1"));
         world.tick();
         world.assert_mirrored();
@@ -186,7 +192,7 @@ fn wrong_fields_are_named() {
     };
     let mut world = with(directory());
     assert!(!format!("{:?}", world.last_event()).contains("hunter2"));
-    for (record, told) in [
+    for (record, reported) in [
         (AnyRecord::from(of_type("kerberos")), "type"),
         (Provider { preset: text("octa"), ..provider() }.into(), "preset"),
         (Provider { bind_dn: text("cn=x"), ..provider() }.into(), "means nothing for the type oidc"),
@@ -200,7 +206,7 @@ fn wrong_fields_are_named() {
         (world.state.credential(&tenant_id("acme"), &principal_id("dev")).into(), "by its person"),
     ] {
         let refused = world.refused(put(record)).to_string();
-        assert!(refused.contains(told), "{refused}");
+        assert!(refused.contains(reported), "{refused}");
     }
 }
 

@@ -110,9 +110,12 @@ fn first_login_creates_the_person_and_groups_decide_on_roles() {
     let mut world = with_provider(provider());
     log_in(&mut world, login("l1", "eve", "k1", &["engineering"], true)).unwrap();
     assert_eq!(roles(&world, "eve"), ["developer", "viewer"]);
-    let told = world.last_event().clone();
-    assert_eq!((told.kind, told.action.as_str()), (EventKind::LoginSuccess, "login.create"));
-    assert!(told.details.contains(&("roles_given".to_owned(), "developer viewer".to_owned())), "{told:?}");
+    let reported = world.last_event().clone();
+    assert_eq!((reported.kind, reported.action.as_str()), (EventKind::LoginSuccess, "login.create"));
+    assert!(
+        reported.details.contains(&("roles_given".to_owned(), "developer viewer".to_owned())),
+        "{reported:?}"
+    );
 
     // A role that an administrator gave stays, and the one of a lost group goes.
     world.must(Command::Record(RecordCommand::CreateGrant(grant("acme", "by-hand", "eve", "admin"))));
@@ -158,7 +161,7 @@ fn nobody_takes_the_place_of_somebody_else() {
 }
 
 #[test]
-fn provider_decides_who_is_let_in() {
+fn provider_decides_who_may_log_in() {
     let mut world = with_provider(Provider { known_people_only: true, ..provider() });
     assert!(log_in(&mut world, login("l1", "eve", "k1", &[], true)).is_err());
     log_in(&mut world, login("l1", "dev", "k1", &[], false)).unwrap();

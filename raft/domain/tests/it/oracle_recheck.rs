@@ -3,7 +3,9 @@
 use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{Admission, Caller, Record, RulesMet};
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
-use only1mcp_domain::decide::{Action, CallContext, CompiledPolicy, Context, Decision, Request, Unknown};
+use only1mcp_domain::decide::{
+    Action, CallContext, CompiledPolicy, Context, Decision, Request, UnspecifiedContext,
+};
 use only1mcp_domain::ids::{CallId, Incarnation, ProjectId};
 use only1mcp_domain::limits::FEATURE_LEVEL_POLICY;
 use only1mcp_domain::model::{
@@ -133,7 +135,7 @@ fn fuzz_call_in_flight_falls_if_a_change_refuses_it_for_certain_and_stands_after
             let request =
                 Request { tenant, caller_tenant: tenant, principal: bot, key: None, action, context };
             if let Some(admission) = admitted(&request, policy.decide(&request), number) {
-                let unknown = Unknown { project: false, ..Unknown::ALL };
+                let unknown = UnspecifiedContext { project: false, ..UnspecifiedContext::ALL };
                 let call = CallContext { unknown, lenient: true, ..CallContext::default() };
                 requests.push(Request { context: Context { call, ..context }, ..request });
                 admissions.push(admission);

@@ -1,6 +1,6 @@
 //! Random requests for the worlds of the oracle.
 
-use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Request, Unknown};
+use only1mcp_domain::decide::{Action, Arguments, CallContext, Context, Hints, Request, UnspecifiedContext};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, RuleId, TenantId};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
@@ -33,7 +33,7 @@ pub struct OwnedRequest {
     arguments: Option<(Arguments<'static>, &'static Value)>,
     hints: Option<Hints>,
     pub approved: Vec<RuleId>,
-    unknown: Unknown,
+    unknown: UnspecifiedContext,
     lenient: bool,
 }
 
@@ -75,7 +75,7 @@ impl OwnedRequest {
                 open_world: rng.percent(50),
             }),
             approved: rng.some(&RESTRICTIONS, 1).into_iter().map(|id| RuleId::new(id).unwrap()).collect(),
-            unknown: Unknown::default(),
+            unknown: UnspecifiedContext::default(),
             lenient: false,
         }
     }
@@ -96,7 +96,7 @@ impl OwnedRequest {
     /// Leaves some parts open.
     pub fn forget(&mut self, rng: &mut Rng) {
         let [ip, mfa, project, server, hour, arguments, hints] = [(); 7].map(|()| rng.percent(40));
-        self.unknown = Unknown { ip, mfa, project, server, hour };
+        self.unknown = UnspecifiedContext { ip, mfa, project, server, hour };
         self.arguments.take_if(|_| arguments);
         self.hints.take_if(|_| hints);
     }

@@ -9,7 +9,9 @@ use only1mcp_domain::ids::{Digest, RecordId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, FORGET_PER_ENTRY_MAX};
 use only1mcp_domain::limits::{PAST_BYTES_PER_TENANT_MAX, PAST_MS_MAX, PAST_VERSION_BYTES};
 use only1mcp_domain::model::*;
-use only1mcp_domain::model::{AnyRecord, Catalogue, LoginPolicy, NotKept, PastRow, Project, Version, Was};
+use only1mcp_domain::model::{
+    AnyRecord, Catalogue, HistoryUnavailable, LoginPolicy, PolicyHistoryRow, PreviousRecord, Project, Version,
+};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::TimestampMs;
 
@@ -20,12 +22,12 @@ use crate::survey::{can, deny_rule, only, open};
 
 const PEOPLE: [&str; 3] = ["p0", "p1", "p2"];
 
-fn past_rows(state: &State) -> Vec<PastRow> {
+fn past_rows(state: &State) -> Vec<PolicyHistoryRow> {
     let values = state.each_row().filter_map(|row| row.value);
     values.filter_map(|value| if let RowValue::Past(row) = value { Some(row) } else { None }).collect()
 }
 
-fn as_of(state: &State, at: TimestampMs) -> Result<State, NotKept> {
+fn as_of(state: &State, at: TimestampMs) -> Result<State, HistoryUnavailable> {
     let mut rewind = state.rewind(&[&tenant_id("acme")], at, at)?;
     rewind.finish();
     Ok(rewind.state().clone())
@@ -73,10 +75,12 @@ fn change_something(world: &mut World, mut below: impl FnMut(usize) -> usize) {
         14 => Command::Record(RecordCommand::DeleteRestriction { tenant: acme, rule: rule_id("only") }),
         _ => {
             let definition = format!(r#"{{"annotations":{{"readOnlyHint":{}}}}}"#, below(2) == 0);
-            let tools = vec![SeenTool { name: "t".to_owned(), definition, marks: Vec::new() }];
+            let tools = vec![ObservedTool { name: "t".to_owned(), definition, marks: Vec::new() }];
             let (tenant, upstream) = (tenant_id("system"), upstream_id("shared"));
-            world
-                .submit(&node(1), Command::SeeTools(Sighting { tenant, upstream, look: Look::First, tools }));
+            world.submit(
+                &node(1),
+                Command::RecordTools(ToolObservation { tenant, upstream, look: Look::First, tools }),
+            );
             put(Catalogue { pin_tools: Some(flag), ..Catalogue::new(tenant_id("system"), default) })
         }
     };
@@ -154,13 +158,13 @@ fn past_begins_with_its_feature_level() {
     let mut world = at_level(FEATURE_LEVEL_POLICY - 1);
     world.must(put(grant("acme", "g", "bot", "viewer")));
     assert_eq!(past_rows(&world.state), []);
-    assert_eq!(as_of(&world.state, world.state.log_time).err(), Some(NotKept::NotBegun));
+    assert_eq!(as_of(&world.state, world.state.log_time).err(), Some(HistoryUnavailable::NotBegun));
     pass_ms(&mut world, 5_000);
     let settings = ClusterSettings { feature_level: FEATURE_LEVEL_POLICY, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
     let since = world.state.log_time;
     assert!(as_of(&world.state, since).is_ok());
-    assert_eq!(as_of(&world.state, TimestampMs(since.0 - 1)).err(), Some(NotKept::Before(since)));
+    assert_eq!(as_of(&world.state, TimestampMs(since.0 - 1)).err(), Some(HistoryUnavailable::Before(since)));
 }
 
 #[test]
@@ -200,8 +204,8 @@ fn only_what_decides_is_kept() {
     );
     // `Debug` would hide the secrets of these two.
     for row in rows {
-        let PastRow::Version(version) = row else { continue };
-        let Was::Record(record) = &version.was else { continue };
+        let PolicyHistoryRow::Version(version) = row else { continue };
+        let PreviousRecord::Record(record) = &version.was else { continue };
         match &**record {
             AnyRecord::Upstream(old) => {
                 assert_eq!((old.headers.len(), &old.transport), (0, &Transport::Http { url: String::new() }));
@@ -221,7 +225,7 @@ fn past_ms_max() {
     pass_ms(&mut world, PAST_MS_MAX);
     assert_eq!(as_of(&world.state, before).unwrap().grants.len(), world.state.grants.len() - 1);
     pass_ms(&mut world, 1);
-    assert_eq!(as_of(&world.state, before).err(), Some(NotKept::Before(before.plus_ms(1_000))));
+    assert_eq!(as_of(&world.state, before).err(), Some(HistoryUnavailable::Before(before.plus_ms(1_000))));
     assert_eq!(as_of(&world.state, before.plus_ms(1_000)).unwrap().grants, world.state.grants);
     assert!(world.state.rewind(&[&tenant_id("other")], before, before).is_ok(), "each tenant has its own");
     world.assert_mirrored();
@@ -238,9 +242,9 @@ fn past_bytes_per_tenant_max() {
     let large = Project { tenant: acme.clone(), id, environment: Environment::Staging, description };
     for ordinal in 0..(PAST_BYTES_PER_TENANT_MAX / EACH) as u32 {
         let (until, was) =
-            (since.plus_ms(1 + u64::from(ordinal)), Was::Record(Box::new(large.clone().into())));
+            (since.plus_ms(1 + u64::from(ordinal)), PreviousRecord::Record(Box::new(large.clone().into())));
         let version = Version { tenant: acme.clone(), log_index: 1, ordinal, until, was };
-        let row = RowValue::Past(PastRow::Version(Arc::new(version)));
+        let row = RowValue::Past(PolicyHistoryRow::Version(Arc::new(version)));
         world.mirror.insert(row.key(), row);
     }
     world.state = State::from_rows(world.mirror.values().cloned()).unwrap();
@@ -249,7 +253,7 @@ fn past_bytes_per_tenant_max() {
     assert!(world.state.rewind(&[&acme], since, since).is_ok());
     let rows = world.mirror.len();
     world.must(put(grant("acme", "g", "bot", "viewer")));
-    assert_eq!(as_of(&world.state, since).err(), Some(NotKept::Before(since.plus_ms(1))));
+    assert_eq!(as_of(&world.state, since).err(), Some(HistoryUnavailable::Before(since.plus_ms(1))));
     assert!(world.mirror.len() > rows, "no more goes than must");
     let rows = world.mirror.len();
     pass_ms(&mut world, 2 * PAST_MS_MAX);
@@ -273,7 +277,7 @@ fn time_between_a_backup_and_its_restore_is_not_known() {
     let known = |begin, end| world.state.rewind(&[&acme], begin, end).map(drop);
     assert_eq!((known(from, from), known(to, to.plus_ms(5))), (Ok(()), Ok(())));
     for (begin, end) in [(from.plus_ms(1), from.plus_ms(1)), (from, to.plus_ms(5))] {
-        assert_eq!(known(begin, end), Err(NotKept::Gap { from, to }));
+        assert_eq!(known(begin, end), Err(HistoryUnavailable::Gap { from, to }));
     }
     world.assert_mirrored();
 }

@@ -4,7 +4,7 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::limits::FEATURE_LEVEL_LISTED;
 use only1mcp_domain::model::{IsolationMode, Tenant};
-use only1mcp_domain::placement::Place;
+use only1mcp_domain::placement::TenantPlacement;
 
 use crate::apply_world::*;
 use crate::listed::admit;
@@ -24,12 +24,12 @@ fn hybrid(nodes: &[u64]) -> IsolationMode {
     IsolationMode::Hybrid { dedicated_nodes: nodes.to_vec(), shared_storage: true }
 }
 
-fn places(world: &World) -> [Option<Place>; 2] {
+fn places(world: &World) -> [Option<TenantPlacement>; 2] {
     ["own", "acme"].map(|id| world.state.places().remove(&tenant_id(id)))
 }
 
-fn nodes(ids: &[u64]) -> Option<Place> {
-    Some(Place::Nodes(ids.iter().copied().map(NodeId).collect()))
+fn nodes(ids: &[u64]) -> Option<TenantPlacement> {
+    Some(TenantPlacement::Nodes(ids.iter().copied().map(NodeId).collect()))
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn own_cluster_is_reached_by_tls_or_on_this_host() {
             dedicated_database: String::new(),
             dedicated_network: String::new(),
         };
-        let place = is_place.then(|| Place::Cluster(url.to_owned()));
+        let place = is_place.then(|| TenantPlacement::Cluster(url.to_owned()));
         assert_eq!(places(&world(FEATURE_LEVEL_LISTED, physical)), [place, None]);
     }
 }

@@ -98,7 +98,7 @@ fn calls_are_free_until_priced() {
     };
     assert_eq!(quote(&book, false).unwrap().hold().unwrap(), PicoUsd::ZERO);
     // Under a budget in money, free calls need a price record that says so.
-    assert_eq!(quote(&book, true), Err(QuoteFault::NoPrice { meter: Meter::Call }));
+    assert_eq!(quote(&book, true), Err(QuoteError::NoPrice { meter: Meter::Call }));
     let mut declared = world.clone();
     let free = price("acme", "free", "*", Meter::Call, "1");
     declared.must(put(PriceEntry { free: vec![Meter::Call], lines: Vec::new(), ..free }));
@@ -424,7 +424,7 @@ fn malformed_cost_is_refused() {
 
 fn correct(index: u64, charges: &[(&str, i128)]) -> Command {
     let charges = charges.iter().map(|(id, amount)| (account(id), *amount)).collect();
-    let record = CostPlace { at: TimestampMs(START_MS), index: AuditIndex(index), part: 0 };
+    let record = CostPosition { at: TimestampMs(START_MS), index: AuditIndex(index), part: 0 };
     let (tenant, reason) = (tenant_id("acme"), "refunded by the provider".to_owned());
     Command::CorrectCost(Box::new(CorrectCost { tenant, record, charges, reason }))
 }
@@ -461,7 +461,7 @@ fn cost_is_corrected_once_and_never_below_zero() {
     assert_eq!(world.last_event().action, "cost.correct");
     let correction = world.costs.values().last().unwrap();
     assert_eq!((correction.kind, correction.charges[0].amount), (CostKind::Correction, -30));
-    let place = |index, part| CostPlace { at: TimestampMs(START_MS), index: AuditIndex(index), part };
+    let place = |index, part| CostPosition { at: TimestampMs(START_MS), index: AuditIndex(index), part };
     assert_eq!(correction.corrects, Some(place(5, 0)));
     assert!(
         matches!(world.refused(correct(5, &[("b", 1)])), Rejection::Invalid { .. }),

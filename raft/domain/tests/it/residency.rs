@@ -14,8 +14,12 @@ fn level(world: &mut World, feature_level: u32) {
     world.must(Command::SetSettings { settings, if_revision: None });
 }
 
-fn slot(key: u8, bytes: usize) -> Slot {
-    Slot { key: SubjectKeyId([key; 16]), commitment: Digest([key; 32]), ciphertext: vec![key; bytes] }
+fn slot(key: u8, bytes: usize) -> EncryptedSlot {
+    EncryptedSlot {
+        key: SubjectKeyId([key; 16]),
+        commitment: Digest([key; 32]),
+        ciphertext: vec![key; bytes],
+    }
 }
 
 fn key(id: u8, by: &str) -> Option<TenantKey> {
@@ -39,10 +43,10 @@ fn world() -> World {
     let mut world = World::with_acme();
     level(&mut world, FEATURE_LEVEL_RESIDENCY);
     let (generation, check) = (1, Digest([1; 32]));
-    let held = Held { oldest: 1, newest: 1, check, destroyed_at: Default::default() };
+    let held = HeldGenerations { oldest: 1, newest: 1, check, destroyed_at: Default::default() };
     for command in [
-        Command::OfferGeneration(Offer { generation, check, node: NodeId(1) }),
-        Command::TellGenerations { node: NodeId(1), held },
+        Command::OfferGeneration(GenerationOffer { generation, check, node: NodeId(1) }),
+        Command::ReportGenerations { node: NodeId(1), held },
         Command::BeginGeneration { generation },
     ] {
         world.submit(&node(1), command).outcome.unwrap();

@@ -5,7 +5,7 @@ use only1mcp_domain::audit::{
     AuditEvent, DropRule, EventKind, EventOutcome, Expired, Proposed, RetentionClass, Statement, decode,
     encode, stays,
 };
-use only1mcp_domain::command::{Command, DutyProgress, Entry, Signed};
+use only1mcp_domain::command::{Command, Entry, JobProgress, Signed};
 use only1mcp_domain::ids::*;
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
@@ -69,12 +69,12 @@ fn expiry_mark_cannot_be_read_as_an_event() {
     assert!(world.events.iter().all(|event| Expired::parse(&encode(event)).is_none()));
 }
 
-/// A world at the feature level of retention, with the duty assigned to node 1.
+/// A world at the feature level of retention, with the singleton job assigned to node 1.
 fn world() -> World {
     let mut world = World::with_acme();
     world.join("two");
     level(&mut world, FEATURE_LEVEL_RETENTION);
-    let assign = Command::AssignDuty { duty: DutyId::Retention, node: NodeId(1), after: 0 };
+    let assign = Command::AssignJob { job: JobId::Retention, node: NodeId(1), after: 0 };
     world.submit(&node(1), assign).outcome.unwrap();
     world.assert_mirrored();
     world
@@ -86,7 +86,7 @@ fn level(world: &mut World, feature_level: u32) {
 }
 
 fn fence(world: &World) -> u64 {
-    world.state.duties[&DutyId::Retention].assigned_at
+    world.state.singleton_jobs[&JobId::Retention].assigned_at
 }
 
 /// Advances log time by days.
@@ -171,17 +171,17 @@ fn retention_run_ends_when_the_holder_succeeded() {
     world.must(Command::RunRetention);
     assert!(world.state.retention.wanted);
     assert_eq!(world.last_event().action, "audit.run_retention");
-    let progress = |attempts| DutyProgress {
-        duty: DutyId::Retention,
+    let progress = |attempts| JobProgress {
+        job: JobId::Retention,
         fence: fence(&world),
         cursor: AuditIndex(1),
         attempts,
         last_error: String::new(),
     };
     let (failed, done) = (progress(1), progress(0));
-    world.submit(&node(1), Command::AdvanceDuty(failed)).outcome.unwrap();
+    world.submit(&node(1), Command::AdvanceJob(failed)).outcome.unwrap();
     assert!(world.state.retention.wanted, "the holder did not check everything");
-    world.submit(&node(1), Command::AdvanceDuty(done)).outcome.unwrap();
+    world.submit(&node(1), Command::AdvanceJob(done)).outcome.unwrap();
     assert!(!world.state.retention.wanted);
     world.assert_mirrored();
 }
@@ -293,12 +293,12 @@ fn only_the_duty_holder_drops_payloads() {
         assert!(matches!(outcome, Err(Rejection::Forbidden { .. })), "{outcome:?}");
     }
     let outcome = world.submit(&node(2), command.clone()).outcome;
-    assert!(matches!(outcome, Err(Rejection::DutyFenced { .. })));
-    let again = Command::AssignDuty { duty: DutyId::Retention, node: NodeId(2), after: fence(&world) };
+    assert!(matches!(outcome, Err(Rejection::JobFenced { .. })));
+    let again = Command::AssignJob { job: JobId::Retention, node: NodeId(2), after: fence(&world) };
     world.submit(&node(1), again).outcome.unwrap();
     for id in [1, 2] {
         let outcome = world.submit(&node(id), command.clone()).outcome;
-        assert!(matches!(outcome, Err(Rejection::DutyFenced { .. })), "the fence of an earlier assignment");
+        assert!(matches!(outcome, Err(Rejection::JobFenced { .. })), "the fence of an earlier assignment");
     }
     let command = dropping(&world, drop_of(1, 3, &[RetentionClass::Security]));
     world.submit(&node(2), command).outcome.unwrap();

@@ -55,8 +55,8 @@ fn events_name_both_and_no_secret_outlasts_it() {
     run_as(&mut world, ("ann", "dev"), 60_000, "why").unwrap();
     let actor = Actor { key: Some(key_id("k1")), ..by_key("acme", "dev") };
     world.submit(&actor, put_role("acme", "new", &[], &[])).outcome.unwrap();
-    let told = world.last_event();
-    assert_eq!((&*told.actor.id, &*told.impersonator.as_ref().unwrap().id), ("dev", "ann"));
+    let reported = world.last_event();
+    assert_eq!((&*reported.actor.id, &*reported.impersonator.as_ref().unwrap().id), ("dev", "ann"));
     let rotate = |old| Command::RotateApiKey {
         old: key_id(old),
         new: key("acme", "dev", "k2"),

@@ -1,4 +1,4 @@
-//! What a provider tells by SCIM takes effect in the same entry.
+//! A change that a provider sends by SCIM takes effect in the same entry.
 
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite};
@@ -31,7 +31,7 @@ fn command(world: &World, id: &str, what: Provisioned) -> Command {
     }))
 }
 
-fn tell(world: &mut World, id: &str, what: Provisioned) -> Result<(), Rejection> {
+fn provision(world: &mut World, id: &str, what: Provisioned) -> Result<(), Rejection> {
     world.submit(&by_key("acme", "bot"), command(world, id, what)).outcome.map(drop)
 }
 
@@ -53,8 +53,8 @@ fn eve(world: &World) -> &Principal {
 /// Eve is an engineer, by SCIM and by her login `k1`.
 fn with_eve() -> World {
     let mut world = with(company());
-    tell(&mut world, "eve", user("eve", true)).unwrap();
-    tell(&mut world, "g1", group("engineering", &["eve"], &[])).unwrap();
+    provision(&mut world, "eve", user("eve", true)).unwrap();
+    provision(&mut world, "g1", group("engineering", &["eve"], &[])).unwrap();
     assert_eq!(
         (roles(&world, "eve").join(" "), eve(&world).projects.len()),
         ("developer viewer".to_owned(), 1)
@@ -71,7 +71,7 @@ fn lost_group_takes_roles_and_projects_however_it_is_lost() {
     };
     for what in [group("engineering", &[], &["eve"]), group("renamed", &[], &[]), Provisioned::GroupGone] {
         let mut world = with_eve();
-        tell(&mut world, "g1", what).unwrap();
+        provision(&mut world, "g1", what).unwrap();
         assert!(is_out(&world));
     }
     let mut world = with_eve();
@@ -84,26 +84,26 @@ fn leaver_loses_logins_and_keys_for_good() {
     for what in [user("eve", false), Provisioned::UserGone] {
         let mut world = with_eve();
         world.must(put(key("acme", "eve", "k2")));
-        tell(&mut world, "eve", what).unwrap();
+        provision(&mut world, "eve", what).unwrap();
         assert!(log_in(&mut world, login("l1", "eve", "k3", &[], false)).is_err());
-        tell(&mut world, "eve", user("eve", true)).unwrap();
+        provision(&mut world, "eve", user("eve", true)).unwrap();
         assert!(eve(&world).enabled && !is_good(&world, "k1") && !is_good(&world, "k2"));
         world.must(put(Principal { enabled: false, ..eve(&world).clone() }));
-        tell(&mut world, "eve", user("eve", true)).unwrap();
+        provision(&mut world, "eve", user("eve", true)).unwrap();
         assert!(!eve(&world).enabled, "an administrator disabled her");
         world.assert_mirrored();
     }
 }
 
 #[test]
-fn only_the_named_account_tells_and_names_are_unique() {
+fn only_the_named_account_provisions_and_names_are_unique() {
     let mut world = with_eve();
     let gone = command(&world, "eve", Provisioned::UserGone);
     assert!(matches!(world.submit(&by_key("acme", "ann"), gone).outcome, Err(Rejection::Forbidden { .. })));
     for (id, what) in [("other", user("other", true)), ("g2", group("Engineering", &[], &[]))] {
-        assert!(matches!(tell(&mut world, id, what), Err(Rejection::AlreadyExists { .. })));
+        assert!(matches!(provision(&mut world, id, what), Err(Rejection::AlreadyExists { .. })));
     }
-    assert!(tell(&mut world, "g1", group("engineering", &["dev"], &[])).is_err(), "he is no user");
+    assert!(provision(&mut world, "g1", group("engineering", &["dev"], &[])).is_err(), "he is no user");
     world.must(put_role("acme", "helpdesk", &["UserModify"], &[]));
     world.must(put(grant("acme", "g", "dev", "helpdesk")));
     let refused = world.submit(&by_key("acme", "dev"), put(key("acme", "bot", "k2"))).outcome.unwrap_err();
@@ -140,12 +140,12 @@ fn groups_are_bounded() {
     let row = only1mcp_domain::row::RowValue::from(member);
     rows.insert(row.key(), row);
     world.state = State::from_rows(rows.into_values()).unwrap();
-    tell(&mut world, "last", group("last", &["eve"], &[])).unwrap();
+    provision(&mut world, "last", group("last", &["eve"], &[])).unwrap();
     for (id, joined, max) in [
         ("more", &[][..], SCIM_GROUPS_PER_TENANT_MAX),
         ("0000000000005000", &["eve"], SCIM_GROUPS_PER_PERSON_MAX),
     ] {
-        let refused = tell(&mut world, id, group(id, joined, &[]));
+        let refused = provision(&mut world, id, group(id, joined, &[]));
         assert!(
             matches!(refused, Err(Rejection::LimitReached { max: found, .. }) if found == max as u64),
             "{refused:?}"
@@ -161,6 +161,6 @@ fn full_storage_keeps_no_leaver_in() {
     for (active, is_taken) in [(true, false), (false, true)] {
         let Provisioned::User { person, names, .. } = user("eve", active) else { panic!() };
         let longer = Provisioned::User { person, names, profile: Confidential::new("more".to_owned()) };
-        assert_eq!(tell(&mut world, "eve", longer).is_ok(), is_taken);
+        assert_eq!(provision(&mut world, "eve", longer).is_ok(), is_taken);
     }
 }

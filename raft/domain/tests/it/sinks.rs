@@ -3,7 +3,7 @@
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, RecordId};
 use only1mcp_domain::limits::*;
-use only1mcp_domain::model::{Alert, AlertStep, Findings, Matter, Sink, SinkType, Watch};
+use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertSource, AlertStep, Sink, SinkType};
 
 use crate::apply_world::*;
 use crate::logins::{at_level, put};
@@ -13,7 +13,7 @@ fn sink(id: usize, kind: SinkType, url: &str) -> Sink {
 }
 
 fn alert(id: usize) -> Alert {
-    Alert::new(tenant_id("acme"), RecordId::new(format!("a{id}")).unwrap(), Watch::Events)
+    Alert::new(tenant_id("acme"), RecordId::new(format!("a{id}")).unwrap(), AlertSource::Events)
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn refusals_name_the_field() {
     );
     let filter = |field: &str, pattern: &str| [(field.into(), pattern.into())].into();
     let mut world = at_level(FEATURE_LEVEL_SINKS);
-    for (command, told) in [
+    for (command, expected) in [
         (put(Sink { tenants: vec!["*".into()], ..elastic() }), "tenants"),
         (put(Sink { url: "http://logs".into(), ..elastic() }), "https"),
         (put(Sink { index: "../_all".into(), ..elastic() }), "index"),
@@ -63,7 +63,7 @@ fn refusals_name_the_field() {
         (put(Alert { sinks: vec!["nowhere".into()], ..alert(0) }), "nowhere"),
     ] {
         let refusal = world.refused(command).to_string();
-        assert!(refusal.contains(told), "{told}: {refusal}");
+        assert!(refusal.contains(expected), "{expected}: {refusal}");
     }
 }
 
@@ -71,24 +71,22 @@ fn refusals_name_the_field() {
 fn notice_that_is_proposed_twice_or_under_an_old_fence_leaves_one_event() {
     let (mut world, alert) = (at_level(FEATURE_LEVEL_SINKS), alert(0));
     world.must(put(alert.clone()));
-    let after = world.state.duties[&alert.duty()].assigned_at;
-    world
-        .submit(&node(1), Command::AssignDuty { duty: alert.duty(), node: NodeId(1), after })
-        .outcome
-        .unwrap();
-    let (duty, events) = (world.state.duties[&alert.duty()].clone(), world.events.len());
-    let taken = [after, duty.assigned_at, duty.assigned_at].map(|fence| {
-        let notice = Some((AlertStep::Raise, Matter { notices: 1, ..Matter::new(&alert, "x", 0) }));
-        let found = Findings {
+    let after = world.state.singleton_jobs[&alert.job()].assigned_at;
+    world.submit(&node(1), Command::AssignJob { job: alert.job(), node: NodeId(1), after }).outcome.unwrap();
+    let (job, events) = (world.state.singleton_jobs[&alert.job()].clone(), world.events.len());
+    let taken = [after, job.assigned_at, job.assigned_at].map(|fence| {
+        let notice =
+            Some((AlertStep::Raise, AlertInstance { notices: 1, ..AlertInstance::new(&alert, "x", 0) }));
+        let found = AlertEvaluation {
             tenant: alert.tenant.clone(),
             alert: alert.id.clone(),
             fence,
-            cursor: duty.cursor,
+            cursor: job.cursor,
             open: vec![],
             forgotten: vec![],
             notice,
         };
-        world.submit(&node(1), Command::ReportFindings(Box::new(found))).outcome.is_ok()
+        world.submit(&node(1), Command::ReportAlertEvaluation(Box::new(found))).outcome.is_ok()
     });
     assert_eq!((taken, world.events.len()), ([false, true, false], events + 1));
     world.assert_mirrored();

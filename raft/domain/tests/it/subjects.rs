@@ -10,8 +10,8 @@ use only1mcp_domain::{Applied, Rejection};
 
 use crate::apply_world::*;
 
-fn slot(key: u8) -> Slot {
-    Slot { key: SubjectKeyId([key; 16]), commitment: Digest([key; 32]), ciphertext: vec![key; 40] }
+fn slot(key: u8) -> EncryptedSlot {
+    EncryptedSlot { key: SubjectKeyId([key; 16]), commitment: Digest([key; 32]), ciphertext: vec![key; 40] }
 }
 
 fn wrapped(key: u8, generation: u32) -> WrappedKey {
@@ -42,15 +42,15 @@ fn by_node(world: &mut World, id: u64, command: Command) -> Applied {
 
 /// Reports the generations that the node holds.
 fn report_held(world: &mut World, id: u64, oldest: u32, newest: u32) -> Applied {
-    let held = Held { oldest, newest, check: check(newest), destroyed_at: TimestampMs(0) };
-    let applied = by_node(world, id, Command::TellGenerations { node: NodeId(id), held });
+    let held = HeldGenerations { oldest, newest, check: check(newest), destroyed_at: TimestampMs(0) };
+    let applied = by_node(world, id, Command::ReportGenerations { node: NodeId(id), held });
     assert!(applied.outcome.is_ok(), "{:?}", applied.outcome);
     applied
 }
 
 /// Begins a generation that node 1 offers and holds.
 fn begin_generation(world: &mut World, generation: u32) {
-    let offer = Offer { generation, check: check(generation), node: NodeId(1) };
+    let offer = GenerationOffer { generation, check: check(generation), node: NodeId(1) };
     assert!(by_node(world, 1, Command::OfferGeneration(offer)).outcome.is_ok());
     let oldest = world.state.oldest_generation_held().max(1);
     report_held(world, 1, oldest, generation);
@@ -157,7 +157,7 @@ fn legal_hold_prevents_erasure() {
 fn a_generation_begins_once_a_majority_of_voters_hold_its_key() {
     let mut world = World::with_acme();
     let offer = |generation| {
-        Command::OfferGeneration(Offer { generation, check: check(generation), node: NodeId(1) })
+        Command::OfferGeneration(GenerationOffer { generation, check: check(generation), node: NodeId(1) })
     };
     assert!(by_node(&mut world, 1, offer(1)).outcome.is_err(), "the feature level is too low");
     level_3(&mut world);
@@ -171,13 +171,13 @@ fn a_generation_begins_once_a_majority_of_voters_hold_its_key() {
     let begin = Command::BeginGeneration { generation: 1 };
     report_held(&mut world, 1, 1, 1);
     assert!(by_node(&mut world, 1, begin.clone()).outcome.is_err(), "one of three");
-    let other = Held { oldest: 1, newest: 1, check: check(9), destroyed_at: TimestampMs(0) };
+    let other = HeldGenerations { oldest: 1, newest: 1, check: check(9), destroyed_at: TimestampMs(0) };
     assert!(
-        by_node(&mut world, 2, Command::TellGenerations { node: NodeId(2), held: other }).outcome.is_ok()
+        by_node(&mut world, 2, Command::ReportGenerations { node: NodeId(2), held: other }).outcome.is_ok()
     );
     assert!(by_node(&mut world, 1, begin.clone()).outcome.is_err(), "another key");
-    let held = Held { oldest: 1, newest: 1, check: check(1), destroyed_at: TimestampMs(0) };
-    let forged = Command::TellGenerations { node: NodeId(3), held };
+    let held = HeldGenerations { oldest: 1, newest: 1, check: check(1), destroyed_at: TimestampMs(0) };
+    let forged = Command::ReportGenerations { node: NodeId(3), held };
     assert!(by_node(&mut world, 1, forged).outcome.is_err(), "each node reports only its own generations");
     report_held(&mut world, 2, 1, 1);
     assert!(by_node(&mut world, 1, begin).outcome.is_ok());
@@ -323,8 +323,8 @@ fn erasure_is_final_once_the_wrapping_key_is_deleted() {
     world.must(erase("eve"));
     begin_generation(&mut world, 2);
     let destroyed = |world: &mut World, id: u64, at: u64| {
-        let held = Held { oldest: 2, newest: 2, check: check(2), destroyed_at: TimestampMs(at) };
-        by_node(world, id, Command::TellGenerations { node: NodeId(id), held }).outcome
+        let held = HeldGenerations { oldest: 2, newest: 2, check: check(2), destroyed_at: TimestampMs(at) };
+        by_node(world, id, Command::ReportGenerations { node: NodeId(id), held }).outcome
     };
     let now = world.state.log_time.0;
     let week = limits::DELETION_MS_MAX;
@@ -341,8 +341,8 @@ fn erasure_is_final_once_the_wrapping_key_is_deleted() {
     assert_eq!(since, Some(TimestampMs(now + week)), "the latest of all members");
     // When all keys were deleted earlier, the data is unrecoverable from log time on.
     let world = &mut early;
-    let late = Held { oldest: 2, newest: 2, check: check(2), destroyed_at: TimestampMs(1) };
-    assert!(by_node(world, 1, Command::TellGenerations { node: NodeId(1), held: late }).outcome.is_ok());
+    let late = HeldGenerations { oldest: 2, newest: 2, check: check(2), destroyed_at: TimestampMs(1) };
+    assert!(by_node(world, 1, Command::ReportGenerations { node: NodeId(1), held: late }).outcome.is_ok());
     assert!(destroyed(world, joined.0, 0).is_ok());
     let since = subject(world, "eve").erased.unwrap().unrecoverable_since.unwrap();
     assert!(since.0 < now + week && since.0 >= now, "{since:?}");

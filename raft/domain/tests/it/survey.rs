@@ -1,7 +1,7 @@
 //! Questions beyond yes or no: who can and under which conditions, what is held, which clause failed, what to grant.
 
 use only1mcp_domain::State;
-use only1mcp_domain::decide::{Held, *};
+use only1mcp_domain::decide::{HeldPermission, *};
 use only1mcp_domain::ids::ProjectId;
 use only1mcp_domain::limits::FEATURE_LEVEL_POLICY;
 use only1mcp_domain::model::*;
@@ -24,7 +24,7 @@ impl Zones for MondayNoon {
 /// Hands `ask` a call in `acme` of which all circumstances are open.
 pub fn open<T>(who: &str, tool: &str, now: TimestampMs, ask: impl FnOnce(Request<'_>) -> T) -> T {
     let (tenant, principal) = (&tenant_id("acme"), &principal_id(who));
-    let call = CallContext { unknown: Unknown::ALL, ..CallContext::default() };
+    let call = CallContext { unknown: UnspecifiedContext::ALL, ..CallContext::default() };
     let context =
         Context { now, ip: None, mfa: false, project: None, server: None, zones: &MondayNoon, call };
     ask(Request {
@@ -224,7 +224,7 @@ fn held_permissions_carry_their_conditions_and_name_tools() {
     let policy = CompiledPolicy::build(&world.state);
     open("bot", "", NOW, |request| {
         let all = held(&policy, &world.state, &request);
-        let text = |one: &Held| format!("{} {}", one.permission.text(), one.conditions.join("; "));
+        let text = |one: &HeldPermission| format!("{} {}", one.permission.text(), one.conditions.join("; "));
         assert_eq!(
             all.iter().map(text).collect::<Vec<_>>(),
             [

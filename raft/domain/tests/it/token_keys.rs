@@ -37,9 +37,9 @@ fn token_keys_are_found_by_issuer_and_have_no_secret_to_replace() {
     let mut world = at_level(FEATURE_LEVEL_TOKENS);
     world.must(create("k1", rule()));
     world.must(create("k2", TokenRule { issuer: "https://other.example.com".to_owned(), ..rule() }));
-    let told = world.events.iter().find(|event| event.resource.id == "k1");
-    let told = told.and_then(|event| event.after_state.clone()).unwrap();
-    assert!(told.contains(r#""claims":["sub=repo:acme/app:*"]"#), "{told}");
+    let reported = world.events.iter().find(|event| event.resource.id == "k1");
+    let reported = reported.and_then(|event| event.after_state.clone()).unwrap();
+    assert!(reported.contains(r#""claims":["sub=repo:acme/app:*"]"#), "{reported}");
 
     let found = |world: &World, tenant: &str| -> Vec<String> {
         let (tenant, issuer) = (tenant_id(tenant), ISSUER.to_owned());

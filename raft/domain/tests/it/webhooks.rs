@@ -10,11 +10,11 @@ use only1mcp_domain::model::*;
 use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
-use crate::duties::{assign, duty_of, put, webhook};
 use crate::limits::letters;
+use crate::singleton_jobs::{assign, job_of, put, webhook};
 
 fn world(feature_level: u32) -> World {
-    let mut world = crate::duties::world();
+    let mut world = crate::singleton_jobs::world();
     let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
     world
@@ -56,13 +56,13 @@ fn only_the_duty_holder_disables_a_webhook() {
         matches!(world.refused(command.clone()), Rejection::Forbidden { .. }),
         "only nodes disable webhooks for their receiver"
     );
-    let fenced = Err(Rejection::DutyFenced { assigned_at: fence });
+    let fenced = Err(Rejection::JobFenced { assigned_at: fence });
     assert_eq!(world.submit(&node(2), command.clone()).outcome, fenced);
-    let cursor = duty_of(&world, "w").cursor;
+    let cursor = job_of(&world, "w").cursor;
     world.submit(&node(1), command.clone()).outcome.unwrap();
     world.assert_mirrored();
     let now = stored(&world).1;
-    assert!(!now.enabled && duty_of(&world, "w").cursor == cursor);
+    assert!(!now.enabled && job_of(&world, "w").cursor == cursor);
     assert_eq!(now.disabled, Some(Disabled { since: world.state.log_time, why: "gone".into() }));
     let event = world.last_event();
     assert_eq!((event.action.as_str(), event.severity), ("webhook.disable", Severity::Warning));
@@ -72,7 +72,7 @@ fn only_the_duty_holder_disables_a_webhook() {
     world.must(put(Webhook { enabled: false, ..webhook("w") }));
     assert_eq!(stored(&world).1.disabled, now.disabled);
     world.must(put(webhook("w")));
-    assert_eq!((stored(&world).1.disabled, duty_of(&world, "w").cursor), (None, cursor));
+    assert_eq!((stored(&world).1.disabled, job_of(&world, "w").cursor), (None, cursor));
     let late = world.submit(&node(1), command).outcome;
     assert!(
         matches!(late, Err(Rejection::RevisionMismatch { .. })),
@@ -152,11 +152,11 @@ fn webhook_old_secrets_max_and_webhook_overlap_ms_max() {
 }
 
 #[test]
-fn duty_error_bytes_max_of_a_cause() {
+fn job_error_bytes_max_of_a_cause() {
     let mut world = world(FEATURE_LEVEL_STANDARD_WEBHOOKS);
     let fence = assign(&mut world, "w", 1);
     let of = |len| disable(&world, fence, &letters(len));
-    let (most, over) = (of(DUTY_ERROR_BYTES_MAX), of(DUTY_ERROR_BYTES_MAX + 1));
+    let (most, over) = (of(JOB_ERROR_BYTES_MAX), of(JOB_ERROR_BYTES_MAX + 1));
     assert!(matches!(world.submit(&node(1), over).outcome, Err(Rejection::Invalid { .. })));
     world.submit(&node(1), most).outcome.unwrap();
 }

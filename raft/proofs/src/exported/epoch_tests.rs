@@ -3,7 +3,7 @@
 //! was lost are refused.
 
 use only1mcp_domain::audit::merkle::{self, Complete, TreeHead, leaf};
-use only1mcp_domain::audit::{self, AuditEvent, ChainHead, EventOutcome, SealedEvent};
+use only1mcp_domain::audit::{self, AuditEvent, ChainHead, ChainedEvent, EventOutcome};
 use only1mcp_domain::ids::{Digest, PublicKey};
 
 use super::forged_tests::{All, Case, ORIGIN, export, key, lines, note, system};
@@ -55,7 +55,7 @@ fn content(number: u64) -> AuditEvent {
     }
 }
 
-struct Chain(Vec<SealedEvent>);
+struct Chain(Vec<ChainedEvent>);
 
 impl Chain {
     fn new(falsify: Falsify) -> Self {
@@ -68,7 +68,7 @@ impl Chain {
         Self(events.collect())
     }
 
-    fn at(&self, index: u64) -> &SealedEvent {
+    fn at(&self, index: u64) -> &ChainedEvent {
         &self.0[usize::try_from(index).unwrap() - 1]
     }
 
@@ -183,7 +183,7 @@ fn the_report_lists_where_epochs_began() {
         [1, 2].map(|node| (only1mcp_domain::ids::NodeId(u64::from(node)), Some(key(node).public())));
     let signers: std::collections::BTreeMap<_, Option<PublicKey>> = signers.into();
     let keys = crate::Pinned { origin: ORIGIN, index: 0, signers: audit::Signers(signers) };
-    let asked = super::Asked { keys: Some(keys), ..super::Asked::default() };
+    let asked = super::VerifyOptions { keys: Some(keys), ..super::VerifyOptions::default() };
     let report = super::verify(std::io::Cursor::new(lines(&chain.export(None))), &asked).unwrap();
     assert_eq!(report.followed.unwrap().epochs(), [(6, RESTORED), (10, ALONE)]);
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::Fault as ProofFault;
+use crate::ProofError;
 use only1mcp_domain::audit::{
     AuditEvent, DROP_ACTION, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, EventOutcome,
 };
@@ -29,8 +29,8 @@ pub struct DropCheck {
     checked: u64,
 }
 
-fn missing(index: u64, why: &str) -> ProofFault {
-    ProofFault::new("PAYLOAD_MISSING", format!("the payload of event {index} is missing: {why}"))
+fn missing(index: u64, why: &str) -> ProofError {
+    ProofError::new("PAYLOAD_MISSING", format!("the payload of event {index} is missing: {why}"))
 }
 
 impl DropCheck {
@@ -45,7 +45,7 @@ impl DropCheck {
         index: AuditIndex,
         digest: Digest,
         record: Option<u64>,
-    ) -> Result<(), ProofFault> {
+    ) -> Result<(), ProofError> {
         let index = index.0;
         let Some(record) = record else {
             return match self.all_tenants {
@@ -68,7 +68,7 @@ impl DropCheck {
 
     /// Checks an event with bytes. If others named it as the record of their drop, it must match them.
     /// Errors: `PAYLOAD_MISSING`, `RETENTION_MISMATCH`.
-    pub fn check_record(&mut self, index: u64, event: &AuditEvent) -> Result<(), ProofFault> {
+    pub fn check_record(&mut self, index: u64, event: &AuditEvent) -> Result<(), ProofError> {
         let Some(dropped) = self.dropped.remove(&index) else { return Ok(()) };
         let is_record = event.tenant.is_system()
             && event.action == DROP_ACTION
@@ -101,7 +101,7 @@ impl DropCheck {
         if dropped.count != count || detail(DROP_DIGEST) != Some(digest.to_string().as_str()) {
             let detail =
                 format!("the payloads missing in {first} to {last} are not those that event {index} records");
-            return Err(ProofFault::new("RETENTION_MISMATCH", detail));
+            return Err(ProofError::new("RETENTION_MISMATCH", detail));
         }
         self.checked = self.checked.saturating_add(dropped.count);
         Ok(())
@@ -109,7 +109,7 @@ impl DropCheck {
 
     /// Returns the number of payloads that were dropped as recorded.
     /// Errors: `PAYLOAD_MISSING`.
-    pub fn finish(self) -> Result<u64, ProofFault> {
+    pub fn finish(self) -> Result<u64, ProofError> {
         match self.dropped.first_key_value() {
             None => Ok(self.checked),
             Some((record, dropped)) => {

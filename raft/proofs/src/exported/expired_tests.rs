@@ -4,7 +4,7 @@
 use crate::{ExportSigner, ExportStatement};
 use only1mcp_domain::audit::merkle::{Frontier, leaf};
 use only1mcp_domain::audit::{
-    self, AuditEvent, ChainHead, EventActor, EventKind, EventResource, Proposed, SealedEvent, Statement,
+    self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventResource, Proposed, Statement,
 };
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
@@ -32,7 +32,7 @@ enum Signs {
     Details,
 }
 
-fn record(dropped: &[&SealedEvent], signs: Signs, falsify: Falsify) -> AuditEvent {
+fn record(dropped: &[&ChainedEvent], signs: Signs, falsify: Falsify) -> AuditEvent {
     let mut hasher = Sha3_256::new();
     for event in dropped {
         hasher.update(event.index.0.to_be_bytes());
@@ -75,12 +75,12 @@ fn record(dropped: &[&SealedEvent], signs: Signs, falsify: Falsify) -> AuditEven
     recorded
 }
 
-fn chain(signs: Signs, falsify: Falsify) -> Vec<SealedEvent> {
+fn chain(signs: Signs, falsify: Falsify) -> Vec<ChainedEvent> {
     let mut head = ChainHead::default();
-    let mut events: Vec<SealedEvent> = Vec::new();
+    let mut events: Vec<ChainedEvent> = Vec::new();
     for number in 1..=EVENTS {
         let plain = AuditEvent { observed_at: TimestampMs(number), ..event(number) };
-        let dropped: Vec<&SealedEvent> =
+        let dropped: Vec<&ChainedEvent> =
             events.iter().filter(|event| DROPPED.contains(&event.index.0)).collect();
         let recorded = if number == RECORD { record(&dropped, signs, falsify) } else { plain };
         events.push(head.append(audit::encode(&recorded)));
@@ -90,7 +90,7 @@ fn chain(signs: Signs, falsify: Falsify) -> Vec<SealedEvent> {
 
 /// Exports the events after `start` up to `end`. `mark` returns which payloads are dropped, and the record each names.
 fn export(
-    events: &[SealedEvent],
+    events: &[ChainedEvent],
     (start, end): (u64, u64),
     tenant: &str,
     mark: impl Fn(u64) -> Option<Option<u64>>,

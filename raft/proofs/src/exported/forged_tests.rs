@@ -10,15 +10,15 @@ use crate::{
 };
 use only1mcp_domain::audit::merkle::{self, Complete, Nodes, TreeHead, leaf};
 use only1mcp_domain::audit::{
-    self, AuditEvent, ChainHead, EventActor, EventKind, EventResource, OriginStatement, Proposed,
-    SealedEvent, Severity, Signers, Statement, link,
+    self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventResource, OriginStatement,
+    Proposed, Severity, Signers, Statement, link,
 };
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 
 use super::format::{ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
 use super::tests::event;
-use super::verify::{Asked, verify};
+use super::verify::{VerifyOptions, verify};
 use crate::text::hex;
 
 pub(super) const ORIGIN: Origin = Origin { cluster: Digest([7; 32]), epoch: 1 };
@@ -41,7 +41,7 @@ impl Nodes for All {
 
 /// A chain of twelve events. One adds a third signer, and one has its proposer's signature.
 struct World {
-    events: Vec<SealedEvent>,
+    events: Vec<ChainedEvent>,
 }
 
 pub(super) fn system(event: AuditEvent, action: &str, node: u64) -> AuditEvent {
@@ -104,7 +104,7 @@ impl World {
         Self { events: events.collect() }
     }
 
-    fn at(&self, index: u64) -> &SealedEvent {
+    fn at(&self, index: u64) -> &ChainedEvent {
         &self.events[usize::try_from(index).unwrap() - 1]
     }
 
@@ -145,7 +145,7 @@ impl World {
 /// Exports events from the first one on, for a tenant and signed by a node with a key. `whole` returns which events
 /// have their bytes.
 pub(super) fn export(
-    events: &[SealedEvent],
+    events: &[ChainedEvent],
     origin: Origin,
     (tenant, node, signer): (&str, u64, u8),
     checkpoint: Option<String>,
@@ -219,7 +219,7 @@ impl Case {
         Self { name, code, what, text, receipts, checkpoints, witnesses, keyed: true, led_by: None }
     }
 
-    pub(super) fn receipt(mut self, event: &SealedEvent) -> Self {
+    pub(super) fn receipt(mut self, event: &ChainedEvent) -> Self {
         self.receipts.push(Receipt { audit_index: event.index.0, event_hash: event.hash.to_string() });
         self
     }
@@ -247,7 +247,7 @@ impl Case {
         let followed = match &self.led_by {
             None => SignerHistory::new(keys.clone()),
             Some(export) => {
-                let asked = Asked { keys: Some(keys.clone()), ..Asked::default() };
+                let asked = VerifyOptions { keys: Some(keys.clone()), ..VerifyOptions::default() };
                 verify(Cursor::new(export.clone()), &asked).unwrap().followed.unwrap()
             }
         };
@@ -258,12 +258,12 @@ impl Case {
             "consistency" => Consistency::parse(&self.text)
                 .and_then(|consistency| consistency.verify(&followed, &self.witnesses).map(drop)),
             _ => {
-                let asked = Asked {
+                let asked = VerifyOptions {
                     receipts: self.receipts.clone(),
                     keys: self.keyed.then_some(keys),
                     checkpoints: self.checkpoints.clone(),
                     witnesses: self.witnesses.clone(),
-                    ..Asked::default()
+                    ..VerifyOptions::default()
                 };
                 let found = verify(Cursor::new(self.text.clone()), &asked);
                 return found.err().map(|fault| fault.code().to_owned()).unwrap_or_default();

@@ -10,8 +10,8 @@ mod signed;
 mod verify;
 
 pub use format::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
-pub use read::{FileFault, Reader};
-pub use verify::{Asked, Fault, Report, verify};
+pub use read::{ExportReadError, Reader};
+pub use verify::{ExportError, Report, VerifyOptions, verify};
 
 #[cfg(test)]
 mod epoch_tests;

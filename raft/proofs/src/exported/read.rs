@@ -12,7 +12,7 @@ const LINE_BYTES_MAX: u64 = 1 << 20;
 
 /// Why a file cannot be read as an export.
 #[derive(Debug, thiserror::Error)]
-pub enum FileFault {
+pub enum ExportReadError {
     #[error("the file cannot be read: {0}")]
     Io(#[from] std::io::Error),
     #[error("the file has no header line")]
@@ -48,7 +48,7 @@ pub enum Item {
 }
 
 /// Returns the last line of the file, unless it is too long. Afterwards the input is at its beginning again.
-pub fn last_line(input: &mut (impl BufRead + Seek)) -> Result<Option<String>, FileFault> {
+pub fn last_line(input: &mut (impl BufRead + Seek)) -> Result<Option<String>, ExportReadError> {
     let end = input.seek(SeekFrom::End(0))?;
     input.seek(SeekFrom::Start(end.saturating_sub(LINE_BYTES_MAX)))?;
     let mut tail = Vec::new();
@@ -69,25 +69,26 @@ pub struct Reader<R> {
 
 impl<R: BufRead> Reader<R> {
     /// Reads the header.
-    pub fn open(mut input: R) -> Result<Self, FileFault> {
+    pub fn open(mut input: R) -> Result<Self, ExportReadError> {
         only1mcp_text::skip_byte_order_mark(&mut input)?;
-        let text = next_line(&mut input, 1)?.ok_or(FileFault::NoHeader)?;
-        let named: serde_json::Value = serde_json::from_str(&text).map_err(|_| FileFault::NoHeader)?;
-        let found = named.get("format").and_then(|format| format.as_str()).ok_or(FileFault::NoHeader)?;
+        let text = next_line(&mut input, 1)?.ok_or(ExportReadError::NoHeader)?;
+        let named: serde_json::Value = serde_json::from_str(&text).map_err(|_| ExportReadError::NoHeader)?;
+        let found =
+            named.get("format").and_then(|format| format.as_str()).ok_or(ExportReadError::NoHeader)?;
         if found != FORMAT {
-            return Err(FileFault::Format { found: found.to_owned() });
+            return Err(ExportReadError::Format { found: found.to_owned() });
         }
         let header = serde_json::from_value(named);
-        let header = header.map_err(|error| FileFault::Line { line: 1, problem: error.to_string() })?;
+        let header = header.map_err(|error| ExportReadError::Line { line: 1, problem: error.to_string() })?;
         Ok(Self { input, line: 1, header })
     }
 
     /// Reads the next line. `None` at the end of the file.
-    pub fn next_item(&mut self) -> Result<Option<Item>, FileFault> {
+    pub fn next_item(&mut self) -> Result<Option<Item>, ExportReadError> {
         let line = self.line + 1;
         let Some(text) = next_line(&mut self.input, line)? else { return Ok(None) };
         self.line = line;
-        let fault = |problem: String| FileFault::Line { line, problem };
+        let fault = |problem: String| ExportReadError::Line { line, problem };
         let record: Line = match serde_json::from_str(&text) {
             Ok(record) => record,
             Err(error) => {
@@ -114,7 +115,7 @@ impl<R: BufRead> Reader<R> {
     }
 }
 
-fn next_line(input: &mut impl BufRead, line: u64) -> Result<Option<String>, FileFault> {
+fn next_line(input: &mut impl BufRead, line: u64) -> Result<Option<String>, ExportReadError> {
     let mut text = Vec::new();
     let read = input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut text)?;
     if read == 0 {
@@ -126,11 +127,11 @@ fn next_line(input: &mut impl BufRead, line: u64) -> Result<Option<String>, File
         } else {
             format!("is longer than {LINE_BYTES_MAX} bytes")
         };
-        return Err(FileFault::Line { line, problem });
+        return Err(ExportReadError::Line { line, problem });
     }
     let not_utf8 = |_| {
         let problem = "is not UTF-8: save the file as UTF-8, or export it again".to_owned();
-        FileFault::Line { line, problem }
+        ExportReadError::Line { line, problem }
     };
     String::from_utf8(text).map(Some).map_err(not_utf8)
 }

@@ -4,18 +4,18 @@
 use std::collections::BTreeMap;
 
 use crate::{
-    Checkpoint, ExportSigner, ExportStatement, Fault as ProofFault, Note, Origin, Pinned, SignerHistory,
-    Trust as _, VerifierKey, verifies, witnessed_at,
+    Checkpoint, ExportSigner, ExportStatement, Note, Origin, Pinned, ProofError, SignerHistory, Trust as _,
+    VerifierKey, verifies, witnessed_at,
 };
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::audit::{
-    AuditEvent, ChainFault, ChainHead, DROP_ACTION, EventSignature, carries_entry_signature,
+    AuditEvent, ChainError, ChainHead, DROP_ACTION, EventSignature, carries_entry_signature,
     carries_proposer_signature,
 };
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PublicKey, SYSTEM_TENANT};
 
 use super::format::{Header, Trailer};
-use super::verify::{Asked, Fault};
+use super::verify::{ExportError, VerifyOptions};
 use crate::text::unhex;
 
 /// Checks the signatures of single nodes: over events, and over the file.
@@ -69,7 +69,7 @@ impl Signatures {
 
     /// Checks the proposer's signature of an event, if it has one, and learns the keys that the event announces.
     /// Errors: `EVENT_SIGNATURE_INVALID`, `EVENT_SIGNER_UNKNOWN`.
-    pub fn event(&mut self, index: u64, event: &AuditEvent) -> Result<(), Fault> {
+    pub fn event(&mut self, index: u64, event: &AuditEvent) -> Result<(), ExportError> {
         if let Some((node, key)) = announced_key(event) {
             self.known.insert(node, key);
         }
@@ -78,7 +78,7 @@ impl Signatures {
             return Ok(());
         }
         (self.has_signing_begun, self.before_restore) = (true, 0);
-        let wrong = |detail: String| ProofFault::new("EVENT_SIGNATURE_INVALID", detail);
+        let wrong = |detail: String| ProofError::new("EVENT_SIGNATURE_INVALID", detail);
         let Some(EventSignature { node, message, signature }) = EventSignature::of(event) else {
             return Err(wrong(format!("the signature of event {index} is malformed")).into());
         };
@@ -91,7 +91,7 @@ impl Signatures {
                 "event {index} is signed by node {node}, whose key is not known: the event is forged, or the \
                  file begins after the event that announced the key; export from the first event on"
             );
-            return Err(ProofFault::new("EVENT_SIGNER_UNKNOWN", detail).into());
+            return Err(ProofError::new("EVENT_SIGNER_UNKNOWN", detail).into());
         };
         if !verifies(*key, &message, &signature) {
             return Err(wrong(format!("event {index} is not what node {node} proposed and signed")).into());
@@ -130,11 +130,11 @@ impl Signatures {
 
     /// Checks the exporter's signature, and returns the node that exported the file.
     /// Errors: `EXPORT_UNSIGNED`, `EXPORT_SIGNATURE_INVALID`.
-    pub fn finish(self, header: &Header, trailer: Option<&Trailer>) -> Result<u64, Fault> {
+    pub fn finish(self, header: &Header, trailer: Option<&Trailer>) -> Result<u64, ExportError> {
         let unsigned =
-            || ProofFault::new("EXPORT_UNSIGNED", "the file does not end with its exporter's signature");
+            || ProofError::new("EXPORT_UNSIGNED", "the file does not end with its exporter's signature");
         let signed = &trailer.ok_or_else(unsigned)?.signed;
-        let malformed = |what: &str| ProofFault::new("MALFORMED", format!("{what} is malformed"));
+        let malformed = |what: &str| ProofError::new("MALFORMED", format!("{what} is malformed"));
         let cluster = Digest::parse_hex(&header.cluster_id).ok_or_else(|| malformed("cluster_id"))?;
         let key = PublicKey::parse_hex(&signed.key).ok_or_else(|| malformed("the exporter's key"))?;
         let signature = unhex(&signed.signature).ok_or_else(|| malformed("the exporter's signature"))?;
@@ -148,7 +148,7 @@ impl Signatures {
         let known = self.known.get(&NodeId(signed.node)) == Some(&key);
         if !known || !verifies(key, &self.signer.message(&statement), &signature) {
             let detail = format!("the file is not what node {} exported", signed.node);
-            return Err(ProofFault::new("EXPORT_SIGNATURE_INVALID", detail).into());
+            return Err(ProofError::new("EXPORT_SIGNATURE_INVALID", detail).into());
         }
         Ok(signed.node)
     }
@@ -183,13 +183,13 @@ pub struct CheckpointCheck {
 
 impl CheckpointCheck {
     /// Collects the given checkpoints and the one in the file itself.
-    pub fn of(keys: &Pinned, asked: &Asked, trailer: Option<&Trailer>) -> Result<Self, Fault> {
+    pub fn of(keys: &Pinned, asked: &VerifyOptions, trailer: Option<&Trailer>) -> Result<Self, ExportError> {
         let given = asked.checkpoints.iter().map(|note| (note.clone(), true));
         let own = trailer.and_then(|trailer| trailer.checkpoint.clone()).map(|note| (note, false));
         let mut held = Vec::new();
         for (note, given) in given.chain(own) {
             let parsed =
-                Note::parse(&note).map_err(|fault| ProofFault::new("MALFORMED", fault.to_string()))?;
+                Note::parse(&note).map_err(|fault| ProofError::new("MALFORMED", fault.to_string()))?;
             held.push(HeldCheckpoint {
                 checkpoint: Checkpoint::parse(&parsed.text)?,
                 note,
@@ -221,7 +221,7 @@ impl CheckpointCheck {
     /// Checks every checkpoint: a majority of the signers in force at its size must have signed it, and the file must
     /// agree with it. Returns the sizes of the checkpoints, and the signers in force at the end.
     /// Errors: as `FORMAT.md` lists them.
-    pub fn finish(self, start: u64, end: u64) -> Result<(Vec<u64>, Option<SignerHistory>), Fault> {
+    pub fn finish(self, start: u64, end: u64) -> Result<(Vec<u64>, Option<SignerHistory>), ExportError> {
         let Some(mut followed) = self.followed else { return Ok((Vec::new(), None)) };
         let mut sizes = Vec::new();
         for held in &self.held {
@@ -232,13 +232,13 @@ impl CheckpointCheck {
                 witnessed_at(&held.note, &self.witnesses)?;
             }
             if tree.size < start {
-                return Err(Fault::BeforeStart { start, asked: tree.size });
+                return Err(ExportError::BeforeStart { start, asked: tree.size });
             }
             if tree.size > end {
-                return Err(Fault::End(ChainFault::Truncated { expected: tree.size, found: end }));
+                return Err(ExportError::End(ChainError::Truncated { expected: tree.size, found: end }));
             }
             if held.found != Some((chain, Some(tree.root))) {
-                return Err(Fault::End(ChainFault::Forked { index: tree.size }));
+                return Err(ExportError::End(ChainError::Forked { index: tree.size }));
             }
             sizes.push(tree.size);
             // A signed checkpoint also vouches for the changes of signers in the events it covers.

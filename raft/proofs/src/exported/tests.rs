@@ -9,7 +9,7 @@ use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 
 use super::format::{FORMAT, Head, Header, Line, readable};
-use super::verify::{Asked, Report, verify};
+use super::verify::{Report, VerifyOptions, verify};
 use crate::text::hex;
 
 pub fn event(number: u64) -> AuditEvent {
@@ -79,7 +79,7 @@ fn lines(count: u64) -> (Vec<String>, Vec<Head>) {
 
 fn check(lines: &[String], heads: &[Head]) -> Result<Report, String> {
     let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
-    let asked = Asked { heads: heads.to_vec(), ..Asked::default() };
+    let asked = VerifyOptions { heads: heads.to_vec(), ..VerifyOptions::default() };
     verify(Cursor::new(text), &asked).map_err(|fault| fault.to_string())
 }
 
@@ -130,7 +130,7 @@ fn only_utf8_exports_are_valid_with_any_line_ends() {
     let (lines, heads) = lines(4);
     let text: String = lines.iter().map(|line| format!("{line}\r\n")).collect();
     let verified = |bytes: Vec<u8>| {
-        let asked = Asked { heads: heads.clone(), ..Asked::default() };
+        let asked = VerifyOptions { heads: heads.clone(), ..VerifyOptions::default() };
         verify(Cursor::new(bytes), &asked).map_err(|fault| fault.to_string())
     };
     assert_eq!(verified(format!("\u{feff}{text}").into_bytes()).unwrap().end, heads[3]);
@@ -156,7 +156,7 @@ fn a_cut_line_and_a_wrong_start_are_refused() {
     let (lines, _) = lines(2);
     let mut text: String = lines.iter().map(|line| format!("{line}\n")).collect();
     text.truncate(text.len() - 5);
-    let fault = verify(Cursor::new(text), &Asked::default()).unwrap_err().to_string();
+    let fault = verify(Cursor::new(text), &VerifyOptions::default()).unwrap_err().to_string();
     assert!(fault.contains("cut in the middle"), "{fault}");
     let mut other = lines.clone();
     other[0] = other[0].replace(&"00".repeat(32), &"22".repeat(32));

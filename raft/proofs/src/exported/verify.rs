@@ -6,25 +6,25 @@ use std::io::{BufRead, Seek};
 
 use crate::{Pinned, Receipt, SignerHistory, VerifierKey};
 use only1mcp_domain::audit::merkle::{Frontier, leaf};
-use only1mcp_domain::audit::{self, ChainFault, ChainHead, SealedEvent, Verifier};
+use only1mcp_domain::audit::{self, ChainError, ChainHead, ChainedEvent, Verifier};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 
 use super::expired::DropCheck;
 use super::format::{Head, Header, Trailer, readable};
-use super::read::{FileFault, Item, Reader, Record, last_line};
+use super::read::{ExportReadError, Item, Reader, Record, last_line};
 use super::signed::{CheckpointCheck, Signatures};
 
 /// Why a file is not valid.
 #[derive(Debug, thiserror::Error)]
-pub enum Fault {
+pub enum ExportError {
     #[error(transparent)]
-    File(#[from] FileFault),
+    File(#[from] ExportReadError),
     #[error("line {line}: {fault}")]
-    Chain { line: u64, fault: ChainFault },
+    Chain { line: u64, fault: ChainError },
     #[error("line {line}: event {found} follows event {previous}: {}", out_of_order(code, *previous, *found))]
     OutOfOrder { line: u64, code: &'static str, previous: u64, found: u64 },
     #[error(transparent)]
-    Proof(#[from] crate::Fault),
+    Proof(#[from] crate::ProofError),
     #[error("line {line}: event {index} differs from its canonical bytes: the text was edited")]
     TextDiffers { line: u64, index: u64 },
     #[error("line {line}: event {index} has text but no bytes that it could be checked against")]
@@ -34,7 +34,7 @@ pub enum Fault {
     #[error("the file starts from {found}, not from {expected}")]
     OtherStart { expected: String, found: String },
     #[error("{0}")]
-    End(ChainFault),
+    End(ChainError),
     #[error("the file starts at event {start}, so it cannot show whether event {asked} is in the same chain")]
     BeforeStart { start: u64, asked: u64 },
 }
@@ -52,7 +52,7 @@ const MOVED: &str = "MOVED";
 const DELETED: &str = "DELETED";
 const INSERTED: &str = "INSERTED";
 
-impl Fault {
+impl ExportError {
     /// A stable code. The verifier in Python uses the same codes for the faults it can find; `raft/proofs/FORMAT.md`
     /// lists them.
     pub fn code(&self) -> &'static str {
@@ -60,13 +60,13 @@ impl Fault {
             Self::OutOfOrder { code, .. } => code,
             Self::Proof(fault) => fault.code,
             Self::Chain { fault, .. } | Self::End(fault) => match fault {
-                ChainFault::OutOfOrder { .. } => DELETED,
-                ChainFault::DigestMismatch { .. } => "EDITED",
-                ChainFault::HashMismatch { .. } => "CHAIN_BROKEN",
-                ChainFault::Unreadable { .. } => "MALFORMED",
-                ChainFault::Truncated { .. } => "TRUNCATED",
-                ChainFault::Forked { .. } => "FORKED",
-                ChainFault::PayloadMissing { .. } => "PAYLOAD_MISSING",
+                ChainError::OutOfOrder { .. } => DELETED,
+                ChainError::DigestMismatch { .. } => "EDITED",
+                ChainError::HashMismatch { .. } => "CHAIN_BROKEN",
+                ChainError::Unreadable { .. } => "MALFORMED",
+                ChainError::Truncated { .. } => "TRUNCATED",
+                ChainError::Forked { .. } => "FORKED",
+                ChainError::PayloadMissing { .. } => "PAYLOAD_MISSING",
             },
             Self::File(_) | Self::BadStart | Self::TextWithoutBytes { .. } => "MALFORMED",
             Self::TextDiffers { .. } => "TEXT_DIFFERS",
@@ -78,7 +78,7 @@ impl Fault {
 
 /// What the file is compared with.
 #[derive(Clone, Debug, Default)]
-pub struct Asked {
+pub struct VerifyOptions {
     /// The head that the file must start from.
     pub start: Option<Head>,
     /// Heads that the chain must contain.
@@ -124,27 +124,27 @@ pub struct Report {
 
 /// Reads and verifies the whole file.
 /// Errors: the first fault found, in the order in which `raft/proofs/FORMAT.md` lists the checks.
-pub fn verify<R: BufRead + Seek>(mut input: R, asked: &Asked) -> Result<Report, Fault> {
+pub fn verify<R: BufRead + Seek>(mut input: R, asked: &VerifyOptions) -> Result<Report, ExportError> {
     // The export's own checkpoint is in the last line, but its size must be known before the events up to it are read.
     let own_trailer = last_line(&mut input)?.and_then(|line| serde_json::from_str::<Trailer>(&line).ok());
     let mut reader = Reader::open(input)?;
     let header = reader.header.clone();
-    let start = header.start.parse().ok_or(Fault::BadStart)?;
+    let start = header.start.parse().ok_or(ExportError::BadStart)?;
     let peaks: Option<Vec<Digest>> = header.frontier.iter().map(|hash| Digest::parse_hex(hash)).collect();
     let frontier = match peaks {
         // A file without a tree is from an old version. No checkpoint can be checked then; that is reported if one is
         // given.
         Some(peaks) if peaks.is_empty() && start.index.0 > 0 => None,
-        Some(peaks) => Some(Frontier::of(start.index.0, peaks).ok_or(Fault::BadStart)?),
-        None => return Err(Fault::BadStart),
+        Some(peaks) => Some(Frontier::of(start.index.0, peaks).ok_or(ExportError::BadStart)?),
+        None => return Err(ExportError::BadStart),
     };
     // Before the first event only one hash is possible, so it needs no trust.
     let known = (start.index.0 == 0).then(|| Head::of(ChainHead::default()));
     if let Some(known) = asked.start.clone().or(known).filter(|known| *known != header.start) {
-        return Err(Fault::OtherStart { expected: known.to_string(), found: header.start.to_string() });
+        return Err(ExportError::OtherStart { expected: known.to_string(), found: header.start.to_string() });
     }
     if let Some(before) = asked.heads.iter().find(|head| head.index < start.index.0) {
-        return Err(Fault::BeforeStart { start: start.index.0, asked: before.index });
+        return Err(ExportError::BeforeStart { start: start.index.0, asked: before.index });
     }
     let checkpoints = match &asked.keys {
         Some(keys) => CheckpointCheck::of(keys, asked, own_trailer.as_ref())?,
@@ -175,7 +175,7 @@ pub fn verify<R: BufRead + Seek>(mut input: R, asked: &Asked) -> Result<Report, 
                 state.check_head(&asked.heads)?;
             }
             Item::Trailer(signed) if trailer.is_none() => trailer = Some(signed),
-            Item::Record(_) | Item::Trailer(_) => return Err(FileFault::AfterTheEnd.into()),
+            Item::Record(_) | Item::Trailer(_) => return Err(ExportReadError::AfterTheEnd.into()),
         }
     }
     finish(state, header, trailer, asked)
@@ -196,12 +196,12 @@ struct Verification {
 
 impl Verification {
     /// Compares the chain's current head with the given heads, and records it for receipts and checkpoints.
-    fn check_head(&mut self, heads: &[Head]) -> Result<(), Fault> {
+    fn check_head(&mut self, heads: &[Head]) -> Result<(), ExportError> {
         let here = self.verifier.head();
         if let Some(head) = heads.iter().find(|head| head.index == here.index.0)
             && *head != Head::of(here)
         {
-            return Err(Fault::End(ChainFault::Forked { index: head.index }));
+            return Err(ExportError::End(ChainError::Forked { index: head.index }));
         }
         if self.receipt_indexes.contains(&here.index.0) {
             self.receipt_heads.push(Head::of(here));
@@ -210,9 +210,9 @@ impl Verification {
         Ok(())
     }
 
-    fn take(&mut self, record: Record) -> Result<(), Fault> {
+    fn take(&mut self, record: Record) -> Result<(), ExportError> {
         let Record { line, index, digest, hash, bytes, event, expired } = record;
-        let chain = |fault| Fault::Chain { line, fault };
+        let chain = |fault| ExportError::Chain { line, fault };
         let place = AuditIndex(index);
         self.signatures.add(place, digest, hash, bytes.is_some());
         self.events += 1;
@@ -222,22 +222,22 @@ impl Verification {
                 self.verifier.push_without_content(place, digest, hash).map_err(chain)?;
                 self.drops.add_dropped(place, digest, expired)?;
                 if event.is_some() {
-                    return Err(Fault::TextWithoutBytes { line, index });
+                    return Err(ExportError::TextWithoutBytes { line, index });
                 }
             }
             Some(bytes) => {
                 if expired.is_some() {
                     let problem = "the event has bytes although it is marked as expired".to_owned();
-                    return Err(FileFault::Line { line, problem }.into());
+                    return Err(ExportReadError::Line { line, problem }.into());
                 }
-                let sealed = SealedEvent { index: place, bytes, digest, hash };
+                let sealed = ChainedEvent { index: place, bytes, digest, hash };
                 self.verifier.push(&sealed).map_err(chain)?;
                 if let Ok(decoded) = audit::decode(&sealed.bytes) {
                     self.signatures.event(index, &decoded)?;
                     self.drops.check_record(index, &decoded)?;
                     self.checkpoints.event(index, &decoded);
                     if event != Some(readable(&decoded)) {
-                        return Err(Fault::TextDiffers { line, index });
+                        return Err(ExportError::TextDiffers { line, index });
                     }
                 }
             }
@@ -250,7 +250,7 @@ impl Verification {
 }
 
 /// Finds out how a record got out of order: moved, deleted or inserted.
-fn out_of_place<R: BufRead>(mut reader: Reader<R>, record: Record, next: u64) -> Fault {
+fn out_of_place<R: BufRead>(mut reader: Reader<R>, record: Record, next: u64) -> ExportError {
     let Record { line, index: found, .. } = record;
     let mut code = if found < next { INSERTED } else { DELETED };
     while code == DELETED {
@@ -260,19 +260,19 @@ fn out_of_place<R: BufRead>(mut reader: Reader<R>, record: Record, next: u64) ->
             Ok(None) | Err(_) => break,
         }
     }
-    Fault::OutOfOrder { line, code, previous: next.saturating_sub(1), found }
+    ExportError::OutOfOrder { line, code, previous: next.saturating_sub(1), found }
 }
 
 fn finish(
     state: Verification,
     header: Header,
     trailer: Option<Trailer>,
-    asked: &Asked,
-) -> Result<Report, Fault> {
+    asked: &VerifyOptions,
+) -> Result<Report, ExportError> {
     let Verification { verifier, signatures, checkpoints, drops, receipt_heads, places, events, .. } = state;
     let (start, end) = (header.start.index, verifier.head().index.0);
     if end != header.end_index {
-        return Err(Fault::End(ChainFault::Truncated { expected: header.end_index, found: end }));
+        return Err(ExportError::End(ChainError::Truncated { expected: header.end_index, found: end }));
     }
     let expired = drops.finish()?;
     let ((signed_events, unsigned_events), missing_signatures) = (signatures.counts(), signatures.missing());
@@ -282,18 +282,18 @@ fn finish(
     };
     let (checkpoints, followed) = checkpoints.finish(start, end)?;
     if let Some(later) = asked.heads.iter().find(|head| head.index > end) {
-        return Err(Fault::End(ChainFault::Truncated { expected: later.index, found: end }));
+        return Err(ExportError::End(ChainError::Truncated { expected: later.index, found: end }));
     }
     for receipt in &asked.receipts {
         let Receipt { audit_index: index, event_hash } = receipt;
         if *index < start {
-            return Err(Fault::BeforeStart { start, asked: *index });
+            return Err(ExportError::BeforeStart { start, asked: *index });
         }
         if *index > end {
-            return Err(Fault::End(ChainFault::Truncated { expected: *index, found: end }));
+            return Err(ExportError::End(ChainError::Truncated { expected: *index, found: end }));
         }
         if !receipt_heads.iter().any(|head| head.index == *index && head.hash == *event_hash) {
-            return Err(Fault::End(ChainFault::Forked { index: *index }));
+            return Err(ExportError::End(ChainError::Forked { index: *index }));
         }
     }
     Ok(Report {

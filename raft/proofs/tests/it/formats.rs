@@ -5,14 +5,14 @@ use std::io::Cursor;
 
 use only1mcp_domain::audit::merkle::{self, Complete, Nodes, TreeHead, leaf};
 use only1mcp_domain::audit::{
-    self, AuditEvent, ChainHead, EventActor, EventKind, EventOutcome, EventResource, Proposed, SealedEvent,
+    self, AuditEvent, ChainHead, ChainedEvent, EventActor, EventKind, EventOutcome, EventResource, Proposed,
     Severity, Signers, Statement,
 };
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, SubjectKeyId, TenantId};
-use only1mcp_domain::model::{Slot, SlotPart};
+use only1mcp_domain::model::{EncryptedSlot, SlotPart};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proofs::exported::{
-    Asked, Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable, verify,
+    Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, VerifyOptions, readable, verify,
 };
 use only1mcp_proofs::{
     Bundle, CONSISTENCY_FORMAT, Checkpoint, Consistency, ExportSigner, ExportStatement, KeyType, Note,
@@ -64,7 +64,7 @@ pub fn plain(number: u64) -> AuditEvent {
     }
 }
 
-fn record(dropped: &SealedEvent) -> AuditEvent {
+fn record(dropped: &ChainedEvent) -> AuditEvent {
     let statement = Statement {
         node: NodeId(1),
         actor: EventActor { tenant: "system".into(), id: "node-1".into(), via: "node:1".into() },
@@ -96,11 +96,15 @@ fn record(dropped: &SealedEvent) -> AuditEvent {
 }
 
 /// A chain whose last event has an encrypted part.
-fn chain() -> Vec<SealedEvent> {
+fn chain() -> Vec<ChainedEvent> {
     let mut head = ChainHead::default();
-    let mut events: Vec<SealedEvent> = Vec::new();
+    let mut events: Vec<ChainedEvent> = Vec::new();
     for number in 1..=EVENTS {
-        let slot = Slot { key: SubjectKeyId([1; 16]), commitment: Digest([2; 32]), ciphertext: vec![3; 20] };
+        let slot = EncryptedSlot {
+            key: SubjectKeyId([1; 16]),
+            commitment: Digest([2; 32]),
+            ciphertext: vec![3; 20],
+        };
         let event = match number {
             RECORD => record(&events[1]),
             EVENTS => AuditEvent { personal: vec![(SlotPart::Context, slot)], ..plain(number) },
@@ -234,7 +238,7 @@ fn export() {
     let signed = ExportSigned { node: 2, key: key(2).public().to_string(), signature };
     lines.push(serde_json::to_string(&Trailer { signed, checkpoint: Some(note(EVENTS)) }).unwrap());
     let stored = text("export.v1.jsonl", &(lines.join("\n") + "\n"));
-    let asked = Asked { keys: Some(signers()), witnesses: witnesses(), ..Asked::default() };
+    let asked = VerifyOptions { keys: Some(signers()), witnesses: witnesses(), ..VerifyOptions::default() };
     let report = verify(Cursor::new(stored), &asked).unwrap();
     assert_eq!((report.events, report.expired, report.signed_events), (EVENTS, 1, 1));
     assert_eq!((report.exported_by, report.checkpoints), (Some(2), vec![EVENTS]));

@@ -4,7 +4,7 @@ use std::io::Cursor;
 
 use only1mcp_domain::audit::{self, AuditEvent, ChainHead, EventActor, Proposed, Statement};
 use only1mcp_domain::ids::Digest;
-use only1mcp_proofs::exported::{Asked, FORMAT, Head, Header, Line, readable, verify};
+use only1mcp_proofs::exported::{FORMAT, Head, Header, Line, VerifyOptions, readable, verify};
 use only1mcp_proofs::hex;
 
 use crate::formats::{key, plain};
@@ -60,7 +60,7 @@ fn counts(events: &[AuditEvent]) -> (u64, u64) {
         };
         text += &(serde_json::to_string(&line).unwrap() + "\n");
     }
-    let report = verify(Cursor::new(text), &Asked::default()).unwrap();
+    let report = verify(Cursor::new(text), &VerifyOptions::default()).unwrap();
     (report.unsigned_events, report.missing_signatures)
 }
 

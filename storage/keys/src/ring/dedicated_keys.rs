@@ -4,7 +4,7 @@
 //! is sent, and the key's name as soon as it is known. A later attempt, also after a restart, uses that key and does
 //! not create another.
 
-use only1mcp_storage::{DataFolder, Key32};
+use only1mcp_storage::{DataDirectory, Key32};
 use serde::{Deserialize, Serialize};
 
 use super::{KeyRing, RingError};
@@ -48,7 +48,7 @@ impl KeyRing {
     /// [`KeyRing::remove_pending`]. After an error, a key that was created stays recorded for the next attempt.
     pub(super) async fn wrap_generation(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
         (plain, context): (&Key32, &KeyContext),
         now_ms: u64,
@@ -79,7 +79,7 @@ impl KeyRing {
         self.making.iter().any(|making| making.id == id && making.key.is_none())
     }
 
-    fn save_pending(&mut self, directory: &DataFolder, making: PendingKey) -> Result<(), RingError> {
+    fn save_pending(&mut self, directory: &DataDirectory, making: PendingKey) -> Result<(), RingError> {
         let mut next = self.clone();
         next.remove_pending(making.id);
         next.making.push(making);
@@ -88,7 +88,7 @@ impl KeyRing {
         Ok(())
     }
 
-    fn drop_pending(&mut self, directory: &DataFolder, id: u32) -> Result<(), RingError> {
+    fn drop_pending(&mut self, directory: &DataDirectory, id: u32) -> Result<(), RingError> {
         let mut next = self.clone();
         next.remove_pending(id);
         next.write(directory)?;
@@ -99,7 +99,7 @@ impl KeyRing {
     /// Returns the dedicated key for `context`, which is created if necessary; `None` if the provider creates none.
     async fn dedicated_key(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
         context: &KeyContext,
         now_ms: u64,
@@ -178,7 +178,7 @@ impl KeyRing {
     /// Removes the record of a pending key that is lost permanently, so that the next attempt creates another.
     async fn drop_pending_if_lost(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
         id: u32,
         now_ms: u64,

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use only1mcp_storage::{DataFolder, Key32};
+use only1mcp_storage::{DataDirectory, Key32};
 
 use super::dedicated_keys::WrappedGeneration;
 use super::{Entry, KeyRing, RingError, damaged};
@@ -17,7 +17,7 @@ impl KeyRing {
     /// open every generation that was destroyed.
     pub async fn keep_generation(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
         (generation, key): (u32, &Key32),
         created_ms: u64,
@@ -72,7 +72,7 @@ impl KeyRing {
     /// destroy the rest ([`KeyRing::has_keys_to_destroy`]), also after a restart.
     pub async fn forget_generations(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
         oldest: u32,
     ) -> Result<(), RingError> {
@@ -94,7 +94,7 @@ impl KeyRing {
 
     async fn destroy_unused(
         &mut self,
-        directory: &DataFolder,
+        directory: &DataDirectory,
         provider: &dyn KeyProvider,
     ) -> Result<(), RingError> {
         while let Some(key) = self.destroying.last() {

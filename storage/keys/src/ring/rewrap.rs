@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use only1mcp_storage::{DataFolder, Key32, SealerKeys};
+use only1mcp_storage::{DataDirectory, EncryptionKeys, Key32};
 
 use super::dedicated_keys::{WrappedGeneration, settle_ms};
 use super::{Entry, KeyRing, RingError, not_opened};
@@ -46,8 +46,8 @@ impl KeyRing {
     /// dedicated keys that this ring does not need anymore.
     pub async fn rewrap(
         &mut self,
-        directory: &DataFolder,
-        keys: &SealerKeys,
+        directory: &DataDirectory,
+        keys: &EncryptionKeys,
         provider: &dyn KeyProvider,
         recovery: Option<&RecoveryPublic>,
         now_ms: u64,

@@ -5,12 +5,12 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
-use only1mcp_domain::model::{Slot, SlotPart, WrappedKey};
+use only1mcp_domain::model::{EncryptedSlot, SlotPart, WrappedKey};
 use only1mcp_keys::{
     Inner, KeyFile, KeyRing, RecoveryKey, RecoveryPublic, generation_check, open_slot, seal_slot,
     table_context, unwrap_subject, wrap_subject,
 };
-use only1mcp_storage::{DataFolder, Key32};
+use only1mcp_storage::{DataDirectory, Key32};
 
 use crate::golden_file::{golden, read_golden};
 use crate::owner;
@@ -39,7 +39,7 @@ fn put(path: &Path, content: &[u8]) {
 #[tokio::test]
 async fn key_file_and_ring() {
     let (directory, beside) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let data = DataFolder::open(directory.path()).unwrap();
+    let data = DataDirectory::open(directory.path()).unwrap();
     let path = beside.path().join("keys.json");
     let file = KeyFile::create(&path).unwrap();
     let (private, public) = RecoveryKey::generate().unwrap();
@@ -88,7 +88,7 @@ fn person() {
     let stored = read_golden("person-slot.v1.hex", &written);
     assert_eq!(stored.len(), written.len());
     let (commitment, ciphertext) = stored.split_first_chunk::<32>().unwrap();
-    let slot = Slot { key: id, commitment: Digest(*commitment), ciphertext: ciphertext.to_vec() };
+    let slot = EncryptedSlot { key: id, commitment: Digest(*commitment), ciphertext: ciphertext.to_vec() };
     let opened = open_slot(&key(0x62), SlotPart::Context, &slot).unwrap();
     assert_eq!(opened, fields.map(|(name, value)| (name.to_owned(), value.to_owned())));
 }

@@ -2,7 +2,7 @@
 //! requests.
 
 use only1mcp_keys::{KeyContext, KeyError, KeyProvider as _, KeyRing, NewKey, Purpose, RingError};
-use only1mcp_storage::DataFolder;
+use only1mcp_storage::DataDirectory;
 
 use crate::moto::{Fault, Moto, Proxy, REGION, provider};
 use crate::{context, other_contexts, owner};
@@ -74,7 +74,7 @@ async fn answer_for_another_key_is_refused() {
     // The KMS key is right, but the answer has another data key. The ring notices it.
     proxy.set(Fault::None);
     let directory = tempfile::tempdir().unwrap();
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let (ring, _) = KeyRing::create(&directory, &kms, &owner(), None, 1).await.unwrap();
     let own = kms.generate(&context()).await.unwrap();
     kms.unwrap(&own.wrapped, &context()).await.unwrap();
@@ -84,7 +84,7 @@ async fn answer_for_another_key_is_refused() {
     assert!(matches!(opened, Err(RingError::Key(KeyError::Wrong { .. }))), "{opened:?}");
     // No ring is created with a key that cannot be unwrapped.
     let fresh = tempfile::tempdir().unwrap();
-    let fresh = DataFolder::open(fresh.path()).unwrap();
+    let fresh = DataDirectory::open(fresh.path()).unwrap();
     assert!(KeyRing::create(&fresh, &kms, &owner(), None, 1).await.is_err());
     assert!(KeyRing::read(&fresh).unwrap().is_none());
     proxy.set(Fault::None);
@@ -125,7 +125,7 @@ async fn generations_kms_key_is_created_and_deleted_with_it() {
     let arn = moto.key(REGION).await;
     let kms = provider(vec![proxy.place(REGION, &arn)]).await;
     let directory = tempfile::tempdir().unwrap();
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let (mut ring, _) = KeyRing::create(&directory, &kms, &owner(), None, 1).await.unwrap();
     let key = |byte: u8| only1mcp_storage::Key32::take(&mut [byte; 32]);
     ring.keep_generation(&directory, &kms, (1, &key(1)), 2).await.unwrap();
@@ -183,7 +183,7 @@ async fn only_orphaned_kms_keys_are_deleted() {
     let arn = moto.key(REGION).await;
     let kms = provider(vec![proxy.place(REGION, &arn)]).await;
     let directory = tempfile::tempdir().unwrap();
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let (mut ring, keys) = KeyRing::create(&directory, &kms, &owner(), None, 1).await.unwrap();
     let key = |byte: u8| only1mcp_storage::Key32::take(&mut [byte; 32]);
     ring.keep_generation(&directory, &kms, (1, &key(1)), 2).await.unwrap();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use aws_sdk_kms::Client;
 use aws_sdk_kms::config::{BehaviorVersion, Credentials, Region};
-use only1mcp_keys::{AwsKms, AwsKmsOptions, KmsPlace};
+use only1mcp_keys::{AwsKms, AwsKmsOptions, KmsRegion};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::sleep;
@@ -199,8 +199,8 @@ impl Proxy {
         self.operations.lock().unwrap().iter().filter(|asked| *asked == operation).count()
     }
 
-    pub fn place(&self, region: &str, key: &str) -> KmsPlace {
-        KmsPlace {
+    pub fn place(&self, region: &str, key: &str) -> KmsRegion {
+        KmsRegion {
             region: region.to_owned(),
             key_id: key.to_owned(),
             endpoint: Some(format!("http://127.0.0.1:{}", self.port)),
@@ -284,7 +284,7 @@ async fn read_message(stream: &mut TcpStream) -> Option<Vec<u8>> {
 pub const SETTLES_IN: Duration = Duration::from_secs(300);
 
 /// Returns a provider with short timeouts, because the tests wait for answers that never come.
-pub async fn provider(places: Vec<KmsPlace>) -> AwsKms {
+pub async fn provider(places: Vec<KmsRegion>) -> AwsKms {
     let options = AwsKmsOptions {
         connect: Duration::from_secs(2),
         attempt: Duration::from_secs(2),

@@ -1,7 +1,7 @@
 //! Tests of creating KMS keys: KMS does not know the key yet, its answer was lost, or it refused.
 
 use only1mcp_keys::{AwsKms, KeyProvider as _, KeyRing};
-use only1mcp_storage::{DataFolder, Key32};
+use only1mcp_storage::{DataDirectory, Key32};
 use tempfile::TempDir;
 
 use crate::moto::{Fault, Moto, Proxy, REGION, SETTLES_IN, provider};
@@ -26,7 +26,7 @@ struct Bench {
     proxy: Proxy,
     kms: AwsKms,
     arn: String,
-    directory: DataFolder,
+    directory: DataDirectory,
     _root: TempDir,
 }
 
@@ -37,7 +37,7 @@ impl Bench {
         let arn = moto.key(REGION).await;
         let kms = provider(vec![proxy.place(REGION, &arn)]).await;
         let root = tempfile::tempdir().unwrap();
-        let directory = DataFolder::open(root.path()).unwrap();
+        let directory = DataDirectory::open(root.path()).unwrap();
         KeyRing::create(&directory, &kms, &owner(), None, began_ms()).await.unwrap();
         Self { moto, proxy, kms, arn, directory, _root: root }
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use only1mcp_keys::{AwsAccess, AwsKms, AwsKmsOptions, KeyProvider as _, KmsPlace};
+use only1mcp_keys::{AwsAccess, AwsKms, AwsKmsOptions, KeyProvider as _, KmsRegion};
 
 use crate::context;
 use crate::moto::{Moto, REGION};
@@ -22,7 +22,7 @@ const KEY: &str = "ONLY1MCP_TEST_KMS_KEY";
 async fn inner_creates_a_data_key_from_the_environment() {
     let key_id = std::env::var(KEY).unwrap();
     let endpoint = std::env::var(PORT).ok().map(|port| format!("http://127.0.0.1:{port}"));
-    let place = KmsPlace { region: REGION.into(), key_id, endpoint };
+    let place = KmsRegion { region: REGION.into(), key_id, endpoint };
     let options = AwsKmsOptions { attempt: ATTEMPT, ..AwsKmsOptions::default() };
     let kms = AwsKms::new(vec![place], options).await.unwrap();
     let access = AwsAccess::find().await;

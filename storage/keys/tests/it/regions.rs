@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use only1mcp_keys::{KeyProvider as _, KmsPlace, Purpose};
+use only1mcp_keys::{KeyProvider as _, KmsRegion, Purpose};
 use only1mcp_storage::Key32;
 
 use crate::context;
@@ -48,7 +48,7 @@ async fn dedicated_key_is_created_in_a_reachable_region() {
     let moto = Moto::start().await;
     let (first, second) = (Proxy::start(&moto).await, Proxy::start(&moto).await);
     let (here, there) = (moto.key(REGION).await, moto.key(OTHER).await);
-    let places: Vec<KmsPlace> = vec![first.place(REGION, &here), second.place(OTHER, &there)];
+    let places: Vec<KmsRegion> = vec![first.place(REGION, &here), second.place(OTHER, &there)];
     let kms = provider(places).await;
     let context = only1mcp_keys::KeyContext { purpose: Purpose::Generation, ..context() };
     first.set(Fault::Hangs);

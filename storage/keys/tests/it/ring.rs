@@ -6,11 +6,11 @@ use std::sync::Arc;
 use only1mcp_keys::{
     KeyError, KeyFile, KeyProvider as _, KeyRing, RecoveryKey, RecoveryPublic, RingError, Source, open,
 };
-use only1mcp_storage::{DataFolder, Key32, SealerKeys};
+use only1mcp_storage::{DataDirectory, EncryptionKeys, Key32};
 
 use crate::owner;
 
-fn same(left: &SealerKeys, right: &SealerKeys) -> bool {
+fn same(left: &EncryptionKeys, right: &EncryptionKeys) -> bool {
     (left.ring, left.current, &left.names, &left.data)
         == (right.ring, right.current, &right.names, &right.data)
 }
@@ -18,7 +18,7 @@ fn same(left: &SealerKeys, right: &SealerKeys) -> bool {
 #[tokio::test]
 async fn ring_can_be_reopened_rotated_and_rewrapped() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let path = keys.path().join("keys.json");
     let file = KeyFile::create(&path).unwrap();
     assert!(KeyRing::read(&directory).unwrap().is_none());
@@ -54,7 +54,7 @@ async fn ring_can_be_reopened_rotated_and_rewrapped() {
 #[tokio::test]
 async fn entries_open_only_in_their_place() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let file = KeyFile::create(&keys.path().join("keys.json")).unwrap();
     let (mut ring, plain) = KeyRing::create(&directory, &file, &owner(), None, 5).await.unwrap();
     ring.rotate(&directory, &file, None, 6).await.unwrap();
@@ -100,7 +100,7 @@ async fn entries_open_only_in_their_place() {
 #[tokio::test]
 async fn recovery_key_opens_a_ring_without_its_provider() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let file = KeyFile::create(&keys.path().join("keys.json")).unwrap();
     let (private, public) = RecoveryKey::generate().unwrap();
     let public = RecoveryPublic::parse(&public).unwrap();
@@ -124,7 +124,7 @@ async fn recovery_key_opens_a_ring_without_its_provider() {
 #[tokio::test]
 async fn recovery_keeps_generations_that_the_provider_opens() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let file = KeyFile::create(&keys.path().join("keys.json")).unwrap();
     let (private, public) = RecoveryKey::generate().unwrap();
     let public = RecoveryPublic::parse(&public).unwrap();
@@ -136,7 +136,7 @@ async fn recovery_keeps_generations_that_the_provider_opens() {
 }
 
 /// Returns for each stored key its purpose, and whether it is wrapped for the recovery key.
-fn recoverable(directory: &DataFolder) -> Vec<(String, bool)> {
+fn recoverable(directory: &DataDirectory) -> Vec<(String, bool)> {
     let json: serde_json::Value = serde_json::from_slice(&directory.key_ring().unwrap().unwrap()).unwrap();
     let keys = json["keys"].as_array().unwrap();
     keys.iter().map(|key| (key["purpose"].as_str().unwrap().into(), key["recovery"].is_string())).collect()
@@ -147,7 +147,7 @@ fn recoverable(directory: &DataFolder) -> Vec<(String, bool)> {
 #[tokio::test]
 async fn generations_are_never_wrapped_for_the_recovery_key() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let file = KeyFile::create(&keys.path().join("keys.json")).unwrap();
     let (_, public) = RecoveryKey::generate().unwrap();
     let public = RecoveryPublic::parse(&public).unwrap();
@@ -181,7 +181,7 @@ async fn generations_are_never_wrapped_for_the_recovery_key() {
 #[tokio::test]
 async fn later_recovery_key_covers_existing_keys_after_restart() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let provider = Arc::new(KeyFile::create(&keys.path().join("keys.json")).unwrap());
     let without = Source { provider: provider.clone(), recovery: None };
     let mut ring = open(&directory, &without, &owner(), 5).await.unwrap().ring;
@@ -203,7 +203,7 @@ async fn later_recovery_key_covers_existing_keys_after_restart() {
 #[tokio::test]
 async fn dedicated_key_is_destroyed_with_its_generation() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let path = keys.path().join("keys.json");
     let file = KeyFile::create(&path).unwrap();
     let (mut ring, _) = KeyRing::create(&directory, &file, &owner(), None, 5).await.unwrap();
@@ -246,7 +246,7 @@ async fn dedicated_key_is_destroyed_with_its_generation() {
 #[tokio::test]
 async fn only_unused_data_keys_are_dropped() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let file = KeyFile::create(&keys.path().join("keys.json")).unwrap();
     let (mut ring, _) = KeyRing::create(&directory, &file, &owner(), None, 5).await.unwrap();
     let (second, _) = ring.rotate(&directory, &file, None, 6).await.unwrap();
@@ -262,7 +262,7 @@ async fn only_unused_data_keys_are_dropped() {
 #[tokio::test]
 async fn generations_open_only_in_their_place() {
     let (directory, keys) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let directory = DataFolder::open(directory.path()).unwrap();
+    let directory = DataDirectory::open(directory.path()).unwrap();
     let file = KeyFile::create(&keys.path().join("keys.json")).unwrap();
     let (mut ring, _) = KeyRing::create(&directory, &file, &owner(), None, 5).await.unwrap();
     for generation in [1, 2] {

@@ -64,7 +64,7 @@ impl Lint<'_> {
             return true;
         }
         let (known, start) = (self.known(), beginning(pattern));
-        let cannot_tell = match split_item(start) {
+        let is_undecidable = match split_item(start) {
             // Resources are matched by their addresses, of which there is no list.
             Some((id, name)) => {
                 known.upstreams.get(id).is_some_and(|is_listed| !is_listed || name.contains(':'))
@@ -77,7 +77,7 @@ impl Lint<'_> {
         };
         let near = known.tools.range::<str, _>((Bound::Included(start), Bound::Unbounded));
         let mut near = near.take_while(|tool| tool.starts_with(start));
-        cannot_tell || near.any(|tool| !self.spend(1) || pattern.matches(tool))
+        is_undecidable || near.any(|tool| !self.spend(1) || pattern.matches(tool))
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use only1mcp_proto::admin as pb;
 
 use super::check::Lint;
-use crate::call::Call;
+use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::policy::shared::{authorize, changed_view, off_thread};
@@ -19,7 +19,7 @@ const KINDS: [&str; 8] =
 
 pub(crate) async fn lint(
     core: &Arc<Core>,
-    call: &Call,
+    call: &AdminCall,
     message: pb::LintPolicyRequest,
 ) -> Result<pb::LintPolicyResponse, AdminError> {
     let (core, call) = (core.clone(), call.clone());

@@ -55,21 +55,21 @@ impl<'l> Lint<'l> {
         if own.is_unrestricted() || !self.spend(steps(&[own, of_tenant])) {
             return None;
         }
-        let told = |with: String, why: String, because: Vec<RecordName>| {
+        let finding = |with: String, why: String, because: Vec<RecordName>| {
             (Code::Contradiction, format!("its conditions can never hold{with}: {why}"), because)
         };
         if let Some(why) = conflict(&[own]) {
-            return Some(told(String::new(), why, Vec::new()));
+            return Some(finding(String::new(), why, Vec::new()));
         }
         if let Some(why) = conflict(&[own, of_tenant]).filter(|_| conflict(&[of_tenant]).is_none()) {
             let because = vec![self.name("tenant", self.tenant)];
-            return Some(told(" together with the tenant's".to_owned(), why, because));
+            return Some(finding(" together with the tenant's".to_owned(), why, because));
         }
         let mut path = Vec::new();
         let why = self.conflict_along(own, roles, &mut path, &mut BTreeSet::new())?;
         let ids: Vec<&str> = path.iter().map(|(id, _)| id.as_str()).collect();
         let because = path.iter().map(|(id, _)| self.name("role", id)).collect();
-        Some(told(format!(" together with those of role {}", ids.join(" > ")), why, because))
+        Some(finding(format!(" together with those of role {}", ids.join(" > ")), why, because))
     }
 
     /// Leaves in `path` the roles that lead to the conflict. A conflict that exists without `own` is reported at its

@@ -1,6 +1,6 @@
 //! Warnings about denies and restrictions that never decide anything, and about approvals that nobody can give.
 
-use only1mcp_domain::decide::{Action, CallContext, Context, Request, Unknown};
+use only1mcp_domain::decide::{Action, CallContext, Context, Request, UnspecifiedContext};
 use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::model::{
     Approvers, CallConditions, DenyRule, DenySubject, Glob, Permission, RecordName, ToolRestriction,
@@ -120,7 +120,8 @@ impl Lint<'_> {
     fn anybody(&self, may: impl Fn(&Request<'_>) -> bool) -> bool {
         self.state.is_active(self.tenant) != Some(true)
             || self.state.principals_of(self.tenant).any(|principal| {
-                let call = CallContext { unknown: Unknown::ALL, lenient: true, ..CallContext::default() };
+                let call =
+                    CallContext { unknown: UnspecifiedContext::ALL, lenient: true, ..CallContext::default() };
                 let (now, zones) = (self.base.now, &*self.core.ports.zones);
                 !self.spend(STEPS_OF_DECISION)
                     || may(&Request {

@@ -5,8 +5,8 @@ use std::fmt;
 
 use only1mcp_cluster::PersonalPort as _;
 use only1mcp_domain::State;
-use only1mcp_domain::model::{DutyId, TenantStatus};
-use only1mcp_domain::placement::Place;
+use only1mcp_domain::model::{JobId, TenantStatus};
+use only1mcp_domain::placement::TenantPlacement;
 use only1mcp_gateway::{CallsByName, Health, LATENCY_BUCKETS_MS, UpstreamCalls};
 use prometheus_client::encoding::EncodeMetric;
 use prometheus_client::metrics::MetricType;
@@ -55,9 +55,9 @@ impl Sources {
         let series = tenants.filter(|tenant| tenant.status == TenantStatus::Active).filter_map(|tenant| {
             let runs_here = match places.get(&tenant.id) {
                 None => true,
-                Some(Place::Nodes(nodes)) => nodes.contains(&self.handle.node()),
+                Some(TenantPlacement::Nodes(nodes)) => nodes.contains(&self.handle.node()),
                 // That cluster is responsible for the tenant's availability.
-                Some(Place::Cluster(_)) => return None,
+                Some(TenantPlacement::Cluster(_)) => return None,
             };
             let serves = is_ready && runs_here && self.personal.serves(state, &tenant.id).is_ok();
             Some(([("tenant", tenant.id.as_str())], ConstGauge::new(u32::from(serves))))
@@ -79,21 +79,21 @@ impl Sources {
 }
 
 fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
-    let failing = state.duties.iter().filter(|(_, duty)| duty.attempts > 0).filter_map(|(id, duty)| {
+    let failing = state.singleton_jobs.iter().filter(|(_, job)| job.attempts > 0).filter_map(|(id, job)| {
         let (kind, tenant, id, is_enabled) = match id {
-            DutyId::Sink { tenant, sink } => {
+            JobId::Sink { tenant, sink } => {
                 let record = state.plain.sinks.get(&(tenant.clone(), sink.clone()))?;
                 ("sink", tenant, sink.as_str(), record.value.enabled)
             }
-            DutyId::Webhook { tenant, webhook } => {
+            JobId::Webhook { tenant, webhook } => {
                 let record = state.webhooks.get(&(tenant.clone(), webhook.clone()))?;
                 ("webhook", tenant, webhook.as_str(), record.value.enabled)
             }
-            DutyId::Retention | DutyId::Watch { .. } => return None,
+            JobId::Retention | JobId::Watch { .. } => return None,
         };
         let is_due = is_enabled && state.tenants.get(tenant)?.value.status != TenantStatus::Closed;
         is_due.then(|| {
-            ([("kind", kind), ("tenant", tenant.as_str()), ("id", id)], ConstGauge::new(duty.attempts))
+            ([("kind", kind), ("tenant", tenant.as_str()), ("id", id)], ConstGauge::new(job.attempts))
         })
     });
     let help = "Consecutive failures of a failing sink or webhook, as last reported to the cluster";

@@ -7,10 +7,10 @@ use super::*;
 #[tokio::test]
 async fn nodes_recognize_each_other_by_name() {
     let cluster = Cluster::new();
-    let (one, two) = (keeper(&cluster.node("n1")), keeper(&cluster.node("n2")));
+    let (one, two) = (cert_store(&cluster.node("n1")), cert_store(&cluster.node("n2")));
     let port = Port::of_node(&one).await;
     assert_eq!(port.greet(&connector(&two), &named("n1")).await.unwrap(), "node n2");
-    assert_eq!(port.greet(&connector(&two), &Expect::AnyNode).await.unwrap(), "node n2");
+    assert_eq!(port.greet(&connector(&two), &ExpectedPeer::AnyNode).await.unwrap(), "node n2");
     let refused = port.greet(&connector(&two), &named("n3")).await.unwrap_err();
     assert!(refused.contains("is not the node it should be"), "{refused}");
 }
@@ -18,17 +18,17 @@ async fn nodes_recognize_each_other_by_name() {
 #[tokio::test]
 async fn certificates_of_another_authority_are_refused() {
     let (ours, theirs) = (Cluster::new(), Cluster::new());
-    let our_node = keeper(&ours.node("n1"));
+    let our_node = cert_store(&ours.node("n1"));
     let port = Port::of_node(&our_node).await;
     // The other cluster's node does not trust this cluster.
-    let stranger = keeper(&theirs.node("n2"));
+    let stranger = cert_store(&theirs.node("n2"));
     port.greet(&connector(&stranger), &named("n1")).await.unwrap_err();
     // It is configured to trust this cluster, but this cluster does not trust its certificate.
     let pretender = TlsFiles { ca: ours.files("n1").ca, ..theirs.files("n2") };
-    port.greet(&connector(&keeper(&pretender)), &named("n1")).await.unwrap_err();
+    port.greet(&connector(&cert_store(&pretender)), &named("n1")).await.unwrap_err();
     // A server of the other cluster with the right name is refused, too.
     theirs.node("n1");
-    let fake = Port::of_node(&keeper(&theirs.files("n1"))).await;
+    let fake = Port::of_node(&cert_store(&theirs.files("n1"))).await;
     let refused = fake.greet(&connector(&our_node), &named("n1")).await.unwrap_err();
     assert!(refused.contains("is not the node it should be"), "{refused}");
 }
@@ -36,13 +36,13 @@ async fn certificates_of_another_authority_are_refused() {
 #[tokio::test]
 async fn administrators_are_refused_on_node_ports() {
     let cluster = Cluster::new();
-    let (node, admin) = (keeper(&cluster.node("n1")), keeper(&cluster.admin("ana")));
+    let (node, admin) = (cert_store(&cluster.node("n1")), cert_store(&cluster.admin("ana")));
     let port = Port::of_node(&node).await;
     // The certificate is valid, but the port accepts only nodes.
     port.greet(&connector(&admin), &named("n1")).await.unwrap_err();
     // It cannot be used by a server, because it is a client's certificate.
     let fake = Port::of_node(&admin).await;
-    fake.greet(&connector(&node), &Expect::AnyNode).await.unwrap_err();
+    fake.greet(&connector(&node), &ExpectedPeer::AnyNode).await.unwrap_err();
 }
 
 #[tokio::test]
@@ -51,7 +51,7 @@ async fn ports_ask_for_certificates_as_configured() {
     let files = cluster.node("n1");
     let admin = cluster.admin("ana");
     let stranger = other.admin("eve");
-    let node = keeper(&files);
+    let node = cert_store(&files);
     let open = |clients| Port::open(&node, clients, anyone(), AcceptLimits::default());
 
     let optional = open(ClientCertificate::Optional).await;
@@ -72,7 +72,7 @@ async fn ports_ask_for_certificates_as_configured() {
 #[tokio::test]
 async fn unfinished_handshake_delays_others_only_briefly() {
     let cluster = Cluster::new();
-    let (one, two) = (keeper(&cluster.node("n1")), keeper(&cluster.node("n2")));
+    let (one, two) = (cert_store(&cluster.node("n1")), cert_store(&cluster.node("n2")));
     let limits = AcceptLimits { handshake_ms_max: 300, handshakes_max: 1 };
     let port = Port::open(&one, ClientCertificate::Required, nodes_only(), limits).await;
     let _silent = TcpStream::connect(port.address).await.unwrap();
@@ -85,7 +85,7 @@ async fn unfinished_handshake_delays_others_only_briefly() {
 async fn checking_client_certificates_requires_roots() {
     let cluster = Cluster::new();
     let files = TlsFiles { ca: None, ..cluster.node("n1") };
-    let refused = ServerTls::new(keeper(&files), ClientCertificate::Optional, &[]).unwrap_err();
+    let refused = ServerTls::new(cert_store(&files), ClientCertificate::Optional, &[]).unwrap_err();
     assert!(matches!(refused, TlsError::NoRoots));
-    ServerTls::new(keeper(&files), ClientCertificate::None, &[]).unwrap();
+    ServerTls::new(cert_store(&files), ClientCertificate::None, &[]).unwrap();
 }

@@ -18,7 +18,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::*;
 use crate::host::HostClock;
-use crate::pki::{Authority, CertIdentity, ClientSubject, NodeSubject, Overwrite, PkiFolder, Validity};
+use crate::pki::{Authority, CertIdentity, ClientSubject, NodeSubject, Overwrite, PkiDirectory, Validity};
 
 /// An authority in its own directory, with all certificates that it issues.
 struct Cluster {
@@ -33,8 +33,8 @@ impl Cluster {
         cluster
     }
 
-    fn directory(&self) -> PkiFolder {
-        PkiFolder::new(self.dir.path())
+    fn directory(&self) -> PkiDirectory {
+        PkiDirectory::new(self.dir.path())
     }
 
     /// (Re)issues a node's certificate.
@@ -45,7 +45,7 @@ impl Cluster {
             ips: vec!["127.0.0.1".parse().unwrap()],
         };
         let issued = self.directory().authority().unwrap().issue_node(&subject, validity()).unwrap();
-        PkiFolder::save_issued(self.dir.path(), name, &issued, Overwrite::Replace).unwrap();
+        PkiDirectory::save_issued(self.dir.path(), name, &issued, Overwrite::Replace).unwrap();
         self.files(name)
     }
 
@@ -55,7 +55,7 @@ impl Cluster {
             principal: PrincipalId::new(principal).unwrap(),
         };
         let issued = self.directory().authority().unwrap().issue_client(&subject, validity()).unwrap();
-        PkiFolder::save_issued(self.dir.path(), principal, &issued, Overwrite::Replace).unwrap();
+        PkiDirectory::save_issued(self.dir.path(), principal, &issued, Overwrite::Replace).unwrap();
         self.files(principal)
     }
 
@@ -73,17 +73,17 @@ fn validity() -> Validity {
     Validity::new(TimestampMs(HostClock.now_ms()), 2).unwrap()
 }
 
-fn keeper(files: &TlsFiles) -> Arc<Keeper> {
-    Keeper::load(files.clone()).unwrap()
+fn cert_store(files: &TlsFiles) -> Arc<CertificateStore> {
+    CertificateStore::load(files.clone()).unwrap()
 }
 
 /// Returns a connector with a short timeout.
-fn connector(keeper: &Arc<Keeper>) -> NodeConnector {
-    NodeConnector::new(Arc::clone(keeper), 2_000)
+fn connector(cert_store: &Arc<CertificateStore>) -> NodeConnector {
+    NodeConnector::new(Arc::clone(cert_store), 2_000)
 }
 
-fn named(name: &str) -> Expect {
-    Expect::Node(name.to_owned())
+fn named(name: &str) -> ExpectedPeer {
+    ExpectedPeer::Node(name.to_owned())
 }
 
 fn anyone() -> Admit {
@@ -102,7 +102,7 @@ struct Port {
 
 impl Port {
     async fn open(
-        keeper: &Arc<Keeper>,
+        cert_store: &Arc<CertificateStore>,
         clients: ClientCertificate,
         admit: Admit,
         limits: AcceptLimits,
@@ -110,7 +110,7 @@ impl Port {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let stop = CancellationToken::new();
-        let tls = ServerTls::new(Arc::clone(keeper), clients, &["h2"]).unwrap();
+        let tls = ServerTls::new(Arc::clone(cert_store), clients, &["h2"]).unwrap();
         let mut incoming = accept(listener, Some(tls), admit, limits, stop.clone());
         tokio::spawn(async move {
             while let Some(Ok(mut io)) = incoming.next().await {
@@ -125,13 +125,13 @@ impl Port {
         Self { address, _stop: stop.drop_guard() }
     }
 
-    async fn of_node(keeper: &Arc<Keeper>) -> Self {
-        Self::open(keeper, ClientCertificate::Required, nodes_only(), AcceptLimits::default()).await
+    async fn of_node(cert_store: &Arc<CertificateStore>) -> Self {
+        Self::open(cert_store, ClientCertificate::Required, nodes_only(), AcceptLimits::default()).await
     }
 
     /// Connects as a node and returns the port's greeting. With TLS 1.3 a client learns only when it reads that it was
     /// refused.
-    async fn greet(&self, connector: &NodeConnector, expect: &Expect) -> Result<String, String> {
+    async fn greet(&self, connector: &NodeConnector, expect: &ExpectedPeer) -> Result<String, String> {
         let mut stream =
             connector.connect(&self.address.to_string(), expect).await.map_err(|error| error.to_string())?;
         let mut text = String::new();

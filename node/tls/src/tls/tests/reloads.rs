@@ -7,7 +7,7 @@ use super::*;
 #[tokio::test]
 async fn new_certificate_is_used_for_the_next_connection() {
     let cluster = Cluster::new();
-    let (one, two) = (keeper(&cluster.node("n1")), keeper(&cluster.node("n2")));
+    let (one, two) = (cert_store(&cluster.node("n1")), cert_store(&cluster.node("n2")));
     let port = Port::of_node(&one).await;
     assert!(!one.reload().await.unwrap(), "nothing changed");
     let before = one.certificate_der();
@@ -22,7 +22,7 @@ async fn new_certificate_is_used_for_the_next_connection() {
 #[tokio::test(start_paused = true)]
 async fn changed_files_are_reloaded() {
     let cluster = Cluster::new();
-    let one = keeper(&cluster.node("n1"));
+    let one = cert_store(&cluster.node("n1"));
     let before = one.certificate_der();
     let stop = CancellationToken::new();
     let watching = tokio::spawn(Arc::clone(&one).watch(stop.clone()));
@@ -43,7 +43,7 @@ async fn changed_files_are_reloaded() {
 async fn invalid_file_is_not_used_and_reported_once() {
     let cluster = Cluster::new();
     let files = cluster.node("n1");
-    let (one, two) = (keeper(&files), keeper(&cluster.node("n2")));
+    let (one, two) = (cert_store(&files), cert_store(&cluster.node("n2")));
     let port = Port::of_node(&one).await;
     let good = fs::read(&files.certificate).unwrap();
 
@@ -70,7 +70,7 @@ async fn too_large_file_is_refused() {
     let cluster = Cluster::new();
     let files = cluster.node("n1");
     fs::write(files.ca.as_ref().unwrap(), vec![b'\n'; (1 << 20) + 1]).unwrap();
-    assert!(matches!(Keeper::load(files), Err(TlsError::BadFile { .. })));
+    assert!(matches!(CertificateStore::load(files), Err(TlsError::BadFile { .. })));
 }
 
 /// Performs a rotation as the operator does, one file at a time. After each step both nodes can still connect to each
@@ -85,7 +85,7 @@ async fn nodes_stay_connected_during_a_rotation() {
         bundle
     };
     let files = |name: &str| TlsFiles { ca: Some(install(name)), ..cluster.node(name) };
-    let (one, two) = (keeper(&files("n1")), keeper(&files("n2")));
+    let (one, two) = (cert_store(&files("n1")), cert_store(&files("n2")));
     let (port_one, port_two) = (Port::of_node(&one).await, Port::of_node(&two).await);
     let both_ways = async || {
         assert_eq!(port_one.greet(&connector(&two), &named("n1")).await.unwrap(), "node n2");
@@ -115,5 +115,5 @@ async fn nodes_stay_connected_during_a_rotation() {
     }
     // The old root is not trusted anymore, so a certificate that it issued is refused.
     let stale = TlsFiles { certificate: old("old.pem"), key: old("old-key.pem"), ca: Some(install("old")) };
-    port_one.greet(&connector(&keeper(&stale)), &named("n1")).await.unwrap_err();
+    port_one.greet(&connector(&cert_store(&stale)), &named("n1")).await.unwrap_err();
 }

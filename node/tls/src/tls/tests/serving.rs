@@ -65,7 +65,7 @@ async fn tls_stream(
 async fn requests_carry_the_clients_identity_in_both_http_versions() {
     let cluster = Cluster::new();
     let (files, admin) = (cluster.node("n1"), cluster.admin("ana"));
-    let tls = ServerTls::new(keeper(&files), ClientCertificate::Optional, &["h2", "http/1.1"]).unwrap();
+    let tls = ServerTls::new(cert_store(&files), ClientCertificate::Optional, &["h2", "http/1.1"]).unwrap();
     let site = site(Some(tls), HttpLimits::default()).await;
 
     let stream = tls_stream(&site, &files, &admin, "http/1.1").await;

@@ -14,7 +14,9 @@ use crate::command::Via;
 use crate::ids::{Digest, PrincipalId, RuleId, TenantId};
 use crate::limits;
 use crate::lookup::records_of_tenant;
-use crate::model::{AccessOffer, Approval, ApprovalChange, ApprovalStatus, Confidential, Glob, Wanted};
+use crate::model::{
+    AccessOffer, Approval, ApprovalChange, ApprovalStatus, ApprovalSubject, Confidential, Glob,
+};
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
 
@@ -33,7 +35,7 @@ pub(super) fn park(
     let found = found.filter(|found| found.value.require_approval && found.value.tools.matches(item));
     let found = found.ok_or_else(|| not_found("restriction that asks for an approval", rule.as_str()))?;
     let lasts_ms = Some(found.value.approval_ms).filter(|ms| *ms > 0).unwrap_or(limits::APPROVAL_MS);
-    let wanted = Wanted::Call { item: item.to_owned(), digest };
+    let wanted = ApprovalSubject::Call { item: item.to_owned(), digest };
     let new = Approval {
         ends_at: change.now().plus_ms(lasts_ms),
         secrets: secrets.clone(),
@@ -46,19 +48,21 @@ pub(super) fn park(
 pub(super) fn ask(
     change: &mut Change<'_>,
     request: &ApprovalChange,
-    wanted: &Wanted,
+    wanted: &ApprovalSubject,
     for_ms: u64,
     reason: &str,
 ) -> Result<Report, Rejection> {
     let (state, tenant, asker) = (&*change.state, &request.tenant, &change.actor().principal);
     filled("reason", reason, limits::APPROVAL_REASON_BYTES_MAX)?;
     match wanted {
-        Wanted::Role(id) | Wanted::BreakGlass(id) => role::known(state, tenant, id)?,
-        Wanted::Tool(item) => {
+        ApprovalSubject::Role(id) | ApprovalSubject::BreakGlass(id) => role::known(state, tenant, id)?,
+        ApprovalSubject::Tool(item) => {
             let is_one = Glob::new(item).is_ok_and(|glob| glob.is_exact()) && item.contains("__");
             ensure(is_one, "tool", "is not the name of one tool, as UPSTREAM__NAME")?;
         }
-        Wanted::Call { .. } => return Err(invalid("wanted", "is a call: make it, and it is parked")),
+        ApprovalSubject::Call { .. } => {
+            return Err(invalid("wanted", "is a call: make it, and it is parked"));
+        }
     }
     let offer = state.offer_for((tenant, asker), wanted, for_ms)?;
     let mut new = Approval {
@@ -67,7 +71,7 @@ pub(super) fn ask(
         ..waiting(change, request, wanted.clone(), ((&offer.value.id).into(), offer.revision))
     };
     check_new(change, &new)?;
-    let breaks_glass = matches!(wanted, Wanted::BreakGlass(_));
+    let breaks_glass = matches!(wanted, ApprovalSubject::BreakGlass(_));
     if breaks_glass {
         grants::give(change, &mut new, for_ms)?;
     }
@@ -80,7 +84,7 @@ impl State {
     pub fn offer_for<'s>(
         &'s self,
         (tenant, asker): (&'s TenantId, &PrincipalId),
-        wanted: &Wanted,
+        wanted: &ApprovalSubject,
         for_ms: u64,
     ) -> Result<&'s Versioned<AccessOffer>, Rejection> {
         let offers: Vec<_> = records_of_tenant(&self.plain.access_offers, tenant)
@@ -97,7 +101,7 @@ impl State {
 fn waiting(
     change: &Change<'_>,
     request: &ApprovalChange,
-    wanted: Wanted,
+    wanted: ApprovalSubject,
     (rule, rule_revision): (RuleId, u64),
 ) -> Approval {
     Approval {
@@ -127,7 +131,7 @@ fn check_new(change: &Change<'_>, new: &Approval) -> Check {
     let id = new.id.as_str();
     let is_plain = id.len() <= limits::SLUG_BYTES_MAX && id.bytes().all(|byte| byte.is_ascii_alphanumeric());
     ensure(is_plain, "id", "is part of an address: use letters and digits")?;
-    let is_call = matches!(new.wanted, Wanted::Call { .. });
+    let is_call = matches!(new.wanted, ApprovalSubject::Call { .. });
     // A denied call stays denied until its approval expires. Users may repeat an access request with a better reason.
     let is_equal = |old: &&Approval| {
         old.wanted == new.wanted
@@ -139,7 +143,7 @@ fn check_new(change: &Change<'_>, new: &Approval) -> Check {
         return Err(already_exists(Approval::NAME, old.id.as_str()));
     }
     // Agents that exhaust these limits must not block break-glass access, which the limit on grants bounds instead.
-    if matches!(new.wanted, Wanted::BreakGlass(_)) {
+    if matches!(new.wanted, ApprovalSubject::BreakGlass(_)) {
         return Ok(());
     }
     let own = state.approvals_of(tenant, &new.principal).count();

@@ -9,7 +9,9 @@ use crate::apply::kinds::tenant::not_found;
 use crate::apply::validate::{Check, ensure, text};
 use crate::ids::{PrincipalId, TenantId};
 use crate::limits;
-use crate::model::{Approval, ApprovalChange, ApprovalStatus, Approvers, Confidential, Permission, Wanted};
+use crate::model::{
+    Approval, ApprovalChange, ApprovalStatus, ApprovalSubject, Approvers, Confidential, Permission,
+};
 use crate::outcome::Rejection;
 use crate::standing::CallerId;
 use crate::state::State;
@@ -59,7 +61,7 @@ pub(super) fn decide(
     ensure(old.status == ApprovalStatus::Waiting, "approval", &format!("is {} already", old.status.name()))?;
     text("reason", reason, limits::APPROVAL_REASON_BYTES_MAX)?;
     ensure(approves || !reason.is_empty(), "reason", "is empty: say why it is refused")?;
-    let is_call = matches!(old.wanted, Wanted::Call { .. });
+    let is_call = matches!(old.wanted, ApprovalSubject::Call { .. });
     let offer = change.state.plain.access_offers.get(&(old.tenant.clone(), (&old.rule).into()));
     let is_offered =
         is_call || offer.is_some_and(|offer| is_asker(change.state, &offer.value, &old.principal));

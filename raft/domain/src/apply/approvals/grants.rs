@@ -9,7 +9,7 @@ use crate::apply::validate::{Check, at_most, ensure, invalid};
 use crate::audit::event_digest;
 use crate::ids::{GrantId, RoleId};
 use crate::model::{
-    Approval, ApprovalStatus, Constraints, Glob, Grant, Permission, Role, StandingApproval, Wanted,
+    Approval, ApprovalStatus, ApprovalSubject, Constraints, Glob, Grant, Permission, Role, StandingApproval,
 };
 use crate::outcome::Rejection;
 
@@ -23,11 +23,11 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
         })
     };
     let (role, approves) = match &approval.wanted {
-        Wanted::Role(role) | Wanted::BreakGlass(role) => (role.clone(), None),
-        Wanted::Tool(item) => {
+        ApprovalSubject::Role(role) | ApprovalSubject::BreakGlass(role) => (role.clone(), None),
+        ApprovalSubject::Tool(item) => {
             (own_role(change, approval, item, vec![Permission::ToolExecute(one_tool(item)?)])?, None)
         }
-        Wanted::Call { item, .. } => {
+        ApprovalSubject::Call { item, .. } => {
             let standing = StandingApproval { rule: approval.rule.clone(), tools: one_tool(item)? };
             (own_role(change, approval, "standing", Vec::new())?, Some(standing))
         }

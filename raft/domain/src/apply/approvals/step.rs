@@ -9,7 +9,7 @@ use crate::apply::records::{Kind as _, fits_row};
 use crate::apply::validate::ensure;
 use crate::ids::{PrincipalId, RoleId, TenantId};
 use crate::limits;
-use crate::model::{AccessOffer, Approval, ApprovalChange, ApprovalStep, Wanted};
+use crate::model::{AccessOffer, Approval, ApprovalChange, ApprovalStep, ApprovalSubject};
 use crate::outcome::Rejection;
 use crate::standing::CallerId;
 use crate::state::State;
@@ -61,8 +61,9 @@ pub(super) fn is_member(state: &State, tenant: &TenantId, principal: &PrincipalI
 /// Whether the principal may use the offer. A role obtained by break-glass does not count, or it could renew itself.
 pub(super) fn is_asker(state: &State, offer: &AccessOffer, principal: &PrincipalId) -> bool {
     let (tenant, askers) = (&offer.tenant, &offer.askers);
-    let taken =
-        state.approvals_of(tenant, principal).filter(|one| matches!(one.wanted, Wanted::BreakGlass(_)));
+    let taken = state
+        .approvals_of(tenant, principal)
+        .filter(|one| matches!(one.wanted, ApprovalSubject::BreakGlass(_)));
     let taken: Vec<_> = taken.filter_map(|one| one.grant.as_ref()).collect();
     askers.is_empty()
         || grants(state, tenant, principal, state.log_time)

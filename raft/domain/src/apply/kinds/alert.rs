@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
-use crate::apply::duty;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::{alert_instance, sink};
 use crate::apply::records::{Kind, sum, texts};
+use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list_of, one_of, text, time_window};
 use crate::audit::{FIELDS, FieldFilter, Severity, is_field};
 use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::alert::FIRST_USES_MAX;
-use crate::model::{Alert, Permission, TimeWindow, Watch, fill_template};
+use crate::model::{Alert, AlertSource, Permission, TimeWindow, fill_template};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -36,7 +36,7 @@ impl Alert {
     fn check_fields_named(&self) -> Check {
         let of_events = self.watch().reads_events();
         let own: &[&str] =
-            if self.watch().is_of_approvals() { &Watch::APPROVAL_FIELDS } else { &MEASUREMENT_FIELDS };
+            if self.watch().is_of_approvals() { &AlertSource::APPROVAL_FIELDS } else { &MEASUREMENT_FIELDS };
         let is_known = |name: &str| if of_events { is_field(name) } else { own.contains(&name) };
         let unknown = format!(
             "names an unknown field; there are {}",
@@ -56,11 +56,11 @@ impl Alert {
 
     fn check_numbers(&self) -> Check {
         let (threshold_max, window_days_max) = match self.watch() {
-            Watch::Events => (THRESHOLD_MAX, 1),
-            Watch::FirstUse => (0, 365),
-            Watch::Budget | Watch::Certificate => (THRESHOLD_MAX, 0),
-            Watch::SinkLag | Watch::NodeLost => (0, 1),
-            Watch::Approval | Watch::BreakGlass => (0, 0),
+            AlertSource::Events => (THRESHOLD_MAX, 1),
+            AlertSource::FirstUse => (0, 365),
+            AlertSource::Budget | AlertSource::Certificate => (THRESHOLD_MAX, 0),
+            AlertSource::SinkLag | AlertSource::NodeLost => (0, 1),
+            AlertSource::Approval | AlertSource::BreakGlass => (0, 0),
         };
         let beyond = |max: u64, unit| {
             if max == 0 {
@@ -137,7 +137,7 @@ impl Kind for Alert {
         text("id", self.id.as_str(), ID_BYTES_MAX)?;
         ensure(!self.id.as_str().contains('/'), "id", "holds a slash")?;
         let has_approvals = state.feature_level() >= limits::FEATURE_LEVEL_POLICY;
-        let known = Watch::ALL.iter().filter(|watch| has_approvals || !watch.is_of_approvals());
+        let known = AlertSource::ALL.iter().filter(|watch| has_approvals || !watch.is_of_approvals());
         one_of("watch", &self.watch, &known.map(|watch| watch.name()).collect::<Vec<_>>())?;
         ensure(
             old.is_none_or(|old| old.watch() == self.watch()),
@@ -147,11 +147,11 @@ impl Kind for Alert {
         let all =
             of_tenant(&state.plain.alerts, &self.tenant).filter(|other| other.id != self.id).chain([self]);
         at_most(
-            all.filter(|alert| alert.watch() == Watch::FirstUse).count(),
+            all.filter(|alert| alert.watch() == AlertSource::FirstUse).count(),
             FIRST_USES_MAX.0,
             "alerts on first uses in one tenant",
         )?;
-        let is_of_cluster = matches!(self.watch(), Watch::NodeLost | Watch::Certificate);
+        let is_of_cluster = matches!(self.watch(), AlertSource::NodeLost | AlertSource::Certificate);
         ensure(
             !is_of_cluster || (self.tenant.is_system() && self.tenants.is_empty()),
             "watch",
@@ -160,7 +160,7 @@ impl Kind for Alert {
         if self.watch().is_of_approvals() {
             sink::selection(&self.tenant, &self.tenants, &BTreeMap::new())?;
             self.check_fields_named()?;
-            FieldFilter::parse(&self.filter, &Watch::APPROVAL_FIELDS)
+            FieldFilter::parse(&self.filter, &AlertSource::APPROVAL_FIELDS)
                 .map_err(|why| invalid("filter", why))?;
         } else {
             sink::selection(&self.tenant, &self.tenants, &self.filter)?;
@@ -202,14 +202,14 @@ impl Kind for Alert {
         if old.is_none() {
             // Detecting a first use requires the full history.
             let cursor =
-                if self.watch() == Watch::FirstUse { AuditIndex(0) } else { change.state.chain.index };
-            duty::create(change, self.duty(), cursor);
+                if self.watch() == AlertSource::FirstUse { AuditIndex(0) } else { change.state.chain.index };
+            singleton_job::create(change, self.job(), cursor);
         }
         Ok(report)
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
-        change.remove_duty(&self.duty());
+        change.remove_job(&self.job());
         alert_instance::forget(change, self);
         report
     }

@@ -2,28 +2,31 @@
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
-use crate::apply::duty;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::records::{Kind, texts};
+use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, ensure, invalid, list, text};
 use crate::audit::Severity;
-use crate::command::DutyProgress;
+use crate::command::JobProgress;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
 use crate::model::alert::FIRST_USES_MAX;
-use crate::model::{Alert, AlertStep, Findings, Matter, Permission};
+use crate::model::{Alert, AlertEvaluation, AlertInstance, AlertStep, Permission};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-pub(in crate::apply) fn report(change: &mut Change<'_>, found: &Findings) -> Result<Report, Rejection> {
-    let Findings { tenant, fence, cursor, open, forgotten, notice, .. } = found;
+pub(in crate::apply) fn report(
+    change: &mut Change<'_>,
+    found: &AlertEvaluation,
+) -> Result<Report, Rejection> {
+    let AlertEvaluation { tenant, fence, cursor, open, forgotten, notice, .. } = found;
     let alert = change.state.plain.alerts.get(&(tenant.clone(), found.alert.clone()));
     let alert = alert.ok_or_else(|| not_found("alert", found.alert.as_str()))?.value.clone();
-    duty::advance(
+    singleton_job::advance(
         change,
-        &DutyProgress {
-            duty: alert.duty(),
+        &JobProgress {
+            job: alert.job(),
             fence: *fence,
             cursor: *cursor,
             attempts: 0,
@@ -33,47 +36,47 @@ pub(in crate::apply) fn report(change: &mut Change<'_>, found: &Findings) -> Res
     list("matters", open.len().saturating_add(forgotten.len()))?;
     for id in forgotten {
         ensure(id.as_str().starts_with(&format!("{}/", alert.id)), "forgotten", "is another alert's")?;
-        change.remove::<Matter>(&(tenant.clone(), id.clone()));
+        change.remove::<AlertInstance>(&(tenant.clone(), id.clone()));
     }
-    open.iter().try_for_each(|matter| keep(change, &alert, matter, 0))?;
-    let Some((step, matter)) = notice else { return Ok(Report::silent()) };
-    keep(change, &alert, matter, 1)?;
+    open.iter().try_for_each(|instance| keep(change, &alert, instance, 0))?;
+    let Some((step, instance)) = notice else { return Ok(Report::silent()) };
+    keep(change, &alert, instance, 1)?;
     if *step == AlertStep::Resolve {
-        change.remove::<Matter>(&matter.key());
+        change.remove::<AlertInstance>(&instance.key());
     }
-    let payload = Object::new().text("text", matter.counted(&matter.text)).texts("sinks", &alert.sinks);
+    let payload = Object::new().text("text", instance.counted(&instance.text)).texts("sinks", &alert.sinks);
     Ok(Report::changed(None, Some(payload.bounded()))
         .severity(Severity::parse(&alert.severity).unwrap_or(Severity::Warning))
-        .detail("count", matter.count.to_string())
-        .detail("opened_at_ms", matter.opened_at_ms.to_string())
-        .detail("subject", &*matter.subject)
-        .detail("title", matter.counted(&matter.title)))
+        .detail("count", instance.count.to_string())
+        .detail("opened_at_ms", instance.opened_at_ms.to_string())
+        .detail("subject", &*instance.subject)
+        .detail("title", instance.counted(&instance.title)))
 }
 
 /// Notifications are numbered, so one that is proposed twice is sent once.
-fn keep(change: &mut Change<'_>, alert: &Alert, matter: &Matter, new_notices: u32) -> Check {
-    let is_own = matter.key() == (alert.tenant.clone(), RecordId::under(&alert.id, &matter.subject))
-        && matter.alert == alert.id;
+fn keep(change: &mut Change<'_>, alert: &Alert, instance: &AlertInstance, new_notices: u32) -> Check {
+    let is_own = instance.key() == (alert.tenant.clone(), RecordId::under(&alert.id, &instance.subject))
+        && instance.alert == alert.id;
     ensure(is_own, "matter", "is another alert's")?;
-    text("subject", &matter.subject, limits::EVENT_TEXT_BYTES_MAX)?;
-    text("title", &matter.title, limits::LABEL_BYTES_MAX)?;
-    text("text", &matter.text.replace('\n', " "), limits::ALERT_TEXT_BYTES_MAX)?;
-    let given = change.state.plain.matters.get(&matter.key()).map_or(0, |old| old.value.notices);
-    ensure(matter.notices == given.saturating_add(new_notices), "notices", "is not the next number")?;
-    change.put(matter.clone());
-    at_most(Matter::count(change.state, &alert.tenant), Matter::BOUND.0, Matter::BOUND.1)
+    text("subject", &instance.subject, limits::EVENT_TEXT_BYTES_MAX)?;
+    text("title", &instance.title, limits::LABEL_BYTES_MAX)?;
+    text("text", &instance.text.replace('\n', " "), limits::ALERT_TEXT_BYTES_MAX)?;
+    let given = change.state.plain.alert_instances.get(&instance.key()).map_or(0, |old| old.value.notices);
+    ensure(instance.notices == given.saturating_add(new_notices), "notices", "is not the next number")?;
+    change.put(instance.clone());
+    at_most(AlertInstance::count(change.state, &alert.tenant), AlertInstance::BOUND.0, AlertInstance::BOUND.1)
 }
 
 pub(super) fn forget(change: &mut Change<'_>, alert: &Alert) {
-    let keys: Vec<_> = change.state.matters_of(alert).into_iter().map(Kind::key).collect();
-    keys.iter().for_each(|key| change.remove::<Matter>(key));
+    let keys: Vec<_> = change.state.alert_instances_of(alert).into_iter().map(Kind::key).collect();
+    keys.iter().for_each(|key| change.remove::<AlertInstance>(key));
 }
 
-impl Kind for Matter {
+impl Kind for AlertInstance {
     const NAME: &'static str = "matter";
     const PERMISSION: Permission = Permission::GlobalAdmin;
     const BOUND: (usize, &'static str) = (
-        (limits::MATTERS_PER_ALERT_MAX + 1) * limits::ALERTS_PER_TENANT_MAX
+        (limits::INSTANCES_PER_ALERT_MAX + 1) * limits::ALERTS_PER_TENANT_MAX
             + FIRST_USES_MAX.0 * FIRST_USES_MAX.1,
         "open matters in one tenant",
     );

@@ -6,7 +6,7 @@ use crate::apply::validate::{Check, invalid};
 use crate::ids::{Digest, PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::{Lookup, of_tenant};
-use crate::model::{Approval, Approvers, Permission, Wanted};
+use crate::model::{Approval, ApprovalSubject, Approvers, Permission};
 use crate::state::State;
 
 impl State {
@@ -46,7 +46,7 @@ impl State {
     /// Returns the approvers and the revision of the restriction or offer behind an approval.
     pub(in crate::apply) fn rule_of(&self, approval: &Approval) -> Option<(&Approvers, u64)> {
         let (tenant, rule) = (approval.tenant.clone(), &approval.rule);
-        if matches!(approval.wanted, Wanted::Call { .. }) {
+        if matches!(approval.wanted, ApprovalSubject::Call { .. }) {
             return self
                 .restrictions
                 .get(&(tenant, rule.clone()))
@@ -67,7 +67,7 @@ impl State {
 
 impl Approval {
     pub fn is_of_call(&self, called: &str, of_arguments: Digest) -> bool {
-        matches!(&self.wanted, Wanted::Call { item, digest } if item == called && *digest == of_arguments)
+        matches!(&self.wanted, ApprovalSubject::Call { item, digest } if item == called && *digest == of_arguments)
     }
 }
 
@@ -97,8 +97,11 @@ impl Kind for Approval {
     }
 
     fn describe(&self, _level: u32) -> String {
-        let digest =
-            if let Wanted::Call { digest, .. } = &self.wanted { Some(digest.to_string()) } else { None };
+        let digest = if let ApprovalSubject::Call { digest, .. } = &self.wanted {
+            Some(digest.to_string())
+        } else {
+            None
+        };
         Object::new()
             .text("id", &self.id)
             .text("principal", &self.principal)

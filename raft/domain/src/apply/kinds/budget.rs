@@ -109,9 +109,9 @@ fn report_reached_levels(change: &mut Change<'_>, budget: &Budget, report: Repor
     let first =
         AccountKey { tenant: budget.tenant.clone(), limit, subject: "".into(), start: TimestampMs(0) };
     let reached: Vec<AccountKey> = change.state.accounts_with_new_levels(&first).cloned().collect();
-    let reported = reached.iter().take(limits::LEVELS_TOLD_MAX);
+    let reported = reached.iter().take(limits::LEVELS_REPORTED_MAX);
     reported.for_each(|key| change.touch(key));
-    match reached.len().saturating_sub(limits::LEVELS_TOLD_MAX) {
+    match reached.len().saturating_sub(limits::LEVELS_REPORTED_MAX) {
         0 => report,
         more => report.detail("levels_not_told", more.to_string()),
     }

@@ -50,9 +50,9 @@ use crate::ids::{
     TenantId, UpstreamId, WebhookId,
 };
 use crate::model::{
-    AccessOffer, Alert, AnyRecord, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule, Grant, Link,
-    LoginPolicy, Mask, Matter, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink,
-    Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
+    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule,
+    Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender,
+    Sink, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};

@@ -12,12 +12,12 @@ use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{Glob, Permission};
 use crate::outcome::Rejection;
-use crate::price::{Currency, FREE_CALLS, Fault, Meter, PriceEntry, PriceLine, PriceSubject};
+use crate::price::{Currency, FREE_CALLS, Meter, PriceEntry, PriceLine, PriceSubject, ValidationError};
 use crate::state::State;
 use crate::time::TimestampMs;
 
-impl From<Fault> for Rejection {
-    fn from(fault: Fault) -> Self {
+impl From<ValidationError> for Rejection {
+    fn from(fault: ValidationError) -> Self {
         invalid(&fault.field, fault.problem.to_string())
     }
 }

@@ -141,7 +141,7 @@ fn can_be_claimed(state: &State, person: &Principal) -> bool {
     state.feature_level() >= limits::FEATURE_LEVEL_PEOPLE
         && person.kind == PrincipalKind::Person
         && state.login_providers(&person.tenant).any(|provider| !provider.mail_domains.is_empty())
-        && state.never_came(&person.tenant, &person.id)
+        && state.has_never_logged_in(&person.tenant, &person.id)
 }
 
 /// Deletes the grants and keys of a deleted principal, and lists them in the report.

@@ -7,9 +7,9 @@ pub(super) use self::checks::selection;
 use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
-use crate::apply::duty;
 use crate::apply::json::Object;
 use crate::apply::records::{Kind, WriteMode, sum, texts};
+use crate::apply::singleton_job;
 use crate::apply::validate::{Check, invalid};
 use crate::audit::event_digest;
 use crate::ids::{AuditIndex, RecordId, TenantId};
@@ -92,7 +92,7 @@ impl Kind for Sink {
                 true => AuditIndex(0),
                 false => change.state.chain.index,
             };
-            duty::create(change, self.duty(), cursor);
+            singleton_job::create(change, self.job(), cursor);
         }
         Ok(report)
     }
@@ -106,7 +106,7 @@ impl Kind for Sink {
     }
 
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
-        change.remove_duty(&self.duty());
+        change.remove_job(&self.job());
         report
     }
 

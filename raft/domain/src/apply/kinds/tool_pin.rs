@@ -10,13 +10,16 @@ use crate::audit::{EventKind, Severity};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::lookup::under;
-use crate::model::{Look, Permission, SeenTool, Sighting, ToolPin};
+use crate::model::{Look, ObservedTool, Permission, ToolObservation, ToolPin};
 use crate::outcome::Rejection;
 use crate::state::State;
 
 /// Approves the tools of an upstream's initial listing. Later differences await approval.
-pub(in crate::apply) fn see(change: &mut Change<'_>, sighting: &Sighting) -> Result<Report, Rejection> {
-    let Sighting { tenant, upstream, look, tools } = sighting;
+pub(in crate::apply) fn see(
+    change: &mut Change<'_>,
+    sighting: &ToolObservation,
+) -> Result<Report, Rejection> {
+    let ToolObservation { tenant, upstream, look, tools } = sighting;
     let record = change.state.upstreams.get(&(tenant.clone(), upstream.clone()));
     let record = record.ok_or_else(|| not_found("upstream", upstream.as_str()))?;
     ensure(change.state.is_pinned(&record.value), "upstream", "is not pinned")?;
@@ -34,7 +37,7 @@ pub(in crate::apply) fn see(change: &mut Change<'_>, sighting: &Sighting) -> Res
     };
     let is_first = *look != Look::Later && change.state.tool_pin(tenant, upstream, "").is_none();
     let (mut changed, mut marked) = (Vec::new(), Vec::new());
-    for SeenTool { name, definition, marks } in tools {
+    for ObservedTool { name, definition, marks } in tools {
         filled("tool", name, limits::TOOL_NAME_BYTES_MAX)?;
         at_most(definition.len(), limits::TOOL_DEFINITION_BYTES_MAX, "bytes in a tool's definition")?;
         let old = change.state.tool_pin(tenant, upstream, name).cloned().unwrap_or_else(|| empty(name));

@@ -5,15 +5,15 @@ use std::net::IpAddr;
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::describe::without_query;
-use crate::apply::duty;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, not_found};
 use crate::apply::records::{Kind, texts};
+use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, description, distinct, ensure, revision, text, url};
 use crate::audit::Severity;
 use crate::ids::{TenantId, WebhookId};
 use crate::limits;
-use crate::model::{Disabled, DutyId, OldKey, Permission, Webhook};
+use crate::model::{Disabled, JobId, OldKey, Permission, Webhook};
 use crate::outcome::Rejection;
 use crate::redact;
 use crate::state::State;
@@ -118,7 +118,7 @@ impl Kind for Webhook {
     ) -> Result<Report, Rejection> {
         if old.is_none() {
             // Delivery starts with the next event.
-            duty::create(change, self.duty(), change.state.chain.index);
+            singleton_job::create(change, self.job(), change.state.chain.index);
         }
         let key_changed = old.is_none_or(|old| old.key != self.key);
         let report = report.detail("key", if key_changed { "new" } else { "kept" });
@@ -130,7 +130,7 @@ impl Kind for Webhook {
 
     /// Events that were not delivered yet are not sent anymore.
     fn after_delete(&self, change: &mut Change<'_>, report: Report) -> Report {
-        change.remove_duty(&self.duty());
+        change.remove_job(&self.job());
         report
     }
 
@@ -139,8 +139,8 @@ impl Kind for Webhook {
 }
 
 impl Webhook {
-    fn duty(&self) -> DutyId {
-        DutyId::Webhook { tenant: self.tenant.clone(), webhook: self.id.clone() }
+    fn job(&self) -> JobId {
+        JobId::Webhook { tenant: self.tenant.clone(), webhook: self.id.clone() }
     }
 }
 
@@ -167,11 +167,15 @@ pub(in crate::apply) fn disable(
     why: &str,
 ) -> Result<Report, Rejection> {
     ensure_supported(change.state)?;
-    duty::ensure_holder(change, &DutyId::Webhook { tenant: tenant.clone(), webhook: id.clone() }, fence)?;
+    singleton_job::ensure_holder(
+        change,
+        &JobId::Webhook { tenant: tenant.clone(), webhook: id.clone() },
+        fence,
+    )?;
     let old = change.state.webhooks.get(&(tenant.clone(), id.clone())).cloned();
     let old = old.ok_or_else(|| not_found("webhook", id.as_str()))?;
     revision(Some(seen), old.revision)?;
-    text("why", why, limits::DUTY_ERROR_BYTES_MAX)?;
+    text("why", why, limits::JOB_ERROR_BYTES_MAX)?;
     let disabled = Some(Disabled { since: change.now(), why: why.to_owned() });
     let webhook = Webhook { enabled: false, disabled, ..old.value.clone() };
     let level = change.state.feature_level();

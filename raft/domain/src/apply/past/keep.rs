@@ -12,8 +12,8 @@ use crate::apply::records::{Key as _, Stored, fits_row};
 use crate::ids::TenantId;
 use crate::limits;
 use crate::model::{
-    DenyRule, Grant, LoginPolicy, Past, PastRow, Principal, Project, Role, Tenant, ToolPin, ToolRestriction,
-    Upstream, Version, Was,
+    DenyRule, Grant, LoginPolicy, PolicyHistory, PolicyHistoryRow, PreviousRecord, Principal, Project, Role,
+    Tenant, ToolPin, ToolRestriction, Upstream, Version,
 };
 use crate::row::RowValue;
 use crate::state::{State, Versioned};
@@ -40,7 +40,7 @@ macro_rules! before {
                 })
             }
 
-            fn replaced(&self, state: &State) -> Vec<(TenantId, Option<Was>)> {
+            fn replaced(&self, state: &State) -> Vec<(TenantId, Option<PreviousRecord>)> {
                 let mut found = Vec::new();
                 $(compare::<$kind>(&self.$field, state, &mut found);)*
                 found
@@ -67,7 +67,11 @@ fn epoch(state: &State) -> u64 {
 }
 
 /// Adds the previous version of each record whose policy fields changed; `None` if it would not fit in a row.
-fn compare<T: PolicyRecord>(before: &Records<T>, state: &State, found: &mut Vec<(TenantId, Option<Was>)>) {
+fn compare<T: PolicyRecord>(
+    before: &Records<T>,
+    state: &State,
+    found: &mut Vec<(TenantId, Option<PreviousRecord>)>,
+) {
     let after = T::records(state);
     if before.ptr_eq(after) {
         return;
@@ -83,8 +87,8 @@ fn compare<T: PolicyRecord>(before: &Records<T>, state: &State, found: &mut Vec<
         let [old, new] = [old, new].map(|record| record.and_then(|record| record.value.deciding_part()));
         if old != new {
             let was = match old {
-                Some(old) => fits_row(&old).is_ok().then(|| Was::Record(Box::new(old.into()))),
-                None => Some(Was::Absent { kind: T::NAME.to_owned(), name: key.name() }),
+                Some(old) => fits_row(&old).is_ok().then(|| PreviousRecord::Record(Box::new(old.into()))),
+                None => Some(PreviousRecord::Absent { kind: T::NAME.to_owned(), name: key.name() }),
             };
             found.push((tenant.clone(), was));
         }
@@ -96,14 +100,14 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, before: Option<Before>, is
     let (log_index, until) = (change.log_index, change.now());
     let Some(before) = before else {
         if change.state.feature_level() >= limits::FEATURE_LEVEL_POLICY {
-            put(change, PastRow::Since(until));
+            put(change, PolicyHistoryRow::Since(until));
         }
         return;
     };
     // Log time follows the clock of the new epoch only with the next entry.
     let begun = until.max(change.entry.observed_at);
     if before.epoch != epoch(change.state) && before.log_time < begun {
-        put(change, PastRow::Gap { from: before.log_time, to: begun });
+        put(change, PolicyHistoryRow::Gap { from: before.log_time, to: begun });
     }
     let replaced = before.replaced(change.state);
     // Drops at least as many as were added, so that the limit holds for entries of any size.
@@ -111,7 +115,10 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, before: Option<Before>, is
     for (ordinal, (tenant, was)) in (0..).zip(replaced) {
         match was {
             Some(was) => {
-                put(change, PastRow::Version(Arc::new(Version { tenant, log_index, ordinal, until, was })));
+                put(
+                    change,
+                    PolicyHistoryRow::Version(Arc::new(Version { tenant, log_index, ordinal, until, was })),
+                );
             }
             None => note_dropped(change, &tenant, until),
         }
@@ -126,11 +133,11 @@ fn trim(change: &mut Change<'_>, most: usize) {
         let Some(version) = next_to_drop(&change.state.past, change.now()).cloned() else { break };
         change.state.past.unset(&version);
         note_dropped(change, &version.tenant, version.until);
-        change.erase(PastRow::Version(version).key());
+        change.erase(PolicyHistoryRow::Version(version).key());
     }
 }
 
-fn next_to_drop(past: &Past, now: TimestampMs) -> Option<&Arc<Version>> {
+fn next_to_drop(past: &PolicyHistory, now: TimestampMs) -> Option<&Arc<Version>> {
     if let Some(tenant) = past.overfull.get_min() {
         return past.of_tenant(tenant).next();
     }
@@ -140,11 +147,11 @@ fn next_to_drop(past: &Past, now: TimestampMs) -> Option<&Arc<Version>> {
 
 fn note_dropped(change: &mut Change<'_>, tenant: &TenantId, until: TimestampMs) {
     if change.state.past.dropped.get(tenant).is_none_or(|known| *known < until) {
-        put(change, PastRow::Dropped { tenant: tenant.clone(), until });
+        put(change, PolicyHistoryRow::Dropped { tenant: tenant.clone(), until });
     }
 }
 
-fn put(change: &mut Change<'_>, row: PastRow) {
+fn put(change: &mut Change<'_>, row: PolicyHistoryRow) {
     change.write(RowValue::Past(row.clone()));
     change.state.past.set(row);
 }

@@ -3,7 +3,7 @@
 use crate::apply::kinds::visit_kind;
 use crate::apply::records::{Key as _, Kind, KindVisitor};
 use crate::ids::{Revision, TenantId};
-use crate::model::{AnyRecord, Rewind, Was};
+use crate::model::{AnyRecord, PreviousRecord, Rewind};
 use crate::state::{State, Versioned};
 
 impl Rewind {
@@ -12,11 +12,11 @@ impl Rewind {
         let rest = self.left.len().saturating_sub(self.next_step().len());
         for version in self.left.split_off(rest) {
             match &version.was {
-                Was::Record(record) => {
+                PreviousRecord::Record(record) => {
                     let value = AnyRecord::clone(record);
                     self.state.restore(Versioned { revision: version.log_index.saturating_sub(1), value });
                 }
-                Was::Absent { kind, name } => {
+                PreviousRecord::Absent { kind, name } => {
                     visit_kind(kind, Remove { state: &mut self.state, tenant: &version.tenant, name });
                 }
             }

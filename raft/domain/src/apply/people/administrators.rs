@@ -67,7 +67,8 @@ fn can_one_authenticate(state: &State) -> bool {
     of_tenant(&state.principals, &system).filter(|one| one.enabled).any(|one| {
         let has_password = || !state.credential(&system, &one.id).names.is_empty();
         let logs_in_at = |provider: &Provider| {
-            state.came_by(provider, &one.id) || (provider.protocol() == Protocol::Password && has_password())
+            state.has_logged_in_at(provider, &one.id)
+                || (provider.protocol() == Protocol::Password && has_password())
         };
         Holdings::of(state, &system, &one.id, now).has(&Permission::GlobalAdmin)
             && (state.keys_of(&system, &one.id).any(administers)
@@ -96,7 +97,7 @@ fn can_pass_mfa(state: &State, tenant: &TenantId, person: &PrincipalId) -> bool 
         let is_own = provider.protocol() == Protocol::Password && !credential.names.is_empty();
         if credential.has_second_factor() {
             let counts = state.second_factors(provider).into_iter().any(|method| credential.has(method));
-            return counts && (is_own || state.came_by(provider, person));
+            return counts && (is_own || state.has_logged_in_at(provider, person));
         }
         logins.any(|login| login.second_factor && login.provider == provider.id)
     })

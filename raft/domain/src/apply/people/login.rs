@@ -191,9 +191,13 @@ fn settle_link(
         }
         (None, None) => {
             let expected = principal::find(change.state, tenant, owner)?.value.kind == PrincipalKind::Person;
-            let never_came = change.state.never_came(tenant, owner);
-            let is_provisioned = change.state.is_awaited_by(provider, owner);
-            ensure(expected && (never_came || is_provisioned), "principal", "is nobody who is expected")?;
+            let has_never_logged_in = change.state.has_never_logged_in(tenant, owner);
+            let is_provisioned = change.state.is_provisioned_by(provider, owner);
+            ensure(
+                expected && (has_never_logged_in || is_provisioned),
+                "principal",
+                "is nobody who is expected",
+            )?;
             report.detail("first_login", "expected")
         }
     };
@@ -235,7 +239,7 @@ fn evict_logins(change: &mut Change<'_>, key: &ApiKey) -> Check {
 
 impl State {
     /// Whether the principal has never logged in or been invited. Only such a record can be claimed by email address.
-    pub fn never_came(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
+    pub fn has_never_logged_in(&self, tenant: &TenantId, person: &PrincipalId) -> bool {
         let own = self.credential(tenant, person);
         self.lookup.links_of(tenant, person).next().is_none()
             && own.names.is_empty()
@@ -243,15 +247,15 @@ impl State {
     }
 
     /// Whether the user has logged in at the provider.
-    pub fn came_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
+    pub fn has_logged_in_at(&self, provider: &Provider, person: &PrincipalId) -> bool {
         let links = self.lookup.links_of(&provider.tenant, person);
         let mut links = links.filter_map(|id| self.plain.links.get(&(provider.tenant.clone(), id.clone())));
         links.any(|link| link.value.provider == provider.id)
     }
 
     /// Whether the provider has provisioned the user by SCIM and the user has not logged in there yet.
-    pub fn is_awaited_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
-        self.scim_user(provider, person).is_some() && !self.came_by(provider, person)
+    pub fn is_provisioned_by(&self, provider: &Provider, person: &PrincipalId) -> bool {
+        self.scim_user(provider, person).is_some() && !self.has_logged_in_at(provider, person)
     }
 
     /// Returns the user to whom a link at an identity provider belongs.

@@ -11,7 +11,7 @@ use crate::apply::validate::{ensure, invalid, revision};
 use crate::audit::{EventKind, Severity};
 use crate::limits;
 use crate::model::{
-    ApiKey, Confidential, Counter, Credential, Kept, Login, Method, Proof, Protocol, Reset, Step,
+    ApiKey, AuthStep, Confidential, Counter, Credential, Login, Method, Proof, Protocol, Reset, StoredSecrets,
 };
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -21,12 +21,14 @@ impl Proof {
     pub(in crate::apply) fn event_kind(&self) -> EventKind {
         let is_password = self.method == Some(Method::Password);
         match self.step {
-            Step::Failed if is_password => EventKind::LoginFailure,
-            Step::Failed => EventKind::MfaFailure,
-            Step::Passed if !is_password => EventKind::MfaSuccess,
-            Step::Passed | Step::Finished => EventKind::LoginSuccess,
-            Step::AskedForCode => EventKind::DataAccess,
-            Step::Accepted | Step::Added | Step::Changed | Step::Removed => EventKind::PermissionChanged,
+            AuthStep::Failed if is_password => EventKind::LoginFailure,
+            AuthStep::Failed => EventKind::MfaFailure,
+            AuthStep::Passed if !is_password => EventKind::MfaSuccess,
+            AuthStep::Passed | AuthStep::Finished => EventKind::LoginSuccess,
+            AuthStep::AskedForCode => EventKind::DataAccess,
+            AuthStep::Accepted | AuthStep::Added | AuthStep::Changed | AuthStep::Removed => {
+                EventKind::PermissionChanged
+            }
         }
     }
 }
@@ -48,13 +50,13 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
     let mut report = Report::changed(None, None).detail("provider", proof.provider.as_str());
     report = report.detail("method", proof.method.map_or("", Method::name));
     match step {
-        Step::Finished => return finish(change, within),
-        Step::Failed => report = count(&mut credential, proof.counter, now, report.failure("wrong")),
-        Step::AskedForCode => report = count(&mut credential, proof.counter, now, report),
+        AuthStep::Finished => return finish(change, within),
+        AuthStep::Failed => report = count(&mut credential, proof.counter, now, report.failure("wrong")),
+        AuthStep::AskedForCode => report = count(&mut credential, proof.counter, now, report),
         // The login records the event.
-        Step::Passed if is_password => report = Report::silent(),
-        Step::Passed => report = report.severity(Severity::Info),
-        Step::Accepted => {
+        AuthStep::Passed if is_password => report = Report::silent(),
+        AuthStep::Passed => report = report.severity(Severity::Info),
+        AuthStep::Accepted => {
             ensure(credential.is_invited(now), "invitation", "has expired")?;
             ensure(
                 is_password || !credential.has_second_factor(),
@@ -64,7 +66,7 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
             credential.invitation.clear();
             report = person::revoke(change, (tenant, principal), |key| key.login.is_some(), report);
         }
-        Step::Added | Step::Changed | Step::Removed => {
+        AuthStep::Added | AuthStep::Changed | AuthStep::Removed => {
             let may = within
                 .as_ref()
                 .is_some_and(|(_, login)| login.second_factor || !credential.has_second_factor());
@@ -75,10 +77,11 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
             }
         }
     }
-    if !matches!(step, Step::Failed | Step::AskedForCode) {
+    if !matches!(step, AuthStep::Failed | AuthStep::AskedForCode) {
         succeed(&mut credential, proof);
     }
-    if let Some((key, login)) = within.filter(|_| matches!(step, Step::Passed | Step::Added) && !is_password)
+    if let Some((key, login)) =
+        within.filter(|_| matches!(step, AuthStep::Passed | AuthStep::Added) && !is_password)
     {
         change.put(ApiKey { login: Some(Box::new(Login { second_factor: true, ..login })), ..key });
         change.policy_changed(Some(tenant));
@@ -110,12 +113,12 @@ fn finish(change: &mut Change<'_>, within: Option<(ApiKey, Login)>) -> Result<Re
 
 fn succeed(credential: &mut Credential, proof: &Proof) {
     let answered =
-        (proof.method == Some(Method::Sms) && proof.step != Step::Removed).then_some(Counter::Messages);
+        (proof.method == Some(Method::Sms) && proof.step != AuthStep::Removed).then_some(Counter::Messages);
     for counter in proof.counter.into_iter().chain(answered) {
         credential.failures.remove(counter.name());
         credential.locked_until.remove(counter.name());
     }
-    if let Some(Kept { secrets, methods, names }) = proof.kept.clone() {
+    if let Some(StoredSecrets { secrets, methods, names }) = proof.kept.clone() {
         (credential.secrets, credential.methods, credential.names) = (secrets, methods, names);
         credential.version = credential.version.saturating_add(1);
     }
@@ -181,6 +184,7 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
 fn belongs_to_company(state: &State, Reset { tenant, principal, .. }: &Reset) -> bool {
     let mut providers =
         state.login_providers(tenant).filter(|provider| provider.protocol() != Protocol::Password);
-    providers
-        .any(|provider| state.came_by(provider, principal) || state.scim_user(provider, principal).is_some())
+    providers.any(|provider| {
+        state.has_logged_in_at(provider, principal) || state.scim_user(provider, principal).is_some()
+    })
 }

@@ -114,13 +114,13 @@ impl State {
         changed.2
     }
 
-    /// Applies an entry with changes of records to a copy of the state, and returns the copy with the outcome. Unless it
-    /// is `judged`, the actor's authority does not matter.
-    pub fn rehearse(&self, entry: &Entry, judged: bool) -> (Self, Result<Outcome, Rejection>) {
+    /// Applies an entry with changes of records to a copy of the state, and returns the copy with the outcome. The
+    /// actor's authority is checked only if `authorize` is set.
+    pub fn dry_run(&self, entry: &Entry, authorize: bool) -> (Self, Result<Outcome, Rejection>) {
         let mut copy = self.clone();
         let log_index = copy.last_applied.saturating_add(1);
         let mut change = Change::new(&mut copy, entry, log_index);
-        change.is_judged = judged;
+        change.is_judged = authorize;
         let outcome = match &entry.command {
             Command::Change(changes) => apply_all(&mut change, changes),
             _ => Ok(Outcome::Done { log_index }),

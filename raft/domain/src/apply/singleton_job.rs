@@ -7,17 +7,22 @@ use crate::apply::member;
 use crate::apply::retention;
 use crate::apply::validate::{ensure, text};
 use crate::audit::Severity;
-use crate::command::{DutyProgress, Via};
+use crate::command::{JobProgress, Via};
 use crate::ids::{AuditIndex, NodeId};
 use crate::limits;
-use crate::model::{Duty, DutyId};
+use crate::model::{JobId, SingletonJob};
 use crate::outcome::Rejection;
 
 /// Creates the job of a new record. Its work begins after `cursor`.
-pub(super) fn create(change: &mut Change<'_>, id: DutyId, cursor: AuditIndex) {
-    change.put_duty(
+pub(super) fn create(change: &mut Change<'_>, id: JobId, cursor: AuditIndex) {
+    change.put_job(
         id,
-        Duty { assigned_at: change.log_index, cursor, told_at: change.now(), ..Duty::unassigned() },
+        SingletonJob {
+            assigned_at: change.log_index,
+            cursor,
+            reported_at: change.now(),
+            ..SingletonJob::unassigned()
+        },
     );
 }
 
@@ -25,7 +30,7 @@ pub(super) fn create(change: &mut Change<'_>, id: DutyId, cursor: AuditIndex) {
 /// assign it.
 pub(super) fn assign(
     change: &mut Change<'_>,
-    id: &DutyId,
+    id: &JobId,
     node: NodeId,
     after: u64,
 ) -> Result<Report, Rejection> {
@@ -40,66 +45,67 @@ pub(super) fn assign(
         .detail("from", from)
         .detail("cursor", old.cursor.0.to_string())
         .severity(Severity::Info);
-    let duty = Duty { node: Some(node), assigned_at: change.log_index, told_at: change.now(), ..old };
-    change.put_duty(id.clone(), duty);
+    let job =
+        SingletonJob { node: Some(node), assigned_at: change.log_index, reported_at: change.now(), ..old };
+    change.put_job(id.clone(), job);
     Ok(report)
 }
 
 /// Stores the progress of a singleton job. Only its current holder may report it.
-pub(super) fn advance(change: &mut Change<'_>, progress: &DutyProgress) -> Result<Report, Rejection> {
-    let old = find(change, &progress.duty)?;
+pub(super) fn advance(change: &mut Change<'_>, progress: &JobProgress) -> Result<Report, Rejection> {
+    let old = find(change, &progress.job)?;
     check_fence(&old, progress.fence)?;
     ensure_assigned_to_actor(change, &old)?;
     ensure(progress.cursor >= old.cursor, "cursor", "goes back")?;
     ensure(progress.cursor <= change.state.chain.index, "cursor", "is past the end of the audit trail")?;
-    text("last_error", &progress.last_error, limits::DUTY_ERROR_BYTES_MAX)?;
-    let duty = Duty {
+    text("last_error", &progress.last_error, limits::JOB_ERROR_BYTES_MAX)?;
+    let job = SingletonJob {
         cursor: progress.cursor,
         attempts: progress.attempts,
         last_error: progress.last_error.clone(),
-        told_at: change.now(),
+        reported_at: change.now(),
         ..old
     };
-    change.put_duty(progress.duty.clone(), duty);
-    if progress.duty == DutyId::Retention && progress.attempts == 0 {
+    change.put_job(progress.job.clone(), job);
+    if progress.job == JobId::Retention && progress.attempts == 0 {
         retention::finish_run(change);
     }
     Ok(Report::silent())
 }
 
 /// Checks that the actor holds the job by the assignment `fence`.
-pub(super) fn ensure_holder(change: &Change<'_>, id: &DutyId, fence: u64) -> Result<(), Rejection> {
-    let duty = find(change, id)?;
-    check_fence(&duty, fence)?;
-    ensure_assigned_to_actor(change, &duty)
+pub(super) fn ensure_holder(change: &Change<'_>, id: &JobId, fence: u64) -> Result<(), Rejection> {
+    let job = find(change, id)?;
+    check_fence(&job, fence)?;
+    ensure_assigned_to_actor(change, &job)
 }
 
-fn ensure_assigned_to_actor(change: &Change<'_>, duty: &Duty) -> Result<(), Rejection> {
-    let holder = matches!(change.actor().via, Via::Node(node) if duty.node == Some(node));
-    if holder { Ok(()) } else { Err(Rejection::DutyFenced { assigned_at: duty.assigned_at }) }
+fn ensure_assigned_to_actor(change: &Change<'_>, job: &SingletonJob) -> Result<(), Rejection> {
+    let holder = matches!(change.actor().via, Via::Node(node) if job.node == Some(node));
+    if holder { Ok(()) } else { Err(Rejection::JobFenced { assigned_at: job.assigned_at }) }
 }
 
 /// Releases the singleton jobs of a removed node. The new fence refuses whatever the node still sends.
 pub(super) fn release_node(change: &mut Change<'_>, node: NodeId) {
-    let held = change.state.duties.iter().filter(|(_, duty)| duty.node == Some(node));
-    let held: Vec<(DutyId, Duty)> = held.map(|(id, duty)| (id.clone(), duty.clone())).collect();
-    for (id, duty) in held {
-        change.put_duty(id, Duty { node: None, assigned_at: change.log_index, ..duty });
+    let held = change.state.singleton_jobs.iter().filter(|(_, job)| job.node == Some(node));
+    let held: Vec<(JobId, SingletonJob)> = held.map(|(id, job)| (id.clone(), job.clone())).collect();
+    for (id, job) in held {
+        change.put_job(id, SingletonJob { node: None, assigned_at: change.log_index, ..job });
     }
 }
 
 /// Returns the job. Retention is a singleton job of every cluster whose feature level includes it, even if it was never
 /// assigned.
-fn find(change: &Change<'_>, id: &DutyId) -> Result<Duty, Rejection> {
-    let known = change.state.duties.get(id).cloned();
-    let own = (*id == DutyId::Retention && retention::ensure_supported(change.state).is_ok())
-        .then(Duty::unassigned);
+fn find(change: &Change<'_>, id: &JobId) -> Result<SingletonJob, Rejection> {
+    let known = change.state.singleton_jobs.get(id).cloned();
+    let own = (*id == JobId::Retention && retention::ensure_supported(change.state).is_ok())
+        .then(SingletonJob::unassigned);
     known.or(own).ok_or_else(|| not_found("duty", &id.to_string()))
 }
 
-fn check_fence(duty: &Duty, fence: u64) -> Result<(), Rejection> {
-    if duty.assigned_at == fence {
+fn check_fence(job: &SingletonJob, fence: u64) -> Result<(), Rejection> {
+    if job.assigned_at == fence {
         return Ok(());
     }
-    Err(Rejection::DutyFenced { assigned_at: duty.assigned_at })
+    Err(Rejection::JobFenced { assigned_at: job.assigned_at })
 }

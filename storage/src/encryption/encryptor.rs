@@ -9,7 +9,7 @@ use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKe
 use aws_lc_rs::{hkdf, hmac};
 use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
 
-use super::keys::{Key32, SealerKeys};
+use super::keys::{EncryptionKeys, Key32};
 use crate::error::StorageError;
 
 const VERSION: u8 = 1;
@@ -23,7 +23,7 @@ pub const SEALED_BYTES: usize = HEAD_BYTES + TAG_BYTES;
 const DERIVED_KEYS_MAX: usize = 256;
 
 /// Draws random salts. It must never return the same salt twice.
-pub type Draw = Box<dyn Fn(&mut [u8; 32]) -> Result<(), StorageError> + Send + Sync>;
+pub type SaltSource = Box<dyn Fn(&mut [u8; 32]) -> Result<(), StorageError> + Send + Sync>;
 
 /// The kind of an encrypted piece, which is part of its associated data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,12 +40,12 @@ pub(crate) enum Kind {
 /// The id of a data key, and the salt of a key derived from it.
 type KeyName = (u32, [u8; SALT_BYTES]);
 
-/// Encrypts under the current data key and decrypts under all of them. Algorithm: see the documentation of `seal/`.
-pub struct Sealer {
+/// Encrypts under the current data key and decrypts under all of them. Algorithm: see the documentation of `encryption/`.
+pub struct Encryptor {
     ring: [u8; 16],
     keys: RwLock<DataKeys>,
     names: hmac::Key,
-    draw: Draw,
+    draw: SaltSource,
     derived_keys: Mutex<BTreeMap<KeyName, Arc<LessSafeKey>>>,
     /// Streams that encrypt, or whose latest output may not have reached its store yet.
     live_streams: Mutex<Vec<Weak<Stream>>>,
@@ -78,13 +78,13 @@ pub(crate) struct Hold {
 
 /// The unencrypted head of an encrypted piece.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct SealedHead {
+pub struct CiphertextHeader {
     pub data_key: u32,
     pub salt: [u8; 32],
     pub counter: u64,
 }
 
-impl SealedHead {
+impl CiphertextHeader {
     /// Parses the head; `None` where the bytes are not an encrypted piece.
     pub fn of(sealed: &[u8]) -> Option<Self> {
         let (version, rest) = sealed.split_first()?;
@@ -103,16 +103,16 @@ impl SealedHead {
 /// Returns the id of the data key that encrypts a stored piece.
 /// Errors: `Corrupt` for data that is not encrypted, so that it does not count as needing no key.
 pub(crate) fn data_key_of(sealed: &[u8], what: &str) -> Result<u32, StorageError> {
-    let head = SealedHead::of(sealed).ok_or_else(|| StorageError::Corrupt {
+    let head = CiphertextHeader::of(sealed).ok_or_else(|| StorageError::Corrupt {
         what: what.to_owned(),
         detail: "it is not encrypted, or is truncated".into(),
     })?;
     Ok(head.data_key)
 }
 
-impl fmt::Debug for Sealer {
+impl fmt::Debug for Encryptor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sealer").field("current", &self.current()).finish_non_exhaustive()
+        f.debug_struct("Encryptor").field("current", &self.current()).finish_non_exhaustive()
     }
 }
 
@@ -179,9 +179,9 @@ impl Stream {
     }
 }
 
-impl Sealer {
+impl Encryptor {
     /// Errors: `Refused` when the current key is not among the keys; any error of `draw`.
-    pub fn new(keys: SealerKeys, draw: Draw) -> Result<Self, StorageError> {
+    pub fn new(keys: EncryptionKeys, draw: SaltSource) -> Result<Self, StorageError> {
         let mut salt = [0; SALT_BYTES];
         draw(&mut salt)?;
         let current = keys.data.get(&keys.current).ok_or_else(|| no_key(keys.current))?;
@@ -197,8 +197,8 @@ impl Sealer {
         })
     }
 
-    /// Creates a sealer that draws salts from the system's randomness.
-    pub fn with_system_randomness(keys: SealerKeys) -> Result<Self, StorageError> {
+    /// Creates an encryptor that draws salts from the system's randomness.
+    pub fn with_system_randomness(keys: EncryptionKeys) -> Result<Self, StorageError> {
         let draw = |salt: &mut [u8; 32]| {
             aws_lc_rs::rand::fill(salt).map_err(|_| {
                 let none = std::io::Error::other("the system's random source failed");
@@ -214,7 +214,7 @@ impl Sealer {
     }
 
     /// Returns how much was encrypted under the current data key, as far as this process knows
-    /// ([`Sealer::add_sealed_bytes`]). Data that was only re-encrypted does not count. Otherwise a store larger than
+    /// ([`Encryptor::add_sealed_bytes`]). Data that was only re-encrypted does not count. Otherwise a store larger than
     /// the limit for changing keys would cause one change after another.
     /// Units: bytes.
     pub fn sealed_bytes(&self) -> u64 {
@@ -289,11 +289,11 @@ impl Sealer {
     }
 
     /// Encrypts a small secret with a file of its own. `name` is the position that it is bound to.
-    pub fn seal_file(&self, name: &str, plain: &[u8]) -> Result<Vec<u8>, StorageError> {
+    pub fn encrypt_file(&self, name: &str, plain: &[u8]) -> Result<Vec<u8>, StorageError> {
         self.seal(Kind::File, name.as_bytes(), plain)
     }
 
-    /// Decrypts what [`Sealer::seal_file`] returned for the same name.
+    /// Decrypts what [`Encryptor::encrypt_file`] returned for the same name.
     pub fn open_file(&self, name: &str, sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
         self.open(Kind::File, name.as_bytes(), sealed)
     }
@@ -304,7 +304,7 @@ impl Sealer {
         Ok(sealed)
     }
 
-    /// Encrypts data that was under another data key before. It does not count towards [`Sealer::sealed_bytes`].
+    /// Encrypts data that was under another data key before. It does not count towards [`Encryptor::sealed_bytes`].
     pub(crate) fn seal_again(
         &self,
         kind: Kind,
@@ -318,8 +318,8 @@ impl Sealer {
     /// Errors: `Corrupt`, without any detail of the content.
     pub(crate) fn open(&self, kind: Kind, position: &[u8], sealed: &[u8]) -> Result<Vec<u8>, StorageError> {
         let corrupt = |detail: String| StorageError::Corrupt { what: format!("sealed {kind:?}"), detail };
-        let head =
-            SealedHead::of(sealed).ok_or_else(|| corrupt("it is not encrypted, or is truncated".into()))?;
+        let head = CiphertextHeader::of(sealed)
+            .ok_or_else(|| corrupt("it is not encrypted, or is truncated".into()))?;
         let derived_key = self.derived_key(&head)?.ok_or_else(|| {
             corrupt(format!("its data key {} is not in this node's key ring", head.data_key))
         })?;
@@ -335,7 +335,7 @@ impl Sealer {
         Ok(plain)
     }
 
-    fn derived_key(&self, head: &SealedHead) -> Result<Option<Arc<LessSafeKey>>, StorageError> {
+    fn derived_key(&self, head: &CiphertextHeader) -> Result<Option<Arc<LessSafeKey>>, StorageError> {
         let name = (head.data_key, head.salt);
         let mut derived_keys = self.derived_keys.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(key) = derived_keys.get(&name) {

@@ -1,7 +1,7 @@
-//! Webhooks and their duties: which node may advance a duty's cursor, and how far.
+//! Webhooks and their singleton jobs: which node may advance a singleton job's cursor, and how far.
 
 use only1mcp_domain::audit::EventKind;
-use only1mcp_domain::command::{Command, DutyProgress, RecordCommand, Secret32};
+use only1mcp_domain::command::{Command, JobProgress, RecordCommand, Secret32};
 use only1mcp_domain::ids::*;
 use only1mcp_domain::limits::*;
 use only1mcp_domain::model::*;
@@ -43,30 +43,29 @@ fn delete(id: &str) -> Command {
     })
 }
 
-fn duty(id: &str) -> DutyId {
-    DutyId::Webhook { tenant: tenant_id("acme"), webhook: WebhookId::new(id).unwrap() }
+fn job(id: &str) -> JobId {
+    JobId::Webhook { tenant: tenant_id("acme"), webhook: WebhookId::new(id).unwrap() }
 }
 
-/// The duty of the webhook.
-pub fn duty_of(world: &World, id: &str) -> Duty {
-    world.state.duties.get(&duty(id)).cloned().unwrap()
+/// The singleton job of the webhook.
+pub fn job_of(world: &World, id: &str) -> SingletonJob {
+    world.state.singleton_jobs.get(&job(id)).cloned().unwrap()
 }
 
-/// Assigns the webhook's duty to the node and returns the new fence.
+/// Assigns the webhook's singleton job to the node and returns the new fence.
 pub fn assign(world: &mut World, id: &str, to: u64) -> u64 {
-    let command =
-        Command::AssignDuty { duty: duty(id), node: NodeId(to), after: duty_of(world, id).assigned_at };
+    let command = Command::AssignJob { job: job(id), node: NodeId(to), after: job_of(world, id).assigned_at };
     world.submit(&node(1), command).outcome.unwrap();
     world.assert_mirrored();
-    duty_of(world, id).assigned_at
+    job_of(world, id).assigned_at
 }
 
-fn progress(id: &str, fence: u64, cursor: u64) -> DutyProgress {
-    DutyProgress { duty: duty(id), fence, cursor: AuditIndex(cursor), attempts: 0, last_error: String::new() }
+fn progress(id: &str, fence: u64, cursor: u64) -> JobProgress {
+    JobProgress { job: job(id), fence, cursor: AuditIndex(cursor), attempts: 0, last_error: String::new() }
 }
 
-fn advance(world: &mut World, by: u64, progress: DutyProgress) -> Result<Outcome, Rejection> {
-    let applied = world.submit(&node(by), Command::AdvanceDuty(progress));
+fn advance(world: &mut World, by: u64, progress: JobProgress) -> Result<Outcome, Rejection> {
+    let applied = world.submit(&node(by), Command::AdvanceJob(progress));
     assert!(applied.audit.is_empty(), "an event for each delivery would itself have to be delivered");
     world.assert_mirrored();
     applied.outcome
@@ -85,7 +84,7 @@ fn new_webhook_starts_at_the_chain_head() {
     let mut world = World::with_acme();
     let head = world.state.chain.index;
     world.must(put(webhook("w")));
-    assert_eq!((duty_of(&world, "w").cursor, duty_of(&world, "w").node), (head, None));
+    assert_eq!((job_of(&world, "w").cursor, job_of(&world, "w").node), (head, None));
     let event = world.last_event();
     assert_eq!((event.kind, event.action.as_str()), (EventKind::ConfigurationChange, "webhook.put"));
     assert!(!format!("{event:?}").contains("hidden"), "an address's query may hold a token");
@@ -118,12 +117,12 @@ fn keep_key_keeps_the_webhook_key() {
 #[test]
 fn only_one_of_two_competing_assignments_succeeds() {
     let mut world = world();
-    let after = duty_of(&world, "w").assigned_at;
-    let to = |node, after| Command::AssignDuty { duty: duty("w"), node: NodeId(node), after };
+    let after = job_of(&world, "w").assigned_at;
+    let to = |node, after| Command::AssignJob { job: job("w"), node: NodeId(node), after };
     world.submit(&node(1), to(1, after)).outcome.unwrap();
-    let assigned_at = duty_of(&world, "w").assigned_at;
-    assert_eq!(world.submit(&node(2), to(2, after)).outcome, Err(Rejection::DutyFenced { assigned_at }));
-    assert_eq!(duty_of(&world, "w").node, Some(NodeId(1)));
+    let assigned_at = job_of(&world, "w").assigned_at;
+    assert_eq!(world.submit(&node(2), to(2, after)).outcome, Err(Rejection::JobFenced { assigned_at }));
+    assert_eq!(job_of(&world, "w").node, Some(NodeId(1)));
     assert!(matches!(world.submit(&node(1), to(9, assigned_at)).outcome, Err(Rejection::NotFound { .. })));
     assert!(
         matches!(world.refused(to(1, assigned_at)), Rejection::Forbidden { .. }),
@@ -135,21 +134,21 @@ fn only_one_of_two_competing_assignments_succeeds() {
 fn progress_under_an_old_assignment_is_fenced() {
     let mut world = world();
     let first = assign(&mut world, "w", 1);
-    let cursor = duty_of(&world, "w").cursor.0;
+    let cursor = job_of(&world, "w").cursor.0;
     advance(&mut world, 1, progress("w", first, cursor + 1)).unwrap();
     let second = assign(&mut world, "w", 2);
-    let fenced = Err(Rejection::DutyFenced { assigned_at: second });
+    let fenced = Err(Rejection::JobFenced { assigned_at: second });
     assert_eq!(advance(&mut world, 1, progress("w", first, cursor + 2)), fenced);
     assert_eq!(
         advance(&mut world, 1, progress("w", second, cursor + 2)),
         fenced,
         "the new fence belongs to node 2"
     );
-    assert_eq!(duty_of(&world, "w").cursor.0, cursor + 1, "earlier progress is kept");
+    assert_eq!(job_of(&world, "w").cursor.0, cursor + 1, "earlier progress is kept");
     advance(&mut world, 2, progress("w", second, cursor + 2)).unwrap();
     // Assigned to node 1 again: its old fence stays invalid.
     let third = assign(&mut world, "w", 1);
-    let fenced = Err(Rejection::DutyFenced { assigned_at: third });
+    let fenced = Err(Rejection::JobFenced { assigned_at: third });
     assert_eq!(advance(&mut world, 1, progress("w", first, cursor + 3)), fenced);
 }
 
@@ -157,19 +156,16 @@ fn progress_under_an_old_assignment_is_fenced() {
 fn duty_cursor_moves_forward_up_to_the_chain_head() {
     let mut world = world();
     let fence = assign(&mut world, "w", 1);
-    let (start, head) = (duty_of(&world, "w").cursor.0, world.state.chain.index.0);
+    let (start, head) = (job_of(&world, "w").cursor.0, world.state.chain.index.0);
     advance(&mut world, 1, progress("w", fence, head)).unwrap();
     for wrong in [start, head - 1, head + 1, u64::MAX] {
         let refused = advance(&mut world, 1, progress("w", fence, wrong));
         assert!(matches!(refused, Err(Rejection::Invalid { .. })), "{wrong}: {refused:?}");
     }
-    let failing = DutyProgress {
-        attempts: 3,
-        last_error: "answered HTTP 500".to_owned(),
-        ..progress("w", fence, head)
-    };
+    let failing =
+        JobProgress { attempts: 3, last_error: "answered HTTP 500".to_owned(), ..progress("w", fence, head) };
     advance(&mut world, 1, failing).unwrap();
-    let stored = duty_of(&world, "w");
+    let stored = job_of(&world, "w");
     assert_eq!(
         (stored.cursor.0, stored.attempts, stored.last_error.as_str()),
         (head, 3, "answered HTTP 500")
@@ -177,19 +173,19 @@ fn duty_cursor_moves_forward_up_to_the_chain_head() {
 }
 
 #[test]
-fn removed_node_loses_its_duties() {
+fn removed_node_loses_its_jobs() {
     let mut world = world();
     world.must(put(webhook("x")));
     let (old, other) = (assign(&mut world, "w", 2), assign(&mut world, "x", 1));
-    let cursor = duty_of(&world, "w").cursor;
+    let cursor = job_of(&world, "w").cursor;
     world.must(Command::RemoveNode { node: NodeId(2), lose_journal: true });
     world.assert_mirrored();
-    let free = duty_of(&world, "w");
+    let free = job_of(&world, "w");
     assert_eq!((free.node, free.cursor), (None, cursor));
     assert!(free.assigned_at > old, "later progress of the removed node is fenced");
-    assert_eq!(duty_of(&world, "x").assigned_at, other);
+    assert_eq!(job_of(&world, "x").assigned_at, other);
     let barred =
-        world.submit(&node(2), Command::AdvanceDuty(progress("w", free.assigned_at, cursor.0))).outcome;
+        world.submit(&node(2), Command::AdvanceJob(progress("w", free.assigned_at, cursor.0))).outcome;
     assert!(matches!(barred, Err(Rejection::Forbidden { .. })));
     assign(&mut world, "w", 1);
 }
@@ -200,11 +196,11 @@ fn recreated_webhook_gets_a_new_duty() {
     let fence = assign(&mut world, "w", 1);
     world.must(delete("w"));
     world.assert_mirrored();
-    assert!(world.state.duties.is_empty() && world.state.webhooks.is_empty());
+    assert!(world.state.singleton_jobs.is_empty() && world.state.webhooks.is_empty());
     let head = world.state.chain.index.0;
     assert!(matches!(advance(&mut world, 1, progress("w", fence, head)), Err(Rejection::NotFound { .. })));
     world.must(put(webhook("w")));
-    assert!(duty_of(&world, "w").assigned_at > fence && duty_of(&world, "w").cursor.0 >= head);
+    assert!(job_of(&world, "w").assigned_at > fence && job_of(&world, "w").cursor.0 >= head);
 }
 
 #[test]
@@ -251,11 +247,11 @@ fn webhooks_per_tenant_max() {
 }
 
 #[test]
-fn duty_error_bytes_max() {
+fn job_error_bytes_max() {
     let mut world = world();
     let fence = assign(&mut world, "w", 1);
-    let cursor = duty_of(&world, "w").cursor.0;
-    let of = |len| DutyProgress { last_error: letters(len), ..progress("w", fence, cursor) };
-    advance(&mut world, 1, of(DUTY_ERROR_BYTES_MAX)).unwrap();
-    assert!(matches!(advance(&mut world, 1, of(DUTY_ERROR_BYTES_MAX + 1)), Err(Rejection::Invalid { .. })));
+    let cursor = job_of(&world, "w").cursor.0;
+    let of = |len| JobProgress { last_error: letters(len), ..progress("w", fence, cursor) };
+    advance(&mut world, 1, of(JOB_ERROR_BYTES_MAX)).unwrap();
+    assert!(matches!(advance(&mut world, 1, of(JOB_ERROR_BYTES_MAX + 1)), Err(Rejection::Invalid { .. })));
 }

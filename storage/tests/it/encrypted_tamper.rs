@@ -7,13 +7,13 @@ use bytes::Bytes;
 use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::row::Table;
 use only1mcp_storage::{
-    Engine, FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, JournalPosition, LogPosition,
-    LogRecord, MemDisk, MemOptions, RaftLog, RaftLogOptions, RowGuard, SealedEngine, SealedHead,
-    SealedJournal, SealedLog, SealedSegments, SegmentCopy, Segments, SledEngine, StorageError,
+    CiphertextHeader, EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Engine,
+    FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, JournalPosition, LogPosition, LogRecord,
+    MemDisk, MemOptions, RaftLog, RaftLogOptions, RowGuard, SegmentCopy, Segments, SledEngine, StorageError,
 };
 
 use crate::segments::{check, events, seal};
-use crate::support::{copy_directory, durably, is_corrupt, sealer};
+use crate::support::{copy_directory, durably, encryptor, is_corrupt};
 
 const WORDS: &[&[u8]] = &[b"mary.shelley@example.org", b"sk-live-0123456789", b"o1k_thesecretofakey"];
 
@@ -25,24 +25,24 @@ fn text() -> Vec<u8> {
     WORDS.concat()
 }
 
-fn log(directory: &Path, ring: u8) -> SealedLog<FileRaftLog> {
+fn log(directory: &Path, ring: u8) -> EncryptedLog<FileRaftLog> {
     let options = RaftLogOptions { chunk_bytes: 2_000, cache_bytes_max: 0 };
-    SealedLog::new(FileRaftLog::open(directory.join("log"), options).unwrap(), sealer(ring))
+    EncryptedLog::new(FileRaftLog::open(directory.join("log"), options).unwrap(), encryptor(ring))
 }
 
-fn journal(directory: &Path, ring: u8) -> SealedJournal<FileJournal> {
+fn journal(directory: &Path, ring: u8) -> EncryptedJournal<FileJournal> {
     let journal = FileJournal::open(directory.join("journal"), JournalOptions::default()).unwrap();
-    SealedJournal::new(journal, sealer(ring))
+    EncryptedJournal::new(journal, encryptor(ring))
 }
 
-fn rows(directory: &Path, ring: u8) -> Result<SealedEngine<SledEngine>, StorageError> {
-    let sealer = sealer(ring);
-    let rows = SledEngine::open_guarded(directory.join("state"), RowGuard::keyed(sealer.clone()))?;
-    Ok(SealedEngine::new(rows, sealer))
+fn rows(directory: &Path, ring: u8) -> Result<EncryptedEngine<SledEngine>, StorageError> {
+    let encryptor = encryptor(ring);
+    let rows = SledEngine::open_guarded(directory.join("state"), RowGuard::keyed(encryptor.clone()))?;
+    Ok(EncryptedEngine::new(rows, encryptor))
 }
 
-fn segments(directory: &Path, ring: u8) -> SealedSegments<FileSegments> {
-    SealedSegments::new(FileSegments::open(directory.join("segments")).unwrap(), sealer(ring))
+fn segments(directory: &Path, ring: u8) -> EncryptedSegments<FileSegments> {
+    EncryptedSegments::new(FileSegments::open(directory.join("segments")).unwrap(), encryptor(ring))
 }
 
 /// Writes data of each kind that contains the words, also in row keys that name persons.
@@ -121,7 +121,7 @@ fn data_of_another_node_cannot_be_opened() {
 #[test]
 fn log_records_open_only_at_their_position() {
     let disk = MemDisk::new(MemOptions::default());
-    let sealed = SealedLog::new(disk.log(), sealer(7));
+    let sealed = EncryptedLog::new(disk.log(), encryptor(7));
     let record = |index, payload: &[u8]| LogRecord {
         position: place(index),
         payload: Bytes::copy_from_slice(payload),
@@ -132,7 +132,7 @@ fn log_records_open_only_at_their_position() {
         let disk = MemDisk::new(MemOptions::default());
         let stored = LogRecord { position, payload: Bytes::copy_from_slice(payload) };
         durably(|flushed| disk.log().append(vec![stored], flushed));
-        SealedLog::new(disk.log(), sealer(7)).read(0, 9)
+        EncryptedLog::new(disk.log(), encryptor(7)).read(0, 9)
     };
     let first = &stored[0].payload;
     assert_eq!(opens(place(1), first).unwrap()[0].payload, b"one"[..]);
@@ -152,7 +152,7 @@ fn log_records_open_only_at_their_position() {
 #[test]
 fn journal_records_open_only_at_their_position() {
     let disk = MemDisk::new(MemOptions::default());
-    let sealed = SealedJournal::new(disk.journal(), sealer(7));
+    let sealed = EncryptedJournal::new(disk.journal(), encryptor(7));
     durably(|flushed| sealed.append(Bytes::from_static(b"one"), flushed));
     durably(|flushed| sealed.append(Bytes::from_static(b"two"), flushed));
     let stored = disk.journal().read_after(JournalPosition(0)).unwrap();
@@ -160,12 +160,14 @@ fn journal_records_open_only_at_their_position() {
     for (_, record) in stored.iter().rev() {
         durably(|flushed| swapped.journal().append(record.clone(), flushed));
     }
-    assert!(is_corrupt(&SealedJournal::new(swapped.journal(), sealer(7)).read_after(JournalPosition(0))));
+    assert!(is_corrupt(
+        &EncryptedJournal::new(swapped.journal(), encryptor(7)).read_after(JournalPosition(0))
+    ));
     // A journal record put into the log is refused too.
     let other = MemDisk::new(MemOptions::default());
     let record = LogRecord { position: place(1), payload: stored[0].1.clone() };
     durably(|flushed| other.log().append(vec![record], flushed));
-    assert!(is_corrupt(&SealedLog::new(other.log(), sealer(7)).read(0, 9)));
+    assert!(is_corrupt(&EncryptedLog::new(other.log(), encryptor(7)).read(0, 9)));
 }
 
 #[test]
@@ -191,7 +193,7 @@ fn moved_or_older_rows_are_noticed() {
     let opens = |value: &[u8]| {
         let disk = db();
         disk.engine().write(vec![(key.clone(), Some(value.to_vec()))], true).unwrap();
-        SealedEngine::new(disk.engine(), sealer(7)).get(&key)
+        EncryptedEngine::new(disk.engine(), encryptor(7)).get(&key)
     };
     assert_eq!(opens(&old).unwrap().unwrap(), b"old");
     assert!(is_corrupt(&opens(&moved)), "moved to another key");
@@ -262,16 +264,16 @@ fn key_and_nonce_are_never_reused() {
     let disk = MemDisk::new(MemOptions { unsynced_until_pump: true });
     let mut seen = BTreeSet::new();
     let mut take = |sealed: &[u8]| {
-        let head = SealedHead::of(sealed).expect("it is sealed");
+        let head = CiphertextHeader::of(sealed).expect("it is sealed");
         assert!(seen.insert(head), "{head:?} comes twice");
     };
     let files = tempfile::tempdir().unwrap();
     for life in 0..5u64 {
-        let sealer = sealer(7);
-        let log = SealedLog::new(disk.log(), sealer.clone());
-        let journal = SealedJournal::new(disk.journal(), sealer.clone());
-        let engine = SealedEngine::new(disk.engine(), sealer.clone());
-        let segments = SealedSegments::new(FileSegments::open(files.path()).unwrap(), sealer.clone());
+        let encryptor = encryptor(7);
+        let log = EncryptedLog::new(disk.log(), encryptor.clone());
+        let journal = EncryptedJournal::new(disk.journal(), encryptor.clone());
+        let engine = EncryptedEngine::new(disk.engine(), encryptor.clone());
+        let segments = EncryptedSegments::new(FileSegments::open(files.path()).unwrap(), encryptor.clone());
         let (begin, plain) = (log.state().unwrap().last.map_or(0, |last| last.index + 1), vec![1; 40]);
         for index in begin..begin + 20 {
             let record = LogRecord { position: place(index), payload: plain.clone().into() };
@@ -309,7 +311,7 @@ fn key_and_nonce_are_never_reused() {
 #[test]
 fn damaged_rows_can_be_replaced() {
     let disk = MemDisk::new(MemOptions::default());
-    let engine = SealedEngine::new(disk.engine(), sealer(7));
+    let engine = EncryptedEngine::new(disk.engine(), encryptor(7));
     let key = vec![Table::Webhooks.number()];
     engine.write(vec![(key.clone(), Some(text()))], true).unwrap();
     disk.rot_row(1);
@@ -325,19 +327,23 @@ fn damage_below_encryption_is_noticed() {
     for seed in 0..20 {
         let disk = MemDisk::new(MemOptions::default());
         assert!(!disk.rot_log(seed) && !disk.rot_journal(seed) && disk.rot_some_segment(seed).is_none());
-        let log = SealedLog::new(disk.log(), sealer(7));
-        let journal = SealedJournal::new(disk.journal(), sealer(7));
+        let log = EncryptedLog::new(disk.log(), encryptor(7));
+        let journal = EncryptedJournal::new(disk.journal(), encryptor(7));
         for index in 1..9 {
             durably(|flushed| {
                 log.append(vec![LogRecord { position: place(index), payload: text().into() }], flushed)
             });
             durably(|flushed| journal.append(text().into(), flushed));
         }
-        let (before, _, name) = crate::segments::sample(&SealedSegments::new(disk.segments(), sealer(7)));
+        let (before, _, name) =
+            crate::segments::sample(&EncryptedSegments::new(disk.segments(), encryptor(7)));
         assert!(disk.rot_log(seed) && disk.rot_journal(seed) && disk.rot_some_segment(seed).is_some());
         assert!(is_corrupt(&log.read(0, u64::MAX)), "{seed}");
         assert!(is_corrupt(&journal.read_after(JournalPosition(0))), "{seed}");
-        assert!(check(&SealedSegments::new(disk.segments(), sealer(7)), name, before).is_err(), "{seed}");
+        assert!(
+            check(&EncryptedSegments::new(disk.segments(), encryptor(7)), name, before).is_err(),
+            "{seed}"
+        );
         assert!(log.state().is_ok());
         disk.rot_vote();
         assert!(is_corrupt(&log.state()));

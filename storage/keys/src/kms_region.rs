@@ -2,7 +2,7 @@
 
 /// A region, with the key to use there.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct KmsPlace {
+pub struct KmsRegion {
     pub region: String,
     /// Id, ARN or alias.
     pub key_id: String,
@@ -10,7 +10,7 @@ pub struct KmsPlace {
     pub endpoint: Option<String>,
 }
 
-impl KmsPlace {
+impl KmsRegion {
     /// Converts the key's ARN to this region, because KMS refuses an ARN of another one. This is possible for a
     /// multi-region key and for an alias.
     pub(crate) fn in_its_region(self) -> Self {
@@ -64,7 +64,7 @@ mod tests {
         for without_region in ["mrk-12", "12", "alias/only1mcp"] {
             assert_eq!(key_in("eu-west-1", without_region).as_deref(), Some(without_region));
         }
-        let place = |key_id: String| KmsPlace { region: "eu-west-1".into(), key_id, endpoint: None };
+        let place = |key_id: String| KmsRegion { region: "eu-west-1".into(), key_id, endpoint: None };
         let moved = place(arn("eu-central-1", "key/mrk-12")).in_its_region();
         assert_eq!(moved.key_id, arn("eu-west-1", "key/mrk-12"));
         let stays = place(arn("eu-central-1", "key/12"));

@@ -6,14 +6,14 @@ use std::time::Duration;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::row::Table;
 use only1mcp_storage::{
-    Engine, FileSegments, Key32, MemDisk, MemOptions, SealedEngine, SealedHead, SealedSegments, Sealer,
-    SegmentCopy, Segments, StorageError,
+    CiphertextHeader, EncryptedEngine, EncryptedSegments, Encryptor, Engine, FileSegments, Key32, MemDisk,
+    MemOptions, SegmentCopy, Segments, StorageError,
 };
 
-use crate::support::{keys, sealer};
+use crate::support::{encryptor, keys};
 
-fn rotate(sealer: &Sealer) {
-    sealer.use_key(9, Key32::take(&mut [0x99; 32])).unwrap();
+fn rotate(encryptor: &Encryptor) {
+    encryptor.use_key(9, Key32::take(&mut [0x99; 32])).unwrap();
 }
 
 /// Returns keys that alternate between a hidden table and another one.
@@ -24,7 +24,7 @@ fn key(number: u16) -> Vec<u8> {
 
 fn data_keys_of(rows: &[(Vec<u8>, Vec<u8>)]) -> Vec<u32> {
     let mut keys: Vec<u32> =
-        rows.iter().map(|(_, sealed)| SealedHead::of(sealed).unwrap().data_key).collect();
+        rows.iter().map(|(_, sealed)| CiphertextHeader::of(sealed).unwrap().data_key).collect();
     keys.sort_unstable();
     keys.dedup();
     keys
@@ -34,22 +34,22 @@ fn data_keys_of(rows: &[(Vec<u8>, Vec<u8>)]) -> Vec<u32> {
 fn rows_under_an_older_key_are_resealed_in_steps() {
     let disk = MemDisk::new(MemOptions::default());
     let raw = disk.engine();
-    let sealer = sealer(7);
-    let engine = SealedEngine::new(disk.engine(), sealer.clone());
+    let encryptor = encryptor(7);
+    let engine = EncryptedEngine::new(disk.engine(), encryptor.clone());
     engine.replace_all(Box::new(std::iter::empty())).unwrap();
     let row = |number: u16| (key(number), Some(number.to_be_bytes().to_vec()));
     engine.write((0..100).map(row).collect(), true).unwrap();
     let all = || raw.scan(&[], &[0xff], 1_000).unwrap();
     assert_eq!(data_keys_of(&all()), [2]);
-    let done = engine.reseal(&[], 10).unwrap();
+    let done = engine.reencrypt(&[], 10).unwrap();
     assert_eq!((done.rows, done.bytes), (10, 0), "everything is under the current key");
-    rotate(&sealer);
+    rotate(&encryptor);
     // Otherwise a store larger than the limit for changing keys would cause one change after another.
-    assert!(engine.reseal(&[], 5).unwrap().bytes > 0);
-    assert_eq!(sealer.sealed_bytes(), 0, "what is sealed again does not count");
+    assert!(engine.reencrypt(&[], 5).unwrap().bytes > 0);
+    assert_eq!(encryptor.sealed_bytes(), 0, "what is sealed again does not count");
     let (mut after, mut steps, mut looked, mut bytes) = (Vec::new(), 0, 0, 0);
     loop {
-        let step = engine.reseal(&after, 7).unwrap();
+        let step = engine.reencrypt(&after, 7).unwrap();
         // A concurrent write must survive.
         engine.write(vec![(key(50), Some(vec![7, 7]))], false).unwrap();
         (steps, looked, bytes) = (steps + 1, looked + step.rows, bytes + step.bytes);
@@ -66,13 +66,13 @@ fn rows_under_an_older_key_are_resealed_in_steps() {
         assert_eq!(engine.get(&key(number)).unwrap(), Some(number.to_be_bytes().to_vec()), "{number}");
     }
     // A new pass, for example after a restart, has nothing to do.
-    assert_eq!(engine.reseal(&[], 1_000).unwrap().bytes, 0);
+    assert_eq!(engine.reencrypt(&[], 1_000).unwrap().bytes, 0);
     drop(engine);
     let mut alone = keys(7);
     alone.data = [(9, Key32::take(&mut [0x99; 32]))].into();
     alone.current = 9;
-    let alone = Arc::new(Sealer::with_system_randomness(alone).unwrap());
-    let reopened = SealedEngine::new(disk.engine(), alone);
+    let alone = Arc::new(Encryptor::with_system_randomness(alone).unwrap());
+    let reopened = EncryptedEngine::new(disk.engine(), alone);
     assert_eq!(
         reopened.get(&key(3)).unwrap(),
         Some(3_u16.to_be_bytes().to_vec()),
@@ -83,9 +83,9 @@ fn rows_under_an_older_key_are_resealed_in_steps() {
 #[test]
 fn resealed_segment_keeps_its_frame_positions() {
     let directory = tempfile::tempdir().unwrap();
-    let sealer = sealer(7);
+    let encryptor = encryptor(7);
     // A node uses segments through a trait object.
-    let segments = SealedSegments::new(FileSegments::open(directory.path()).unwrap(), sealer.clone());
+    let segments = EncryptedSegments::new(FileSegments::open(directory.path()).unwrap(), encryptor.clone());
     let segments: Arc<dyn Segments> = Arc::new(segments);
     let raw = FileSegments::open(directory.path()).unwrap();
     let (address, absent) = (Digest([3; 32]), Digest([4; 32]));
@@ -96,16 +96,16 @@ fn resealed_segment_keeps_its_frame_positions() {
     segments.finish(&address).unwrap();
     let file = |()| raw.read(&address, SegmentCopy::Whole, 0, 1 << 20).unwrap();
     let before = file(());
-    assert_eq!(segments.reseal(&address).unwrap(), 0, "it is under the current key");
-    assert_eq!(segments.reseal(&absent).unwrap(), 0);
-    rotate(&sealer);
-    assert_eq!(segments.reseal(&address).unwrap(), before.len() as u64);
-    assert_eq!(sealer.sealed_bytes(), 0, "what is sealed again does not count");
+    assert_eq!(segments.reencrypt(&address).unwrap(), 0, "it is under the current key");
+    assert_eq!(segments.reencrypt(&absent).unwrap(), 0);
+    rotate(&encryptor);
+    assert_eq!(segments.reencrypt(&address).unwrap(), before.len() as u64);
+    assert_eq!(encryptor.sealed_bytes(), 0, "what is sealed again does not count");
     let after = file(());
     assert_eq!(after.len(), before.len());
-    assert_eq!(SealedHead::of(&after[8..]).unwrap().data_key, 9);
+    assert_eq!(CiphertextHeader::of(&after[8..]).unwrap().data_key, 9);
     assert_eq!(segments.read(&address, SegmentCopy::Whole, 0, 1 << 20).unwrap(), inside);
-    assert_eq!(segments.reseal(&address).unwrap(), 0);
+    assert_eq!(segments.reencrypt(&address).unwrap(), 0);
     assert!(matches!(raw.read(&address, SegmentCopy::Part, 0, 1), Err(StorageError::Refused { .. })));
 }
 
@@ -158,14 +158,14 @@ impl Segments for Midway {
 #[test]
 fn segment_removed_while_resealing_does_not_come_back() {
     let directory = tempfile::tempdir().unwrap();
-    let sealer = sealer(7);
+    let encryptor = encryptor(7);
     let inner = FileSegments::open(directory.path()).unwrap();
     let midway = Arc::new(Midway { inner, midway: Mutex::default() });
-    let segments = Arc::new(SealedSegments::new(midway.clone(), sealer.clone()));
+    let segments = Arc::new(EncryptedSegments::new(midway.clone(), encryptor.clone()));
     let address = Digest([3; 32]);
     segments.append(&address, 0, &[5; 1_000]).unwrap();
     segments.finish(&address).unwrap();
-    rotate(&sealer);
+    rotate(&encryptor);
     let (gone, goes) = mpsc::channel();
     let by_another = segments.clone();
     *midway.midway.lock().unwrap() = Some(Box::new(move || {
@@ -179,7 +179,7 @@ fn segment_removed_while_resealing_does_not_come_back() {
         // This gives the other thread time to remove it, if it could.
         std::thread::sleep(Duration::from_millis(100));
     }));
-    assert!(segments.reseal(&address).unwrap() > 0);
+    assert!(segments.reencrypt(&address).unwrap() > 0);
     goes.recv().unwrap();
     assert_eq!(segments.size(&address, SegmentCopy::Whole).unwrap(), None);
     assert!(segments.addresses().unwrap().is_empty() && segments.parts().unwrap().is_empty());
@@ -188,12 +188,12 @@ fn segment_removed_while_resealing_does_not_come_back() {
 /// A journal that is seldom written would keep its first data key for years.
 #[test]
 fn a_new_data_key_begins_a_new_journal_file() {
-    let (directory, sealer) = (tempfile::tempdir().unwrap(), sealer(7));
-    let open = || only1mcp_storage::stores::journal(directory.path(), Some(&sealer)).unwrap();
+    let (directory, encryptor) = (tempfile::tempdir().unwrap(), encryptor(7));
+    let open = || only1mcp_storage::stores::journal(directory.path(), Some(&encryptor)).unwrap();
     let journal = open();
     let append = || crate::support::durably(|flushed| journal.append("x".into(), flushed));
     append();
-    rotate(&sealer);
+    rotate(&encryptor);
     append();
     assert_eq!(journal.sealed_under().unwrap(), [2, 9].into());
     journal.discard(only1mcp_storage::JournalPosition(1)).unwrap();

@@ -1,4 +1,4 @@
-//! The house rules, which no linter checks: the length of files, and the folders and files at the top level.
+//! The layout rules, which no linter checks: the length of files, and the directories and files at the top level.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -10,7 +10,7 @@ use crate::workspace;
 /// The most lines that a file may have. A longer one has more than one subject and must be split.
 const FILE_LINES_MAX: usize = 700;
 
-/// The top-level folders. `raft/DESIGN.md` says what each is for. A new one changes the architecture.
+/// The top-level directories. `raft/DESIGN.md` says what each is for. A new one changes the architecture.
 const FOLDERS: [&str; 7] = ["api", "chaos", "deploy", "node", "proto", "raft", "storage"];
 
 /// The files that may be at the top level, besides dot files.

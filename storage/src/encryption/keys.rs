@@ -28,9 +28,9 @@ impl fmt::Debug for Key32 {
     }
 }
 
-/// The unwrapped keys of a node's key ring, for a [`super::Sealer`].
+/// The unwrapped keys of a node's key ring, for a [`super::Encryptor`].
 #[derive(Clone, Debug)]
-pub struct SealerKeys {
+pub struct EncryptionKeys {
     /// The id of the key ring, and so of the data directory. Data that is encrypted here cannot be decrypted in another
     /// directory.
     pub ring: [u8; 16],

@@ -5,7 +5,7 @@ use crate::time::TimestampMs;
 
 /// The kind of work, and the record it is done for.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum DutyId {
+pub enum JobId {
     /// Delivering events to a webhook.
     Webhook { tenant: TenantId, webhook: WebhookId },
     /// Dropping payloads of audit events after their retention time. Feature level 5.
@@ -16,7 +16,7 @@ pub enum DutyId {
     Watch { tenant: TenantId, alert: RecordId },
 }
 
-impl std::fmt::Display for DutyId {
+impl std::fmt::Display for JobId {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Webhook { tenant, webhook } => write!(f, "webhook {tenant}/{webhook}"),
@@ -29,7 +29,7 @@ impl std::fmt::Display for DutyId {
 
 /// The state of one singleton job.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Duty {
+pub struct SingletonJob {
     /// The holder; `None` until the job is assigned.
     pub node: Option<NodeId>,
     /// The fence: the log index of the entry that assigned the job to `node`, or released it.
@@ -41,10 +41,10 @@ pub struct Duty {
     /// The error of the last failure, without secrets and addresses.
     pub last_error: String,
     /// The log time of the last assignment or report.
-    pub told_at: TimestampMs,
+    pub reported_at: TimestampMs,
 }
 
-impl Duty {
+impl SingletonJob {
     /// Returns a singleton job that was never assigned.
     pub fn unassigned() -> Self {
         Self {
@@ -53,7 +53,7 @@ impl Duty {
             cursor: AuditIndex(0),
             attempts: 0,
             last_error: String::new(),
-            told_at: TimestampMs(0),
+            reported_at: TimestampMs(0),
         }
     }
 }

@@ -18,7 +18,7 @@ use super::files::{Contents, Material, TlsFiles};
 pub const RELOAD_EVERY_MS: u64 = 3_000;
 
 /// The certificate, key and roots in use from one set of files.
-pub struct Keeper {
+pub struct CertificateStore {
     files: TlsFiles,
     current: ArcSwap<Material>,
     /// The contents that were last read, even if they were invalid, so that an invalid file is reported only once.
@@ -26,7 +26,7 @@ pub struct Keeper {
     expired_peers: ExpiredPeers,
 }
 
-impl Keeper {
+impl CertificateStore {
     /// Reads the files at the node's start.
     /// Errors: the files cannot be used, and the node does not start.
     pub fn load(files: TlsFiles) -> Result<Arc<Self>, TlsError> {
@@ -97,8 +97,8 @@ impl Keeper {
     }
 }
 
-impl fmt::Debug for Keeper {
+impl fmt::Debug for CertificateStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Keeper").field("files", &self.files).finish_non_exhaustive()
+        f.debug_struct("CertificateStore").field("files", &self.files).finish_non_exhaustive()
     }
 }

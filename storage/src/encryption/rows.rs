@@ -1,4 +1,4 @@
-//! [`SealedEngine`]: rows with encrypted values, and with hidden keys where those name persons.
+//! [`EncryptedEngine`]: rows with encrypted values, and with hidden keys where those name persons.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -6,13 +6,13 @@ use std::sync::{Arc, Mutex};
 use only1mcp_domain::limits::{ROW_BYTES_MAX, ROW_KEY_BYTES_MAX};
 use only1mcp_domain::row::Table;
 
-use super::sealer::{Kind, SealedHead, Sealer, data_key_of};
-use crate::engine::{Engine, Resealed, Row, Rows, SealedUnder};
+use super::encryptor::{CiphertextHeader, Encryptor, Kind, data_key_of};
+use crate::engine::{Engine, KeysInUse, Reencrypted, Row, Rows};
 use crate::error::StorageError;
 use crate::panic_safety::lock;
 
 /// Tables whose keys hold ids of principals, which may be email addresses. Their rows are stored in no meaningful
-/// order: see [`SealedEngine::scan`].
+/// order: see [`EncryptedEngine::scan`].
 const HIDDEN: &[Table] = &[Table::Principals, Table::Accounts, Table::Subjects];
 
 /// A key after all stored keys: no table has this number.
@@ -20,9 +20,9 @@ const END_OF_ROWS: &[u8] = &[0xff];
 
 /// Encrypts the rows of the engine `E`. In a hidden table a scan may begin only at the table's start or right after a
 /// key that a scan returned (that key and one zero byte). It returns rows in the order of their pseudonyms.
-pub struct SealedEngine<E> {
+pub struct EncryptedEngine<E> {
     inner: E,
-    sealer: Arc<Sealer>,
+    encryptor: Arc<Encryptor>,
     /// Held while rows are written, so that a row that is re-encrypted does not replace a newer one.
     writing: Mutex<()>,
     closed: AtomicBool,
@@ -44,16 +44,16 @@ fn check_plain_row(key: &[u8], value: &[u8]) -> Result<(), StorageError> {
     Ok(())
 }
 
-impl<E: Engine> SealedEngine<E> {
-    pub fn new(inner: E, sealer: Arc<Sealer>) -> Self {
-        Self { inner, sealer, writing: Mutex::default(), closed: AtomicBool::new(false) }
+impl<E: Engine> EncryptedEngine<E> {
+    pub fn new(inner: E, encryptor: Arc<Encryptor>) -> Self {
+        Self { inner, encryptor, writing: Mutex::default(), closed: AtomicBool::new(false) }
     }
 
     fn stored_key(&self, key: &[u8]) -> Vec<u8> {
         match key.first() {
             Some(table) if is_hidden(key) => {
                 let mut out = vec![*table];
-                out.extend(self.sealer.pseudonym(key));
+                out.extend(self.encryptor.pseudonym(key));
                 out
             }
             _ => key.to_vec(),
@@ -78,18 +78,18 @@ impl<E: Engine> SealedEngine<E> {
     fn seal(&self, key: &[u8], value: &[u8]) -> Result<Row, StorageError> {
         check_plain_row(key, value)?;
         if !is_hidden(key) {
-            return Ok((key.to_vec(), self.sealer.seal(Kind::Row, key, value)?));
+            return Ok((key.to_vec(), self.encryptor.seal(Kind::Row, key, value)?));
         }
         let stored = self.stored_key(key);
         let too_large = |_| StorageError::TooLarge { what: "row key", max: ROW_KEY_BYTES_MAX };
         let length = u16::try_from(key.len()).map_err(too_large)?.to_le_bytes();
         let plain = [length.as_slice(), key, value].concat();
-        let sealed = self.sealer.seal(Kind::Row, &stored, &plain)?;
+        let sealed = self.encryptor.seal(Kind::Row, &stored, &plain)?;
         Ok((stored, sealed))
     }
 
     fn open(&self, (stored, sealed): Row) -> Result<Row, StorageError> {
-        let plain = self.sealer.open(Kind::Row, &stored, &sealed)?;
+        let plain = self.encryptor.open(Kind::Row, &stored, &sealed)?;
         if !is_hidden(&stored) {
             return Ok((stored, plain));
         }
@@ -118,7 +118,7 @@ fn split(plain: &[u8]) -> Option<(&[u8], &[u8])> {
     rest.split_at_checked(usize::from(u16::from_le_bytes(*length)))
 }
 
-impl<E: Engine> Engine for SealedEngine<E> {
+impl<E: Engine> Engine for EncryptedEngine<E> {
     fn write(&self, rows: Rows, durable: bool) -> Result<(), StorageError> {
         self.check()?;
         let seal = |(key, value): (Vec<u8>, Option<Vec<u8>>)| match value {
@@ -129,7 +129,7 @@ impl<E: Engine> Engine for SealedEngine<E> {
             }
         };
         let _alone = lock(&self.writing)?;
-        let _hold = self.sealer.hold();
+        let _hold = self.encryptor.hold();
         let sealed = rows.into_iter().map(seal).collect::<Result<Rows, StorageError>>()?;
         self.inner.write(sealed, durable)
     }
@@ -162,7 +162,7 @@ impl<E: Engine> Engine for SealedEngine<E> {
         rows: Box<dyn Iterator<Item = Result<Row, StorageError>> + Send + '_>,
     ) -> Result<(), StorageError> {
         let _alone = lock(&self.writing)?;
-        let _hold = self.sealer.hold();
+        let _hold = self.encryptor.hold();
         // This works on a closed engine too: rows that cannot be decrypted are replaced with all others.
         self.inner.replace_with(Box::new(rows.map(|row| {
             let (key, value) = row?;
@@ -176,24 +176,24 @@ impl<E: Engine> Engine for SealedEngine<E> {
         self.inner.is_complete()
     }
 
-    fn reseal(&self, after: &[u8], limit: usize) -> Result<Resealed, StorageError> {
+    fn reencrypt(&self, after: &[u8], limit: usize) -> Result<Reencrypted, StorageError> {
         let _alone = lock(&self.writing)?;
         self.check()?;
         let from = [after, &[0]].concat();
         let found = self.inner.scan(if after.is_empty() { &[] } else { &from }, END_OF_ROWS, limit)?;
-        let mut out = Resealed { rows: found.len(), ..Resealed::default() };
+        let mut out = Reencrypted { rows: found.len(), ..Reencrypted::default() };
         if found.len() == limit {
             out.next = found.last().map(|(key, _)| key.clone());
         }
-        let _hold = self.sealer.hold();
-        let current = self.sealer.current();
+        let _hold = self.encryptor.hold();
+        let current = self.encryptor.current();
         let mut anew = Vec::new();
         for (stored, sealed) in found {
-            if SealedHead::of(&sealed).is_some_and(|head| head.data_key == current) {
+            if CiphertextHeader::of(&sealed).is_some_and(|head| head.data_key == current) {
                 continue;
             }
-            let plain = self.close_on_failure(self.sealer.open(Kind::Row, &stored, &sealed))?;
-            let sealed = self.sealer.seal_again(Kind::Row, &stored, &plain)?;
+            let plain = self.close_on_failure(self.encryptor.open(Kind::Row, &stored, &sealed))?;
+            let sealed = self.encryptor.seal_again(Kind::Row, &stored, &plain)?;
             out.bytes = out.bytes.saturating_add(sealed.len());
             anew.push((stored, Some(sealed)));
         }
@@ -203,11 +203,11 @@ impl<E: Engine> Engine for SealedEngine<E> {
         Ok(out)
     }
 
-    fn sealed_under(&self, after: &[u8], limit: usize) -> Result<SealedUnder, StorageError> {
+    fn sealed_under(&self, after: &[u8], limit: usize) -> Result<KeysInUse, StorageError> {
         self.check()?;
         let from = [after, &[0]].concat();
         let found = self.inner.scan(if after.is_empty() { &[] } else { &from }, END_OF_ROWS, limit)?;
-        let mut out = SealedUnder { rows: found.len(), ..SealedUnder::default() };
+        let mut out = KeysInUse { rows: found.len(), ..KeysInUse::default() };
         if found.len() == limit {
             out.next = found.last().map(|(key, _)| key.clone());
         } else if let Some(tally) = self.inner.stored_tally()? {

@@ -1,18 +1,18 @@
 //! Encryption at rest. A node's data is encrypted under keys that are never stored in plaintext.
 //!
-//! Encrypted data, each kind by a wrapper around the plain store, and all through one [`Sealer`]:
-//! - Raft's log: the payload of every record ([`SealedLog`]). Positions, the vote, and how far the log is purged or
+//! Encrypted data, each kind by a wrapper around the plain store, and all through one [`Encryptor`]:
+//! - Raft's log: the payload of every record ([`EncryptedLog`]). Positions, the vote, and how far the log is purged or
 //!   committed stay readable. They are numbers only, protected by a CRC. Anyone who can write to the disk can change
 //!   them, just as they could erase them.
-//! - Rows: every value ([`SealedEngine`]). Row keys stay readable because rows are scanned in their order; they hold
+//! - Rows: every value ([`EncryptedEngine`]). Row keys stay readable because rows are scanned in their order; they hold
 //!   ids, numbers and times. In tables whose keys name persons (`rows::HIDDEN`) the key is replaced by an HMAC and
 //!   encrypted with the value. The tally of all rows is keyed and encrypted too, so that an old value put back is
 //!   noticed ([`RowGuard`]).
-//! - The journal: every record ([`SealedJournal`]).
+//! - The journal: every record ([`EncryptedJournal`]).
 //! - Segments of the audit trail, and snapshots that are being received, which are stored beside them
-//!   ([`SealedSegments`]). A segment's address is the hash of its plain bytes. It is the same on every node, while each
+//!   ([`EncryptedSegments`]). A segment's address is the hash of its plain bytes. It is the same on every node, while each
 //!   node's file differs.
-//! - The node's signing key ([`Sealer::seal_file`]).
+//! - The node's signing key ([`Encryptor::encrypt_file`]).
 //!
 //! Not encrypted: `identity` and `node-id` (addresses and names of nodes, the cluster's name), `checkpoints` (hashes
 //! and signatures that are public), `sealed-bytes` (one number), `format` files, and the operator's own files:
@@ -31,20 +31,20 @@
 //! leader and index; of a journal record its number; of a row its key; of a segment's frame the address and the offset.
 //! A piece that was moved, cut or taken from another node cannot be decrypted.
 
+mod encryptor;
 mod journal;
 mod keys;
 mod log;
 mod rows;
-mod sealer;
 mod segments;
 mod tally;
 
-pub use journal::SealedJournal;
-pub use keys::{Key32, SealerKeys};
-pub use log::SealedLog;
-pub use rows::SealedEngine;
-pub use sealer::{Draw, SEALED_BYTES, SealedHead, Sealer};
-pub use segments::SealedSegments;
+pub use encryptor::{CiphertextHeader, Encryptor, SEALED_BYTES, SaltSource};
+pub use journal::EncryptedJournal;
+pub use keys::{EncryptionKeys, Key32};
+pub use log::EncryptedLog;
+pub use rows::EncryptedEngine;
+pub use segments::EncryptedSegments;
 pub use tally::RowGuard;
 
 use only1mcp_domain::limits::{ROW_BYTES_MAX, ROW_KEY_BYTES_MAX};

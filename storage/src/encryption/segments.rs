@@ -1,4 +1,4 @@
-//! [`SealedSegments`]: segments as files of encrypted frames. All its offsets and lengths count plain bytes, not those
+//! [`EncryptedSegments`]: segments as files of encrypted frames. All its offsets and lengths count plain bytes, not those
 //! of the file.
 //!
 //! A frame is: plain length u32, CRC-32 of that length with address and offset u32, encrypted piece. Each file that a
@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 
 use only1mcp_domain::ids::Digest;
 
-use super::sealer::{Kind, SEALED_BYTES, SealedHead, Sealer, Stream, data_key_of};
+use super::encryptor::{CiphertextHeader, Encryptor, Kind, SEALED_BYTES, Stream, data_key_of};
 use crate::error::StorageError;
 use crate::panic_safety::lock;
 use crate::segments::{SegmentCopy, Segments, missing_segment, wrong_offset};
@@ -22,9 +22,9 @@ const FRAME_HEAD_BYTES: usize = 8;
 const FRAME_CACHE_FILES_MAX: usize = 64;
 
 /// Encrypts the segments of the store `S`.
-pub struct SealedSegments<S> {
+pub struct EncryptedSegments<S> {
     inner: S,
-    sealer: Arc<Sealer>,
+    encryptor: Arc<Encryptor>,
     /// The parts that this process is writing.
     parts: Mutex<BTreeMap<Digest, Part>>,
     /// The frame positions of whole files.
@@ -95,11 +95,11 @@ fn frame_head(address: &Digest, offset: u64, inside: u32) -> [u8; FRAME_HEAD_BYT
     out
 }
 
-impl<S: Segments> SealedSegments<S> {
-    pub fn new(inner: S, sealer: Arc<Sealer>) -> Self {
+impl<S: Segments> EncryptedSegments<S> {
+    pub fn new(inner: S, encryptor: Arc<Encryptor>) -> Self {
         Self {
             inner,
-            sealer,
+            encryptor,
             parts: Mutex::default(),
             frame_cache: Mutex::default(),
             replacing: Mutex::default(),
@@ -187,7 +187,7 @@ impl<S: Segments> SealedSegments<S> {
                 what: format!("segment {address}"),
                 detail: format!("the frame at {file} is damaged or was moved"),
             })?;
-            let plain = self.sealer.open(Kind::Frame, &frame_position(address, inside), sealed)?;
+            let plain = self.encryptor.open(Kind::Frame, &frame_position(address, inside), sealed)?;
             let skip = usize::try_from(at.saturating_sub(inside)).unwrap_or(usize::MAX);
             let rest = plain.get(skip..).unwrap_or_default();
             if rest.is_empty() {
@@ -203,7 +203,7 @@ impl<S: Segments> SealedSegments<S> {
         let mut parts = lock(&self.parts)?;
         if !parts.contains_key(address) {
             let frames = self.part_frames(address)?.unwrap_or_default();
-            parts.insert(*address, Part { stream: self.sealer.stream()?, frames });
+            parts.insert(*address, Part { stream: self.encryptor.stream()?, frames });
         }
         let Some(part) = parts.get_mut(address) else { return Err(missing_segment(address)) };
         if part.frames.inside != offset {
@@ -233,7 +233,7 @@ impl<S: Segments> SealedSegments<S> {
     }
 }
 
-impl<S: Segments> Segments for SealedSegments<S> {
+impl<S: Segments> Segments for EncryptedSegments<S> {
     fn size(&self, address: &Digest, copy: SegmentCopy) -> Result<Option<u64>, StorageError> {
         match copy {
             SegmentCopy::Whole => Ok(self.whole_frames(address)?.map(|frames| frames.inside)),
@@ -271,7 +271,7 @@ impl<S: Segments> Segments for SealedSegments<S> {
     }
 
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError> {
-        self.sealer.count(self.add(address, offset, bytes)?);
+        self.encryptor.count(self.add(address, offset, bytes)?);
         Ok(())
     }
 
@@ -315,7 +315,7 @@ impl<S: Segments> Segments for SealedSegments<S> {
 
     /// Encrypts frame by frame, so that the new file has the same frame positions as the old one, for concurrent
     /// readers.
-    fn reseal(&self, address: &Digest) -> Result<u64, StorageError> {
+    fn reencrypt(&self, address: &Digest) -> Result<u64, StorageError> {
         let _alone = lock(&self.replacing)?;
         let Some(frames) = self.whole_frames(address)? else { return Ok(0) };
         if frames.torn || frames.starts.is_empty() || lock(&self.parts)?.contains_key(address) {
@@ -323,8 +323,8 @@ impl<S: Segments> Segments for SealedSegments<S> {
             return Ok(0);
         }
         let head = self.inner.read(address, SegmentCopy::Whole, 0, FRAME_HEAD_BYTES + SEALED_BYTES)?;
-        let head = head.get(FRAME_HEAD_BYTES..).and_then(SealedHead::of);
-        if head.is_some_and(|head| head.data_key == self.sealer.current()) {
+        let head = head.get(FRAME_HEAD_BYTES..).and_then(CiphertextHeader::of);
+        if head.is_some_and(|head| head.data_key == self.encryptor.current()) {
             return Ok(0);
         }
         self.inner.remove(address, SegmentCopy::Part)?;

@@ -1,4 +1,4 @@
-//! [`SealedLog`]: a Raft log with encrypted payloads.
+//! [`EncryptedLog`]: a Raft log with encrypted payloads.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -6,20 +6,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use only1mcp_domain::limits::LOG_RECORD_BYTES_MAX;
 
-use super::sealer::{Kind, Sealer, data_key_of};
+use super::encryptor::{Encryptor, Kind, data_key_of};
 use crate::error::StorageError;
 use crate::raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
 
 /// Encrypts the payloads of the Raft log `L`.
-pub struct SealedLog<L> {
+pub struct EncryptedLog<L> {
     inner: L,
-    sealer: Arc<Sealer>,
+    encryptor: Arc<Encryptor>,
     closed: AtomicBool,
 }
 
-impl<L: RaftLog> SealedLog<L> {
-    pub fn new(inner: L, sealer: Arc<Sealer>) -> Self {
-        Self { inner, sealer, closed: AtomicBool::new(false) }
+impl<L: RaftLog> EncryptedLog<L> {
+    pub fn new(inner: L, encryptor: Arc<Encryptor>) -> Self {
+        Self { inner, encryptor, closed: AtomicBool::new(false) }
     }
 }
 
@@ -34,7 +34,7 @@ fn position_bytes(position: LogPosition) -> [u8; 24] {
     out
 }
 
-impl<L: RaftLog> RaftLog for SealedLog<L> {
+impl<L: RaftLog> RaftLog for EncryptedLog<L> {
     fn state(&self) -> Result<LogState, StorageError> {
         self.inner.state()
     }
@@ -51,10 +51,11 @@ impl<L: RaftLog> RaftLog for SealedLog<L> {
             return Err(StorageError::TooLarge { what: "log record", max: LOG_RECORD_BYTES_MAX });
         }
         let seal = |record: LogRecord| {
-            let payload = self.sealer.seal(Kind::Log, &position_bytes(record.position), &record.payload)?;
+            let payload =
+                self.encryptor.seal(Kind::Log, &position_bytes(record.position), &record.payload)?;
             Ok(LogRecord { position: record.position, payload: payload.into() })
         };
-        let hold = self.sealer.hold();
+        let hold = self.encryptor.hold();
         let sealed = records.into_iter().map(seal).collect::<Result<Vec<_>, StorageError>>()?;
         let on_disk: Flushed = Box::new(move |result| {
             drop(hold);
@@ -72,7 +73,8 @@ impl<L: RaftLog> RaftLog for SealedLog<L> {
             return Err(StorageError::Closed);
         }
         let open = |record: LogRecord| {
-            let payload = self.sealer.open(Kind::Log, &position_bytes(record.position), &record.payload)?;
+            let payload =
+                self.encryptor.open(Kind::Log, &position_bytes(record.position), &record.payload)?;
             Ok(LogRecord { position: record.position, payload: payload.into() })
         };
         let opened =
@@ -110,7 +112,7 @@ impl<L: RaftLog> RaftLog for SealedLog<L> {
         }
     }
 
-    fn cut_at_open(&self) -> Option<String> {
-        self.inner.cut_at_open()
+    fn truncated_at_open(&self) -> Option<String> {
+        self.inner.truncated_at_open()
     }
 }

@@ -8,12 +8,12 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::sealer::{Kind, Sealer};
+use super::encryptor::{Encryptor, Kind};
 use crate::error::StorageError;
 
 /// Computes fingerprints of rows and encrypts their tally, if it has a key.
 #[derive(Clone, Default)]
-pub struct RowGuard(Option<Arc<Sealer>>);
+pub struct RowGuard(Option<Arc<Encryptor>>);
 
 impl fmt::Debug for RowGuard {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -27,22 +27,24 @@ impl RowGuard {
         Self(None)
     }
 
-    pub fn keyed(sealer: Arc<Sealer>) -> Self {
-        Self(Some(sealer))
+    pub fn keyed(encryptor: Arc<Encryptor>) -> Self {
+        Self(Some(encryptor))
     }
 
     /// Returns the keyed fingerprint of a row; `None` without a key.
     pub(crate) fn fingerprint(&self, stored_key: &[u8], stored: &[u8]) -> Option<u64> {
-        let sealer = self.0.as_ref()?;
+        let encryptor = self.0.as_ref()?;
         let length = u64::try_from(stored_key.len()).unwrap_or(u64::MAX).to_le_bytes();
-        Some(sealer.fingerprint(&[length.as_slice(), stored_key, stored].concat()))
+        Some(encryptor.fingerprint(&[length.as_slice(), stored_key, stored].concat()))
     }
 
     pub(crate) fn seal(&self, tally: Vec<u8>) -> Result<Vec<u8>, StorageError> {
-        self.0.as_ref().map_or(Ok(tally.clone()), |sealer| sealer.seal(Kind::Tally, &[], &tally))
+        self.0.as_ref().map_or(Ok(tally.clone()), |encryptor| encryptor.seal(Kind::Tally, &[], &tally))
     }
 
     pub(crate) fn open(&self, stored: &[u8]) -> Result<Vec<u8>, StorageError> {
-        self.0.as_ref().map_or_else(|| Ok(stored.to_vec()), |sealer| sealer.open(Kind::Tally, &[], stored))
+        self.0
+            .as_ref()
+            .map_or_else(|| Ok(stored.to_vec()), |encryptor| encryptor.open(Kind::Tally, &[], stored))
     }
 }

@@ -14,17 +14,17 @@ named! {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct SeenTool {
+pub struct ObservedTool {
     pub name: String,
     pub definition: String,
     pub marks: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Sighting {
+pub struct ToolObservation {
     /// The upstream's owner.
     pub tenant: TenantId,
     pub upstream: UpstreamId,
     pub look: Look,
-    pub tools: Vec<SeenTool>,
+    pub tools: Vec<ObservedTool>,
 }

@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::sync::Mutex;
 
-use only1mcp_storage::{Key32, Sealer, SealerKeys, StorageError};
+use only1mcp_storage::{EncryptionKeys, Encryptor, Key32, StorageError};
 
 use crate::oracle::Life;
 use crate::rng::Rng;
 use crate::shared::locked;
 
-/// Returns a sealer with the node's keys, which survive crashes. Each run draws its own salts, which are the same for
+/// Returns an encryptor with the node's keys, which survive crashes. Each run draws its own salts, which are the same for
 /// the same seed.
-pub fn sealer(life: Life) -> Result<Arc<Sealer>, StorageError> {
+pub fn encryptor(life: Life) -> Result<Arc<Encryptor>, StorageError> {
     let mut rng = Rng::new(life.node.0);
     let mut key = || {
         let mut bytes = [0; 32];
@@ -25,6 +25,9 @@ pub fn sealer(life: Life) -> Result<Arc<Sealer>, StorageError> {
         locked(&salts).fill(salt);
         Ok(())
     };
-    Sealer::new(SealerKeys { ring, data, current: 1, names, generations: Default::default() }, Box::new(draw))
-        .map(Arc::new)
+    Encryptor::new(
+        EncryptionKeys { ring, data, current: 1, names, generations: Default::default() },
+        Box::new(draw),
+    )
+    .map(Arc::new)
 }

@@ -1,4 +1,4 @@
-//! [`SealedJournal`]: a journal with encrypted records, each bound to its position.
+//! [`EncryptedJournal`]: a journal with encrypted records, each bound to its position.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,25 +7,25 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use only1mcp_domain::limits::JOURNAL_RECORD_BYTES_MAX;
 
-use super::sealer::{Kind, Sealer, data_key_of};
+use super::encryptor::{Encryptor, Kind, data_key_of};
 use crate::error::StorageError;
 use crate::journal::{Journal, JournalPosition};
 use crate::panic_safety::lock;
 use crate::raft_log::Flushed;
 
 /// Encrypts the records of the journal `J`.
-pub struct SealedJournal<J> {
+pub struct EncryptedJournal<J> {
     inner: J,
-    sealer: Arc<Sealer>,
+    encryptor: Arc<Encryptor>,
     /// Held from reading the next position until the record is appended there, so that no other append comes in
     /// between. It holds the data key of the last record.
     appending: Mutex<Option<u32>>,
     closed: AtomicBool,
 }
 
-impl<J: Journal> SealedJournal<J> {
-    pub fn new(inner: J, sealer: Arc<Sealer>) -> Self {
-        Self { inner, sealer, appending: Mutex::default(), closed: AtomicBool::new(false) }
+impl<J: Journal> EncryptedJournal<J> {
+    pub fn new(inner: J, encryptor: Arc<Encryptor>) -> Self {
+        Self { inner, encryptor, appending: Mutex::default(), closed: AtomicBool::new(false) }
     }
 
     fn check(&self) -> Result<(), StorageError> {
@@ -38,7 +38,7 @@ impl<J: Journal> SealedJournal<J> {
     }
 }
 
-impl<J: Journal> Journal for SealedJournal<J> {
+impl<J: Journal> Journal for EncryptedJournal<J> {
     fn append(&self, record: Bytes, flushed: Flushed) -> Result<JournalPosition, StorageError> {
         self.check()?;
         if record.len() > JOURNAL_RECORD_BYTES_MAX {
@@ -46,8 +46,8 @@ impl<J: Journal> Journal for SealedJournal<J> {
         }
         let mut last_key = lock(&self.appending)?;
         let next = self.inner.next()?;
-        let hold = self.sealer.hold();
-        let sealed = self.sealer.seal(Kind::Journal, &next.0.to_be_bytes(), &record)?;
+        let hold = self.encryptor.hold();
+        let sealed = self.encryptor.seal(Kind::Journal, &next.0.to_be_bytes(), &record)?;
         // An old data key is dropped only when no file needs it, and a journal may take years to fill one.
         let key = data_key_of(&sealed, "journal record")?;
         if last_key.replace(key).is_some_and(|last| last != key) {
@@ -72,7 +72,7 @@ impl<J: Journal> Journal for SealedJournal<J> {
     fn read_after(&self, after: JournalPosition) -> Result<Vec<(JournalPosition, Bytes)>, StorageError> {
         self.check()?;
         let open = |(position, record): (JournalPosition, Bytes)| {
-            let plain = self.sealer.open(Kind::Journal, &position.0.to_be_bytes(), &record)?;
+            let plain = self.encryptor.open(Kind::Journal, &position.0.to_be_bytes(), &record)?;
             Ok((position, plain.into()))
         };
         let records = self.inner.read_after(after)?;
@@ -95,7 +95,7 @@ impl<J: Journal> Journal for SealedJournal<J> {
         records.iter().map(|(_, record)| data_key_of(record, "journal record")).collect()
     }
 
-    fn cut_at_open(&self) -> Option<String> {
-        self.inner.cut_at_open()
+    fn truncated_at_open(&self) -> Option<String> {
+        self.inner.truncated_at_open()
     }
 }

@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use only1mcp_domain::ids::Digest;
 use only1mcp_proofs::{hex, unhex};
-use only1mcp_storage::Sealer;
+use only1mcp_storage::Encryptor;
 
 /// The code of a manifest without a seal in an encrypted place.
 pub const UNSEALED: &str = "MANIFEST_UNSEALED";
 
 /// The state of a manifest's seal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Seal {
+pub enum ManifestMac {
     /// The seal was made with the place's keys for this manifest.
     Sound,
     /// There is a seal, but no keys were given to check it.
@@ -24,7 +24,7 @@ pub enum Seal {
     Plain,
 }
 
-impl Seal {
+impl ManifestMac {
     /// Returns the name that `list` and `verify` show.
     pub fn name(self) -> &'static str {
         match self {
@@ -38,7 +38,7 @@ impl Seal {
 
 /// The reason why a seal is refused.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum SealFault {
+pub enum ManifestMacError {
     #[error(
         "it was changed since it was written, or it was sealed with another key ring than that of the place \
          (MANIFEST_FORGED)"
@@ -50,7 +50,7 @@ pub enum SealFault {
 
 /// The keys that seal the manifests of a place.
 pub(super) enum Seals {
-    Keys(Arc<Sealer>),
+    Keys(Arc<Encryptor>),
     /// The place is encrypted, but was opened without its keys.
     Unopened,
     None,
@@ -60,21 +60,26 @@ impl Seals {
     /// Seals the hash of the manifest at the path `file`; `None` if the place is not encrypted.
     pub(super) fn make(&self, file: &str, sha3: &Digest) -> anyhow::Result<Option<String>> {
         let Self::Keys(keys) = self else { return Ok(None) };
-        Ok(Some(hex(&keys.seal_file(file, &sha3.0)?)))
+        Ok(Some(hex(&keys.encrypt_file(file, &sha3.0)?)))
     }
 
-    pub(super) fn check(&self, file: &str, sha3: &Digest, seal: Option<&str>) -> Result<Seal, SealFault> {
+    pub(super) fn check(
+        &self,
+        file: &str,
+        sha3: &Digest,
+        seal: Option<&str>,
+    ) -> Result<ManifestMac, ManifestMacError> {
         match (self, seal) {
-            (Self::None, None) => Ok(Seal::Plain),
-            (Self::None, Some(_)) => Err(SealFault::NoRing),
-            (Self::Keys(_) | Self::Unopened, None) => Ok(Seal::Missing),
-            (Self::Unopened, Some(_)) => Ok(Seal::Unchecked),
+            (Self::None, None) => Ok(ManifestMac::Plain),
+            (Self::None, Some(_)) => Err(ManifestMacError::NoRing),
+            (Self::Keys(_) | Self::Unopened, None) => Ok(ManifestMac::Missing),
+            (Self::Unopened, Some(_)) => Ok(ManifestMac::Unchecked),
             (Self::Keys(keys), Some(seal)) => {
                 let opened = unhex(seal).and_then(|sealed| keys.open_file(file, &sealed).ok());
                 if opened.is_some_and(|opened| opened == sha3.0) {
-                    Ok(Seal::Sound)
+                    Ok(ManifestMac::Sound)
                 } else {
-                    Err(SealFault::Forged)
+                    Err(ManifestMacError::Forged)
                 }
             }
         }

@@ -5,19 +5,22 @@ use only1mcp_domain::limits::{
 };
 use only1mcp_domain::row::Table;
 use only1mcp_storage::{
-    Engine, FileJournal, FileRaftLog, FileSegments, Journal as _, JournalOptions, LogPosition, LogRecord,
-    MemDisk, MemOptions, RaftLog as _, RaftLogOptions, RowGuard, SealedEngine, SealedJournal, SealedLog,
-    SealedSegments, SledEngine, StorageError,
+    EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Engine, FileJournal, FileRaftLog,
+    FileSegments, Journal as _, JournalOptions, LogPosition, LogRecord, MemDisk, MemOptions, RaftLog as _,
+    RaftLogOptions, RowGuard, SledEngine, StorageError,
 };
 use proptest::prelude::*;
 
-use crate::support::{durably, ignore, sealer};
+use crate::support::{durably, encryptor, ignore};
 use crate::{engine_suite, journal_suite, log_suite, segments};
 
-/// Opens encrypted rows with a new sealer, as each process does.
-fn sled(directory: &std::path::Path) -> SealedEngine<SledEngine> {
-    let sealer = sealer(7);
-    SealedEngine::new(SledEngine::open_guarded(directory, RowGuard::keyed(sealer.clone())).unwrap(), sealer)
+/// Opens encrypted rows with a new encryptor, as each process does.
+fn sled(directory: &std::path::Path) -> EncryptedEngine<SledEngine> {
+    let encryptor = encryptor(7);
+    EncryptedEngine::new(
+        SledEngine::open_guarded(directory, RowGuard::keyed(encryptor.clone())).unwrap(),
+        encryptor,
+    )
 }
 
 /// Moves keys out of hidden tables. Those have no meaningful order, which the suite relies on.
@@ -43,7 +46,7 @@ proptest! {
         let directory = tempfile::tempdir().unwrap();
         engine_suite::check(&ops, || Box::new(sled(directory.path())));
         let disk = MemDisk::new(MemOptions::default());
-        engine_suite::check(&ops, || Box::new(SealedEngine::new(disk.engine(), sealer(7))));
+        engine_suite::check(&ops, || Box::new(EncryptedEngine::new(disk.engine(), encryptor(7))));
     }
 
     #[test]
@@ -51,10 +54,10 @@ proptest! {
         let directory = tempfile::tempdir().unwrap();
         let options = RaftLogOptions { chunk_bytes: 600, cache_bytes_max: 0 };
         log_suite::check(&ops, || {
-            Box::new(SealedLog::new(FileRaftLog::open(directory.path(), options).unwrap(), sealer(7)))
+            Box::new(EncryptedLog::new(FileRaftLog::open(directory.path(), options).unwrap(), encryptor(7)))
         });
         let disk = MemDisk::new(MemOptions::default());
-        log_suite::check(&ops, || Box::new(SealedLog::new(disk.log(), sealer(7))));
+        log_suite::check(&ops, || Box::new(EncryptedLog::new(disk.log(), encryptor(7))));
     }
 
     #[test]
@@ -62,23 +65,23 @@ proptest! {
         let directory = tempfile::tempdir().unwrap();
         let options = JournalOptions { segment_bytes: 900, ..JournalOptions::default() };
         journal_suite::check(&ops, || {
-            Box::new(SealedJournal::new(FileJournal::open(directory.path(), options).unwrap(), sealer(7)))
+            Box::new(EncryptedJournal::new(FileJournal::open(directory.path(), options).unwrap(), encryptor(7)))
         });
         let disk = MemDisk::new(MemOptions::default());
-        journal_suite::check(&ops, || Box::new(SealedJournal::new(disk.journal(), sealer(7))));
+        journal_suite::check(&ops, || Box::new(EncryptedJournal::new(disk.journal(), encryptor(7))));
     }
 }
 
 #[test]
 fn sealed_log_refuses_invalid_changes() {
-    log_suite::refusals(&SealedLog::new(MemDisk::new(MemOptions::default()).log(), sealer(7)));
+    log_suite::refusals(&EncryptedLog::new(MemDisk::new(MemOptions::default()).log(), encryptor(7)));
 }
 
 #[test]
 fn sealed_segments_have_equal_plain_bytes_on_every_node() {
     let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let open = |directory: &tempfile::TempDir, ring| {
-        SealedSegments::new(FileSegments::open(directory.path()).unwrap(), sealer(ring))
+        EncryptedSegments::new(FileSegments::open(directory.path()).unwrap(), encryptor(ring))
     };
     let (first, second) = (open(&one, 7), open(&other, 8));
     let (before, sealed, name) = segments::sample(&first);
@@ -104,7 +107,7 @@ fn part_can_be_continued_after_a_restart() {
     use only1mcp_domain::ids::Digest;
     use only1mcp_storage::{SegmentCopy, Segments};
     let directory = tempfile::tempdir().unwrap();
-    let open = || SealedSegments::new(FileSegments::open(directory.path()).unwrap(), sealer(7));
+    let open = || EncryptedSegments::new(FileSegments::open(directory.path()).unwrap(), encryptor(7));
     let address = Digest([9; 32]);
     let content: Vec<u8> = (0..200_000u32).map(|i| u8::try_from(i % 251).unwrap()).collect();
     let mut files = open();
@@ -179,14 +182,14 @@ fn rows_of_hidden_tables_are_found_and_listed() {
 fn size_limits_apply_to_plain_data() {
     let too_large = |error| assert!(matches!(error, StorageError::TooLarge { .. }), "{error}");
     let directory = tempfile::tempdir().unwrap();
-    let journal = SealedJournal::new(
+    let journal = EncryptedJournal::new(
         FileJournal::open(directory.path().join("j"), JournalOptions::default()).unwrap(),
-        sealer(7),
+        encryptor(7),
     );
     durably(|flushed| journal.append(vec![1; JOURNAL_RECORD_BYTES_MAX].into(), flushed));
     too_large(journal.append(vec![1; JOURNAL_RECORD_BYTES_MAX + 1].into(), ignore()).unwrap_err());
     let log = FileRaftLog::open(directory.path().join("l"), RaftLogOptions::default()).unwrap();
-    let log = SealedLog::new(log, sealer(7));
+    let log = EncryptedLog::new(log, encryptor(7));
     let record = |index, length| {
         vec![LogRecord { position: LogPosition { term: 1, node: 1, index }, payload: vec![1; length].into() }]
     };

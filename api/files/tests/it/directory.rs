@@ -1,4 +1,4 @@
-//! Files as people save them, and folders of them.
+//! Files as people save them, and directories of them.
 
 use std::fs;
 
@@ -10,7 +10,7 @@ const NOTE: &str = "notes:\n  - id: é\n    title: Größe\n    description: |\n
 
 #[test]
 fn files_read_the_same_however_they_are_saved() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let windows = NOTE.replace('\n', "\r\n");
     let utf16 = |text: &str, big: bool| {
         let mark = std::iter::once(0xfeff).chain(text.encode_utf16());
@@ -24,26 +24,26 @@ fn files_read_the_same_however_they_are_saved() {
         utf16(NOTE, true),
     ];
     for bytes in forms {
-        let file = folder.path().join("notes.yaml");
+        let file = directory.path().join("notes.yaml");
         fs::write(&file, &bytes).unwrap();
         let document = Document::load(&file, "acme", &Known).unwrap();
         let read: Vec<_> = document.records.into_iter().map(|wanted| wanted.record).collect();
         assert_eq!(read, records(NOTE), "{bytes:?}");
     }
-    fs::write(folder.path().join("notes.yaml"), b"notes: [{id: a, title: Gr\xf6\xdfe}]").unwrap();
-    let fault = Document::load(folder.path(), "acme", &Known).unwrap_err();
+    fs::write(directory.path().join("notes.yaml"), b"notes: [{id: a, title: Gr\xf6\xdfe}]").unwrap();
+    let fault = Document::load(directory.path(), "acme", &Known).unwrap_err();
     assert!(fault[0].problem.contains("UTF-8"), "{fault:?}");
 }
 
 #[test]
 fn folder_is_read_as_one_without_hidden_files() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     };
-    let load = || Document::load(folder.path(), "acme", &Known);
+    let load = || Document::load(directory.path(), "acme", &Known);
     write("README.md", "not: read");
     assert!(load().unwrap_err()[0].problem.contains("holds no file"));
     write("b.yaml", "source: repo\nnotes: [{id: b}]");
@@ -53,7 +53,7 @@ fn folder_is_read_as_one_without_hidden_files() {
     write("sub/up.yml", "upstreams: [{id: u, headers: {A: 'file:token'}}]");
     let faults = load().unwrap_err();
     assert!(faults[0].problem.ends_with("sub/token: no such file"), "{faults:?}");
-    fs::remove_file(folder.path().join("sub/up.yml")).unwrap();
+    fs::remove_file(directory.path().join("sub/up.yml")).unwrap();
     let all = load().unwrap();
     assert_eq!((all.source.as_deref(), all.records.len()), (Some("repo"), 2));
     assert!(all.records[1].file.ends_with("a.JSON"), "{:?}", all.records[1].file);

@@ -16,20 +16,20 @@ impl fmt::Display for Position {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub struct Fault {
+pub struct FileError {
     pub file: String,
     /// Zero if the error concerns the whole file.
     pub at: Position,
     pub problem: String,
 }
 
-impl Fault {
+impl FileError {
     pub(crate) fn of_file(file: impl Into<String>, problem: impl Into<String>) -> Self {
         Self { file: file.into(), at: Position::default(), problem: problem.into() }
     }
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for FileError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { file, at, problem } = self;
         if at.line == 0 { write!(f, "{file}: {problem}") } else { write!(f, "{file}:{at}: {problem}") }

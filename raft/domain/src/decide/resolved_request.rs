@@ -29,7 +29,7 @@ pub(super) struct RequestRecords<'p> {
 
 /// The records of one caller and one item in one revision of the policy.
 #[derive(Debug)]
-pub struct Found {
+pub struct ResolvedRequest {
     revision: Revision,
     home: Option<Arc<CompiledTenant>>,
     target: Option<Arc<CompiledTenant>>,
@@ -60,11 +60,11 @@ impl CompiledPolicy {
     }
 
     /// Finds what decisions need on `caller` and `item` of `tenant`.
-    pub fn find(&self, caller: CallerId<'_>, tenant: &TenantId, item: &str) -> Found {
+    pub fn find(&self, caller: CallerId<'_>, tenant: &TenantId, item: &str) -> ResolvedRequest {
         let RequestRecords { home, target, principal, key, offered, .. } =
             self.named(caller, tenant, Some(item));
         let wanted = HashedAction::new(Action::Execute(item));
-        Found {
+        ResolvedRequest {
             revision: self.revision(),
             home: home.cloned(),
             target: target.cloned(),
@@ -77,7 +77,7 @@ impl CompiledPolicy {
     }
 
     /// Decides as [`CompiledPolicy::decide`] does. `found` is for the request's caller, tenant and item.
-    pub fn decide_with(&self, found: &Found, request: &Request<'_>) -> Decision {
+    pub fn decide_with(&self, found: &ResolvedRequest, request: &Request<'_>) -> Decision {
         // INVARIANT: P4
         if found.revision != self.revision() {
             return self.decide(request);

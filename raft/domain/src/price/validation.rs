@@ -7,13 +7,13 @@ use crate::price::{Currency, Meter};
 /// A field and its problem, which become a `Rejection::Invalid`.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{field}: {problem}")]
-pub struct Fault {
+pub struct ValidationError {
     /// The path from the record, such as `lines[2].price`.
     pub field: String,
     pub problem: Problem,
 }
 
-impl Fault {
+impl ValidationError {
     pub fn new(field: impl Into<String>, problem: Problem) -> Self {
         Self { field: field.into(), problem }
     }
@@ -66,16 +66,20 @@ pub enum Problem {
 }
 
 /// Checks that a text has 1 to `max` bytes and no control characters.
-pub(super) fn check_text(field: &str, text: &str, max: usize) -> Result<(), Fault> {
+pub(super) fn check_text(field: &str, text: &str, max: usize) -> Result<(), ValidationError> {
     let problem = match text {
         "" => Problem::Empty,
         text if text.len() > max => Problem::TooLong { len: text.len(), max },
         text if text.chars().any(char::is_control) => Problem::Control,
         _ => return Ok(()),
     };
-    Err(Fault::new(field, problem))
+    Err(ValidationError::new(field, problem))
 }
 
-pub(super) fn ensure(holds: bool, field: impl Fn() -> String, problem: Problem) -> Result<(), Fault> {
-    if holds { Ok(()) } else { Err(Fault { field: field(), problem }) }
+pub(super) fn ensure(
+    holds: bool,
+    field: impl Fn() -> String,
+    problem: Problem,
+) -> Result<(), ValidationError> {
+    if holds { Ok(()) } else { Err(ValidationError { field: field(), problem }) }
 }

@@ -1,0 +1,81 @@
+//! Singleton jobs, and the progress that their nodes report.
+
+use only1mcp_domain::command::JobProgress;
+use only1mcp_domain::ids::{AuditIndex, NodeId};
+use only1mcp_domain::model::{JobId, SingletonJob};
+use only1mcp_domain::row::RowValue;
+use only1mcp_domain::time::TimestampMs;
+
+use super::error::DecodeError;
+use super::messages::messages;
+use super::parts::{Decoded, Text as _, record, required, text};
+use crate::log;
+use crate::log::duty_id::Kind;
+
+impl From<&JobId> for log::DutyId {
+    fn from(id: &JobId) -> Self {
+        let kind = match id {
+            JobId::Webhook { tenant, webhook } => {
+                Kind::Webhook(log::WebhookDuty { tenant: tenant.to_wire(), webhook: webhook.to_wire() })
+            }
+            JobId::Retention => Kind::Retention(log::RetentionDuty {}),
+            JobId::Sink { tenant, sink } => {
+                Kind::Sink(log::RecordDuty { tenant: tenant.to_wire(), id: sink.to_wire() })
+            }
+            JobId::Watch { tenant, alert } => {
+                Kind::Watch(log::RecordDuty { tenant: tenant.to_wire(), id: alert.to_wire() })
+            }
+        };
+        Self { kind: Some(kind) }
+    }
+}
+
+impl TryFrom<log::DutyId> for JobId {
+    type Error = DecodeError;
+
+    fn try_from(wire: log::DutyId) -> Result<Self, DecodeError> {
+        Ok(match required("DutyId.kind", wire.kind)? {
+            Kind::Webhook(job) => Self::Webhook {
+                tenant: text("WebhookDuty.tenant", &job.tenant)?,
+                webhook: text("WebhookDuty.webhook", &job.webhook)?,
+            },
+            Kind::Retention(_) => Self::Retention,
+            Kind::Sink(job) => Self::Sink {
+                tenant: text("RecordDuty.tenant", &job.tenant)?,
+                sink: text("RecordDuty.id", &job.id)?,
+            },
+            Kind::Watch(job) => Self::Watch {
+                tenant: text("RecordDuty.tenant", &job.tenant)?,
+                alert: text("RecordDuty.id", &job.id)?,
+            },
+        })
+    }
+}
+
+messages! {
+    JobProgress <=> log::AdvanceDuty { job as duty: message, fence, cursor: number, attempts, last_error }
+}
+
+pub(super) fn write_job(id: &JobId, job: &SingletonJob) -> log::DutyRow {
+    log::DutyRow {
+        duty: Some(id.into()),
+        node: job.node.map(|node| node.0),
+        assigned_at: job.assigned_at,
+        cursor: job.cursor.0,
+        attempts: job.attempts,
+        last_error: job.last_error.clone(),
+        told_at_ms: job.reported_at.0,
+    }
+}
+
+pub(super) fn read_job(wire: log::DutyRow) -> Decoded<RowValue> {
+    let job = SingletonJob {
+        node: wire.node.map(NodeId),
+        assigned_at: wire.assigned_at,
+        cursor: AuditIndex(wire.cursor),
+        attempts: wire.attempts,
+        last_error: wire.last_error,
+        reported_at: TimestampMs(wire.told_at_ms),
+    };
+    Ok(RowValue::SingletonJob { id: record("DutyRow.duty", wire.duty)?, job })
+}
