@@ -22,6 +22,7 @@ impl From<&RetentionDays> for log::RetentionDays {
             configuration: days.configuration,
             security: days.security,
             compliance: days.compliance,
+            costs: days.costs,
         }
     }
 }
@@ -35,6 +36,7 @@ impl From<log::RetentionDays> for RetentionDays {
             configuration: wire.configuration,
             security: wire.security,
             compliance: wire.compliance,
+            costs: wire.costs,
         }
     }
 }
@@ -106,13 +108,23 @@ pub(super) fn read_drop(wire: log::DropPayloads) -> Decoded<Command> {
 }
 
 pub(super) fn write_retention(retention: &Retention) -> log::RetentionRow {
-    let Retention { revision, days, wanted } = retention;
-    log::RetentionRow { revision: *revision, days: Some(days.into()), wanted: *wanted }
+    let Retention { revision, days, wanted, costs_expired_before } = retention;
+    log::RetentionRow {
+        revision: *revision,
+        days: Some(days.into()),
+        wanted: *wanted,
+        costs_expired_before_ms: costs_expired_before.0,
+    }
 }
 
 pub(super) fn read_retention(wire: log::RetentionRow) -> Decoded<RowValue> {
     let days = required("RetentionRow.days", wire.days)?.into();
-    Ok(RowValue::Retention(Retention { revision: wire.revision, days, wanted: wire.wanted }))
+    Ok(RowValue::Retention(Retention {
+        revision: wire.revision,
+        days,
+        wanted: wire.wanted,
+        costs_expired_before: TimestampMs(wire.costs_expired_before_ms),
+    }))
 }
 
 pub(super) fn write_dropped(dropped: &AppliedDrop) -> log::DroppedRow {

@@ -100,9 +100,14 @@ fn write(row: &RowValue) -> Option<Kind> {
         RowValue::MonthUsage { tenant, month, used } => {
             Kind::MonthUsage(cost::write_month(tenant.to_wire(), *month, used))
         }
-        RowValue::Corrected { tenant, record, part } => {
+        RowValue::Corrected { tenant, record, part, posted_at } => {
             let tenant = tenant.to_wire();
-            Kind::Corrected(log::CorrectedRow { tenant, audit_index: record.0, part: *part })
+            Kind::Corrected(log::CorrectedRow {
+                tenant,
+                audit_index: record.0,
+                part: *part,
+                posted_at_ms: posted_at.0,
+            })
         }
         RowValue::Cost(record) => Kind::Cost((&**record).into()),
         RowValue::Raised { tenant, metering, bounds } => Kind::Raised(log::RaisedRow {
@@ -184,6 +189,7 @@ fn read(kind: Kind) -> Decoded<RowValue> {
             tenant: text("CorrectedRow.tenant", &r.tenant)?,
             record: AuditIndex(r.audit_index),
             part: r.part,
+            posted_at: TimestampMs(r.posted_at_ms),
         },
         Kind::Cost(r) => cost::read_record(r)?,
         Kind::Raised(r) => cost::read_raised(&r)?,

@@ -80,6 +80,7 @@ impl Gen {
         entries.extend(self.subject_entries());
         let mut separate = self.separate(223);
         entries.extend(self.retention_commands().into_iter().map(|command| separate.entry(command)));
+        entries.push(self.cost_retention_entry());
         entries.extend(self.resident_entries());
         let mut separate = self.separate(245);
         let entry = separate.entry(Command::Tick { node: NodeId(1) });

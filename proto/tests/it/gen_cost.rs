@@ -252,7 +252,12 @@ impl Gen {
             RowValue::from(self.versioned(|g| Arc::new(g.discount()))),
             RowValue::from(self.versioned(Gen::rate)),
             RowValue::MonthUsage { tenant: self.tenant_id(), month: self.time(), used: self.amounts() },
-            RowValue::Corrected { tenant: self.tenant_id(), record: AuditIndex(self.number()), part: 0 },
+            RowValue::Corrected {
+                tenant: self.tenant_id(),
+                record: AuditIndex(self.number()),
+                part: 0,
+                posted_at: Default::default(),
+            },
             RowValue::Cost(Box::new(self.cost_record())),
             RowValue::Raised {
                 tenant: self.tenant_id(),

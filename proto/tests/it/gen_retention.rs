@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::audit::{DropRule, RetentionClass};
-use only1mcp_domain::command::Command;
+use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::{AppliedDrop, JobId, PayloadDrop, Retention, RetentionDays, SingletonJob};
 use only1mcp_domain::outcome::Rejection;
@@ -13,6 +13,8 @@ use crate::random::Gen;
 
 /// The number of this file's separate generator.
 const SEPARATE: u64 = 220;
+/// The same for the retention of cost records.
+const COSTS: u64 = 70;
 
 impl Gen {
     fn retention_days(&mut self) -> RetentionDays {
@@ -56,12 +58,29 @@ impl Gen {
                 revision: g.number(),
                 days: g.retention_days(),
                 wanted: g.flag(),
+                costs_expired_before: Default::default(),
             }),
             RowValue::Dropped(Arc::new(AppliedDrop {
                 drop: g.payload_drop(),
                 record: AuditIndex(g.number()),
             })),
             RowValue::SingletonJob { id: JobId::Retention, job: SingletonJob::unassigned() },
+        ]
+    }
+
+    pub fn cost_retention_entry(&self) -> Entry {
+        let mut g = self.separate(COSTS);
+        let days = RetentionDays { costs: g.number32(), ..g.retention_days() };
+        g.entry(Command::SetRetention { days, if_revision: None })
+    }
+
+    pub fn cost_retention_rows(&self) -> Vec<RowValue> {
+        let mut g = self.separate(COSTS + 1);
+        let days = RetentionDays { costs: g.number32(), ..g.retention_days() };
+        let (tenant, record) = (g.tenant_id(), AuditIndex(g.number()));
+        vec![
+            RowValue::Retention(Retention { days, costs_expired_before: g.time(), ..Retention::default() }),
+            RowValue::Corrected { tenant, record, part: g.number32(), posted_at: g.time() },
         ]
     }
 

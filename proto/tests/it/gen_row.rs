@@ -29,6 +29,7 @@ impl Gen {
         all.push(RowValue::Node(Versioned { value, ..node }));
         all.extend(self.subject_rows());
         all.extend(self.retention_rows());
+        all.extend(self.cost_retention_rows());
         all.extend(self.resident_rows());
         all.extend(self.later_webhook_rows());
         all.extend(self.change_rows());

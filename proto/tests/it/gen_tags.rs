@@ -49,6 +49,7 @@ impl Gen {
                 tenant: self.tenant_id(),
                 record: AuditIndex(self.number()),
                 part: self.number32(),
+                posted_at: Default::default(),
             },
         ]
     }

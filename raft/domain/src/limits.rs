@@ -370,14 +370,18 @@ pub const RATES_MAX: usize = 1_000;
 pub const CORRECTIONS_PER_TENANT_MAX: usize = 10_000;
 /// Bytes of a call's input that count as one token of `max_context_size`.
 pub const CONTEXT_BYTES_PER_TOKEN: u64 = 4;
-/// Records that one report of costs reads.
-pub const REPORT_RECORDS_MAX: usize = 5_000_000;
-/// Groups that such a report lists by default.
+/// The shortest retention of cost records, in days. A report of the last month stays complete.
+pub const COST_RETENTION_DAYS_MIN: u32 = 90;
+/// Marks of corrected records that one expiry of cost records removes. The next expiry removes the others.
+pub const CORRECTIONS_SWEPT_MAX: usize = 10_000;
+/// Groups that a cost report lists by default.
 pub const REPORT_GROUPS_DEFAULT: usize = 100;
 /// Maximum number of groups that may be requested.
 pub const REPORT_GROUPS_MAX: usize = 1_000;
-/// Groups that are kept apart while records are read. Records of further ones are summed up together.
-pub const REPORT_GROUPS_HELD_MAX: usize = 50_000;
+/// Groups that a cost report keeps apart: more than a tenant can have persons. Further ones are summed up together.
+pub const REPORT_GROUPS_HELD_MAX: usize = 250_000;
+/// The keys of those groups together, in bytes.
+pub const REPORT_KEY_BYTES_MAX: usize = 128 << 20;
 /// Charges in one cost record.
 pub const COST_CHARGES_MAX: usize = 64;
 /// Discounts of one tenant.

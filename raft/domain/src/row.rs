@@ -386,6 +386,8 @@ pub enum RowValue {
         tenant: TenantId,
         record: AuditIndex,
         part: u32,
+        /// When the record was posted; 0 if it was corrected below feature level 19.
+        posted_at: TimestampMs,
     },
     Cost(Box<CostRecord>),
     Raised {
@@ -433,7 +435,7 @@ impl RowValue {
             Self::Waiter { place, .. } => RowKey::waiter(*place),
             Self::Settled { node, .. } => RowKey::settled(*node),
             Self::MonthUsage { tenant, month, .. } => RowKey::month_usage(tenant, *month),
-            Self::Corrected { tenant, record, part } => RowKey::corrected(tenant, *record, *part),
+            Self::Corrected { tenant, record, part, .. } => RowKey::corrected(tenant, *record, *part),
             Self::Raised { tenant, metering, .. } => RowKey::raised(tenant, metering),
             Self::Cost(record) => {
                 RowKey::cost(&record.tenant, record.log_time, record.audit_index, record.part)

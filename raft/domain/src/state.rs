@@ -93,8 +93,9 @@ pub struct State {
     /// held at this higher bound. INVARIANT: P1, P7
     pub raised: OrdMap<(TenantId, MeteringId), Amounts>,
     pub month_usage: MonthUsage,
-    /// The cost records that were corrected, by tenant, audit index and part.
-    pub corrected: OrdSet<(TenantId, AuditIndex, u32)>,
+    /// The cost records that were corrected, by tenant, audit index and part, with the time at which each was posted.
+    /// The time is 0 for corrections below feature level 19.
+    pub corrected: OrdMap<(TenantId, AuditIndex, u32), TimestampMs>,
     pub webhooks: OrdMap<(TenantId, WebhookId), Versioned<Webhook>>,
     /// Records of the kinds without a table of their own.
     pub plain: PlainRecords,

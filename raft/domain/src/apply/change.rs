@@ -197,10 +197,17 @@ impl<'a> Change<'a> {
     pub(super) fn put_corrected(
         &mut self,
         tenant: &TenantId,
-        CostPosition { index, part, .. }: CostPosition,
+        CostPosition { at, index, part }: CostPosition,
     ) {
-        self.write(RowValue::Corrected { tenant: tenant.clone(), record: index, part });
-        self.state.corrected.insert((tenant.clone(), index, part));
+        let is_dated = self.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+        let posted_at = if is_dated { at } else { TimestampMs(0) };
+        self.write(RowValue::Corrected { tenant: tenant.clone(), record: index, part, posted_at });
+        self.state.corrected.insert((tenant.clone(), index, part), posted_at);
+    }
+
+    pub(super) fn remove_corrected(&mut self, key: &(TenantId, AuditIndex, u32)) {
+        self.erase(RowKey::corrected(&key.0, key.1, key.2));
+        self.state.corrected.remove(key);
     }
 
     /// The audit index that the next event gets.

@@ -151,9 +151,10 @@ pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Resu
     ensure(!charges.is_empty(), "charges", "is empty: there is nothing to take back")?;
     list_of("charges", charges.len(), limits::CALL_ACCOUNTS_MAX)?;
     let key = (tenant.clone(), record.index, record.part);
-    ensure(!change.state.corrected.contains(&key), "record", "was corrected before")?;
+    change.state.ensure_cost_record_kept(*record)?;
+    ensure(!change.state.corrected.contains_key(&key), "record", "was corrected before")?;
     let of_tenant = change.state.corrected.range((tenant.clone(), AuditIndex(0), 0)..);
-    let count = of_tenant.take_while(|(of, ..)| of == tenant).count();
+    let count = of_tenant.take_while(|((of, ..), _)| of == tenant).count();
     at_most(count + 1, limits::CORRECTIONS_PER_TENANT_MAX, "corrections in one tenant")?;
     let mut taken_back = Vec::new();
     for (position, (account, amount)) in charges.iter().enumerate() {

@@ -30,7 +30,9 @@ pub(super) fn settings(settings: &ClusterSettings) -> String {
 /// The days of each class.
 pub(super) fn retention(days: &RetentionDays) -> String {
     let each = RetentionClass::ALL.into_iter();
-    each.fold(Object::new(), |fields, class| fields.number(class.name(), days.of(class))).bounded()
+    each.fold(Object::new(), |fields, class| fields.number(class.name(), days.of(class)))
+        .optional_number(RetentionDays::COSTS, Some(days.costs).filter(|days| *days > 0))
+        .bounded()
 }
 
 pub(super) fn node(node: &NodeRecord) -> String {

@@ -7,8 +7,8 @@ use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::{alert_instance, api_key, tenant, tool_pin, upstream, upstream_login, webhook};
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
-    activity, approvals, authority, cluster, cost, epoch, force_close, ledger, member, memory, past, records,
-    retention, session, singleton_job, storage, subject,
+    activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
+    memory, past, records, retention, session, singleton_job, storage, subject,
 };
 use crate::command::{Command, Entry};
 use crate::ids::TenantId;
@@ -21,11 +21,13 @@ impl State {
     /// command.
     pub fn apply(&mut self, log_index: u64, entry: &Entry) -> Applied {
         let before = past::Before::of(self);
+        let time_before = self.log_time;
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
         approvals::expire_due(&mut change);
         expiry::expire_due(&mut change);
+        cost_retention::expire_due(&mut change, time_before, outcome.is_ok());
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);
         ledger::forget_accounts(&mut change);

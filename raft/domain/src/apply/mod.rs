@@ -11,6 +11,7 @@ mod change;
 mod clock;
 mod cluster;
 mod cost;
+mod cost_retention;
 mod describe;
 mod dispatch;
 mod epoch;

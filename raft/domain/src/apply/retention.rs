@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
+use crate::apply::cost_retention;
 use crate::apply::describe;
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, ensure, revision};
@@ -35,6 +36,7 @@ pub(super) fn set(
         let allowed = limits::RETENTION_DAYS_MIN..=limits::RETENTION_DAYS_MAX;
         ensure(allowed.contains(&days.of(class)), class.name(), "is too few days, or too many")?;
     }
+    let days = cost_retention::checked_days(change.state, days)?;
     change.put_retention(Retention { revision: change.log_index, days, ..old });
     Ok(Report::changed(Some(describe::retention(&old.days)), Some(describe::retention(&days))))
 }

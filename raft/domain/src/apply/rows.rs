@@ -74,7 +74,8 @@ impl State {
                 month: *month,
                 used: *used,
             }))
-            .chain(self.corrected.iter().map(|(tenant, record, part)| RowValue::Corrected {
+            .chain(self.corrected.iter().map(|((tenant, record, part), posted_at)| RowValue::Corrected {
+                posted_at: *posted_at,
                 tenant: tenant.clone(),
                 record: *record,
                 part: *part,
@@ -172,8 +173,8 @@ impl State {
                 RowValue::Raised { tenant, metering, bounds } => {
                     state.raised.insert((tenant, metering), bounds);
                 }
-                RowValue::Corrected { tenant, record, part } => {
-                    state.corrected.insert((tenant, record, part));
+                RowValue::Corrected { tenant, record, part, posted_at } => {
+                    state.corrected.insert((tenant, record, part), posted_at);
                 }
                 RowValue::SingletonJob { id, job } => {
                     state.singleton_jobs.insert(id, job);

@@ -79,7 +79,7 @@ impl Proposed {
 
 /// The actions of events that nodes report and no command proposes. Of these only [`FOLLOWING`] are signed. An entry
 /// that ends with a dot represents all actions that begin with it, except those in [`SIGNED`].
-const REPORTED: [&str; 21] = [
+const REPORTED: [&str; 22] = [
     "admin.",
     "audit.export",
     "audit.query",
@@ -88,6 +88,7 @@ const REPORTED: [&str; 21] = [
     "authenticate",
     "budget.",
     "call.complete",
+    "cost.expire",
     "cost.export",
     "cost.report",
     "ledger.broken",

@@ -80,7 +80,7 @@ pub struct CostCharge {
     pub amount: i128,
 }
 
-/// A cost record. Each is a row of its own that is kept forever, ordered by tenant and time.
+/// A cost record. The records of a tenant are ordered by time, and kept until their retention ends.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CostRecord {
     /// The tenant that pays.

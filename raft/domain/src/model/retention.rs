@@ -1,11 +1,13 @@
 //! How long payloads of audit events are kept, and which were dropped. The spine (the index and digest of every event)
-//! is kept forever.
+//! is kept forever. Cost records have a retention of their own.
 
 use crate::audit::{DropRule, RetentionClass};
 use crate::ids::{AuditIndex, Digest};
 use crate::time::TimestampMs;
 
-/// How many days each class of events is kept.
+const DAY_MS: u64 = 24 * 3_600_000;
+
+/// How many days each class of events is kept, and cost records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RetentionDays {
     pub default: u32,
@@ -14,6 +16,8 @@ pub struct RetentionDays {
     pub configuration: u32,
     pub security: u32,
     pub compliance: u32,
+    /// 0: cost records are kept indefinitely.
+    pub costs: u32,
 }
 
 impl Default for RetentionDays {
@@ -26,11 +30,15 @@ impl Default for RetentionDays {
             configuration: 1_095,
             security: 2_555,
             compliance: 3_650,
+            costs: 0,
         }
     }
 }
 
 impl RetentionDays {
+    /// The name of the setting for cost records, beside the names of the classes.
+    pub const COSTS: &str = "costs";
+
     pub fn of(&self, class: RetentionClass) -> u32 {
         match class {
             RetentionClass::Default => self.default,
@@ -56,9 +64,16 @@ impl RetentionDays {
 
     /// Whether the retention time of a payload of `class`, recorded at `at`, is over at `now`. INVARIANT: P6
     pub fn is_past(&self, class: RetentionClass, at: TimestampMs, now: TimestampMs) -> bool {
-        const DAY_MS: u64 = 24 * 3_600_000;
         let kept_ms = u64::from(self.of(class)).saturating_mul(DAY_MS);
         at.0.checked_add(kept_ms).is_some_and(|until| until <= now.0)
+    }
+
+    /// Returns the start of the oldest UTC day whose cost records are kept at `now`; 0 if all are kept.
+    pub fn costs_kept_from(&self, now: TimestampMs) -> TimestampMs {
+        match self.costs {
+            0 => TimestampMs(0),
+            days => TimestampMs((now.0 / DAY_MS).saturating_sub(days.into()) * DAY_MS),
+        }
     }
 }
 
@@ -69,6 +84,9 @@ pub struct Retention {
     pub revision: u64,
     pub days: RetentionDays,
     pub wanted: bool,
+    /// Cost records that were posted before this time have expired, whether or not a node still stores them. It is the
+    /// start of a UTC day, and never decreases. 0: none have expired.
+    pub costs_expired_before: TimestampMs,
 }
 
 /// A drop of payloads of some classes from one closed segment. All nodes make the same new file from it.

@@ -27,6 +27,7 @@ mod catalogue;
 mod chain;
 mod changes;
 mod conditions;
+mod cost_retention;
 mod credentials;
 mod fuzz_conditions;
 mod fuzz_kit;

@@ -567,6 +567,7 @@ fn corrections_per_tenant_max() {
         tenant: tenant_id("acme"),
         record: AuditIndex(1_000_000 + n as u64),
         part: 0,
+        posted_at: TimestampMs(0),
     });
     let mut world = with_rows(&World::with_acme(), rows);
     world.must(correct(1, &[("b", 1)]));

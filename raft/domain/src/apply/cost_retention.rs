@@ -1,0 +1,82 @@
+//! Expires cost records by advancing a watermark, at the same log index on every node. Readers ignore the records before
+//! the watermark, and each node deletes its files in its own time.
+
+use crate::apply::activity_event::{detail, event_by_node};
+use crate::apply::change::Change;
+use crate::apply::validate::ensure;
+use crate::audit::{AuditEvent, EventKind, EventResource, Severity};
+use crate::command::Command;
+use crate::cost::CostPosition;
+use crate::limits;
+use crate::model::{Retention, RetentionDays};
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::time::TimestampMs;
+
+/// Checks the days for cost records, and returns the settings to store.
+pub(super) fn checked_days(state: &State, days: RetentionDays) -> Result<RetentionDays, Rejection> {
+    // Older versions skip the field when they decode the command, and all nodes must compute the same state.
+    if state.feature_level() < limits::FEATURE_LEVEL_GROWTH {
+        return Ok(RetentionDays { costs: 0, ..days });
+    }
+    let allowed = limits::COST_RETENTION_DAYS_MIN..=limits::RETENTION_DAYS_MAX;
+    let is_allowed = days.costs == 0 || allowed.contains(&days.costs);
+    ensure(is_allowed, RetentionDays::COSTS, "is too few days, or too many")?;
+    Ok(days)
+}
+
+/// Runs after every entry, and acts when a UTC day has begun since `time_before` or an operator has requested a run. So
+/// a new setting deletes nothing by itself, and a mistyped one can be changed until midnight.
+pub(super) fn expire_due(change: &mut Change<'_>, time_before: TimestampMs, is_applied: bool) {
+    let Retention { days, costs_expired_before: old, .. } = change.state.retention;
+    let is_new_day = days.costs_kept_from(time_before) < days.costs_kept_from(change.now());
+    let is_requested = is_applied && matches!(change.entry.command, Command::RunRetention);
+    if !is_new_day && !is_requested {
+        return;
+    }
+    let Some(watermark) = change.state.costs_due_before() else { return };
+    if !change.state.persons_under_legal_hold().is_empty() {
+        return;
+    }
+    change.put_retention(Retention { costs_expired_before: watermark, ..change.state.retention });
+    sweep_corrections(change, watermark);
+    let event = AuditEvent {
+        kind: EventKind::DataDeletion,
+        severity: Severity::Notice,
+        action: "cost.expire".to_owned(),
+        resource: EventResource { kind: "audit".to_owned(), id: "retention".to_owned() },
+        details: vec![
+            detail("days", days.costs.to_string()),
+            detail("from_ms", old.0.to_string()),
+            detail("to_ms", watermark.0.to_string()),
+        ],
+        ..event_by_node(change, change.node(), change.now())
+    };
+    change.seal(&event);
+}
+
+/// Removes the marks of corrected records that have expired: nobody can correct those again. A mark without a time is
+/// removed together with a later one, because audit indexes ascend with time.
+fn sweep_corrections(change: &mut Change<'_>, watermark: TimestampMs) {
+    let marks = &change.state.corrected;
+    let expired = marks.iter().filter(|(_, posted_at)| posted_at.0 > 0 && **posted_at < watermark);
+    let Some(newest) = expired.map(|((_, index, _), _)| *index).max() else { return };
+    let mut swept: Vec<_> = marks.keys().filter(|(_, index, _)| *index <= newest).cloned().collect();
+    swept.sort_by_key(|(_, index, _)| *index);
+    swept.iter().take(limits::CORRECTIONS_SWEPT_MAX).for_each(|key| change.remove_corrected(key));
+}
+
+impl State {
+    /// Returns the time before which cost records are past their retention, if it is later than the watermark. They do
+    /// not expire while any person is under a legal hold.
+    pub fn costs_due_before(&self) -> Option<TimestampMs> {
+        let due = self.retention.days.costs_kept_from(self.log_time);
+        (due > self.retention.costs_expired_before).then_some(due)
+    }
+
+    /// Errors: `Invalid` if the record at `position` has expired.
+    pub fn ensure_cost_record_kept(&self, position: CostPosition) -> Result<(), Rejection> {
+        let is_kept = position.at >= self.retention.costs_expired_before;
+        ensure(is_kept, "record", "has expired: it is older than the retention of cost records")
+    }
+}
