@@ -93,7 +93,7 @@ groups:
         expr: only1mcp_scrub_faults_total > 0
         labels: { severity: critical }
         annotations:
-          summary: '{{ $labels.instance }} found damage in its data folder'
+          summary: '{{ $labels.instance }} found damage in its data directory'
           runbook_url: deploy/manual/operations/runbooks.md#diskdamaged
       - alert: Only1mcpKeysNotRenewed
         expr: increase(only1mcp_keys_not_renewed_total[1h]) > 0
@@ -206,5 +206,5 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.job }} differs from the folder that it follows'
+          summary: '{{ $labels.job }} differs from the directory that it follows'
           runbook_url: deploy/manual/operations/runbooks.md#foldernotapplied

@@ -78,7 +78,7 @@ variable "operator_cidrs" {
 }
 
 variable "machine" {
-  description = "A type with NVMe disks, for the package's processor, and the size of the data volume."
+  description = "A type with NVMe disks, for the package's CPU architecture, and the size of the data volume."
   type        = object({ type = optional(string, "m7i.large"), disk_gib = optional(number, 100) })
   default     = {}
 }

@@ -368,10 +368,10 @@ impl NodeConfig {
         Ok(config)
     }
 
-    fn resolve(&mut self, folder: &Path) {
+    fn resolve(&mut self, directory: &Path) {
         let absolute = |path: &mut PathBuf| {
             if path.is_relative() {
-                *path = folder.join(&*path);
+                *path = directory.join(&*path);
             }
         };
         absolute(&mut self.data_dir);
@@ -490,8 +490,8 @@ mod tests {
     use super::*;
 
     fn parse(text: &str) -> Result<NodeConfig, ConfigError> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("node.yaml");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("node.yaml");
         std::fs::write(&path, text).unwrap();
         NodeConfig::load(&path)
     }
@@ -524,8 +524,8 @@ keys: { file: node.keys }
         let windows = GOOD.replace('\n', "\r\n");
         let utf16 = std::iter::once(0xfeff).chain(windows.encode_utf16()).flat_map(u16::to_le_bytes);
         for bytes in [format!("\u{feff}{windows}").into_bytes(), utf16.collect()] {
-            let folder = tempfile::tempdir().unwrap();
-            let path = folder.path().join("node.yaml");
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("node.yaml");
             std::fs::write(&path, bytes).unwrap();
             assert_eq!(NodeConfig::load(&path).unwrap().name, "node-1");
         }

@@ -39,7 +39,7 @@ pub enum TokenError {
     Claim(String),
     #[error("it has none of the scopes {0}")]
     Scope(String),
-    #[error("its caller is not let in: {0}")]
+    #[error("its caller may not log in: {0}")]
     LoginDenied(String),
     #[error("no majority of the cluster answers")]
     Unavailable,

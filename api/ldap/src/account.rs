@@ -21,7 +21,7 @@ const DISABLED: &str = "msDS-UserAccountDisabled";
 /// Read of everybody. A server ignores those that it does not know.
 pub(crate) const ATTRIBUTES: [&str; 7] = [GUID, UUID, CONTROL, EXPIRES, LOCKED, INACTIVE, DISABLED];
 const DISABLED_BIT: i64 = 2;
-/// Other times mean a lock after wrong passwords, which any stranger can bring about.
+/// Other times mean a lock after wrong passwords, which anybody can cause.
 const LOCKED_FOR_GOOD: &str = "000001010000";
 /// `accountExpires` counts ticks from here.
 const EPOCH: DateTime = datetime(1601, 1, 1, 0, 0, 0, 0);
@@ -90,7 +90,7 @@ pub(crate) fn is_gone(person: &Entry, root: &Entry) -> Result<bool, LdapError> {
     let Some(ticks) = number(EXPIRES).filter(|ticks| (1..i64::MAX).contains(ticks)) else { return Ok(false) };
     let now =
         root.text("currentTime").and_then(|text| DateTime::strptime("%Y%m%d%H%M%S", text.get(..14)?).ok());
-    let now = now.ok_or_else(|| unusable("it has accounts that expire, and does not tell its time"))?;
+    let now = now.ok_or_else(|| unusable("it has accounts that expire, and does not report its time"))?;
     Ok(now.duration_since(EPOCH).as_secs() >= ticks / TICKS_PER_SECOND)
 }
 

@@ -6,7 +6,7 @@ pub const AMBIGUOUS_NAME: &str = "the name fits more than one account";
 /// Why there is no account. The texts go on after a colon, and hold no password and nothing about a person.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LdapError {
-    /// No such person, a wrong password, or an account that is disabled. Strangers must not learn which.
+    /// No such person, a wrong password, or an account that is disabled. Callers must not learn which.
     #[error("the name or the password is wrong")]
     Unknown,
     /// The account is locked. Directories report this for any password, so only the audit trail may say so. The

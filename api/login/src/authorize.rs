@@ -69,7 +69,7 @@ pub(crate) async fn ask(
 
 /// Asks whether a client may act for the person. `publisher` is the host that describes the client, if one does.
 fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer {
-    let client = if asked.client.is_empty() { "A program" } else { &asked.client };
+    let client = if asked.client.is_empty() { "An application" } else { &asked.client };
     let (wants, may) = if asked.resource.ends_with(ADMINISTRATION) {
         ("administer", "administer what you may administer")
     } else {

@@ -3,7 +3,7 @@
 //! `fuzz --seeds N [--from SEED] [--minutes M] [--jobs J]` runs seeds until one fails. `fuzz --reproduce SEED` prints
 //! the trace of one seed; with `RUST_LOG=only1mcp_chaos=debug` it also prints the ledger records of batches. Both
 //! take `--scenario NAME` and `--mutant NAME`. `fuzz --mutants SEEDS` runs every mutant of this build (or those of
-//! `--only NAME,NAME`) until it is caught, and prints a table. `--told FILE` also writes the result to that file.
+//! `--only NAME,NAME`) until it is caught, and prints a table. `--result FILE` also writes the result to that file.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use only1mcp_chaos::{Mutant, Options, Scenario};
 
 const USAGE: &str = "usage: fuzz --seeds N [--from SEED] [--minutes M] [--jobs J] | --reproduce SEED
        | --mutants SEEDS [--only NAME,NAME]
-       [--told FILE]
+       [--result FILE]
        [--scenario storm|vote-gate|lease-drift|lease-sleep|regions|staleness|cut-off|rot|alone]
        [--mutant NAME]";
 /// The number of lines shown of a failed world's trace. `--reproduce` shows all.
@@ -62,7 +62,7 @@ fn arguments() -> Option<Arguments> {
             "--minutes" => parsed.minutes = Some(value.parse().ok()?),
             "--jobs" => parsed.jobs = value.parse().ok()?,
             "--scenario" => parsed.scenario = Scenario::parse(&value)?,
-            "--told" => parsed.result_file = Some(value.into()),
+            "--result" => parsed.result_file = Some(value.into()),
             "--mutant" => parsed.mutant = Mutant::parse(&value)?,
             _ => return None,
         }

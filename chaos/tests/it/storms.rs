@@ -40,7 +40,7 @@ fn storms(from: u64) {
     std::fs::create_dir_all(&results).unwrap();
     let (part, own) = (results.with_extension(from.to_string()), results.join(from.to_string()));
     let output = Command::new(env!("CARGO_BIN_EXE_fuzz"))
-        .args(["--seeds", "5", "--jobs", "1", "--from", &from.to_string(), "--told"])
+        .args(["--seeds", "5", "--jobs", "1", "--from", &from.to_string(), "--result"])
         .arg(&part)
         .output()
         .unwrap();

@@ -200,7 +200,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, instance: b }
             exp_annotations:
-              summary: 'b found damage in its data folder'
+              summary: 'b found damage in its data directory'
               runbook_url: deploy/manual/operations/runbooks.md#diskdamaged
   - name: KeysNotRenewed
     interval: 1m
@@ -419,5 +419,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: only1mcp }
             exp_annotations:
-              summary: 'only1mcp differs from the folder that it follows'
+              summary: 'only1mcp differs from the directory that it follows'
               runbook_url: deploy/manual/operations/runbooks.md#foldernotapplied

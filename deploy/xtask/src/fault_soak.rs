@@ -73,7 +73,7 @@ impl FaultSoak<'_> {
         require_root_on_linux()?;
         fault_tools::ensure()?;
         crate::peers::ensure()?;
-        let results = results_folder()?;
+        let results = results_directory()?;
         fs::create_dir_all(&results)?;
         let (date, commit) = (today()?, commit()?);
         let build = if self.debug { "debug" } else { "release" };
@@ -129,7 +129,7 @@ fn seconds_now() -> u64 {
 }
 
 /// The directory with the result and the measurements of each test.
-fn results_folder() -> Result<PathBuf> {
+fn results_directory() -> Result<PathBuf> {
     Ok(workspace::root()?.join("target/soak-faults"))
 }
 
@@ -146,7 +146,7 @@ fn fault_tests(list: &str, only: Option<&str>) -> Vec<String> {
 /// Reads the result of each test, with its table of measurements if it has one.
 fn read_results() -> Result<Vec<(TestResult, Option<String>)>> {
     let mut all = Vec::new();
-    for entry in fs::read_dir(results_folder()?)? {
+    for entry in fs::read_dir(results_directory()?)? {
         let path = entry?.path();
         if path.extension().is_some_and(|kind| kind == "md") {
             continue;

@@ -1,10 +1,10 @@
-//! Finds or installs the programs with which fault tests break networks and disks.
+//! Finds or installs the executables with which fault tests break networks and disks.
 
 use anyhow::{Context, Result, bail};
 
 use crate::run::{self, Cmd, say};
 
-/// The programs, and the Debian packages that contain them.
+/// The executables, and the Debian packages that contain them.
 const TOOLS: [(&str, &str); 5] = [
     ("ip", "iproute2"),
     ("nft", "nftables"),
@@ -37,7 +37,7 @@ pub fn ensure() -> Result<()> {
     install().with_context(|| format!("apt-get cannot install {packages}; install them by hand"))
 }
 
-/// Returns the packages of the programs that are not found.
+/// Returns the packages of the executables that are not found.
 fn missing_packages(is_found: impl Fn(&str) -> bool) -> Vec<&'static str> {
     let mut packages: Vec<&str> =
         TOOLS.iter().filter(|(program, _)| !is_found(program)).map(|(_, package)| *package).collect();

@@ -11,7 +11,7 @@ use crate::workspace;
 const FILE_LINES_MAX: usize = 700;
 
 /// The top-level directories. `raft/DESIGN.md` says what each is for. A new one changes the architecture.
-const FOLDERS: [&str; 7] = ["api", "chaos", "deploy", "node", "proto", "raft", "storage"];
+const DIRECTORIES: [&str; 7] = ["api", "chaos", "deploy", "node", "proto", "raft", "storage"];
 
 /// The files that may be at the top level, besides dot files.
 const FILES: [&str; 4] = ["Cargo.lock", "Cargo.toml", "LICENSE", "README.md"];
@@ -33,7 +33,7 @@ pub fn broken_rules(root: &Path) -> Result<Vec<String>> {
         let bytes = std::fs::read(&path).with_context(|| format!("cannot read {name}"))?;
         broken.extend(too_long(name, &bytes));
     }
-    broken.extend(top_level.into_iter().filter_map(|(name, is_folder)| misplaced(name, is_folder)));
+    broken.extend(top_level.into_iter().filter_map(|(name, is_directory)| misplaced(name, is_directory)));
     Ok(broken)
 }
 
@@ -45,10 +45,11 @@ fn too_long(name: &str, bytes: &[u8]) -> Option<String> {
         .then(|| format!("{name} has {lines} lines; split it, {FILE_LINES_MAX} is the most a file may have"))
 }
 
-fn misplaced(name: &str, is_folder: bool) -> Option<String> {
-    let is_allowed = if is_folder { FOLDERS.contains(&name) } else { FILES.contains(&name) };
-    (!is_allowed && !name.starts_with('.'))
-        .then(|| format!("{name} does not belong at the top level; the folders are {}", FOLDERS.join(", ")))
+fn misplaced(name: &str, is_directory: bool) -> Option<String> {
+    let is_allowed = if is_directory { DIRECTORIES.contains(&name) } else { FILES.contains(&name) };
+    (!is_allowed && !name.starts_with('.')).then(|| {
+        format!("{name} does not belong at the top level; the directories are {}", DIRECTORIES.join(", "))
+    })
 }
 
 #[cfg(test)]
@@ -68,7 +69,7 @@ mod tests {
         assert_eq!(misplaced(".ci", true), None);
         assert_eq!(misplaced("README.md", false), None);
         assert!(misplaced("utils", true).is_some());
-        assert!(misplaced("raft", false).is_some(), "a file must not have a folder's name");
+        assert!(misplaced("raft", false).is_some(), "a file must not have a directory's name");
         assert!(misplaced("notes.txt", false).is_some());
     }
 }

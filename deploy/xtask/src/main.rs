@@ -50,7 +50,7 @@ enum Task {
     Bench(bench::BenchArgs),
     /// Runs the simulation's fuzzer with new seeds each time.
     Soak(soak::SoakArgs),
-    /// Finds or installs the programs that tests use as peers, and lists them.
+    /// Finds or installs the executables that tests use as peers, and lists them.
     Peers,
     /// Builds a release: tarball, Debian package, container image, SBOM and checksums.
     Dist(dist::DistArgs),

@@ -25,7 +25,7 @@ pub fn soak(changes: u64) -> Result<ExitCode> {
 }
 
 /// The head of the table whose rows the test prints.
-const TABLE_HEAD: &str = "| events | snapshot point, ms | snapshot | streamed, ms | joined, ms | processor time meanwhile, ms | commits before, p50 / max ms | \
+const TABLE_HEAD: &str = "| events | snapshot point, ms | snapshot | streamed, ms | joined, ms | CPU time meanwhile, ms | commits before, p50 / max ms | \
                        commits meanwhile, p50 / max ms | segments whole after | its tree after |\n\
                        |---|---|---|---|---|---|---|---|---|---|\n";
 
@@ -39,8 +39,8 @@ pub fn join(event_counts: &str) -> Result<ExitCode> {
         title: "What a snapshot and a join cost by how long the past is",
         before: TABLE_HEAD,
         after: "Two real consensus nodes over loopback in one process, on real files. Joined: from the start of a node with \
-                an empty folder until it has applied what the leader had committed; from then on it takes part. \
-                The processor time is that of both nodes, and of the commits that go on meanwhile. Segments of the audit trail \
+                an empty directory until it has applied what the leader had committed; from then on it takes part. \
+                The CPU time is that of both nodes, and of the commits that go on meanwhile. Segments of the audit trail \
                 follow behind it, so the last two columns grow with the past, and with what a joiner lacks of it. Written: \
                 by the code that seals segments, not through the cluster; behind the last segment there are always 10,000 \
                 events.",

@@ -1,4 +1,4 @@
-//! Runs other programs. Prints most commands before they start, and names the command in errors.
+//! Runs other executables. Prints most commands before they start, and names the command in errors.
 
 use std::ffi::OsStr;
 use std::io::{BufRead as _, BufReader};
@@ -56,7 +56,7 @@ impl Cmd {
     pub fn path_first(mut self, dir: &Path) -> Result<Self> {
         let old = env::var_os("PATH").unwrap_or_default();
         let dirs = std::iter::once(dir.to_path_buf()).chain(env::split_paths(&old));
-        let joined = env::join_paths(dirs).context("a folder on PATH cannot be joined")?;
+        let joined = env::join_paths(dirs).context("a directory on PATH cannot be joined")?;
         self.inner.env("PATH", joined);
         Ok(self)
     }
@@ -128,13 +128,13 @@ impl fmt::Display for Cmd {
     }
 }
 
-/// Finds the first program of that name on PATH.
+/// Finds the first executable of that name on PATH.
 pub fn which(name: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH")?;
     env::split_paths(&path).map(|dir| dir.join(name)).find(|file| file.is_file())
 }
 
-/// Returns the exit code of a program, or a failure if a signal ended it.
+/// Returns the exit code of an executable, or a failure if a signal ended it.
 pub fn code_of(status: ExitStatus) -> ExitCode {
     match status.code().and_then(|code| u8::try_from(code).ok()) {
         Some(code) => ExitCode::from(code),

@@ -71,7 +71,7 @@ fn checks_in(dir: &Path, files: &[&str]) -> Result<Vec<Check>> {
         };
         add("ruff check", ruff(&["check"]), &all);
         add("ruff format", ruff(&["format", "--diff"]), &all);
-        // Scripts are separate programs, and mypy rejects two modules of the same name in one run.
+        // Scripts are separate executables, and mypy rejects two modules of the same name in one run.
         for file in product {
             let flags = ["--strict", "--follow-imports=silent", "--cache-dir=/dev/null"];
             add("mypy", linters.command("mypy").args(flags), &[file]);

@@ -134,7 +134,7 @@ fn fuzz(args: &SoakArgs) -> Result<ExitCode> {
     } else {
         command.extend(["--", "--minutes", &minutes, "--from", &first_seed]);
     }
-    command.extend(["--told", &summary_path]);
+    command.extend(["--result", &summary_path]);
     // Read before the run, because others may be committed meanwhile.
     let commit = Cmd::new("git").args(["rev-parse", "--short", "HEAD"]).read()?;
     let status = Cmd::new(workspace::cargo()).args(command).args(&args.args).status()?;

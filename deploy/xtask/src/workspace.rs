@@ -11,7 +11,7 @@ use crate::run;
 /// Returns the checkout that this xtask was built from.
 pub fn root() -> Result<PathBuf> {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let root = here.ancestors().nth(2).context("xtask lies two folders below the checkout")?;
+    let root = here.ancestors().nth(2).context("xtask lies two directories below the checkout")?;
     anyhow::ensure!(
         root.join("Cargo.lock").is_file(),
         "{} is not the checkout any more: start xtask with `cargo xtask` inside it",
@@ -35,7 +35,7 @@ pub fn cargo() -> String {
 /// Returns the path of the product's debug binary, which is in the same build directory as xtask.
 pub fn product_binary() -> Result<PathBuf> {
     let own_path = env::current_exe().context("cannot find the path of xtask itself")?;
-    let profile = own_path.parent().context("xtask's own path has no folder")?;
+    let profile = own_path.parent().context("xtask's own path has no directory")?;
     Ok(profile.with_file_name("debug").join(format!("only1mcp{}", env::consts::EXE_SUFFIX)))
 }
 

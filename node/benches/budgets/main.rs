@@ -2,7 +2,7 @@
 //! for each of thousands of users, and, for comparison in the same run, the cost of reserving and settling in Redis.
 //!
 //! `cargo xtask bench budgets [-- --seconds N | --quick]`. Everything shares the cores of this machine, so the ratios
-//! mean more than the absolute numbers. `bench purse` measures the purse alone, and how many calls one allowance
+//! mean more than the absolute numbers. `bench allowances` measures local allowances alone, and how many calls one allowance
 //! serves.
 
 #![allow(

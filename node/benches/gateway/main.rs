@@ -38,7 +38,7 @@ const FLAGS: [(&str, &str, &str); 6] = [
         "COMMAND",
         "another gateway: a shell command that serves $UPSTREAM at http://127.0.0.1:$PORT/mcp",
     ),
-    ("--before", "PROGRAM", "another build of only1mcp, by its whole path"),
+    ("--before", "BINARY", "another build of only1mcp, by its whole path"),
     ("--nodes", "LIST", "the sizes of clusters (1,3)"),
     ("--clients", "LIST", "the numbers of clients (1,32,128)"),
     (

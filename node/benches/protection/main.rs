@@ -37,7 +37,7 @@ const STORED_MIB_QUICK: u64 = 8;
 #[tokio::main]
 async fn main() {
     let args = Args::parse(
-        "bench protection: processor time of a call with encryption, signatures and proofs, and without",
+        "bench protection: CPU time of a call with encryption, signatures and proofs, and without",
         &[],
     );
     let directory = temp_dir();
@@ -50,7 +50,7 @@ async fn main() {
 async fn measure(args: &Args, directory: &std::path::Path) {
     let echo = echo::start().await;
     println!(
-        "processor time of a call, all nodes together, {CLIENTS} clients, {PAIRS} pairs of {:?}",
+        "CPU time of a call, all nodes together, {CLIENTS} clients, {PAIRS} pairs of {:?}",
         args.measured
     );
     for nodes in [1, 3] {

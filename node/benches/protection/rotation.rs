@@ -41,7 +41,7 @@ pub async fn measure(directory: &Path, echo: SocketAddr, args: &Args, mebibytes:
     let took = began.elapsed().as_secs();
     let sealed = cluster.metric("only1mcp_resealed_bytes_total").await / f64::from(1 << 20);
     println!("\na new data key over {mebibytes} MiB of trail, one node, {CALLERS} callers");
-    println!("  sealed again      {sealed:.0} MiB in {took} s, {:.1} MiB/s", sealed / took as f64);
+    println!("  re-encrypted      {sealed:.0} MiB in {took} s, {:.1} MiB/s", sealed / took as f64);
     for (when, of) in [("before", &mut before), ("meanwhile", &mut during)] {
         println!(
             "  {when:<10} p50 {:.2} ms, p99 {:.2} ms, {} calls",

@@ -1,4 +1,4 @@
-//! Exposes the local allowances to `benches/purse.rs`. Nothing else uses this module.
+//! Exposes the local allowances to `benches/allowances.rs`. Nothing else uses this module.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -313,7 +313,7 @@ impl Cluster {
                 }
             }
             if self.running_node().is_none() {
-                return "every node ended".to_owned();
+                return "every node exited".to_owned();
             }
             if let Some(how) = self.demo.ended() {
                 return format!("the demo server exited ({how})");

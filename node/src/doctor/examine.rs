@@ -45,14 +45,14 @@ pub fn examine(root: &Path, scratch: &Path, keys: Keys<'_>) -> anyhow::Result<Re
             anyhow::bail!("a node runs on {}: stop it first", root.display());
         }
         Err(error @ (StorageError::Corrupt { .. } | StorageError::Version { .. })) => {
-            report.damaged(Part::Folder, error.to_string(), "use the version that wrote it, or a backup");
+            report.damaged(Part::Directory, error.to_string(), "use the version that wrote it, or a backup");
             return Ok(report);
         }
         Err(error) => {
             return Err(error).with_context(|| format!("{} is not a data directory", root.display()));
         }
     };
-    report.sound(Part::Folder, "its format version is supported, and no node is using it");
+    report.sound(Part::Directory, "its format version is supported, and no node is using it");
     identity(&view, &mut report);
     let copy = ScratchCopy::of(&view, scratch)?;
     if let Some(encryptor) = keys {

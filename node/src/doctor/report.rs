@@ -7,7 +7,7 @@ use serde::Serialize;
 #[serde(rename_all = "snake_case")]
 pub enum Part {
     /// The directory itself, and the version of its format.
-    Folder,
+    Directory,
     /// The keys that encrypt the directory.
     Keys,
     /// The node's id, and what it remembers of its cluster.
@@ -29,7 +29,7 @@ pub enum Part {
 impl Part {
     fn name(self) -> &'static str {
         match self {
-            Self::Folder => "folder",
+            Self::Directory => "folder",
             Self::Keys => "keys",
             Self::Identity => "identity",
             Self::Proofs => "proofs",

@@ -219,7 +219,7 @@ impl Node {
             }
             self.readiness.set(Phase::Starting);
         }
-        // Older directories have no name in their identity. The cluster's records tell which node they belong to.
+        // Older directories have no name in their identity. The cluster's records show which node they belong to.
         if let Some(known) = joined.handle.state().nodes.get(&joined.handle.node()) {
             identity.name.clone_from(&known.value.name);
             identity.belong_to(&self.config.name, &self.directory)?;

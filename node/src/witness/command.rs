@@ -20,7 +20,7 @@ use crate::serve::signals;
 #[derive(Args, Debug)]
 pub struct WitnessArgs {
     /// The directory for the witness's key and signed checkpoints; created if missing.
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     dir: PathBuf,
     /// Its name: a unique URL without scheme.
     #[arg(long, value_name = "NAME")]

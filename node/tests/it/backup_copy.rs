@@ -29,7 +29,7 @@ const PIECE: usize = 200;
 /// A single node with segments of four events, and the source of its own backups. Transfers can be interrupted.
 pub struct Node {
     pub handle: Handle,
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
     /// How many more pieces of segments are sent before the connection breaks.
     left: Arc<AtomicUsize>,
     /// Bytes of segments sent so far.
@@ -61,7 +61,7 @@ impl Node {
         handle.form(entry(form(), Via::LocalSocket), soon()).await.unwrap().outcome.unwrap();
         let left = Arc::new(AtomicUsize::new(usize::MAX));
         let (sent, images, replaced) = Default::default();
-        Self { handle, _folder: directory, left, sent, images, replaced }
+        Self { handle, _directory: directory, left, sent, images, replaced }
     }
 
     /// Adds `count` events and waits until every full segment is sealed.
@@ -234,7 +234,7 @@ async fn only_an_intact_backup_is_restored() {
             std::fs::write(file, bad).unwrap();
             let (restored, output) = run(&["restore", "--from", at, "--config", &config]).await;
             assert!(!restored, "{}, byte {place}: {output}", file.display());
-            assert!(!directory.path().join("data").exists(), "a data folder was created: {output}");
+            assert!(!directory.path().join("data").exists(), "a data directory was created: {output}");
         }
         std::fs::write(file, &good[..good.len() - 2]).unwrap();
         let cut = target.newest().map(|manifest| check(&target, &manifest).is_ok());

@@ -25,13 +25,13 @@ fn sha3(bytes: &[u8]) -> String {
     event_digest(bytes).to_string()
 }
 
-fn copy_folder(from: &Path, to: &Path) {
+fn copy_directory(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
         let target = to.join(entry.file_name());
         match entry.file_type().unwrap().is_dir() {
-            true => copy_folder(&entry.path(), &target),
+            true => copy_directory(&entry.path(), &target),
             false => drop(std::fs::copy(entry.path(), target).unwrap()),
         }
     }
@@ -119,7 +119,7 @@ impl World {
         if place.exists() {
             std::fs::remove_dir_all(&place).unwrap();
         }
-        copy_folder(&self.place("good"), &place);
+        copy_directory(&self.place("good"), &place);
         tamper(self, &place);
         place
     }
@@ -182,7 +182,7 @@ async fn tampered_backups_are_refused_with_a_code() {
         ("no key ring any more", "NOT_ENCRYPTED", |_, p| std::fs::remove_file(p.join("key-ring")).unwrap()),
         ("a backup in the clear in its stead", "NOT_ENCRYPTED", |w, p| {
             std::fs::remove_dir_all(p).unwrap();
-            copy_folder(&w.place("clear"), p);
+            copy_directory(&w.place("clear"), p);
         }),
     ];
     for (what, code, tamper) in cases {
@@ -191,7 +191,7 @@ async fn tampered_backups_are_refused_with_a_code() {
         assert!(!valid && output.contains(code), "{what}: {output}");
         let (restored, output) = world.restore(&place, &[]).await;
         assert!(!restored && output.contains(code), "{what}: {output}");
-        assert!(!world.place("data").exists(), "{what}: a data folder was created");
+        assert!(!world.place("data").exists(), "{what}: a data directory was created");
     }
 }
 

@@ -236,7 +236,7 @@ fn doctor_finds_a_flipped_bit_in_any_file() {
     assert!(!in_db.is_empty() && !in_wal.is_empty() && in_journal.len() == 1);
     let address = segment.file_name().unwrap().to_str().unwrap().to_owned();
     let flips: Vec<(PathBuf, Vec<usize>, Part, &str)> = vec![
-        (root.join("format"), vec![3], Part::Folder, "format"),
+        (root.join("format"), vec![3], Part::Directory, "format"),
         (root.join("node-id"), vec![28], Part::Identity, "node-id"),
         (root.join("identity"), vec![60], Part::Identity, "identity"),
         (root.join("signing-key"), vec![40], Part::Proofs, "signing-key"),

@@ -85,7 +85,7 @@ async fn erased_person_disappears_from_trail_and_backups() {
     let earlier: Vec<&Value> = sealed.filter(|part| part["of"] == "before").collect();
     assert!(
         earlier.iter().any(|part| part["display_name"] == NAME),
-        "the event tells the earlier name: {events}"
+        "the event reveals the earlier name: {events}"
     );
     let trail = export(&cluster, 1).await;
     assert!(trail.contains(MAIL), "the export has the address, outside of the event's bytes");

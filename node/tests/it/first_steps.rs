@@ -196,7 +196,7 @@ async fn check_finds_the_errors_that_prevent_a_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_data_folder_of_another_node_is_refused() {
+async fn a_data_directory_of_another_node_is_refused() {
     let mut host = Host::new(27_730).await;
     host.start();
     host.waits_for_init().await;
@@ -316,10 +316,10 @@ async fn extended_interrupted_dev_continues_with_its_cluster() {
     type Trace<'a> = (&'a str, &'a dyn Fn(&Dev) -> bool);
     let traces: [Trace<'_>; 7] = [
         ("the authority has its key", &|dev| dev.path("pki/ca-key.pem").exists()),
-        ("node 1 has a folder", &|dev| dev.path("node-1/lock").exists()),
+        ("node 1 has a directory", &|dev| dev.path("node-1/lock").exists()),
         ("node 1 has an identity", &|dev| dev.path("node-1/identity").exists()),
         ("the cluster is formed", &|dev| has_key(dev, "\"root_key\": \"o")),
-        ("node 2 has a folder", &|dev| dev.path("node-2/lock").exists()),
+        ("node 2 has a directory", &|dev| dev.path("node-2/lock").exists()),
         ("node 3 has an identity", &|dev| dev.path("node-3/identity").exists()),
         ("a tenant exists", &|dev| has_key(dev, "acme")),
     ];

@@ -104,7 +104,7 @@ async fn physical(front: &Cluster, own: &Cluster) {
     own.ctl(1, &["tenant", "update", "acme", "--dedicated-cluster", &front.http_url(1), "--wait"]).await;
     assert_eq!(hello(&by_path, &key, ("x-request-id", "1")).await.0, 421, "two clusters lead to each other");
     own.signal(1, "KILL");
-    eventually("its cluster is told to be away", async || {
+    eventually("its cluster is reported as unreachable", async || {
         hello(&by_path, &key, ("x-request-id", "1")).await.1.contains("tenant_unreachable")
     })
     .await;

@@ -42,7 +42,7 @@ async fn faults_soak_killed_joiner_resumes_fetching_segments() {
         load.more(25).await;
     }
     let past = cluster.path("node-1/segments");
-    eventually("the segments are sealed", async || complete_segments(&past).len() > SEGMENTS_MIN).await;
+    eventually("the segments are closed", async || complete_segments(&past).len() > SEGMENTS_MIN).await;
     let fresh = token(&cluster).await;
     prepare(&cluster, JOINER, "node-4", "pki", &fresh).await;
     let here = cluster.path("data-4/segments");

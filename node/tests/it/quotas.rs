@@ -76,7 +76,7 @@ pub async fn tenant_quotas_limit_input_storage_and_processes(cluster: &Cluster) 
     let bytes = (256_u64 << 20).to_string();
     assert!(limits.lines().any(|line| line.matches(&bytes).count() == 2), "soft and hard limit: {limits}");
     let cpus = limits.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).unwrap().trim();
-    assert!(cpus.parse::<usize>().is_ok(), "more than one processor: {cpus}");
+    assert!(cpus.parse::<usize>().is_ok(), "more than one CPU: {cpus}");
 }
 
 pub async fn cost_records_carry_the_allowed_tags(cluster: &Cluster) {

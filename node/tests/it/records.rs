@@ -106,14 +106,16 @@ async fn followed_directory_applies_changes_and_reports_drift() {
         let notes = notes.as_array().unwrap().iter();
         notes.map(|note| note["record"]["title"].as_str().unwrap_or("").to_owned()).collect::<Vec<_>>()
     };
-    eventually("the folder is applied for the first time", async || titles(&cluster).await == ["one", "one"])
-        .await;
+    eventually("the directory is applied for the first time", async || {
+        titles(&cluster).await == ["one", "one"]
+    })
+    .await;
 
-    // What was changed by hand is told after a restart, and not undone.
+    // What was changed by hand is reported after a restart, and not undone.
     cluster.ctl(1, &["delete", "note", "a", "--tenant", "acme"]).await;
     assert_eq!(cluster.end(1).await, Some(0));
     cluster.restart(1).await;
-    eventually("the difference is told", async || {
+    eventually("the difference is reported", async || {
         cluster.metric(1, "only1mcp_folder_differences").await == 1.0
     })
     .await;
@@ -122,7 +124,8 @@ async fn followed_directory_applies_changes_and_reports_drift() {
     write("notes: [{id: a, title: two}]");
     eventually("the change is applied", async || titles(&cluster).await == ["two"]).await;
     write("notes: [{id: a, titel: three}]");
-    eventually("the fault is told", async || cluster.metric(1, "only1mcp_folder_failed").await == 1.0).await;
+    eventually("the fault is reported", async || cluster.metric(1, "only1mcp_folder_failed").await == 1.0)
+        .await;
     assert!(cluster.log("node-1.log").contains("did you mean \\\"title\\\""), "the log names the word");
     assert_eq!(titles(&cluster).await, ["two"]);
 }

@@ -64,7 +64,7 @@ async fn extended_damaged_segment_is_refetched_and_damaged_log_stops_node() {
     let mut answers = load.end().await;
     let segments = cluster.path("node-3/segments");
     retention(&cluster).await;
-    eventually("segments are sealed", async || files(&segments).len() > 3).await;
+    eventually("segments are closed", async || files(&segments).len() > 3).await;
     cluster.signal(VICTIM, "TERM");
     cluster.wait_ended(VICTIM).await;
     let damaged = files(&segments).swap_remove(1);

@@ -1,4 +1,4 @@
-//! Two versions in one cluster. The older version is this program with a lower highest feature level, which alone
+//! Two versions in one cluster. The older version is this binary with a lower highest feature level, which alone
 //! decides what a version can do.
 
 use crate::audit::assert_same_chain;

@@ -166,5 +166,5 @@ async fn extended_webhook_levels_survive_receiver_and_node_failures() {
     assert!(after["assigned_at"].as_u64() > before["assigned_at"].as_u64(), "{before} {after}");
     cluster.restart(victim).await;
     let back = delivery(&cluster, victim).await;
-    assert_eq!(back["node"], after["node"], "a restarted node must not take the duty back");
+    assert_eq!(back["node"], after["node"], "a restarted node must not take the job back");
 }

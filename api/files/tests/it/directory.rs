@@ -36,7 +36,7 @@ fn files_read_the_same_however_they_are_saved() {
 }
 
 #[test]
-fn folder_is_read_as_one_without_hidden_files() {
+fn directory_is_read_as_one_without_hidden_files() {
     let directory = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| {
         let path = directory.path().join(name);

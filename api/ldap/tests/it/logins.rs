@@ -1,4 +1,4 @@
-//! Who is let in, and who counts as gone.
+//! Who may log in, and who counts as gone.
 
 use only1mcp_ldap::{Directory, LdapError, Problems};
 

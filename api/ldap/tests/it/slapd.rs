@@ -32,7 +32,7 @@ pub struct Slapd {
     pub authority: String,
     admin: Ldap,
     _process: Process,
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
 }
 
 struct Process(Child);
@@ -91,7 +91,7 @@ impl Slapd {
                         authority: issuer.pem(),
                         admin,
                         _process: process,
-                        _folder: directory,
+                        _directory: directory,
                     };
                     slapd.add_company().await;
                     return slapd;

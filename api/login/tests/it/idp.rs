@@ -239,7 +239,7 @@ impl Setup {
 
     /// Asserts that a login fails, and that the audit trail gets this cause.
     pub async fn fails(&self, cause: &str) {
-        assert!(!self.log_in().await.is_in(), "let in despite: {cause}");
+        assert!(!self.log_in().await.is_in(), "logged in despite: {cause}");
         let causes = self.world.take_causes();
         assert!(causes.contains(cause), "no {cause:?} in {causes:?}");
     }

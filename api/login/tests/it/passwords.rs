@@ -1,4 +1,4 @@
-//! People of the gateway's own: invitations, locks, and the ways out of them.
+//! Local users: invitations, lockouts, and recovery from them.
 
 use only1mcp_domain::limits::{FAILURES_MAX, INVITATION_MS, LOCK_MS, LOGIN_STEPS_MS};
 use only1mcp_login::LoginPort as _;

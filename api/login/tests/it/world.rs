@@ -134,7 +134,7 @@ impl LoginPort for Cluster {
     }
 }
 
-/// Every other host: it answers what it was told to, and remembers the bodies that it got.
+/// Every other host: it returns scripted responses, and remembers the bodies that it got.
 #[derive(Default)]
 pub struct Outside {
     pub answer: String,

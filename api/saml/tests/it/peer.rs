@@ -25,7 +25,7 @@ pub struct Peer {
     pub good: String,
     child: Child,
     lines: Lines<BufReader<ChildStdout>>,
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
 }
 
 impl Peer {
@@ -54,7 +54,7 @@ impl Peer {
             good: String::new(),
             child,
             lines,
-            _folder: directory,
+            _directory: directory,
         };
         peer.good = peer.respond(json!({}));
         peer

@@ -37,7 +37,7 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
         ),
         AlertSource::NodeLost => (0, 30_000, &["item"], "The node {item} does not answer", "Since {time}."),
         AlertSource::Certificate => {
-            (30, 0, &["item"], "A certificate of the node {item} ends in {count} days", "Renew it.")
+            (30, 0, &["item"], "A certificate of the node {item} expires in {count} days", "Renew it.")
         }
         // The id comes first because ticket systems parse it; the requester's text comes last.
         AlertSource::Approval => (

@@ -132,8 +132,10 @@ impl InstanceTracker {
     fn add_to_others(&mut self, at_ms: u64) {
         let Alert { tenant, id, .. } = &self.alert;
         let others = self.open.entry(OTHERS.to_owned()).or_insert_with(|| AlertInstance {
-            title: format!("{id}: {{count}} more matters"),
-            text: format!("They are not told one by one.\nonly1mcp ctl alert show {id} --tenant {tenant}"),
+            title: format!("{id}: {{count}} more instances"),
+            text: format!(
+                "They are not notified individually.\nonly1mcp ctl alert show {id} --tenant {tenant}"
+            ),
             ..AlertInstance::new(&self.alert, OTHERS, at_ms)
         });
         (others.count, others.last_at_ms) = (others.count.saturating_add(1), at_ms);

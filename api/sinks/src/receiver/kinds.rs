@@ -26,7 +26,7 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
         Otlp => "at least once, but for records that the collector rejects",
         Postgres => "exactly once",
         S3 => "at least once, with checksums; after a crash two objects may overlap",
-        File => "at least once, synced, on whichever node has the duty",
+        File => "at least once, synced, on the node that delivers it",
         Webhook => "at least once, signed",
         Mail | Sms | Slack | Teams => {
             "accepted by the service at least once; whether it arrives is not known"
@@ -34,7 +34,9 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
         PagerDuty => {
             "one open incident for each alert; if it is resolved by hand, the next repeat opens another"
         }
-        Jira | ServiceNow => "one ticket for each matter, if the search finds a new one within 30 seconds",
+        Jira | ServiceNow => {
+            "one ticket for each alert instance, if the search finds a new one within 30 seconds"
+        }
     }
 }
 

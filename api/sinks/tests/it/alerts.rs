@@ -85,7 +85,7 @@ impl Watched {
 }
 
 #[tokio::test(start_paused = true)]
-async fn window_and_matter_outlive_their_node() {
+async fn window_and_instance_outlive_their_node() {
     let mut watched = Watched::by(Alert { threshold: 3, repeat_ms: 2 * MINUTE_MS, ..of_words() });
     watched.memory.say(["x", "x"]);
     assert_eq!(watched.after(5 * MINUTE_MS).await, "");
@@ -121,17 +121,17 @@ async fn matters_per_alert_max_and_one_notice_for_a_flood() {
     watched.memory.say(0..=INSTANCES_PER_ALERT_MAX);
     assert_eq!(
         watched.after(0).await,
-        format!("raise system 0 1, raise a: {INSTANCES_PER_ALERT_MAX} more matters")
+        format!("raise system 0 1, raise a: {INSTANCES_PER_ALERT_MAX} more instances")
     );
     assert_eq!(watched.memory.state().plain.alert_instances.len(), INSTANCES_PER_ALERT_MAX + 1);
     assert_eq!(
         watched.after(HOUR_MS).await,
-        format!("resolve system 0 1, resolve a: {INSTANCES_PER_ALERT_MAX} more matters")
+        format!("resolve system 0 1, resolve a: {INSTANCES_PER_ALERT_MAX} more instances")
     );
 }
 
 #[tokio::test(start_paused = true)]
-async fn budget_is_a_matter_of_its_tenant_until_it_is_raised() {
+async fn budget_alert_fires_for_its_tenant_until_it_is_raised() {
     let mut watched = Watched::by(Alert { tenant: tenant(), ..alert(AlertSource::Budget) });
     watched.memory.spend_of(other_tenant(), 99);
     watched.memory.spend(89);
@@ -164,7 +164,7 @@ async fn lost_node_has_not_renewed_its_certificate() {
 async fn instance_beyond_the_limit_notifies_later_if_still_firing() {
     let mut watched = Watched::by(Alert { notices_max: 1, window_ms: 2 * HOUR_MS, ..of_words() });
     watched.memory.say(["x", "y"]);
-    assert_eq!(watched.after(0).await, "raise system x 1, raise a: 1 more matters");
+    assert_eq!(watched.after(0).await, "raise system x 1, raise a: 1 more instances");
     assert_eq!(watched.after(HOUR_MS).await, "raise system y 1");
 }
 

@@ -104,7 +104,7 @@ fn system_layer(release: &Release, runtime: &[Package], archive: &Path) -> Resul
     // Character sets, which the binary never converts, are half of the C library.
     tree::remove(&root.root.join("usr/lib").join(triple).join("gconv"))?;
     for name in ["lib", "lib64"] {
-        // From Debian 13 on the loader lies below /usr, and programs still ask for it here.
+        // From Debian 13 on the loader lies below /usr, and executables still ask for it here.
         if !root.root.join(name).exists() && root.root.join("usr").join(name).exists() {
             std::os::unix::fs::symlink(format!("usr/{name}"), root.root.join(name))?;
         }

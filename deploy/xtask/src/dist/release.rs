@@ -13,7 +13,7 @@ use super::{advisories, compile, deb, image, payload, runtime, sbom};
 use crate::run::{self, Cmd, say};
 use crate::workspace;
 
-/// The programs that are needed, each with the Debian package that has it.
+/// The executables that are needed, each with the Debian package that has it.
 const TOOLS: [(&str, &str); 6] = [
     ("git", "git"),
     ("tar", "tar"),

@@ -22,7 +22,7 @@ impl Tree {
     /// Returns the path for a new file, whose directory exists then.
     pub fn place(&self, inside: impl AsRef<Path>) -> Result<PathBuf> {
         let path = self.root.join(inside);
-        Self::new(path.parent().context("a file needs a folder")?.to_owned())?;
+        Self::new(path.parent().context("a file needs a directory")?.to_owned())?;
         Ok(path)
     }
 

@@ -1,4 +1,4 @@
-//! Finds or unpacks the programs that benchmarks compare with. No test needs them, so they are installed only for a
+//! Finds or unpacks the executables that benchmarks compare with. No test needs them, so they are installed only for a
 //! benchmark.
 
 use anyhow::Result;
@@ -8,11 +8,11 @@ use super::debian::{self, Program};
 use super::kit::Kit;
 use super::redis;
 
-// Since Debian 12 this package contains the program itself. Packages such as nginx-light only add modules.
+// Since Debian 12 this package contains the executable itself. Packages such as nginx-light only add modules.
 const NGINX: Program = Program { name: "nginx", package: "nginx", path: "usr/sbin/nginx" };
 const ETCD: Program = Program { name: "etcd", package: "etcd-server", path: "usr/bin/etcd" };
 
-/// Finds or unpacks the program that the named benchmark compares with. `None` if it compares with none.
+/// Finds or unpacks the executable that the named benchmark compares with. `None` if it compares with none.
 pub fn ensure(kit: &Kit, bench: &str) -> Result<Option<Peer>> {
     let (name, (_, origin), version_flag) = match bench {
         "gateway" => (NGINX.name, debian::ensure(kit, &NGINX)?, "-V"),
@@ -20,7 +20,7 @@ pub fn ensure(kit: &Kit, bench: &str) -> Result<Option<Peer>> {
         "budgets" => (redis::NAME, redis::ensure(kit)?, "--version"),
         _ => return Ok(None),
     };
-    // Starting the program now shows missing libraries before anything is built. An unpacked package brings no
+    // Starting the executable now shows missing libraries before anything is built. An unpacked package brings no
     // dependencies.
     Ok(Some(Peer { name, version: kit.version(name, version_flag)?, origin }))
 }

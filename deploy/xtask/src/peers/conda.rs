@@ -1,4 +1,4 @@
-//! Finds a program on PATH, or installs it from conda-forge.
+//! Finds an executable on PATH, or installs it from conda-forge.
 
 use std::path::PathBuf;
 
@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use super::kit::Kit;
 use crate::run::{self, Cmd};
 
-/// Returns the program's path and origin; `None` if it is not on PATH, and neither is a conda. `spec` is `PACKAGE==VERSION`.
+/// Returns the executable's path and origin; `None` if it is not on PATH, and neither is a conda. `spec` is `PACKAGE==VERSION`.
 pub fn find(kit: &Kit, name: &str, spec: &str) -> Result<Option<(PathBuf, String)>> {
     if let Some(found) = run::which(name) {
         let origin = format!("system, {}", found.display());

@@ -1,4 +1,4 @@
-//! Unpacks programs from Debian's packages without installing them. This needs no root rights and leaves the system
+//! Unpacks executables from Debian's packages without installing them. This needs no root rights and leaves the system
 //! unchanged.
 
 use std::path::{Path, PathBuf};
@@ -8,15 +8,15 @@ use anyhow::{Context, Result, bail};
 use super::kit::Kit;
 use crate::run::{self, Cmd, say};
 
-/// A program and the package that holds it.
+/// An executable and the package that holds it.
 pub struct Program {
     pub name: &'static str,
     pub package: &'static str,
-    /// Path of the program inside the package.
+    /// Path of the executable inside the package.
     pub path: &'static str,
 }
 
-/// Finds the program on PATH or in `/usr/sbin`, or unpacks its package. Returns its path and a description of its
+/// Finds the executable on PATH or in `/usr/sbin`, or unpacks its package. Returns its path and a description of its
 /// origin.
 pub fn ensure(kit: &Kit, program: &Program) -> Result<(PathBuf, String)> {
     let Program { name, package, path } = program;
@@ -31,7 +31,7 @@ pub fn ensure(kit: &Kit, program: &Program) -> Result<(PathBuf, String)> {
     Ok((found, origin))
 }
 
-/// As `ensure`, and also unpacks what the package depends on and this machine lacks. Returns the program's origin.
+/// As `ensure`, and also unpacks what the package depends on and this machine lacks. Returns the executable's origin.
 pub fn ensure_with_dependencies(kit: &Kit, program: &Program) -> Result<String> {
     let Program { name, package, path } = program;
     if on_system(name).is_some() {
@@ -65,7 +65,7 @@ pub fn libraries(dir: &Path) -> [PathBuf; 3] {
     [usual.join("pulseaudio"), usual, dir.join(own)]
 }
 
-/// Finds a program that is installed on this machine.
+/// Finds an executable that is installed on this machine.
 pub fn on_system(name: &str) -> Option<PathBuf> {
     // Servers are in `/usr/sbin`, which may be on root's PATH only.
     run::which(name).or_else(|| Some(Path::new("/usr/sbin").join(name)).filter(|file| file.is_file()))

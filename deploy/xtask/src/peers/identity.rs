@@ -1,4 +1,4 @@
-//! Finds or unpacks the programs that tests of logins need: a signer of XML, a directory, and a browser.
+//! Finds or unpacks the executables that tests of logins need: a signer of XML, a directory, and a browser.
 
 use anyhow::{Context, Result};
 

@@ -1,4 +1,4 @@
-//! The `.peers/` directory: installed programs, the scripts that start them, and the list of their versions. An
+//! The `.peers/` directory: installed executables, the scripts that start them, and the list of their versions. An
 //! installation is complete or made anew, and the scripts still work after the checkout has moved.
 
 use std::fs;
@@ -54,7 +54,7 @@ impl Kit {
         self.script(name, &format!("exec {}{args}", self.quoted(program)))
     }
 
-    /// As `starter`, for a program whose shared libraries are in directories of the kit.
+    /// As `starter`, for an executable whose shared libraries are in directories of the kit.
     pub fn starter_with_libraries(&self, name: &str, program: &Path, libraries: &[PathBuf]) -> Result<()> {
         let libraries: Vec<String> = libraries.iter().map(|directory| self.quoted(directory)).collect();
         self.script(name, &format!("LD_LIBRARY_PATH={} exec {}", libraries.join(":"), self.quoted(program)))
@@ -108,7 +108,7 @@ impl Kit {
     }
 }
 
-/// Returns the first version in a program's output: `nginx version: nginx/1.22.1`, `etcd Version: 3.4.23`,
+/// Returns the first version in an executable's output: `nginx version: nginx/1.22.1`, `etcd Version: 3.4.23`,
 /// `Redis server v=7.0.15`.
 fn version_in(output: &str) -> String {
     let word = |word: &str| {

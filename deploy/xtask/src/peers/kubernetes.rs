@@ -1,4 +1,4 @@
-//! Finds or installs the programs with which tests check the chart and its manifests.
+//! Finds or installs the executables with which tests check the chart and its manifests.
 
 use anyhow::{Context, Result};
 

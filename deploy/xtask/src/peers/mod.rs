@@ -1,4 +1,4 @@
-//! Finds the real programs that tests use as peers, or installs them into `.peers/` without root rights.
+//! Finds the real executables that tests use as peers, or installs them into `.peers/` without root rights.
 //!
 //! Tests start a peer by `$ONLY1MCP_PEERS/bin/NAME`. Its version is in `$ONLY1MCP_PEERS/peers.json`. If all peers are
 //! installed already, nothing is done.
@@ -80,7 +80,7 @@ pub fn ensure() -> Result<Vec<Peer>> {
     Ok(found)
 }
 
-/// Finds or installs the program that the named benchmark compares with, if there is one.
+/// Finds or installs the executable that the named benchmark compares with, if there is one.
 pub fn ensure_for_bench(bench: &str) -> Result<Option<Peer>> {
     bench_peers::ensure(&kit::Kit::open(directory()?)?, bench)
 }

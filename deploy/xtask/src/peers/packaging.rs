@@ -1,4 +1,4 @@
-//! Finds or installs the programs with which tests check packages and images.
+//! Finds or installs the executables with which tests check packages and images.
 
 use anyhow::Result;
 

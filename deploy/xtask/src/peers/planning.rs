@@ -1,4 +1,4 @@
-//! Finds or installs the programs with which tests check what `only1mcp plan` writes.
+//! Finds or installs the executables with which tests check what `only1mcp plan` writes.
 
 use anyhow::Result;
 

@@ -1,4 +1,4 @@
-//! Finds or installs the programs that receive audit events in tests of sinks, and those that check what arrived.
+//! Finds or installs the executables that receive audit events in tests of sinks, and those that check what arrived.
 
 use std::path::{Path, PathBuf};
 

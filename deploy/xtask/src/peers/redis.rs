@@ -9,10 +9,10 @@ use super::kit::Kit;
 use crate::run;
 
 pub const NAME: &str = "redis-server";
-/// The server's package only has a link to a program in `redis-tools`. The other packages are libraries that it loads.
+/// The server's package only has a link to an executable in `redis-tools`. The other packages are libraries that it loads.
 const PACKAGES: [&str; 4] = ["redis-server", "redis-tools", "libjemalloc2", "liblzf1"];
 
-/// Finds the program on PATH, or unpacks its packages. Returns its path and a description of its origin.
+/// Finds the executable on PATH, or unpacks its packages. Returns its path and a description of its origin.
 pub fn ensure(kit: &Kit) -> Result<(PathBuf, String)> {
     if let Some(found) = run::which(NAME) {
         kit.starter(NAME, &found, &[])?;

@@ -88,6 +88,6 @@ fn remote(at: &str) -> anyhow::Result<Option<Bucket>> {
     if at.starts_with("s3://") {
         return Bucket::open(at).map(Some);
     }
-    anyhow::ensure!(!at.contains("://"), "{at} is neither a folder nor s3://BUCKET/PREFIX");
+    anyhow::ensure!(!at.contains("://"), "{at} is neither a directory nor s3://BUCKET/PREFIX");
     Ok(None)
 }

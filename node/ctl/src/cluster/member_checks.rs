@@ -61,7 +61,7 @@ const BOUNDS: &[Bound] = &[
         max: 0.0,
         problem: (Verdict::Soon, "FolderNotApplied"),
         detail: "records differ from the followed directory",
-        advice: "`ctl diff -f FOLDER` shows how",
+        advice: "`ctl diff -f DIR` shows how",
     },
     Bound {
         metric: "audit_checkpoint_age_seconds",

@@ -52,7 +52,7 @@ pub(super) fn prepare(server: &mut Server, found: &mut ImportedConfig) -> Result
         (server.words.iter().all(is_argument), "an argument is too long or holds a zero byte"),
         (
             server.words.first().is_none_or(|word| is_name(&word.shape(), usize::MAX)),
-            "its program is no name",
+            "its command is not a valid name",
         ),
         (server.env.len() <= limits::UPSTREAM_ARGS_MAX, "it has too many variables"),
         (server.env.iter().all(is_variable), "a variable is too long or has a wrong name"),

@@ -17,7 +17,7 @@ use crate::records::{FilesArgs, with_place};
 const EXAMPLES: &str = "Examples:
   only1mcp ctl policy test tests.yaml                  against the cluster's policy
   only1mcp ctl policy test tests.yaml -f roles.yaml    against that policy as roles.yaml would leave it
-  only1mcp ctl policy test -f company/                 a folder that holds records and cases
+  only1mcp ctl policy test -f company/                 a directory that holds records and cases
 
 A file:
   tests:

@@ -11,7 +11,7 @@ use crate::records::{FilesArgs, with_place};
 
 const EXAMPLES: &str = "Examples:
   only1mcp ctl policy lint --tenant acme                          the tenant's policy
-  only1mcp ctl policy lint --tenant acme -f company/ --exit-code  that policy as the folder would leave it";
+  only1mcp ctl policy lint --tenant acme -f company/ --exit-code  that policy as the directory would leave it";
 
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES, mut_arg("file", |file| file.required(false)))]

@@ -25,7 +25,7 @@ const ATTEMPTS: usize = 5;
 
 const APPLY_EXAMPLES: &str = "Examples:
   only1mcp ctl apply -f records.yaml            one file
-  only1mcp ctl apply -f company/ --prune        a folder whose files say `source: company`
+  only1mcp ctl apply -f company/ --prune        a directory whose files say `source: company`
   only1mcp ctl apply -f company/ --require-tests
   only1mcp ctl export | only1mcp ctl apply -f - --dry-run
 

@@ -73,7 +73,7 @@ fn open_editor(file: &Path) -> anyhow::Result<()> {
     let status = Command::new(program).args(words).arg(file).status();
     let status = status.with_context(|| format!("cannot start {program}; EDITOR names another editor"))?;
     if !status.success() {
-        bail!("{program} ended with {status}, so nothing was changed");
+        bail!("{program} exited with {status}, so nothing was changed");
     }
     Ok(())
 }

@@ -78,9 +78,9 @@ impl Hook {
         if program.symlink_metadata().is_err_and(|why| why.kind() == std::io::ErrorKind::NotFound) {
             return Ok(None);
         }
-        let (is_folder, mode) = mode(&program)?;
+        let (is_directory, mode) = mode(&program)?;
         ensure!(
-            !is_folder && mode & 0o111 != 0,
+            !is_directory && mode & 0o111 != 0,
             "{} is not executable: run `chmod +x` on it (HOOK_UNFIT)",
             program.display()
         );

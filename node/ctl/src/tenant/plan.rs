@@ -71,7 +71,7 @@ impl Plan {
                 .as_ref()
                 .map_or("the directory that --hooks names".into(), |path| path.display().to_string());
             bail!(
-                "nothing was begun, because nobody would do these actions:{lines}\nA hook is a program with the action's \
+                "nothing was begun, because nobody would do these actions:{lines}\nA hook is an executable with the action's \
                  name in {directory}. To go without them, add --skip {} (HOOK_MISSING)",
                 names.join(",")
             );

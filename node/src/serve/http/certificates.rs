@@ -51,7 +51,7 @@ impl Certificates {
         let domains = self.1.get().into_iter().flat_map(|domains| domains.cert_stores());
         cert_stores.extend(
             domains
-                .min_by_key(|cert_store| cert_store.current().ends.certificate_ms)
+                .min_by_key(|cert_store| cert_store.current().expiry_times.certificate_ms)
                 .map(|first| ("domains", first)),
         );
         cert_stores
@@ -63,12 +63,12 @@ impl Certificates {
         let left = |at: u64| i64::try_from(at).unwrap_or(i64::MAX).saturating_sub(now);
         let mut expiries = Vec::new();
         for (port, cert_store) in self.cert_stores() {
-            let (ends, files) = (cert_store.current().ends, cert_store.files());
-            if let Some(at) = ends.certificate_ms {
+            let (expiry_times, files) = (cert_store.current().expiry_times, cert_store.files());
+            if let Some(at) = expiry_times.certificate_ms {
                 let file = files.certificate.display().to_string();
                 expiries.push(Expiry { port, kind: "certificate", file, left_ms: left(at) });
             }
-            if let (Some(at), Some(ca)) = (ends.ca_ms, &files.ca) {
+            if let (Some(at), Some(ca)) = (expiry_times.ca_ms, &files.ca) {
                 expiries.push(Expiry { port, kind: "ca", file: ca.display().to_string(), left_ms: left(at) });
             }
         }

@@ -8,7 +8,7 @@ set -euo pipefail
 if [ $$ != 1 ]; then
     scratch=$(mktemp -d)
     trap 'rmdir "$scratch"' EXIT
-    unshare --mount --net --pid --fork --kill-child --mount-proc bash "$0" "$(realpath "${1:?the folder of a release}")" "$scratch"
+    unshare --mount --net --pid --fork --kill-child --mount-proc bash "$0" "$(realpath "${1:?the directory of a release}")" "$scratch"
     exit
 fi
 dist=$1 scratch=$2
@@ -25,7 +25,7 @@ patiently() {
     "$@"
 }
 since() { echo "$(( ($(date +%s%N) - $1) / 1000000 )) ms"; }
-# The program, as `run` starts it, in the working folder. That is this script's too.
+# The program, as `run` starts it, in the working directory. That is this script's too.
 o() { "${run[@]}" "$@"; }
 start() { "${run[@]}" "${@:2}" > "$1.log" 2>&1 & }
 stop() {

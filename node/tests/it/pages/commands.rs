@@ -1,4 +1,4 @@
-//! The commands in ```console blocks, checked with the program's command-line parser.
+//! The commands in ```console blocks, checked with the binary's command-line parser.
 
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
@@ -55,7 +55,7 @@ fn words(line: &str) -> Vec<String> {
     words
 }
 
-/// The arguments of each call of the program in a shell line, beginning with its name.
+/// The arguments of each call of the binary in a shell line, beginning with its name.
 fn calls(line: &str) -> Vec<Vec<String>> {
     let words = words(line);
     let parts = words.split(|word| ENDS.contains(&word.as_str()));

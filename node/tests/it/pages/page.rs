@@ -23,7 +23,7 @@ pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_path_buf()
 }
 
-/// The sorted paths, within the repository, of all files below `folder` whose names end in `ending`.
+/// The sorted paths, within the repository, of all files below `directory` whose names end in `ending`.
 pub fn files(directory: &str, ending: &str) -> Vec<String> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(root().join(directory)).unwrap() {

@@ -37,9 +37,9 @@ pub async fn be(office: &mut Office, name: &str) -> String {
 
 async fn by_saml(office: &mut Office) -> (Script, Value) {
     let (port, entity) = ((office.port + 1).to_string(), format!("{}/t/acme", office.address));
-    let (folder, back) = (office.cluster.path("saml"), format!("{entity}/login/sso"));
-    std::fs::create_dir(&folder).unwrap();
-    let args = ["serve", &port, folder.to_str().unwrap(), &entity, &back];
+    let (saml_dir, back) = (office.cluster.path("saml"), format!("{entity}/login/sso"));
+    std::fs::create_dir(&saml_dir).unwrap();
+    let args = ["serve", &port, saml_dir.to_str().unwrap(), &entity, &back];
     let provider = Script::start("identity-python", "api/saml/tests/it/provider.py", &args).await;
     office.apply(json!({"principals": [{"id": "directory", "kind": "service"}, {"id": "carol", "email": "carol@acme.example"}]})).await;
     let mut record = json!({

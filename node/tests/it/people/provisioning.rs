@@ -1,4 +1,4 @@
-//! The SAML provider tells by SCIM who joins, moves and leaves, in the forms of Entra ID and Okta.
+//! The SAML provider reports by SCIM who joins, moves and leaves, in the forms of Entra ID and Okta.
 
 use hyper::Method;
 use serde_json::{Value, json};
@@ -36,7 +36,7 @@ pub async fn people_come_and_go(office: &mut Office, mut provider: Value) {
             .await;
     // Until the provider is trusted for the mail domain, an address makes nobody her.
     office.connect("sso").await;
-    has(be(office, "dora").await, &["has not told of you"]);
+    has(be(office, "dora").await, &["was not provisioned by SCIM"]);
     provider["mail_domains"] = json!(["acme.example"]);
     office.add_provider(provider).await.unwrap();
     office.connect("sso").await;
@@ -68,7 +68,7 @@ pub async fn people_come_and_go(office: &mut Office, mut provider: Value) {
     office.gets(&token, "401").await;
     office.gets(&own, "401").await;
 
-    // Carol came before the provider told of her, Finn never. Neither is taken for somebody new after leaving.
+    // Carol logged in before the provider provisioned her, Finn never. Neither is taken for somebody new after leaving.
     for name in ["carol", "finn"] {
         let id = send(Method::POST, "Users", json!({"userName": name})).await;
         send(Method::DELETE, &format!("Users/{id}"), json!({})).await;

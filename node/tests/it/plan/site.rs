@@ -76,7 +76,7 @@ impl Site {
             let here = format!("127.0.0.1:{}", self.port(other) + offset);
             text = text.replace(&format!("{other}.test:740{offset}"), &here);
         }
-        // On loopback a node has TLS only when told.
+        // On loopback a node has TLS only when configured.
         text = text.replace("\nhttp:", "\nhttp:\n  tls: {cert: pki/node.pem, key: pki/node-key.pem}");
         self.plan.write(&format!("{name}/node.yaml"), &text);
         self.run(&format!("keys init --file {home}/node.keys --if-missing")).await.unwrap();

@@ -30,7 +30,7 @@ pub struct Material {
     pub generation: u64,
     pub certified: Arc<CertifiedKey>,
     pub roots: Option<Arc<RootCertStore>>,
-    pub ends: Expiries,
+    pub expiry_times: Expiries,
 }
 
 /// The times at which the certificates of one set of files expire.
@@ -81,15 +81,16 @@ impl TlsFiles {
             certificate: self.certificate.clone(),
         })?;
         let end = |der: &CertificateDer<'_>| expires_at_ms(der).ok();
-        let mut ends = Expiries { certificate_ms: certified.cert.iter().filter_map(end).min(), ca_ms: None };
+        let mut expiry_times =
+            Expiries { certificate_ms: certified.cert.iter().filter_map(end).min(), ca_ms: None };
         let roots = match (&self.ca, &contents.ca) {
             (Some(path), Some(bytes)) => {
-                ends.ca_ms = certificates(path, bytes)?.iter().filter_map(end).max();
+                expiry_times.ca_ms = certificates(path, bytes)?.iter().filter_map(end).max();
                 Some(Arc::new(roots(path, bytes)?))
             }
             _ => None,
         };
-        Ok(Material { generation, certified: Arc::new(certified), roots, ends })
+        Ok(Material { generation, certified: Arc::new(certified), roots, expiry_times })
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use limitador::RateLimiter;
 use limitador::limit::{Context, Limit, Namespace};
 
-/// The same numbers of limits as in `benches/purse.rs`.
+/// The same numbers of limits as in `benches/allowances.rs`.
 const LIMITS: [usize; 4] = [1, 2, 4, 8];
 const CALLS: u32 = 64 * 1_024;
 const ROUNDS: usize = 9;
@@ -61,6 +61,6 @@ fn main() {
         .map(|limiter| (0..2 * LIMIT).filter(|_| reserved(&limiter, &namespace, &call)).count())
         .sum();
     println!(
-        "\n{REPLICAS} replicas that do not reach each other let in {admitted} calls under a limit of {LIMIT}."
+        "\n{REPLICAS} replicas that do not reach each other admitted {admitted} calls under a limit of {LIMIT}."
     );
 }

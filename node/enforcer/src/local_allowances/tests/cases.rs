@@ -218,7 +218,7 @@ async fn state_is_read_under_the_lock() {
     let world = quiet().await;
     let local_allowances = &world.nodes[0].local_allowances;
     let state = || {
-        assert!(local_allowances.table.try_lock().is_err(), "the purse is locked while the state is read");
+        assert!(local_allowances.table.try_lock().is_err(), "the table is locked while the state is read");
         world.state()
     };
     let far = (Instant::now() + Duration::from_secs(9), TimestampMs(u64::MAX));

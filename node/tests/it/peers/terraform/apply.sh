@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Validates the modules with Terraform and OpenTofu, runs their tests, and applies them to moto. All that happens in a
 # network that has only loopback, so neither AWS nor a registry of providers can be reached.
-# Arguments: the root module, the folder aws of a plan, the program that starts moto.
+# Arguments: the root module, the directory aws of a plan, the program that starts moto.
 set -euo pipefail
 modules=$1 planned=$2 moto=$3
 here=$(cd "$(dirname "$0")" && pwd)

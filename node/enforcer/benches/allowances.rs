@@ -1,6 +1,6 @@
 //! Benchmark of local allowances: the time of one hold with its settlement, and how many calls one slice serves.
 //!
-//! Run it by `cargo xtask bench purse`. It uses the product's own allowances and ledger, without disk and network.
+//! Run it by `cargo xtask bench allowances`. It uses the product's own allowances and ledger, without disk and network.
 
 #![allow(
     clippy::unwrap_used,
