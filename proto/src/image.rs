@@ -14,6 +14,8 @@ use crate::snapshot as wire;
 
 /// The version of the format. Since version 2, segments are only named; version 1 contained every event.
 pub const FORMAT: u32 = 2;
+/// The version of an image whose segments have cost files or are archived. A reader of version 2 would miss those files.
+pub const FORMAT_WITH_FILES: u32 = 3;
 
 /// The reason why frames are not a valid image.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -35,6 +37,8 @@ pub struct Image {
     /// The segments of the audit trail that the image names, in order and without a gap. Its rows hold the later
     /// events.
     pub segments: Vec<wire::Segment>,
+    /// The roots of the Merkle tree's first tiles.
+    pub tiles: Vec<Digest>,
     /// The digest of all frames before the trailer, as the trailer gives it.
     pub content: Digest,
 }
@@ -67,6 +71,7 @@ pub struct ImageCheck {
     rows: u64,
     values: Vec<RowValue>,
     segments: Vec<wire::Segment>,
+    tiles: Vec<Digest>,
     chain: Verifier,
     /// The digest of all frames. Set by the trailer.
     content: Option<Digest>,
@@ -83,6 +88,7 @@ impl ImageCheck {
             rows: 0,
             values: Vec::new(),
             segments: Vec::new(),
+            tiles: Vec::new(),
             chain: Verifier::default(),
             content: None,
         }
@@ -101,6 +107,8 @@ impl ImageCheck {
                 for segment in named.segments {
                     self.segment(segment)?;
                 }
+                let (roots, []) = named.tiles.as_chunks() else { return Err(problem("a tile is cut off")) };
+                self.tiles.extend(roots.iter().copied().map(Digest));
             }
             wire::frame::Part::Rows(rows) if number > 0 => {
                 for row in rows.rows {
@@ -134,6 +142,9 @@ impl ImageCheck {
         let next = self.chain.head().index.0.saturating_add(1);
         if segment.first != next || segment.last < segment.first {
             return Err(self.problem("its segments are not in a row"));
+        }
+        if segment.costs.is_some() && self.segments.last().is_some_and(|before| before.costs.is_none()) {
+            return Err(self.problem("a segment has a cost file, and the one before it has none"));
         }
         // The content of the segment is checked against this hash when the segment arrives.
         self.chain = Verifier::after(ChainHead { index: AuditIndex(segment.last), hash });
@@ -181,13 +192,13 @@ impl ImageCheck {
         if self.chain.head() != state.chain {
             return Err(ImageError::Mismatch { what: "audit chain" });
         }
-        Ok(Image { header, state, segments: self.segments, content })
+        Ok(Image { header, state, segments: self.segments, tiles: self.tiles, content })
     }
 }
 
 fn check_header(header: wire::Header) -> Result<(wire::Header, Digest), ImageError> {
     let problem = |problem: String| ImageError::Frame { frame: 0, problem };
-    if header.format != FORMAT {
+    if ![FORMAT, FORMAT_WITH_FILES].contains(&header.format) {
         return Err(problem(format!("format {} is not known here", header.format)));
     }
     let digest: Result<[u8; 32], _> = header.state_digest.as_ref().try_into();

@@ -8,6 +8,7 @@
 //! `raft_log.rs`, `journal.rs`, `segments.rs`. Every store except segments closes itself at its first failure. Each
 //! later call returns `StorageError::Closed`, and the node must stop.
 
+pub mod archive;
 pub mod blob;
 pub mod directory;
 pub mod encryption;
@@ -36,6 +37,7 @@ mod raft_log_codec;
 mod raft_log_groups;
 mod raft_log_scan;
 mod segment;
+mod segment_entry;
 mod segment_format;
 mod sled_engine;
 mod sled_rows;
@@ -63,6 +65,7 @@ pub use raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote
 pub use segment::{
     SegmentCheck, SegmentDraft, SegmentPlan, SegmentWriter, read_segment, segment_exists, segment_range,
 };
+pub use segment_entry::{CostFileName, FileKind, RetiredFile, SegmentEntry, StoredFile, stored_files};
 pub use segment_format::SegmentName;
 pub use segments::{SegmentCopy, Segments};
 pub use sled_engine::SledEngine;

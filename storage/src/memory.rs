@@ -212,6 +212,11 @@ impl MemDisk {
         }
     }
 
+    /// Whether the writes that [`Self::fail_after`] allowed are used up.
+    pub fn has_failed(&self) -> bool {
+        lock(&self.inner).is_ok_and(|inner| matches!(inner.fault, Some((0, _))))
+    }
+
     /// Ends a failure. Handles that saw it stay closed: open new ones.
     pub fn heal(&self) {
         if let Ok(mut inner) = lock(&self.inner) {

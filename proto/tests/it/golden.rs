@@ -132,9 +132,13 @@ fn payloads_and_frames_keep_their_bytes() {
         address: vec![7; 32].into(),
         bytes: 70_000,
         hash: vec![8; 32].into(),
+        ..Default::default()
     };
     let stored = [
-        ("frame.segments", frame(Part::Segments(snapshot::Segments { segments: vec![segment] }))),
+        (
+            "frame.segments",
+            frame(Part::Segments(snapshot::Segments { segments: vec![segment], ..Default::default() })),
+        ),
         ("payload.blank", payload(Kind::Blank(log::Nothing {}))),
         ("payload.entry", payload(Kind::Entry(vec![1, 2, 3].into()))),
         ("payload.membership", payload(Kind::Membership(membership()))),

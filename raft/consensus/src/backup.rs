@@ -3,13 +3,10 @@
 use bytes::Bytes;
 use only1mcp_cluster::ReadError;
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_proto::peer;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::{Duration, Instant, sleep_until};
-use tonic::Code;
 
 use crate::handle::Handle;
-use crate::service;
 use crate::snapshot::FrameStream;
 use crate::trail::TrailError;
 
@@ -54,7 +51,7 @@ impl Handle {
         }
     }
 
-    /// Returns a chunk of the segment that begins with `first`. It is empty past the end, and `None` if this node does
+    /// Returns a chunk of the segment that begins with `first`, or of its cost file. It is empty past the end, and `None` if this node does
     /// not know the segment.
     /// Errors: this node lacks the segment, or its copy is damaged and is being fetched again.
     pub async fn segment_chunk(
@@ -63,25 +60,7 @@ impl Handle {
         address: Digest,
         offset: u64,
     ) -> Result<Option<Bytes>, TrailError> {
-        let request = peer::FetchSegmentRequest {
-            from: self.node().0,
-            first: first.0,
-            address: Bytes::copy_from_slice(&address.0),
-            offset,
-            look_first: false,
-        };
-        match service::read_chunk(&self.trail(), &request).await {
-            Ok(chunk) => Ok(Some(chunk)),
-            Err(status) if status.code() == Code::NotFound => match self.trail().next_lacking(first) {
-                Some(lacking) if lacking.name.first == first => {
-                    Err(TrailError::Lacking { first, last: lacking.name.last })
-                }
-                _ => Ok(None),
-            },
-            Err(status) => {
-                let detail = status.message().to_owned();
-                Err(TrailError::Damaged { first, last: first, detail })
-            }
-        }
+        let trail = self.trail();
+        self.with_archive(|| trail.chunk(first, &address, offset)).await
     }
 }

@@ -97,12 +97,15 @@ impl Consensus {
 
         let published = Arc::new(Published::new());
         let directory = Arc::new(Directory::new(Arc::clone(&published), options.seeds.clone()));
-        let trail = Arc::new(Trail::new(
-            Arc::clone(&stores.engine),
-            Arc::clone(&stores.segments),
-            options.segment_events,
-            opened.loaded.segments.clone(),
-        ));
+        let trail = Arc::new(
+            Trail::new(
+                Arc::clone(&stores.engine),
+                Arc::clone(&stores.segments),
+                options.segment_events,
+                opened.loaded.segments.clone(),
+            )
+            .with_archive(options.archive.clone()),
+        );
         let tree = Arc::new(Tree::load(Arc::clone(&trail)).map_err(OpenError::from)?);
         let guard = PurgeGuard { trail: Arc::clone(&trail) };
         let log = LogStore::new(Arc::clone(&stores.log), opened.durable.clone(), Some(guard))
@@ -247,7 +250,7 @@ async fn restore_rows(
             Ok(Ok(verified)) => {
                 let index = verified.meta.last_log_id.as_ref().map(|id| id.index);
                 if index >= Some(purged) {
-                    store::install_rows(&*stores.engine, &verified.meta, &verified)
+                    store::install_rows(&*stores.engine, &*stores.segments, &verified.meta, &verified)
                         .map_err(OpenError::from)?;
                     return Ok(());
                 }

@@ -6,9 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 use only1mcp_cluster::{AppliedNote, Background, Scrub};
 use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
-use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{AuditIndex, NodeId};
-use only1mcp_domain::row::RowKey;
 use only1mcp_proofs::SigningKey;
 use only1mcp_proto::peer::peer_client::PeerClient;
 use openraft::async_runtime::WatchReceiver as _;
@@ -230,16 +228,6 @@ impl Handle {
 
     pub(crate) fn trail(&self) -> Arc<Trail> {
         Arc::clone(&self.shared.trail)
-    }
-
-    /// Returns at most `limit` cost records with keys in `from..to`, as stored here.
-    pub fn cost_records(
-        &self,
-        from: &RowKey,
-        to: &RowKey,
-        limit: usize,
-    ) -> Result<Vec<CostRecord>, crate::store::rows::LoadError> {
-        crate::store::rows::cost_records(&self.shared.trail, from, to, limit)
     }
 
     /// Returns the leader, as far as this node knows.

@@ -1,8 +1,11 @@
 //! Checks the rows and segments of a stopped node and reports what is wrong with them. Writes nothing.
 
+use std::collections::BTreeSet;
+
 use only1mcp_domain::audit::{ChainHead, Verifier};
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_storage::{Engine, SegmentCheck, SegmentCopy, SegmentName, Segments};
+use only1mcp_storage::blob::BlobKind;
+use only1mcp_storage::{Engine, SegmentCopy, SegmentName, Segments, stored_files};
 
 use crate::store::rows;
 
@@ -19,6 +22,8 @@ pub struct Inspected {
     /// The chain's head according to the state: the events have to end there.
     pub head: ChainHead,
     pub segments: Vec<SegmentName>,
+    /// How many of them are archived, and therefore not checked.
+    pub archived: usize,
     /// Complete segment files that no row names.
     pub unnamed: Vec<Digest>,
     /// The faults found, in the order of the chain.
@@ -42,40 +47,43 @@ pub fn inspect(engine: &dyn Engine, files: &dyn Segments) -> Inspected {
         installed: None,
         head: ChainHead::default(),
         segments: Vec::new(),
+        archived: 0,
         unnamed: Vec::new(),
         faults: Vec::new(),
     };
-    match rows::load(engine) {
+    let entries = match rows::load(engine) {
         Ok(loaded) => {
             out.applied = loaded.meta.last_log_id.as_ref().map(|id| id.index);
             out.installed = loaded.installed.as_ref().map(|id| id.index);
             out.head = loaded.state.chain;
-            out.segments = loaded.segments;
+            loaded.segments
         }
         Err(error) => {
             out.faults.push(InspectError::Rows { detail: error.to_string() });
             return out;
         }
-    }
-    let mut closed = ChainHead::default();
-    for name in &out.segments {
-        if let Err(error) = SegmentCheck::of(*name, closed.hash, SegmentCopy::Whole).run(files) {
+    };
+    out.segments = entries.iter().map(|entry| entry.name).collect();
+    out.archived = entries.iter().filter(|entry| entry.archived).count();
+    for file in stored_files(&entries).filter(|file| !file.archived) {
+        if let Err(error) = file.check(files, SegmentCopy::Whole) {
             out.faults.push(InspectError::Segment {
-                first: name.first,
-                last: name.last,
-                address: name.address,
+                first: file.first,
+                last: file.last,
+                address: file.address,
                 detail: error.to_string(),
             });
         }
-        closed = name.head();
     }
+    let closed = out.segments.last().map(SegmentName::head).unwrap_or_default();
     if let Err(detail) = check_open_events(engine, closed, out.head) {
         out.faults.push(InspectError::Chain { detail });
     }
     match files.addresses() {
         Ok(addresses) => {
-            let named = |address: &Digest| out.segments.iter().any(|name| name.address == *address);
-            out.unnamed = addresses.into_iter().filter(|address| !named(address)).collect();
+            let named: BTreeSet<Digest> = out.segments.iter().map(|name| name.address).collect();
+            let is_unnamed = |address: &Digest| !named.contains(address) && BlobKind::of(address).is_none();
+            out.unnamed = addresses.into_iter().filter(is_unnamed).collect();
         }
         Err(error) => out.faults.push(InspectError::Rows { detail: error.to_string() }),
     }

@@ -13,7 +13,7 @@ use only1mcp_domain::State;
 use only1mcp_domain::apply::first_node_of_next_epoch;
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::model::NodeRole;
-use only1mcp_storage::{LogPosition, SavedVote, SegmentName, StorageError, segment_exists};
+use only1mcp_storage::{LogPosition, SavedVote, SegmentName, StorageError, StoredFile, stored_files};
 use openraft::EntryPayload;
 
 use crate::convert;
@@ -86,8 +86,12 @@ pub fn plant(
     stores.log.purge(at)?;
     // Later votes have higher terms than the last entry.
     stores.log.save_vote(SavedVote { term: at.term, node: node.0, committed: false })?;
-    install_rows(&*stores.engine, &meta, &verified)?;
-    Ok(InstalledImage { node, state: verified.state, segments: verified.segments })
+    let entries = install_rows(&*stores.engine, &*stores.segments, &meta, &verified)?;
+    Ok(InstalledImage {
+        node,
+        state: verified.state,
+        segments: entries.iter().map(|entry| entry.name).collect(),
+    })
 }
 
 fn sole_voter(node: NodeId, name: &str, peer_address: &str) -> Result<RaftMembership, OfflineError> {
@@ -105,8 +109,8 @@ pub struct StoreSurvey {
     pub last_index: u64,
     /// Index of the last entry that it knew to be committed.
     pub committed_index: u64,
-    /// Segments of the audit trail that are not on this node.
-    pub lacking: Vec<SegmentName>,
+    /// Segments and cost files that are neither on this node nor archived.
+    pub lacking: Vec<StoredFile>,
 }
 
 impl StoreSurvey {
@@ -118,12 +122,13 @@ impl StoreSurvey {
         let loaded = rows::load(&*stores.engine)?;
         let log = stores.log.state()?;
         let index = |position: Option<LogPosition>| position.map_or(0, |position| position.index);
-        let lacking = loaded.segments.iter().filter(|name| !segment_exists(&*stores.segments, name));
+        let lacking =
+            stored_files(&loaded.segments).filter(|file| !file.archived && !file.exists(&*stores.segments));
         let applied = loaded.state.last_applied;
         Ok(Self {
             last_index: index(log.last.max(log.purged)).max(applied),
             committed_index: index(log.committed).max(applied),
-            lacking: lacking.copied().collect(),
+            lacking: lacking.collect(),
             state: loaded.state,
         })
     }

@@ -10,6 +10,8 @@ use only1mcp_domain::model::ClusterSettings;
 use only1mcp_proofs::SigningKey;
 use only1mcp_storage::{Engine, RaftLog, Segments};
 
+use crate::trail::ArchiveOptions;
+
 /// The wall clock. Consensus only reports it to other nodes and people, and never decides by it.
 pub trait Clock: Send + Sync + 'static {
     fn now_ms(&self) -> u64;
@@ -90,6 +92,8 @@ pub struct Options {
     pub scrub_bytes_per_second: u64,
     /// The executor for slow work. Raft itself runs on the runtime that starts it.
     pub background: Background,
+    /// Where old segments go. `None`: they stay on disk.
+    pub archive: Option<ArchiveOptions>,
 }
 
 impl Options {
@@ -116,6 +120,7 @@ impl Options {
             signer: None,
             scrub_bytes_per_second: 0,
             background: Background::default(),
+            archive: None,
         }
     }
 }

@@ -10,7 +10,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::{ImageCheck, decode_frame};
 use only1mcp_proto::snapshot as wire;
-use only1mcp_storage::{Row, SegmentName, Segments, StorageError};
+use only1mcp_storage::{Row, SegmentEntry, Segments, StorageError};
 use sha3::{Digest as _, Sha3_256};
 
 use crate::convert;
@@ -54,9 +54,16 @@ impl SnapshotReceiver {
         let problem = |problem: String| SnapshotError::Frame { frame: 0, problem };
         let meta = image.header.meta.ok_or_else(|| problem("no position".into()))?;
         let meta = convert::meta_from_wire(meta).map_err(|error| problem(error.to_string()))?;
-        let segments: Result<Vec<SegmentName>, _> = image.segments.iter().map(segment_from_wire).collect();
+        let segments: Result<Vec<SegmentEntry>, _> = image.segments.iter().map(segment_from_wire).collect();
         let segments = segments.map_err(|error| problem(error.to_string()))?;
-        Ok(VerifiedSnapshot { state: image.state, meta, segments, content: image.content, spool: self.spool })
+        Ok(VerifiedSnapshot {
+            state: image.state,
+            meta,
+            segments,
+            tiles: image.tiles,
+            content: image.content,
+            spool: self.spool,
+        })
     }
 }
 
@@ -65,7 +72,9 @@ pub struct VerifiedSnapshot {
     pub state: State,
     pub meta: SnapshotMeta,
     /// The segments that the snapshot names, in order. The snapshot itself holds the events after them.
-    pub segments: Vec<SegmentName>,
+    pub segments: Vec<SegmentEntry>,
+    /// The roots of the Merkle tiles that cover the archived segments.
+    pub tiles: Vec<Digest>,
     /// The digest in the trailer, over all frames before it.
     content: Digest,
     spool: Spool,
@@ -130,7 +139,7 @@ mod tests {
         let trail = Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 100, Vec::new());
         let (meta, names) = (SnapshotMeta::default(), Vec::new());
         let point = SnapshotPoint { state: state.clone(), meta, trail: Arc::new(trail), names };
-        let frames: Result<Vec<_>, _> = frames(&point).collect();
+        let frames: Result<Vec<_>, _> = frames(&point).unwrap().collect();
         (state, frames.unwrap())
     }
 

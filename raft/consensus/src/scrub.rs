@@ -8,11 +8,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use only1mcp_cluster::Scrub;
-use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_storage::{RaftLog, Row, SegmentCheck, SegmentCopy, StorageError};
+use only1mcp_storage::{FileKind, RaftLog, Row, SegmentCopy, StorageError, StoredFile};
 use tokio::time::{Duration, sleep};
 
 use crate::handle::{Handle, WeakHandle};
+use crate::trail::Location;
 
 /// Rows, and log entries, read at a time.
 const ITEMS_PER_READ: usize = 128;
@@ -95,36 +95,40 @@ impl Reader {
 
     async fn segments(&self) -> KeepGoing {
         self.handle()?.scrub_state().enter("segments");
-        let mut next = AuditIndex(1);
-        let mut before = Digest::default();
-        loop {
-            let handle = self.handle()?;
-            let trail = handle.trail();
-            let Some(name) = trail.name_at(next) else { return Some(()) };
-            next = AuditIndex(name.last.0.saturating_add(1));
-            let here = trail.local_segment(name.first).is_some();
-            drop((handle, trail));
-            let mut check = SegmentCheck::of(name, before, SegmentCopy::Whole);
-            before = name.hash;
-            if !here {
-                continue;
-            }
-            loop {
-                let trail = self.handle()?.trail();
-                match check.step(trail.files()) {
-                    Ok(None) => {}
-                    Ok(Some(_)) => break,
-                    Err(StorageError::Closed) => return None,
-                    // Payloads were dropped from the segment meanwhile. Its new file is read in the next round.
-                    Err(_) if !trail.is_current(&name) => break,
-                    Err(error) => {
-                        self.record_damage(&format!("a segment of the audit trail: {error}"))?;
-                        trail.mark_damaged(&name, &error.to_string());
-                        break;
-                    }
+        let mut place = 0;
+        while place < self.handle()?.trail().counts().0 {
+            for kind in FileKind::ALL {
+                let found = self.handle()?.trail().file_at(place, kind);
+                if let Some((file, Location::Local)) = found {
+                    self.file(file).await?;
                 }
-                drop(trail);
-                self.pace(SEGMENT_STEP_BYTES.min(name.bytes)).await?;
+            }
+            place = place.saturating_add(1);
+        }
+        Some(())
+    }
+
+    async fn file(&self, file: StoredFile) -> KeepGoing {
+        let mut check = file.stepwise_check(SegmentCopy::Whole);
+        loop {
+            let trail = self.handle()?.trail();
+            let (is_done, bytes) = match &mut check {
+                Some(check) => (check.step(trail.files()).map(|name| name.is_some()), SEGMENT_STEP_BYTES),
+                None => (file.check(trail.files(), SegmentCopy::Whole).map(|()| true), file.bytes),
+            };
+            let is_done = match is_done {
+                Ok(is_done) => is_done,
+                Err(StorageError::Closed) => return None,
+                // A file that was replaced or archived meanwhile is not damaged.
+                Err(error) if trail.mark_damaged(file.first, &file.address, &error.to_string()) => {
+                    return self.record_damage(&format!("a segment of the audit trail: {error}"));
+                }
+                Err(_) => true,
+            };
+            drop(trail);
+            self.pace(bytes.min(file.bytes)).await?;
+            if is_done {
+                return Some(());
             }
         }
     }

@@ -17,20 +17,22 @@ use only1mcp_domain::State;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::row::RowValue;
-use only1mcp_proto::image::{FORMAT, ImageError, encode_frame as encode};
+use only1mcp_proto::image::{FORMAT, FORMAT_WITH_FILES, ImageError, encode_frame as encode};
 use only1mcp_proto::{codec, snapshot as wire};
-use only1mcp_storage::{SegmentName, StorageError};
+use only1mcp_storage::{SegmentEntry, SegmentName, StorageError};
 use sha3::{Digest as _, Sha3_256};
 use tokio::sync::mpsc;
 
 use crate::convert;
 use crate::received_snapshot::{SnapshotReceiver, VerifiedSnapshot};
-use crate::store::{SIDE_TABLES, SideTableRows, rows};
-use crate::trail::{Trail, TrailError, segment_to_wire};
+use crate::store::{SideTableRows, rows};
+use crate::trail::{SnapshotCosts, Trail, TrailError, segment_to_wire, stored_tiles};
 use crate::types::SnapshotMeta;
 
 /// Segment names in one frame.
 const NAMES_PER_FRAME: usize = 1_024;
+/// Roots of Merkle tiles in one frame.
+const TILES_PER_FRAME: usize = 4_096;
 
 /// Why received bytes are not a valid snapshot, or why none could be made.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -101,7 +103,7 @@ impl SnapshotData {
         match self {
             SnapshotData::Live(point) => {
                 let mut receiving = SnapshotReceiver::begin(point.trail.shared_files())?;
-                for frame in frames(&point) {
+                for frame in frames(&point)? {
                     receiving.take(&frame?)?;
                 }
                 receiving.finish()?.check_position(expected)
@@ -116,7 +118,11 @@ impl SnapshotData {
 fn stream_frames(point: Arc<SnapshotPoint>) -> FrameStream {
     let (sender, receiver) = mpsc::channel(FRAMES_AHEAD);
     tokio::spawn(async move {
-        for frame in frames(&point) {
+        let frames = match frames(&point) {
+            Ok(frames) => frames,
+            Err(error) => return drop(sender.send(Err(error)).await),
+        };
+        for frame in frames {
             if sender.send(frame).await.is_err() {
                 return;
             }
@@ -127,23 +133,29 @@ fn stream_frames(point: Arc<SnapshotPoint>) -> FrameStream {
 }
 
 /// Returns the frames of a snapshot point, made one at a time.
-pub fn frames(point: &SnapshotPoint) -> Frames<'_> {
+pub fn frames(point: &SnapshotPoint) -> Result<Frames<'_>, SnapshotError> {
     // Already in key order.
     let state = point.state.each_row().filter_map(|change| Some((change.key.0, change.value?)));
     // Events whose segment is closed from here on are still read and sent as rows.
-    let segments = point.trail.sealed_until(point.state.chain.index);
+    let segments = point.trail.closed_until(point.state.chain.index);
     let last = segments.checked_sub(1).and_then(|place| point.trail.names(place, 1).pop());
     let closed = last.map_or(AuditIndex(0), |name| name.last);
     let state: Box<dyn Iterator<Item = (Vec<u8>, RowValue)> + Send + '_> = Box::new(state);
-    Frames {
+    let head = point.state.chain.index;
+    let costs = SnapshotCosts::begin(Arc::clone(&point.trail), segments, head)?;
+    Ok(Frames {
         stage: Stage::Header,
+        cost_files: costs.files,
+        has_files: costs.files > 0 || point.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH,
+        archived: AuditIndex(0),
+        tiles: 0,
         segments: 0..segments,
         state: state.peekable(),
-        side_rows: SideTableRows::new(Arc::clone(&point.trail), SIDE_TABLES, closed, point.state.chain.index),
+        side_rows: SideTableRows::new(Arc::clone(&point.trail), costs, closed, head),
         digest: Sha3_256::new(),
         rows: 0,
         point,
-    }
+    })
 }
 
 enum Stage {
@@ -158,6 +170,14 @@ pub struct Frames<'a> {
     stage: Stage,
     /// Positions of the names that are still to be sent.
     segments: std::ops::Range<usize>,
+    /// The number of segments whose cost files are named. The cost records of later ones are sent as rows.
+    cost_files: usize,
+    /// Whether cost files and archived segments may be named.
+    has_files: bool,
+    /// The last event of the archived segments that were named so far.
+    archived: AuditIndex,
+    /// The number of tiles that were sent.
+    tiles: u64,
     state: std::iter::Peekable<Box<dyn Iterator<Item = (Vec<u8>, RowValue)> + Send + 'a>>,
     side_rows: SideTableRows,
     digest: Sha3_256,
@@ -168,7 +188,7 @@ impl Frames<'_> {
     fn header(&self) -> Bytes {
         let state = &self.point.state;
         encode(wire::frame::Part::Header(wire::Header {
-            format: FORMAT,
+            format: if self.has_files { FORMAT_WITH_FILES } else { FORMAT },
             meta: Some(convert::meta_to_wire(&self.point.meta)),
             cluster_id: state
                 .cluster
@@ -190,17 +210,41 @@ impl Frames<'_> {
             .map(|(key, value)| wire::Row { key: key.into(), value: codec::encode_row(&value).into() }))
     }
 
-    fn segments_frame(&mut self) -> Option<Bytes> {
-        let (place, known) = (self.segments.start, &self.point.names);
-        let limit = self.segments.len().min(NAMES_PER_FRAME);
-        let names = match known.get(place..) {
-            Some(names) if !names.is_empty() => names.iter().take(limit).copied().collect(),
-            // In a segment closed since the snapshot point.
-            _ => self.point.trail.names(place, limit),
-        };
-        self.segments.start = self.segments.start.saturating_add(names.len());
-        let segments: Vec<_> = names.iter().map(segment_to_wire).collect();
-        (!segments.is_empty()).then(|| encode(wire::frame::Part::Segments(wire::Segments { segments })))
+    /// Returns the next names of segments, and after the last of them the tiles that cover the archived ones.
+    fn segments_frame(&mut self) -> Result<Option<Bytes>, SnapshotError> {
+        let (place, limit) = (self.segments.start, self.segments.len().min(NAMES_PER_FRAME));
+        let mut frame = wire::Segments::default();
+        for (place, entry) in (place..).zip(self.point.trail.entries(place, limit)) {
+            let entry = self.as_of_point(place, entry);
+            if entry.archived {
+                self.archived = entry.name.last;
+            }
+            frame.segments.push(segment_to_wire(&entry));
+        }
+        self.segments.start = place.saturating_add(frame.segments.len());
+        if frame.segments.is_empty() {
+            let engine = self.point.trail.engine();
+            let roots =
+                stored_tiles(engine, self.tiles, self.archived, TILES_PER_FRAME).map_err(TrailError::from)?;
+            if roots.is_empty() {
+                return Ok(None);
+            }
+            self.tiles = self.tiles.saturating_add(u64::try_from(roots.len()).unwrap_or(u64::MAX));
+            frame.tiles = roots.iter().flat_map(|root| root.0).collect();
+        }
+        Ok(Some(encode(wire::frame::Part::Segments(frame))))
+    }
+
+    /// Removes from a current entry what the rest of the snapshot does not reflect.
+    fn as_of_point(&self, place: usize, mut entry: SegmentEntry) -> SegmentEntry {
+        // A segment that was closed since the snapshot point has no earlier name.
+        if let Some(name) = self.point.names.get(place).filter(|name| **name != entry.name) {
+            entry.retired.retain(|file| file.address != name.address);
+            (entry.name, entry.archived) = (*name, false);
+        }
+        entry.archived &= self.has_files;
+        entry.costs = entry.costs.filter(|_| place < self.cost_files);
+        entry
     }
 
     fn rows_frame(&mut self) -> Result<Option<Bytes>, SnapshotError> {
@@ -229,11 +273,17 @@ impl Iterator for Frames<'_> {
 
     fn next(&mut self) -> Option<Self::Item> {
         if matches!(self.stage, Stage::Segments) {
-            if let Some(frame) = self.segments_frame() {
-                self.digest.update(&frame);
-                return Some(Ok(frame));
+            match self.segments_frame() {
+                Ok(Some(frame)) => {
+                    self.digest.update(&frame);
+                    return Some(Ok(frame));
+                }
+                Ok(None) => self.stage = Stage::Rows,
+                Err(error) => {
+                    self.stage = Stage::Done;
+                    return Some(Err(error));
+                }
             }
-            self.stage = Stage::Rows;
         }
         let frame = match self.stage {
             Stage::Done => return None,

@@ -13,4 +13,3 @@ pub use handlers::{
 };
 pub use peer_service::{PeerService, server};
 pub use raft_calls::receive_snapshot;
-pub use segments::read_chunk;

@@ -1,37 +1,57 @@
 //! Sends other members the segments they lack, one chunk at a time.
 
 use bytes::Bytes;
-use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits;
 use only1mcp_proto::peer;
-use only1mcp_storage::SegmentCopy;
+use only1mcp_storage::{SegmentCopy, StorageError};
 use tonic::Status;
 
-use crate::trail::{self, Trail};
+use crate::trail::{self, Trail, TrailError};
 
-/// Returns bytes of a segment from an offset on; none past its end.
-/// Errors: `NotFound` when this node does not have the segment, `DataLoss` when its copy is damaged.
+/// Returns bytes of a segment or cost file from an offset on; none past its end.
+/// Errors: `NotFound` when this node does not have the file, `DataLoss` when its copy is damaged.
 pub async fn read_chunk(trail: &Trail, request: &peer::FetchSegmentRequest) -> Result<Bytes, Status> {
-    let here = trail.local_segment(AuditIndex(request.first));
-    let here = here.filter(|here| here.name.address.0.as_slice() == request.address.as_ref());
-    let here = here.ok_or_else(|| Status::not_found("no such segment here"))?;
-    let (name, files) = (here.name, trail.files());
-    let damaged = |error: only1mcp_storage::StorageError| {
-        // Payloads were dropped from the segment meanwhile, and this file was removed.
-        if !trail.is_current(&name) {
-            return Status::not_found("no such segment here any more");
-        }
-        trail.mark_damaged(&name, &error.to_string());
-        Status::data_loss(error.to_string())
+    let not_found = || Status::not_found("no such segment here");
+    let address = request.address.as_ref().try_into().map(Digest).map_err(|_| not_found())?;
+    let here = trail.locate(AuditIndex(request.first), &address);
+    let (file, _) = here.filter(|(_, location)| location.is_readable()).ok_or_else(not_found)?;
+    let checked = match request.look_first {
+        true => trail::check_file(trail.files(), &file, SegmentCopy::Whole).await,
+        false => Ok(()),
     };
-    if request.look_first {
-        trail::check(files, name, here.before, SegmentCopy::Whole).await.map_err(damaged)?;
+    let checked = checked.map_err(|error| trail.read_failed(&file, error));
+    match checked.and_then(|()| trail.chunk(file.first, &address, request.offset)) {
+        Ok(Some(chunk)) => Ok(chunk),
+        // The file was replaced or archived meanwhile.
+        _ if trail.locate(file.first, &address).is_none_or(|(file, _)| file.archived) => Err(not_found()),
+        Ok(None) | Err(TrailError::Lacking { .. }) => Err(not_found()),
+        Err(error) => Err(Status::data_loss(error.to_string())),
     }
-    let read = files.read(&name.address, SegmentCopy::Whole, request.offset, limits::SEGMENT_CHUNK_BYTES_MAX);
-    let chunk = read.map_err(damaged)?;
-    if chunk.is_empty() && request.offset < name.bytes && trail.is_current(&name) {
-        trail.mark_damaged(&name, "the file is truncated");
-        return Err(Status::data_loss("the segment is truncated here"));
+}
+
+impl Trail {
+    /// Returns bytes of a file from `offset` on: none past its end, and `None` if it is not a current file.
+    pub(crate) fn chunk(
+        &self,
+        first: AuditIndex,
+        address: &Digest,
+        offset: u64,
+    ) -> Result<Option<Bytes>, TrailError> {
+        let Some((file, location)) = self.locate(first, address) else { return Ok(None) };
+        self.ensure_readable(&file, location)?;
+        let read =
+            match self.files().read(address, SegmentCopy::Whole, offset, limits::SEGMENT_CHUNK_BYTES_MAX) {
+                Ok(chunk) if chunk.is_empty() && offset < file.bytes => Err(StorageError::Corrupt {
+                    what: format!("segment {address}"),
+                    detail: "the file is truncated".into(),
+                }),
+                read => read,
+            };
+        match read {
+            Ok(chunk) => Ok(Some(chunk.into())),
+            Err(_) if self.locate(first, address).is_none() => Ok(None),
+            Err(error) => Err(self.read_failed(&file, error)),
+        }
     }
-    Ok(Bytes::from(chunk))
 }

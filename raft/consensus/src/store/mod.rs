@@ -11,5 +11,5 @@ mod tail;
 pub use log_store::{LogStore, PurgeGuard};
 pub use open::{OpenError, install_rows, open};
 pub use rows::LoadError;
-pub use side_tables::{SIDE_TABLES, SideTableRows};
+pub use side_tables::SideTableRows;
 pub use state_machine::StateMachine;

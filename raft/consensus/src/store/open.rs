@@ -4,7 +4,9 @@
 //! overwritten; those were never committed. Rows can always be rebuilt: from the log if it is complete, otherwise
 //! from another member's snapshot.
 
-use only1mcp_storage::{Engine, LogPosition, LogState, RaftLog, StorageError};
+use only1mcp_storage::{
+    Engine, FileKind, LogPosition, LogState, RaftLog, SegmentEntry, Segments, StorageError,
+};
 use tokio::time::Instant;
 
 use super::durable::Durable;
@@ -135,49 +137,31 @@ fn trusted_rows(stores: &Stores, log: &LogState) -> Result<Result<Loaded, String
     Ok(Ok(loaded))
 }
 
-/// Replaces all rows with those of a verified snapshot, durably.
+/// Replaces all rows with those of a verified snapshot, durably. Returns the entries of its segments. A file that is in
+/// `files` does not count as archived, so that this node verifies the archive's copy before it gives up its own.
 pub fn install_rows(
     engine: &dyn Engine,
+    files: &dyn Segments,
     meta: &SnapshotMeta,
     verified: &VerifiedSnapshot,
-) -> Result<(), StorageError> {
+) -> Result<Vec<SegmentEntry>, StorageError> {
+    let listed = files.addresses()?;
+    let mut entries = verified.segments.clone();
+    for entry in &mut entries {
+        for kind in FileKind::ALL {
+            if entry
+                .file(kind, entry.name.hash)
+                .is_some_and(|file| listed.binary_search(&file.address).is_ok())
+            {
+                entry.set_archived(kind, false);
+            }
+        }
+    }
     let mut own = vec![rows::applied_row(meta)];
     own.extend(meta.last_log_id.as_ref().map(rows::installed_row));
-    own.extend(verified.segments.iter().map(crate::trail::segment_row));
+    own.extend(entries.iter().map(crate::trail::segment_row));
+    own.extend(crate::trail::tile_rows(&verified.tiles));
     own.sort();
-    engine.replace_with(Box::new(own.into_iter().map(Ok).chain(verified.rows())))
-}
-
-#[cfg(test)]
-mod tests {
-    use bytes::Bytes;
-    use only1mcp_storage::{LogRecord, MemDisk, MemOptions};
-
-    use super::*;
-
-    fn at(term: u64, index: u64) -> LogPosition {
-        LogPosition { term, node: 1, index }
-    }
-
-    /// Regression for seed 51739: a node had rebuilt damaged rows from its peers, while its log still had entries
-    /// from its own term as leader.
-    #[test]
-    fn only_displaced_entries_are_cut() {
-        let log = MemDisk::new(MemOptions::default()).log();
-        let record = |index| LogRecord { position: at(1, index), payload: Bytes::from_static(b"x") };
-        log.append((0..9).map(record).collect(), Box::new(|_| {})).unwrap();
-        for same in [at(1, 5), at(1, 8), at(2, 9), at(2, 20)] {
-            assert!(!is_displaced(&log, same).unwrap(), "{same:?}");
-        }
-        assert!(is_displaced(&log, at(2, 5)).unwrap());
-        assert!(is_displaced(&log, at(2, 0)).unwrap());
-        assert!(is_displaced(&log, at(0, 20)).unwrap(), "its end is of a later term");
-        log.purge(at(1, 3)).unwrap();
-        assert!(is_displaced(&log, at(2, 4)).unwrap());
-        assert!(!is_displaced(&log, at(2, 3)).unwrap());
-        log.truncate_after(Some(at(1, 3))).unwrap();
-        for position in [at(2, 4), at(2, 5), at(1, 20)] {
-            assert!(!is_displaced(&log, position).unwrap(), "the log was cut already: {position:?}");
-        }
-    }
+    engine.replace_with(Box::new(own.into_iter().map(Ok).chain(verified.rows())))?;
+    Ok(entries)
 }

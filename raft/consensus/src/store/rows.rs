@@ -5,11 +5,10 @@
 use bytes::Bytes;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
-use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::row::{RowKey, RowValue, Table};
 use only1mcp_proto::{codec, log};
-use only1mcp_storage::{Engine, SegmentName, StorageError};
+use only1mcp_storage::{Engine, SegmentEntry, StorageError};
 use prost::Message as _;
 
 use super::side_tables::state_ranges;
@@ -46,8 +45,8 @@ pub struct Loaded {
     pub state: State,
     pub meta: SnapshotMeta,
     pub installed: Option<LogId>,
-    /// Names of the closed segments, in order.
-    pub segments: Vec<SegmentName>,
+    /// The closed segments, in order.
+    pub segments: Vec<SegmentEntry>,
 }
 
 pub fn applied_row(meta: &SnapshotMeta) -> (Vec<u8>, Vec<u8>) {
@@ -122,7 +121,7 @@ pub fn load(engine: &dyn Engine) -> Result<Loaded, LoadError> {
         });
     }
     let segments = crate::trail::segments(engine)?;
-    if let Some(last) = segments.last()
+    if let Some(last) = segments.last().map(|entry| entry.name)
         && last.last > state.chain.index
     {
         return Err(LoadError::State {
@@ -141,27 +140,6 @@ pub fn audit_events(
     let end = [Table::Audit.number().saturating_add(1)];
     let page = engine.scan(&RowKey::audit(from).0, &end, limit)?;
     page.into_iter().map(|(key, value)| audit_event(&key, &value)).collect()
-}
-
-/// Returns at most `limit` cost records with keys in `from..to`.
-pub fn cost_records(
-    trail: &crate::trail::Trail,
-    from: &RowKey,
-    to: &RowKey,
-    limit: usize,
-) -> Result<Vec<CostRecord>, LoadError> {
-    let page = trail.added_rows(from, to, limit)?;
-    page.into_iter()
-        .map(|(key, value)| match codec::decode_row(Table::Costs, &value) {
-            Ok(RowValue::Cost(record)) if key == cost_key(&record).0 => Ok(*record),
-            Ok(_) => Err(bad_row(&key, "not the cost record its key names")),
-            Err(error) => Err(bad_row(&key, error)),
-        })
-        .collect()
-}
-
-fn cost_key(record: &CostRecord) -> RowKey {
-    RowKey::cost(&record.tenant, record.log_time, record.audit_index, record.part)
 }
 
 pub fn audit_event(key: &[u8], value: &[u8]) -> Result<ChainedEvent, LoadError> {

@@ -1,8 +1,7 @@
 //! The side tables: tables in the row store that are not part of the replicated state. `apply` only ever adds rows to
 //! them.
 //!
-//! A snapshot carries their rows. It may include rows written by entries after its index: the receiver applies those
-//! entries too, and writes the same rows again. Only the audit events end exactly where the state says.
+//! A snapshot carries their rows up to its last event, except those that its segments and cost files hold.
 
 use std::sync::Arc;
 
@@ -12,10 +11,10 @@ use only1mcp_proto::codec;
 use only1mcp_storage::Row;
 
 use super::rows::LoadError;
-use crate::trail::{Trail, TrailError};
+use crate::trail::{SnapshotCosts, Trail, TrailError};
 
 /// The side tables, in ascending order.
-pub const SIDE_TABLES: &[Table] = Table::BESIDE;
+const SIDE_TABLES: &[Table] = Table::BESIDE;
 
 /// Rows read at a time.
 const ROWS_PER_READ: usize = 1_024;
@@ -39,19 +38,19 @@ pub struct SideTableRows {
     table: Option<Table>,
     /// Index of the next audit event to read, and of the last one.
     events: (AuditIndex, AuditIndex),
-    from: Vec<u8>,
+    costs: SnapshotCosts,
     page: std::vec::IntoIter<Row>,
 }
 
 impl SideTableRows {
     /// Of the audit events, only those after `closed` and up to `head` are included.
-    pub fn new(trail: Arc<Trail>, tables: &'static [Table], closed: AuditIndex, head: AuditIndex) -> Self {
+    pub fn new(trail: Arc<Trail>, costs: SnapshotCosts, closed: AuditIndex, head: AuditIndex) -> Self {
         let mut rows = Self {
             trail,
-            tables: tables.iter(),
+            tables: SIDE_TABLES.iter(),
             table: None,
             events: (AuditIndex(closed.0.saturating_add(1)), head),
-            from: Vec::new(),
+            costs,
             page: Vec::new().into_iter(),
         };
         rows.next_table();
@@ -60,7 +59,6 @@ impl SideTableRows {
 
     fn next_table(&mut self) {
         self.table = self.tables.next().copied();
-        self.from = self.table.map(|table| vec![table.number()]).unwrap_or_default();
     }
 
     /// Returns the next row if its table comes before `table`. With `None` it returns the next row of any table.
@@ -72,22 +70,12 @@ impl SideTableRows {
             if let Some(row) = self.page.next() {
                 return Ok(Some(row));
             }
-            let page = if own == Table::Audit { self.events()? } else { self.rows(own)? };
+            let page = if own == Table::Audit { self.events()? } else { self.costs.page()? };
             if page.is_empty() {
                 self.next_table();
             }
             self.page = page.into_iter();
         }
-    }
-
-    fn rows(&mut self, table: Table) -> Result<Vec<Row>, TrailError> {
-        let end = RowKey(vec![table.number().saturating_add(1)]);
-        let page = self.trail.added_rows(&RowKey(self.from.clone()), &end, ROWS_PER_READ)?;
-        if let Some((last, _)) = page.last() {
-            // The smallest key after the last one read.
-            self.from = [last.as_slice(), &[0]].concat();
-        }
-        Ok(page)
     }
 
     fn events(&mut self) -> Result<Vec<Row>, TrailError> {
@@ -113,36 +101,53 @@ impl SideTableRows {
 #[cfg(test)]
 mod tests {
     use only1mcp_domain::audit::ChainHead;
+    use only1mcp_domain::cost::{CostKind, CostRecord};
+    use only1mcp_domain::ids::{NodeId, TenantId};
+    use only1mcp_domain::time::TimestampMs;
     use only1mcp_storage::{Engine as _, MemDisk, MemOptions, Rows};
 
     use super::*;
 
-    /// Two side tables, one of them larger than a page, with tables of the state before, between and after them.
+    /// The cost records take more than one page, and the last one belongs to an event after the snapshot.
     #[test]
     fn side_rows_come_in_the_order_of_their_tables() {
         let disk = MemDisk::new(MemOptions::default());
         let engine = Arc::new(disk.engine());
         let mut head = ChainHead::default();
-        let event =
-            |event| (RowKey::audit(AuditIndex(1)).0, Some(codec::encode_row(&RowValue::Audit(event))));
-        let mut rows: Rows = vec![event(head.append(vec![1]))];
-        let many = u16::try_from(ROWS_PER_READ).unwrap() + 7;
-        let waiters = Table::Waiters.number();
-        rows.extend((0..many).map(|n| ([&[waiters], n.to_be_bytes().as_slice()].concat(), Some(vec![7]))));
+        let row = |key: RowKey, value| (key.0, Some(codec::encode_row(&value)));
+        let cost = |(index, part)| {
+            let record = CostRecord {
+                tenant: TenantId::system(),
+                log_time: TimestampMs(1),
+                audit_index: AuditIndex(index),
+                part,
+                kind: CostKind::NodeRemoved,
+                node: NodeId(1),
+                call: None,
+                observed_at: TimestampMs(1),
+                cost: None,
+                charges: Vec::new(),
+                corrects: None,
+            };
+            let key = RowKey::cost(&record.tenant, record.log_time, record.audit_index, part);
+            row(key, RowValue::Cost(Box::new(record)))
+        };
+        let mut rows: Rows = vec![row(RowKey::audit(AuditIndex(1)), RowValue::Audit(head.append(vec![1])))];
+        rows.extend((0..1_100).map(|part| (1, part)).chain([(2, 0)]).map(cost));
         engine.write(rows, true).unwrap();
         let trail = Arc::new(Trail::new(engine, Arc::new(disk.segments()), 100, Vec::new()));
-        let tables: &[Table] = &[Table::Audit, Table::Waiters];
-        let mut side_rows = SideTableRows::new(trail, tables, AuditIndex(0), head.index);
+        let costs = SnapshotCosts::begin(Arc::clone(&trail), 0, head.index).unwrap();
+        let mut side_rows = SideTableRows::new(trail, costs, AuditIndex(0), head.index);
         assert_eq!(side_rows.next_before(Some(Table::Audit.number())).unwrap(), None);
         let first = side_rows.next_before(Some(Table::Budgets.number())).unwrap().unwrap();
         assert_eq!(first.0, RowKey::audit(AuditIndex(1)).0);
-        assert_eq!(side_rows.next_before(Some(waiters)).unwrap(), None);
+        assert_eq!(side_rows.next_before(Some(Table::Costs.number())).unwrap(), None);
         let mut found: Vec<Vec<u8>> = Vec::new();
         while let Some((key, _)) = side_rows.next_before(Some(u8::MAX)).unwrap() {
             found.push(key);
         }
-        assert_eq!(found.len(), usize::from(many));
-        assert!(found.is_sorted() && found.iter().all(|key| key[0] == waiters));
+        assert_eq!(found.len(), 1_100);
+        assert!(found.is_sorted() && found.iter().all(|key| key[0] == Table::Costs.number()));
         assert_eq!(side_rows.next_before(None).unwrap(), None);
     }
 

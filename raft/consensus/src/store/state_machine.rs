@@ -184,7 +184,7 @@ impl StateMachine {
         }
         let (trail, at) = (Arc::clone(&self.trail), meta.clone());
         let install = move || {
-            trail.install(&at, &verified).map(|()| (verified.state.clone(), verified.segments.clone()))
+            trail.install(&at, &verified).map(|()| (verified.state.clone(), trail.names(0, usize::MAX)))
         };
         let (state, names) = self.background.run(install).await.map_err(io::Error::other)?;
         self.state = state;

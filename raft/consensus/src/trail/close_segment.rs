@@ -9,11 +9,14 @@ use std::sync::Arc;
 use only1mcp_cluster::Background;
 use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::AuditIndex;
-use only1mcp_storage::{SegmentCopy, SegmentDraft, SegmentWriter, StorageError};
+use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_storage::{SegmentCopy, SegmentDraft, SegmentEntry, SegmentWriter, StorageError};
 use tokio::task::yield_now;
-use tokio::time::{Duration, sleep};
+use tokio::time::{Duration, sleep, timeout};
 
-use super::manifest::{Trail, TrailError};
+use super::costs;
+use super::error::TrailError;
+use super::manifest::Trail;
 use crate::handle::WeakHandle;
 use crate::store::rows;
 
@@ -21,6 +24,9 @@ use crate::store::rows;
 const EVENTS_PER_STEP: usize = 512;
 /// The delay after a failure, in which a full disk may get free space.
 const RETRY_PAUSE: Duration = Duration::from_secs(5);
+
+/// The time after which the cost files are checked even if no segment was closed.
+const IDLE_CHECK: Duration = Duration::from_secs(5);
 
 /// Runs until Raft stops.
 pub async fn run(weak: WeakHandle) {
@@ -33,8 +39,14 @@ pub async fn run(weak: WeakHandle) {
         let (trail, background) = (handle.trail(), handle.background().clone());
         let head = *trail.head.borrow();
         handle.tree().add_unsealed(head);
+        let state = handle.state();
         drop(handle);
-        let closed = close_due(&trail, head, &background).await;
+        let has_cost_files = state.feature_level() >= FEATURE_LEVEL_GROWTH;
+        let mut closed = close_due(&trail, head, has_cost_files, &background).await.map(|()| false);
+        if closed.is_ok() {
+            let trail = trail.clone();
+            closed = background.run(move || costs::maintain(&trail, &state)).await;
+        }
         let is_due = trail.unstored().is_due();
         // If that fails, the next entry stops the node.
         if let Some(trail) = is_due.then(|| trail.clone())
@@ -43,11 +55,12 @@ pub async fn run(weak: WeakHandle) {
             return;
         }
         match closed {
-            Ok(()) => {
+            Ok(true) => yield_now().await,
+            Ok(false) => {
                 drop(trail);
-                due.notified().await;
+                let _ = timeout(IDLE_CHECK, due.notified()).await;
             }
-            Err(TrailError::Rows(rows::LoadError::Storage(StorageError::Closed))) => return,
+            Err(error) if error.is_closed() => return,
             Err(error) => {
                 tracing::error!(code = error.code(), %error, "cannot close the audit segment yet; retrying");
                 drop(trail);
@@ -58,7 +71,12 @@ pub async fn run(weak: WeakHandle) {
 }
 
 /// Closes every full segment up to `head`.
-async fn close_due(trail: &Arc<Trail>, head: AuditIndex, background: &Background) -> Result<(), TrailError> {
+async fn close_due(
+    trail: &Arc<Trail>,
+    head: AuditIndex,
+    has_cost_files: bool,
+    background: &Background,
+) -> Result<(), TrailError> {
     loop {
         while !trail.delete_closed_rows()? {
             yield_now().await;
@@ -68,7 +86,7 @@ async fn close_due(trail: &Arc<Trail>, head: AuditIndex, background: &Background
         if head.0 < after.index.0.saturating_add(events) {
             return Ok(());
         }
-        match close_segment(trail, after, background).await {
+        match close_segment(trail, after, has_cost_files, background).await {
             Ok(()) => {}
             // A snapshot was installed meanwhile, and its segments replaced this list.
             Err(_) if trail.closed() != after => {}
@@ -80,6 +98,7 @@ async fn close_due(trail: &Arc<Trail>, head: AuditIndex, background: &Background
 async fn close_segment(
     trail: &Arc<Trail>,
     after: ChainHead,
+    has_cost_files: bool,
     background: &Background,
 ) -> Result<(), TrailError> {
     let files = trail.files();
@@ -99,7 +118,11 @@ async fn close_segment(
         writer.finish()?;
     }
     let own = trail.clone();
-    background.run(move || own.add_segment(after, name)).await?;
+    let add = move || {
+        let costs = if has_cost_files { costs::write_cost_file(&own, &name)? } else { None };
+        Ok::<(), TrailError>(own.add_segment(after, SegmentEntry { costs, ..SegmentEntry::new(name) })?)
+    };
+    background.run(add).await?;
     tracing::info!(segment = %name.address, first = name.first.0, last = name.last.0, "closed an audit segment");
     Ok(())
 }

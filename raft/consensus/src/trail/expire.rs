@@ -20,9 +20,10 @@ use sha3::{Digest as _, Sha3_256};
 use tokio::task::yield_now;
 use tokio::time::{Duration, sleep};
 
-use super::manifest::{ChainedSegment, Trail, TrailError};
-use crate::handle::WeakHandle;
-use crate::store::rows::LoadError;
+use super::catalog::{ChainedSegment, Location};
+use super::error::{ArchiveProblem, TrailError};
+use super::manifest::Trail;
+use crate::handle::{Handle, WeakHandle};
 
 /// Events read at a time.
 const EVENTS_PER_READ: usize = 128;
@@ -129,6 +130,7 @@ pub async fn run(weak: WeakHandle) {
         }
         administered.mark_unchanged();
         let (trail, drops) = (handle.trail(), handle.state().dropped.clone());
+        dropper.now = handle.state().log_time;
         drop(handle);
         // A snapshot may have brought back segments as they were before a drop.
         let changes = *lacking.borrow_and_update();
@@ -137,7 +139,15 @@ pub async fn run(weak: WeakHandle) {
             match result {
                 // A segment that is not closed on this node yet is checked again shortly.
                 Ok(all) => finished = all.then_some((changes, drops)),
-                Err(TrailError::Rows(LoadError::Storage(StorageError::Closed))) => return,
+                Err(error) if error.is_closed() => return,
+                Err(TrailError::Archived { first, address, .. }) => {
+                    let Some(handle) = weak.upgrade() else { return };
+                    if !dropper.download(&handle, first, address).await {
+                        drop(handle);
+                        sleep(RETRY_PAUSE).await;
+                    }
+                    continue;
+                }
                 Err(error) => {
                     tracing::error!(code = error.code(), %error, "audit payloads could not be dropped yet");
                     sleep(RETRY_PAUSE).await;
@@ -165,9 +175,27 @@ pub(super) struct PayloadDropper {
     old_file_removed: BTreeSet<(AuditIndex, u32)>,
     /// Drops that do not match the events.
     refused: BTreeSet<(AuditIndex, u32)>,
+    /// An archived segment that another member has already replaced and deleted.
+    deleted: Option<Digest>,
+    now: TimestampMs,
 }
 
 impl PayloadDropper {
+    /// Downloads an archived segment that is to be rewritten. Returns false if that has to be tried again later.
+    async fn download(&mut self, handle: &Handle, first: AuditIndex, address: Digest) -> bool {
+        match handle.download(first, address).await {
+            Ok(()) => true,
+            Err(TrailError::Archive {
+                problem: ArchiveProblem::Missing | ArchiveProblem::NotConfigured,
+                ..
+            }) => {
+                self.deleted = Some(address);
+                true
+            }
+            Err(_) => false,
+        }
+    }
+
     /// Carries out all `drops`. Returns false if something is left to do.
     pub(super) async fn apply_drops(
         &mut self,
@@ -209,19 +237,17 @@ impl PayloadDropper {
         if (old.first, old.last) != (drop.first, drop.last) {
             return Ok(false);
         }
-        if trail.local_segment(old.first).is_none() {
+        let Some((file, location)) = trail.locate(old.first, &old.address) else { return Ok(true) };
+        if location == Location::Lacking
+            || (location == Location::Archived && self.deleted == Some(old.address))
+        {
             // Other members have the new file, so that one is fetched.
-            trail.replace(&old, new)?;
+            trail.replace(&old, new, self.now)?;
             return Ok(true);
         }
-        let rewritten = match rewrite(trail, segment, &drop.rule, drop.number).await {
-            Ok(rewritten) => rewritten,
-            Err(StorageError::Closed) => return Err(StorageError::Closed.into()),
-            Err(error) => {
-                trail.mark_damaged(&old, &error.to_string());
-                return Err(error.into());
-            }
-        };
+        trail.ensure_readable(&file, location)?;
+        let rewritten = rewrite(trail, segment, &drop.rule, drop.number).await;
+        let rewritten = rewritten.map_err(|error| trail.read_failed(&file, error))?;
         if !matches_drop(&rewritten, drop) || rewritten.name != new {
             tracing::error!(
                 code = "RETENTION_MISMATCH",
@@ -248,7 +274,7 @@ impl PayloadDropper {
                 return Err(error.into());
             }
         }
-        trail.replace(&old, new)?;
+        trail.replace(&old, new, self.now)?;
         trail.count_dropped(dropped);
         tracing::info!(
             segment = %new.address,
@@ -260,16 +286,18 @@ impl PayloadDropper {
         Ok(true)
     }
 
-    /// Removes the old file, and any partly fetched copy of it, once the new file is here. Returns false while it is
+    /// Removes the old file, and any partly fetched copy of it, once the new file is here or archived. Returns false while it is
     /// not.
     fn remove_old_file(&mut self, trail: &Trail, drop: &PayloadDrop) -> Result<bool, StorageError> {
         let key = (drop.first, drop.number);
         if self.old_file_removed.contains(&key) || self.refused.contains(&key) {
             return Ok(true);
         }
-        let Some(here) = trail.local_segment(drop.first).filter(|here| here.name.address != drop.from) else {
-            return Ok(false);
+        let is_safe = |here: &ChainedSegment| {
+            let location = trail.locate(drop.first, &here.name.address).map(|(_, location)| location);
+            here.name.address != drop.from && location.is_some_and(|location| location != Location::Lacking)
         };
+        let Some(here) = trail.segment_from(drop.first).filter(is_safe) else { return Ok(false) };
         // The old file is removed only if it holds the same events: an entry could name another segment's file.
         if segment_range(trail.files(), &drop.from) == Some((here.name.first, here.name.last)) {
             trail.files().remove(&drop.from, SegmentCopy::Whole)?;

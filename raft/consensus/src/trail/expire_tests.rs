@@ -11,12 +11,14 @@ use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, TenantId};
 use only1mcp_domain::model::{AppliedDrop, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::{
-    MemDisk, MemOptions, SegmentCopy, SegmentDraft, SegmentName, SegmentWriter, Segments as _,
+    FileKind, MemDisk, MemOptions, SegmentCopy, SegmentDraft, SegmentEntry, SegmentName, SegmentWriter,
+    Segments as _,
 };
 
+use super::catalog::ChainedSegment;
 use super::expire::{PayloadDropper, rewrite};
 use super::fetch::remove_if_replaced;
-use super::manifest::{ChainedSegment, Trail};
+use super::manifest::Trail;
 
 const EVENTS: u64 = 4;
 
@@ -77,7 +79,8 @@ struct World {
 async fn world() -> World {
     let disk = MemDisk::new(MemOptions::default());
     let name = close_segment(&disk);
-    let trail = Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 4, vec![name]);
+    let trail =
+        Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 4, vec![SegmentEntry::new(name)]);
     let old = ChainedSegment { name, before: Digest::default() };
     let rule = DropRule { classes: vec![RetentionClass::Default], held: Vec::new() };
     let made = rewrite(&trail, old, &rule, 1).await.unwrap();
@@ -119,7 +122,7 @@ async fn payloads_restored_by_a_snapshot_are_dropped_again() {
         world.assert_dropped();
         // From a member that had not dropped the payloads yet.
         close_segment(&world.disk);
-        world.trail.replace(&world.new, world.old.name).unwrap();
+        world.trail.replace(&world.new, world.old.name, TimestampMs(0)).unwrap();
     }
 }
 
@@ -132,9 +135,10 @@ async fn partly_fetched_old_files_are_removed() {
     world.assert_dropped();
     // A fetch of the old file ends only now.
     close_segment(&world.disk);
-    remove_if_replaced(&world.trail, &world.old);
+    let file = |name| SegmentEntry::new(name).file(FileKind::Events, world.old.before).unwrap();
+    remove_if_replaced(&world.trail, &file(world.old.name));
     world.assert_dropped();
     // The current file is not removed.
-    remove_if_replaced(&world.trail, &ChainedSegment { name: world.new, ..world.old });
+    remove_if_replaced(&world.trail, &file(world.new));
     world.assert_dropped();
 }

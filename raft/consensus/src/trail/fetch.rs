@@ -1,13 +1,12 @@
-//! Fetches missing segments from any member, in chunks, and resumes after an interruption. A copy is used only once
+//! Fetches missing segments and cost files from any member or from the archive, in chunks, and resumes after an interruption. A copy is used only once
 //! it is fully verified and synced.
 
-use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_proto::peer;
-use only1mcp_storage::{SegmentCopy, StorageError};
+use only1mcp_storage::{SegmentCopy, StorageError, StoredFile};
 use tokio::time::{Duration, sleep, timeout};
 
-use super::manifest::{ChainedSegment, Trail};
+use super::manifest::Trail;
 use crate::handle::{Handle, WeakHandle};
 use crate::network::{Lane, PeerTarget};
 
@@ -58,9 +57,9 @@ pub async fn run(weak: WeakHandle) {
             if !warned {
                 tracing::warn!(
                     code = "AUDIT_SEGMENT_LACKING",
-                    segment = %left.name.address,
-                    first = left.name.first.0,
-                    last = left.name.last.0,
+                    segment = %left.address,
+                    first = left.first.0,
+                    last = left.last.0,
                     "no other member provides a segment of the audit trail; retrying. If no member has it, \
                      restore the file of that name to this node's `segments` directory"
                 );
@@ -72,18 +71,18 @@ pub async fn run(weak: WeakHandle) {
 }
 
 /// Tries to fetch each missing segment once. Returns the first one that is still missing.
-async fn fetch_all(handle: &Handle, trail: &Trail) -> Option<ChainedSegment> {
+async fn fetch_all(handle: &Handle, trail: &Trail) -> Option<StoredFile> {
     let mut left = None;
-    let mut from = AuditIndex(1);
-    while let Some(lacking) = trail.next_lacking(from) {
+    let mut after = None;
+    while let Some(lacking) = trail.next_lacking(after.as_ref()) {
         if handle.stopped_because().is_some() {
             return None;
         }
-        from = AuditIndex(lacking.name.last.0.saturating_add(1));
+        after = Some(lacking);
         if is_here(trail, &lacking).await || fetch_from_any(handle, trail, &lacking).await {
-            trail.mark_present(&lacking.name);
+            trail.mark_present(lacking.first, &lacking.address);
             remove_if_replaced(trail, &lacking);
-        } else {
+        } else if handle.download(lacking.first, lacking.address).await.is_err() {
             left = left.or(Some(lacking));
         }
     }
@@ -91,21 +90,21 @@ async fn fetch_all(handle: &Handle, trail: &Trail) -> Option<ChainedSegment> {
 }
 
 /// Removes a fetched segment if payloads were dropped from it meanwhile, so that another file took its place.
-pub(super) fn remove_if_replaced(trail: &Trail, lacking: &ChainedSegment) {
-    if trail.is_current(&lacking.name) {
+pub(super) fn remove_if_replaced(trail: &Trail, lacking: &StoredFile) {
+    if trail.locate(lacking.first, &lacking.address).is_some() {
         return;
     }
-    if let Err(error) = trail.files().remove(&lacking.name.address, SegmentCopy::Whole) {
-        tracing::warn!(segment = %lacking.name.address, %error, "an outdated segment file could not be removed");
+    if let Err(error) = trail.files().remove(&lacking.address, SegmentCopy::Whole) {
+        tracing::warn!(segment = %lacking.address, %error, "an outdated segment file could not be removed");
     }
 }
 
 /// Returns whether the segment is here after all: an operator may have put it back, or a disk error was temporary.
-async fn is_here(trail: &Trail, lacking: &ChainedSegment) -> bool {
-    super::check(trail.files(), lacking.name, lacking.before, SegmentCopy::Whole).await.is_ok()
+async fn is_here(trail: &Trail, lacking: &StoredFile) -> bool {
+    super::check_file(trail.files(), lacking, SegmentCopy::Whole).await.is_ok()
 }
 
-async fn fetch_from_any(handle: &Handle, trail: &Trail, lacking: &ChainedSegment) -> bool {
+async fn fetch_from_any(handle: &Handle, trail: &Trail, lacking: &StoredFile) -> bool {
     for target in handle.directory().members(handle.node()) {
         let mut result = fetch(handle, trail, lacking, &target, false).await;
         if matches!(result, Err(FetchError::Damaged(_))) {
@@ -116,7 +115,7 @@ async fn fetch_from_any(handle: &Handle, trail: &Trail, lacking: &ChainedSegment
         match result {
             Ok(()) => return true,
             Err(error) => tracing::info!(
-                segment = %lacking.name.address,
+                segment = %lacking.address,
                 from = %target.name,
                 %error,
                 "a segment of the audit trail could not be fetched from this member"
@@ -129,21 +128,20 @@ async fn fetch_from_any(handle: &Handle, trail: &Trail, lacking: &ChainedSegment
 async fn fetch(
     handle: &Handle,
     trail: &Trail,
-    lacking: &ChainedSegment,
+    lacking: &StoredFile,
     target: &PeerTarget,
     look_first: bool,
 ) -> Result<(), FetchError> {
-    let ChainedSegment { name, before } = lacking;
     let files = trail.files();
     loop {
-        let have = files.size(&name.address, SegmentCopy::Part)?.unwrap_or(0);
-        if have >= name.bytes {
+        let have = files.size(&lacking.address, SegmentCopy::Part)?.unwrap_or(0);
+        if have >= lacking.bytes {
             break;
         }
         let request = peer::FetchSegmentRequest {
             from: handle.node().0,
-            first: name.first.0,
-            address: bytes::Bytes::copy_from_slice(&name.address.0),
+            first: lacking.first.0,
+            address: bytes::Bytes::copy_from_slice(&lacking.address.0),
             offset: have,
             look_first: look_first && have == 0,
         };
@@ -151,22 +149,22 @@ async fn fetch(
         let answer = timeout(CHUNK_TIMEOUT, client.fetch_segment(request)).await;
         handle.links().report(target, Lane::Snapshot, answer.is_err());
         let chunk = answer.map_err(|_| FetchError::Late)??.into_inner().chunk;
-        let left = usize::try_from(name.bytes.saturating_sub(have)).unwrap_or(usize::MAX);
+        let left = usize::try_from(lacking.bytes.saturating_sub(have)).unwrap_or(usize::MAX);
         if chunk.is_empty() || chunk.len() > left.min(limits::SEGMENT_CHUNK_BYTES_MAX) {
             return Err(FetchError::Protocol(format!("{} bytes", chunk.len())));
         }
-        files.append(&name.address, have, &chunk)?;
+        files.append(&lacking.address, have, &chunk)?;
     }
-    if let Err(error) = super::check(files, *name, *before, SegmentCopy::Part).await {
-        files.remove(&name.address, SegmentCopy::Part)?;
+    if let Err(error) = super::check_file(files, lacking, SegmentCopy::Part).await {
+        files.remove(&lacking.address, SegmentCopy::Part)?;
         return Err(match error {
             StorageError::Corrupt { .. } | StorageError::Version { .. } => FetchError::Damaged(error),
             error => FetchError::Here(error),
         });
     }
-    files.finish(&name.address)?;
+    files.finish(&lacking.address)?;
     // INVARIANT: P6 (read back before the log may go)
-    super::check(files, *name, *before, SegmentCopy::Whole).await?;
-    tracing::info!(segment = %name.address, from = %target.name, "a segment of the audit trail was fetched");
+    super::check_file(files, lacking, SegmentCopy::Whole).await?;
+    tracing::info!(segment = %lacking.address, from = %target.name, "a segment of the audit trail was fetched");
     Ok(())
 }

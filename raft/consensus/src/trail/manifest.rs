@@ -1,85 +1,38 @@
-//! The audit trail: the list of its segments, which of them are on this node, and reads across segments and rows.
+//! [`Trail`]: the segments of this node, and the changes to their list. Each change is durable before it is visible.
 
-use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use only1mcp_cluster::AuditReadError;
-use only1mcp_domain::audit::{ChainHead, ChainedEvent};
+use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_domain::row::{RowKey, Table};
-use only1mcp_storage::{Engine, Rows, SegmentName, Segments, StorageError, read_segment, segment_exists};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_storage::{
+    Engine, FileKind, RetiredFile, SegmentEntry, SegmentName, Segments, StorageError, StoredFile,
+};
 use tokio::sync::{Notify, watch};
 
+use super::archive::{ArchiveOptions, ArchiveState};
+use super::catalog::{Catalog, ChainedSegment, Location};
+use super::costs::CostState;
 use super::unstored::Unstored;
 use crate::received_snapshot::VerifiedSnapshot;
 use crate::store::install_rows;
-use crate::store::rows::{self, LoadError};
 use crate::types::SnapshotMeta;
-
-/// Rows deleted at a time once a segment holds them.
-const ROWS_PER_DELETE: usize = 256;
-
-/// Why events could not be read.
-#[derive(Debug, Clone, thiserror::Error)]
-pub enum TrailError {
-    #[error(transparent)]
-    Rows(#[from] LoadError),
-    /// Retryable.
-    #[error("events {first} to {last} are not on this node yet: they are fetched from another member")]
-    Lacking { first: AuditIndex, last: AuditIndex },
-    /// Retryable, where another member has the events.
-    #[error("the segment of events {first} to {last} is damaged on this node, and fetched again: {detail}")]
-    Damaged { first: AuditIndex, last: AuditIndex, detail: String },
-}
-
-impl TrailError {
-    /// A stable code for logs and callers.
-    pub fn code(&self) -> &'static str {
-        match self {
-            Self::Rows(_) => "AUDIT_UNREADABLE",
-            Self::Lacking { .. } => "AUDIT_SEGMENT_LACKING",
-            Self::Damaged { .. } => "AUDIT_SEGMENT_DAMAGED",
-        }
-    }
-}
-
-impl From<TrailError> for AuditReadError {
-    fn from(error: TrailError) -> Self {
-        match &error {
-            TrailError::Rows(_) => Self::Unreadable(error.to_string()),
-            TrailError::Lacking { .. } | TrailError::Damaged { .. } => {
-                Self::Fetching { code: error.code(), detail: error.to_string() }
-            }
-        }
-    }
-}
-
-impl From<StorageError> for TrailError {
-    fn from(error: StorageError) -> Self {
-        Self::Rows(error.into())
-    }
-}
-
-/// A segment, and the chain's hash before it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ChainedSegment {
-    pub name: SegmentName,
-    pub before: Digest,
-}
 
 pub struct Trail {
     engine: Arc<dyn Engine>,
     files: Arc<dyn Segments>,
     segment_events: usize,
-    manifest: RwLock<Manifest>,
+    catalog: RwLock<Catalog>,
     /// Set while a snapshot replaces all rows. Nothing can be read meanwhile.
-    installing: AtomicBool,
-    /// Counts changes of the set of missing segments.
+    pub(super) installing: AtomicBool,
+    /// Counts changes of the set of missing files.
     lacking: watch::Sender<u64>,
     dropped: AtomicU64,
+    pub(super) archive: ArchiveState,
+    pub(super) costs: CostState,
     pub(super) unstored: Mutex<Unstored>,
-    /// Held while the state's rows or the names of segments are written. Locked before `manifest`.
+    /// Held while the state's rows or the entries of segments are written. Locked before `catalog`.
     pub(super) storing: Mutex<()>,
     /// Notified when there is a segment to close or rows to store.
     pub(super) due: Arc<Notify>,
@@ -89,62 +42,35 @@ pub struct Trail {
     pub(super) failed: OnceLock<StorageError>,
 }
 
-struct Manifest {
-    names: Vec<SegmentName>,
-    /// Positions in `names` of the segments that are not on this node.
-    lacking: BTreeSet<usize>,
-    /// Whether all rows whose events are in segments were deleted.
-    rows_deleted: bool,
-}
-
-impl Manifest {
-    fn of(files: &dyn Segments, names: Vec<SegmentName>) -> Self {
-        let here = |name: &SegmentName| segment_exists(files, name);
-        let lacking = names.iter().enumerate().filter(|(_, name)| !here(name)).map(|(place, _)| place);
-        Self { lacking: lacking.collect(), names, rows_deleted: false }
-    }
-
-    fn closed(&self) -> ChainHead {
-        self.names.last().map(SegmentName::head).unwrap_or_default()
-    }
-
-    fn position_of(&self, index: AuditIndex) -> Option<usize> {
-        let place = self.names.partition_point(|name| name.last < index);
-        self.names.get(place).filter(|name| name.holds(index)).map(|_| place)
-    }
-
-    fn at(&self, place: usize) -> Option<ChainedSegment> {
-        let name = *self.names.get(place)?;
-        let before = place.checked_sub(1).and_then(|place| self.names.get(place));
-        Some(ChainedSegment { name, before: before.map(|name| name.hash).unwrap_or_default() })
-    }
-}
-
 impl Trail {
-    /// `names`: the closed segments according to the rows of `engine`.
+    /// `entries`: the closed segments according to the rows of `engine`.
     pub fn new(
         engine: Arc<dyn Engine>,
         files: Arc<dyn Segments>,
         segment_events: usize,
-        names: Vec<SegmentName>,
+        entries: Vec<SegmentEntry>,
     ) -> Self {
-        let manifest = RwLock::new(Manifest::of(&*files, names));
-        let (installing, lacking) = (AtomicBool::new(false), watch::Sender::new(0));
-        let dropped = AtomicU64::new(0);
         Self {
+            catalog: RwLock::new(Catalog::of(&*files, entries)),
             engine,
             files,
             segment_events,
-            manifest,
-            installing,
-            lacking,
-            dropped,
+            installing: AtomicBool::new(false),
+            lacking: watch::Sender::new(0),
+            dropped: AtomicU64::new(0),
+            archive: ArchiveState::default(),
+            costs: CostState::default(),
             unstored: Mutex::default(),
             storing: Mutex::default(),
             due: Arc::default(),
             head: watch::Sender::default(),
             failed: OnceLock::new(),
         }
+    }
+
+    pub fn with_archive(mut self, options: Option<ArchiveOptions>) -> Self {
+        self.archive.options = options;
+        self
     }
 
     pub fn engine(&self) -> &dyn Engine {
@@ -163,12 +89,12 @@ impl Trail {
         self.segment_events
     }
 
-    fn read(&self) -> RwLockReadGuard<'_, Manifest> {
-        self.manifest.read().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn read(&self) -> RwLockReadGuard<'_, Catalog> {
+        self.catalog.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, Manifest> {
-        self.manifest.write().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn write(&self) -> RwLockWriteGuard<'_, Catalog> {
+        self.catalog.write().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the chain's head at the end of the last segment.
@@ -177,79 +103,84 @@ impl Trail {
     }
 
     /// Returns the number of segments that end at or before `head`.
-    pub fn sealed_until(&self, head: AuditIndex) -> usize {
-        self.read().names.partition_point(|name| name.last <= head)
+    pub fn closed_until(&self, head: AuditIndex) -> usize {
+        self.read().entries().partition_point(|entry| entry.name.last <= head)
     }
 
     /// Returns at most `limit` names, from position `place` on.
     pub fn names(&self, place: usize, limit: usize) -> Vec<SegmentName> {
-        self.read().names.iter().skip(place).take(limit).copied().collect()
+        self.read().entries().iter().skip(place).take(limit).map(|entry| entry.name).collect()
+    }
+
+    /// Returns at most `limit` entries, from position `place` on.
+    pub fn entries(&self, place: usize, limit: usize) -> Vec<SegmentEntry> {
+        self.read().entries().iter().skip(place).take(limit).cloned().collect()
     }
 
     /// Returns the segment that holds the event `index`.
     pub fn name_at(&self, index: AuditIndex) -> Option<SegmentName> {
-        let manifest = self.read();
-        manifest.position_of(index).and_then(|place| manifest.names.get(place).copied())
+        let catalog = self.read();
+        Some(catalog.segment(catalog.position_of(index)?)?.name)
     }
 
-    /// Returns the number of segments, and how many of them are not on this node.
+    /// Returns the number of segments, and how many of them have a file that is still to be fetched.
     pub fn counts(&self) -> (usize, usize) {
-        let manifest = self.read();
-        (manifest.names.len(), manifest.lacking.len())
+        let catalog = self.read();
+        let mut lacking: Vec<usize> = catalog.lacking.iter().map(|(place, _)| *place).collect();
+        lacking.dedup();
+        (catalog.entries().len(), lacking.len())
     }
 
     pub fn is_whole(&self) -> bool {
         self.read().lacking.is_empty()
     }
 
-    /// Returns the first segment that is not on this node, starting with the one that holds `from`.
-    pub fn next_lacking(&self, from: AuditIndex) -> Option<ChainedSegment> {
-        let manifest = self.read();
-        let start = manifest.names.partition_point(|name| name.last < from);
-        let place = *manifest.lacking.range(start..).next()?;
-        manifest.at(place)
+    /// Returns the first file to be fetched that comes after `after`.
+    pub fn next_lacking(&self, after: Option<&StoredFile>) -> Option<StoredFile> {
+        let catalog = self.read();
+        let after = after.and_then(|file| Some((catalog.position_of(file.first)?, file.kind)));
+        let mut lacking = catalog.lacking.range(after.unwrap_or((0, FileKind::Events))..);
+        let (place, kind) = *lacking.find(|found| Some(**found) != after)?;
+        catalog.file(place, kind)
     }
 
-    /// Watches a counter that changes whenever the set of missing segments may have changed.
+    /// Watches a counter that changes whenever the set of missing files may have changed.
     pub fn watch_lacking(&self) -> watch::Receiver<u64> {
         self.lacking.subscribe()
     }
 
+    pub(super) fn notify_lacking(&self) {
+        self.lacking.send_modify(|count| *count = count.wrapping_add(1));
+    }
+
     /// Returns the segment that begins with `first`, whether it is on this node or not.
     pub fn segment_from(&self, first: AuditIndex) -> Option<ChainedSegment> {
-        let manifest = self.read();
-        manifest
-            .position_of(first)
-            .and_then(|place| manifest.at(place))
-            .filter(|found| found.name.first == first)
+        let catalog = self.read();
+        catalog.segment(catalog.position_of(first)?).filter(|found| found.name.first == first)
     }
 
     /// Returns the first segment that begins at or after `index`, whether it is on this node or not.
     pub fn next_segment(&self, index: AuditIndex) -> Option<ChainedSegment> {
-        let manifest = self.read();
-        manifest.at(manifest.names.partition_point(|name| name.first < index))
+        let catalog = self.read();
+        catalog.segment(catalog.entries().partition_point(|entry| entry.name.first < index))
     }
 
-    /// Replaces `old` by `new`, which holds the same events without some payloads. If `new` is not on this node, it
-    /// counts as missing. Does nothing if `old` is no longer in the list.
-    pub fn replace(&self, old: &SegmentName, new: SegmentName) -> Result<(), StorageError> {
-        let storing = self.storing();
-        let place = self.read().position_of(old.first);
-        let Some(place) = place.filter(|_| self.is_current(old)) else { return Ok(()) };
-        // The record of the drop is stored with it.
-        self.store_with(&storing, None, Some(&new), || ())?;
-        let mut manifest = self.write();
-        if let Some(name) = manifest.names.get_mut(place) {
-            *name = new;
-        }
-        if segment_exists(&*self.files, &new) {
-            manifest.lacking.remove(&place);
-        } else {
-            manifest.lacking.insert(place);
-        }
-        drop(manifest);
-        self.lacking.send_modify(|count| *count = count.wrapping_add(1));
-        Ok(())
+    /// Returns the segment that begins with `first`, if its events can be read from this node's disk.
+    pub fn local_segment(&self, first: AuditIndex) -> Option<ChainedSegment> {
+        let segment = self.segment_from(first)?;
+        self.locate(first, &segment.name.address)?.1.is_readable().then_some(segment)
+    }
+
+    /// Finds a file of the segment that begins with `first`; `None` if there is none, or retention has replaced it.
+    pub fn locate(&self, first: AuditIndex, address: &Digest) -> Option<(StoredFile, Location)> {
+        let catalog = self.read();
+        catalog.find(first, address).map(|(place, file)| (file, catalog.location(place, &file)))
+    }
+
+    /// Returns a file of the segment at position `place`.
+    pub fn file_at(&self, place: usize, kind: FileKind) -> Option<(StoredFile, Location)> {
+        let catalog = self.read();
+        catalog.file(place, kind).map(|file| (file, catalog.location(place, &file)))
     }
 
     /// Returns whether `name` is still the current name of its segment. It changes when payloads are dropped.
@@ -266,154 +197,108 @@ impl Trail {
         self.dropped.load(Ordering::Relaxed)
     }
 
-    /// Returns the segment that begins with `first`, if it is on this node.
-    pub fn local_segment(&self, first: AuditIndex) -> Option<ChainedSegment> {
-        let manifest = self.read();
-        let place = manifest.position_of(first).filter(|place| !manifest.lacking.contains(place))?;
-        manifest.at(place).filter(|found| found.name.first == first)
+    /// Records that a file is on this node, checked and synced.
+    pub fn mark_present(&self, first: AuditIndex, address: &Digest) {
+        let mut catalog = self.write();
+        let Some((place, file)) = catalog.find(first, address) else { return };
+        if catalog.location(place, &file) == Location::Archived {
+            return catalog.cached.push_back((file.address, file.bytes));
+        }
+        catalog.lacking.remove(&(place, file.kind));
+        drop(catalog);
+        self.notify_lacking();
     }
 
-    /// Records that the segment is on this node, checked and synced.
-    pub fn mark_present(&self, name: &SegmentName) {
-        let mut manifest = self.write();
-        if let Some(place) = manifest.position_of(name.first)
-            && manifest.names.get(place) == Some(name)
-        {
-            manifest.lacking.remove(&place);
+    /// Records that this node's copy of a file is damaged, so that it is fetched again. It stays until another takes its
+    /// place. Returns false if the file was not expected here, for example because it was archived meanwhile.
+    pub fn mark_damaged(&self, first: AuditIndex, address: &Digest, detail: &str) -> bool {
+        let mut catalog = self.write();
+        let Some((place, file)) = catalog.find(first, address) else { return false };
+        catalog.cached.retain(|(cached, _)| cached != address);
+        if file.archived || !catalog.lacking.insert((place, file.kind)) {
+            return false;
         }
-        drop(manifest);
-        self.lacking.send_modify(|count| *count = count.wrapping_add(1));
+        drop(catalog);
+        tracing::error!(
+            code = "AUDIT_SEGMENT_DAMAGED",
+            segment = %address,
+            first = file.first.0,
+            last = file.last.0,
+            detail,
+            "a segment of the audit trail is damaged: it is fetched again from another member"
+        );
+        self.notify_lacking();
+        true
     }
 
-    /// Records that this node's copy is damaged, so that the segment is fetched again. The file stays until another
-    /// takes its place.
-    pub fn mark_damaged(&self, name: &SegmentName, detail: &str) {
-        let mut manifest = self.write();
-        let place = manifest.position_of(name.first).filter(|place| manifest.names.get(*place) == Some(name));
-        let already_lacking = place.is_none_or(|place| !manifest.lacking.insert(place));
-        drop(manifest);
-        if !already_lacking {
-            tracing::error!(
-                code = "AUDIT_SEGMENT_DAMAGED",
-                segment = %name.address,
-                first = name.first.0,
-                last = name.last.0,
-                detail,
-                "a segment of the audit trail is damaged: it is fetched again from another member"
-            );
-            self.lacking.send_modify(|count| *count = count.wrapping_add(1));
+    /// Changes the entry of the segment that begins with `first`, if `change` returns true. The state's rows are stored
+    /// with it, up to the event `upto` (`None`: all).
+    pub(super) fn update(
+        &self,
+        first: AuditIndex,
+        upto: Option<AuditIndex>,
+        change: impl FnOnce(&mut SegmentEntry) -> bool,
+    ) -> Result<(), StorageError> {
+        let storing = self.storing();
+        let Some(place) = self.read().position_of(first) else { return Ok(()) };
+        let Some(mut entry) = self.entries(place, 1).pop() else { return Ok(()) };
+        if !change(&mut entry) {
+            return Ok(());
         }
-    }
-
-    /// Returns contiguous events from `from` on: `limit` of them, or all there are.
-    /// Errors: `TrailError`. An error is never hidden by returning fewer events.
-    pub fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, TrailError> {
-        let mut out: Vec<ChainedEvent> = Vec::new();
-        while out.len() < limit {
-            let next = out.last().map_or(from.0.max(1), |event| event.index.0.saturating_add(1));
-            let read = self.read_events(AuditIndex(next), limit.saturating_sub(out.len()))?;
-            if read.is_empty() {
-                break;
-            }
-            out.extend(read);
-        }
-        Ok(out)
-    }
-
-    fn read_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, TrailError> {
-        if self.installing.load(Ordering::Acquire) {
-            return Err(TrailError::Lacking { first: from, last: from });
-        }
-        // The lock is held while rows are read, so that none is deleted meanwhile.
-        let manifest = self.read();
-        let Some(place) = manifest.position_of(from) else {
-            let last = AuditIndex(from.0.saturating_add(u64::try_from(limit).unwrap_or(u64::MAX)));
-            let (unstored, first_unstored) = {
-                let unstored = self.unstored();
-                (unstored.events(from, last), unstored.first_event())
-            };
-            if let Some(events) = unstored {
-                let events = events.iter().flat_map(|events| events.iter());
-                return Ok(events.filter(|event| event.index >= from).take(limit).cloned().collect());
-            }
-            // Later rows may be those after a segment that is being added.
-            let stored =
-                first_unstored.and_then(|first| usize::try_from(first.0.saturating_sub(from.0)).ok());
-            let limit = stored.map_or(limit, |stored| stored.min(limit));
-            let events = rows::audit_events(&*self.engine, from, limit)?;
-            let first = events.first().map_or(from, |event| event.index);
-            let gapless = events.iter().zip(first.0..).all(|(event, index)| event.index.0 == index);
-            if first != from || !gapless {
-                let problem = format!("audit events after {} are missing", from.0.saturating_sub(1));
-                return Err(LoadError::State { problem }.into());
-            }
-            return Ok(events);
-        };
-        let Some(ChainedSegment { name, .. }) = manifest.at(place) else { return Ok(Vec::new()) };
-        if manifest.lacking.contains(&place) {
-            return Err(TrailError::Lacking { first: name.first, last: name.last });
-        }
-        let read = read_segment(&*self.files, &name, from, limit);
-        drop(manifest);
-        read.map_err(|error| match error {
-            StorageError::Closed => TrailError::from(StorageError::Closed),
-            error => {
-                let detail = error.to_string();
-                self.mark_damaged(&name, &detail);
-                TrailError::Damaged { first: name.first, last: name.last, detail }
-            }
+        self.store_with(&storing, upto, Some(&entry), || {
+            self.write().replace(place, entry.clone(), &*self.files)
         })
     }
 
-    /// Replaces all rows and names with those of a verified snapshot, durably. Its segments that are not on this node
-    /// count as missing.
+    /// Returns the record of a file that retention replaces at `now`, if the archive may hold it.
+    pub(super) fn retire(&self, address: Digest, archived: bool, now: TimestampMs) -> Option<RetiredFile> {
+        (archived || self.archive.options.is_some()).then_some(RetiredFile { address, since: now })
+    }
+
+    /// Replaces `old` by `new`, which holds the same events without some payloads. If `new` is not on this node, it
+    /// counts as missing. Does nothing if `old` is no longer in the list.
+    pub fn replace(&self, old: &SegmentName, new: SegmentName, now: TimestampMs) -> Result<(), StorageError> {
+        // All rows are stored, so that the record of the drop is among them.
+        self.update(old.first, None, |entry| {
+            let is_current = entry.name == *old;
+            entry.retired.extend(self.retire(old.address, entry.archived, now));
+            (entry.name, entry.archived) = (new, false);
+            is_current
+        })?;
+        self.notify_lacking();
+        Ok(())
+    }
+
+    /// Replaces all rows and entries with those of a verified snapshot, durably. Its files that are neither on this
+    /// node nor archived count as missing.
     pub fn install(&self, meta: &SnapshotMeta, verified: &VerifiedSnapshot) -> Result<(), StorageError> {
         let _storing = self.storing();
         self.installing.store(true, Ordering::Release);
-        let mut manifest = self.write();
-        let result = install_rows(&*self.engine, meta, verified);
-        if result.is_ok() {
-            *manifest =
-                Manifest { rows_deleted: true, ..Manifest::of(&*self.files, verified.segments.clone()) };
-        }
-        drop(manifest);
+        let mut catalog = self.write();
+        let result = install_rows(&*self.engine, &*self.files, meta, verified).map(|entries| {
+            *catalog = Catalog::of(&*self.files, entries);
+            catalog.event_rows_deleted = true;
+        });
+        drop(catalog);
         if result.is_ok() {
             self.begin_at(meta, verified.state.chain.index);
         }
         self.installing.store(false, Ordering::Release);
-        self.lacking.send_modify(|count| *count = count.wrapping_add(1));
+        self.notify_lacking();
         result
     }
 
-    /// Adds a segment, which must be checked and synced. From then on its events are read from it and not from rows.
-    /// Does nothing if the list has changed meanwhile.
+    /// Adds a segment whose files are checked and synced. From then on they are read instead of rows. Does nothing if
+    /// the list has changed meanwhile.
     // INVARIANT: P6 (rows go only after this is durable)
-    pub fn add_segment(&self, after: ChainHead, name: SegmentName) -> Result<(), StorageError> {
+    pub fn add_segment(&self, after: ChainHead, mut entry: SegmentEntry) -> Result<(), StorageError> {
         let storing = self.storing();
         if self.closed() != after {
             return Ok(());
         }
-        self.store_with(&storing, Some(name.last), Some(&name), || {
-            let mut manifest = self.write();
-            manifest.names.push(name);
-            manifest.rows_deleted = false;
-        })
-    }
-
-    /// Deletes some of the rows whose events are in segments. Returns true when none is left.
-    pub fn delete_closed_rows(&self) -> Result<bool, StorageError> {
-        if self.read().rows_deleted {
-            return Ok(true);
-        }
-        let _storing = self.storing();
-        let end = RowKey::audit(AuditIndex(self.closed().index.0.saturating_add(1))).0;
-        let found = self.engine.scan(&[Table::Audit.number()], &end, ROWS_PER_DELETE)?;
-        if found.is_empty() {
-            self.write().rows_deleted = true;
-            return Ok(true);
-        }
-        let rows: Rows = found.into_iter().map(|(key, _)| (key, None)).collect();
-        self.engine.write(rows, false)?;
-        Ok(false)
+        // A snapshot may have brought back cost rows of earlier segments.
+        let costs_moved = self.read().costs_moved_until().0 == after.index;
+        entry.costs = entry.costs.filter(|_| costs_moved);
+        self.store_with(&storing, Some(entry.name.last), Some(&entry), || self.write().push(entry.clone()))
     }
 }

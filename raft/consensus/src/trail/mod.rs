@@ -1,14 +1,20 @@
 //! The audit trail of this node: closed segments, then some events as rows, then the rest in memory. Readers see one
 //! chain.
 //!
-//! `manifest.rs` lists the segments and tracks which are missing on this node. `unstored.rs` buffers the output of
+//! `manifest.rs` changes the list of segments (`catalog.rs`), and `events.rs` reads them. `costs/` keeps the cost
+//! records beside them, and `archive/` moves old files to a bucket. `unstored.rs` buffers the output of
 //! `apply`, `close_segment.rs` writes its events as a segment, and `store.rs` writes its rows. `retention_due.rs`
 //! finds payloads past their retention, and `expire.rs` drops them. `fetch.rs` fetches missing segments from other
 //! members. `tree.rs` maintains the Merkle tree. `names.rs` encodes segment names in rows and snapshots.
 //!
 //! A segment has a fixed number of events, so every node creates identical segments.
 
+mod archive;
+mod catalog;
 mod close_segment;
+mod costs;
+mod error;
+mod events;
 mod expire;
 #[cfg(test)]
 mod expire_tests;
@@ -20,12 +26,16 @@ mod store;
 mod tree;
 mod unstored;
 
-pub use manifest::{Trail, TrailError};
+pub use archive::{ArchiveOptions, HistoryStatus};
+pub use catalog::Location;
+pub use costs::SnapshotCosts;
+pub use error::{ArchiveProblem, TrailError};
+pub use manifest::Trail;
 pub use names::{segment_from_wire, segment_row, segment_to_wire, segments};
-pub use tree::{Tree, TreeError};
+pub use tree::{Tree, TreeError, stored_tiles, tile_rows};
 pub use unstored::Produced;
 
-use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName, Segments, StorageError};
+use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName, Segments, StorageError, StoredFile};
 use tokio::task::JoinSet;
 
 use crate::handle::Handle;
@@ -36,6 +46,8 @@ pub fn spawn_tasks(tasks: &mut JoinSet<()>, handle: &Handle) {
     tasks.spawn(tree::run(handle.downgrade()));
     tasks.spawn(expire::run(handle.downgrade()));
     tasks.spawn(fetch::run(handle.downgrade()));
+    tasks.spawn(archive::run_uploads(handle.downgrade()));
+    tasks.spawn(archive::run_downloads(handle.downgrade()));
 }
 
 /// Checks a whole copy of a segment, and lets other tasks run in between.
@@ -45,7 +57,22 @@ pub async fn check(
     before: only1mcp_domain::ids::Digest,
     copy: SegmentCopy,
 ) -> Result<(), StorageError> {
-    let mut check = SegmentCheck::of(name, before, copy);
+    run_check(files, SegmentCheck::of(name, before, copy)).await
+}
+
+/// Checks a copy of a segment or of a cost file.
+pub async fn check_file(
+    files: &dyn Segments,
+    file: &StoredFile,
+    copy: SegmentCopy,
+) -> Result<(), StorageError> {
+    match file.stepwise_check(copy) {
+        Some(check) => run_check(files, check).await,
+        None => file.check(files, copy),
+    }
+}
+
+async fn run_check(files: &dyn Segments, mut check: SegmentCheck) -> Result<(), StorageError> {
     while check.step(files)?.is_none() {
         tokio::task::yield_now().await;
     }

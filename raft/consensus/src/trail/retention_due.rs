@@ -10,8 +10,10 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::StorageError;
 use tokio::task::yield_now;
 
+use super::catalog::{ChainedSegment, Location};
+use super::error::TrailError;
 use super::expire::rewrite;
-use super::manifest::{ChainedSegment, Trail, TrailError};
+use super::manifest::Trail;
 use crate::handle::Handle;
 
 impl Handle {
@@ -29,12 +31,14 @@ impl Handle {
             // Skipped for now if this node has not carried out the last drop yet, or lacks the segment.
             let number = drops.last().map_or(0, |last| last.drop.number).saturating_add(1);
             let current = drops.last().is_none_or(|last| last.drop.address == segment.name.address);
-            if !current || trail.local_segment(segment.name.first).is_none() {
+            let location =
+                trail.locate(segment.name.first, &segment.name.address).map(|(_, location)| location);
+            if !current || location.is_none_or(|location| location == Location::Lacking) {
                 continue;
             }
             let newest = match drops.last() {
                 Some(last) => last.drop.newest,
-                None => newest_event_time(&trail, &segment)?,
+                None => self.with_archive(|| newest_event_time(&trail, &segment)).await?,
             };
             let past = |class: &RetentionClass| state.retention.days.is_past(*class, newest, state.log_time);
             let classes: Vec<RetentionClass> = RetentionClass::ALL.into_iter().filter(past).collect();
@@ -60,6 +64,7 @@ impl Handle {
                 yield_now().await;
                 continue;
             }
+            self.download(segment.name.first, segment.name.address).await?;
             return plan_drop(&trail, &state, segment, number, classes, newest).await.map(Some);
         }
     }

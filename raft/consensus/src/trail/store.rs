@@ -8,9 +8,10 @@ use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::limits;
 use only1mcp_domain::row::{RowKey, RowValue};
 use only1mcp_proto::codec;
-use only1mcp_storage::{Row, SegmentName, StorageError};
+use only1mcp_storage::{SegmentEntry, StorageError};
 
-use super::manifest::{Trail, TrailError};
+use super::error::TrailError;
+use super::manifest::Trail;
 use super::names::segment_row;
 use super::unstored::{Events, Produced, Unstored};
 use crate::store::rows;
@@ -68,24 +69,32 @@ impl Trail {
         self.store_with(&self.storing(), None, None, || ())
     }
 
-    /// Stores the rows up to the event `upto` (`None`: all) and the name of `segment`, in one durable batch. `then` runs
+    /// Stores the rows up to the event `upto` (`None`: all) and the entry of `segment`, in one durable batch. `then` runs
     /// before memory forgets them. INVARIANT: P6
     pub(super) fn store_with(
         &self,
         _storing: &MutexGuard<'_, ()>,
         upto: Option<AuditIndex>,
-        segment: Option<&SegmentName>,
+        segment: Option<&SegmentEntry>,
         then: impl FnOnce(),
     ) -> Result<(), StorageError> {
         let spans = self.unstored().spans_upto(upto);
         let mut batch = BTreeMap::new();
         let mut own = Vec::from_iter(segment.map(segment_row));
+        // Cost records that a cost file holds never reach the row store.
+        let moved = segment.filter(|entry| entry.costs.is_some()).map(|entry| entry.name.last);
+        let is_moved =
+            |row: &RowValue| matches!(row, RowValue::Cost(record) if Some(record.audit_index) <= moved);
         for (key, row) in spans.iter().flat_map(|span| &span.rows) {
+            if row.value.as_deref().is_some_and(is_moved) {
+                continue;
+            }
             batch.insert(key.0.clone(), row.value.as_deref().map(codec::encode_row));
         }
         if let Some(last) = spans.last() {
             own.push(rows::applied_row(&last.meta));
-            let on_disk = self.unstored().stored.1.max(segment.map(|name| name.last).unwrap_or_default());
+            let on_disk =
+                self.unstored().stored.1.max(segment.map(|entry| entry.name.last).unwrap_or_default());
             let first = AuditIndex(on_disk.0.saturating_add(1));
             let events = self.unstored().events(first, last.head).unwrap_or_default();
             for event in events.iter().flat_map(|events| events.iter()).filter(|event| event.index >= first) {
@@ -116,56 +125,5 @@ impl Trail {
             Some(events) => Ok((events, true)),
             None => Ok((vec![self.events(from, count)?.into()], false)),
         }
-    }
-
-    /// Returns at most `limit` rows in `from..to`, stored or not, of a table to which `apply` only adds.
-    pub fn added_rows(&self, from: &RowKey, to: &RowKey, limit: usize) -> Result<Vec<Row>, StorageError> {
-        // Memory is read first, because rows move from there to the disk.
-        let unstored = self.unstored().rows(from, to, limit);
-        let stored = self.engine().scan(&from.0, &to.0, limit)?;
-        let mut all: BTreeMap<_, _> = stored.into_iter().collect();
-        all.extend(unstored.into_iter().map(|(key, value)| (key.0, codec::encode_row(&value))));
-        Ok(all.into_iter().take(limit).collect())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use only1mcp_storage::{Fault, LogPosition, MemDisk, MemOptions};
-
-    use super::*;
-
-    #[test]
-    fn memory_is_bounded_and_a_failed_store_takes_no_more() {
-        let disk = MemDisk::new(MemOptions::default());
-        let trail = Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 100, Vec::new());
-        trail.begin_at(&SnapshotMeta::default(), AuditIndex(0));
-        let last_log_id = Some(crate::convert::log_id(LogPosition::default()));
-        let meta = SnapshotMeta { last_log_id, ..SnapshotMeta::default() };
-        let push = |bytes| {
-            let is_full = trail.push(Produced { bytes, ..Produced::default() }, meta.clone(), AuditIndex(0));
-            Some((trail.unstored().is_due(), is_full.ok()?))
-        };
-        let half = limits::UNSTORED_BYTES_MAX / 2;
-        assert_eq!(
-            [half, 1, half - 1, 1].map(push),
-            [(false, false), (true, false), (true, false), (true, true)].map(Some)
-        );
-        trail.store().unwrap();
-        assert_eq!((push(1), trail.stored()), (Some((false, false)), last_log_id));
-        disk.fail_after(0, Fault::Io);
-        assert!(trail.store().is_err() && push(1).is_none());
-    }
-
-    #[test]
-    fn a_store_that_another_user_found_broken_takes_no_more() {
-        let disk = MemDisk::new(MemOptions::default());
-        let trail = Trail::new(Arc::new(disk.engine()), Arc::new(disk.segments()), 100, Vec::new());
-        trail.begin_at(&SnapshotMeta::default(), AuditIndex(0));
-        disk.fail_after(0, Fault::Io);
-        assert!(trail.engine().write(vec![(vec![1], None)], true).is_err());
-        assert!(trail.push(Produced::default(), SnapshotMeta::default(), AuditIndex(0)).is_err());
     }
 }

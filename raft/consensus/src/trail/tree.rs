@@ -8,13 +8,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use only1mcp_cluster::AuditReadError;
 use only1mcp_domain::audit::merkle::{self, Complete, Frontier, Nodes, TreeHead};
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_storage::{Rows, StorageError};
+use only1mcp_storage::{Engine, Row, Rows, StorageError};
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{Duration, sleep};
 
-use super::manifest::{Trail, TrailError};
-use crate::handle::WeakHandle;
+use super::catalog::Location;
+use super::error::TrailError;
+use super::manifest::Trail;
+use crate::handle::{Handle, WeakHandle};
 use crate::store::rows::{self, LoadError};
 
 /// The height of a tile: it has 2^10 leaves.
@@ -24,6 +26,8 @@ const TILE: u64 = 1 << TILE_LEVEL;
 const RECENT_TILES: usize = 32;
 /// Events added at a time.
 const EVENTS_PER_READ: usize = 256;
+/// Tiles taken from their rows at a time.
+const TILES_PER_READ: usize = 4_096;
 /// How long new events are gathered before they are added, so that not each entry wakes a thread.
 const GATHER_PAUSE: Duration = Duration::from_millis(500);
 /// The delay after a failure, in which a missing segment may arrive.
@@ -86,6 +90,36 @@ fn key(tile: u64) -> Vec<u8> {
     [KEY.as_slice(), &tile.to_be_bytes()].concat()
 }
 
+/// Returns the rows of the first tiles.
+pub fn tile_rows(roots: &[Digest]) -> impl Iterator<Item = Row> + '_ {
+    (0..).zip(roots).map(|(tile, root)| (key(tile), root.0.to_vec()))
+}
+
+/// Returns the roots of at most `limit` consecutive tiles from `first` on that end at or before the event `last`.
+pub fn stored_tiles(
+    engine: &dyn Engine,
+    first: u64,
+    last: AuditIndex,
+    limit: usize,
+) -> Result<Vec<Digest>, StorageError> {
+    let rows = engine.scan(&key(first), &key(first.max(last.0 / TILE)), limit)?;
+    let root =
+        |(tile, (found, value)): (u64, Row)| value.try_into().ok().filter(|_| found == key(tile)).map(Digest);
+    Ok((first..).zip(rows).map_while(root).collect())
+}
+
+impl Handle {
+    /// Runs `prove` on the tree, and downloads the archived segments that it needs.
+    pub async fn prove<T>(&self, prove: impl Fn(&Tree) -> Result<T, TreeError>) -> Result<T, TreeError> {
+        let tree = self.tree();
+        let attempt = || match prove(&tree) {
+            Err(TreeError::Trail(error)) => Err(error),
+            result => Ok(result),
+        };
+        self.with_archive(attempt).await?
+    }
+}
+
 impl Tree {
     /// Loads the complete tiles from their rows.
     pub fn load(trail: Arc<Trail>) -> Result<Self, LoadError> {
@@ -116,6 +150,9 @@ impl Tree {
     /// Adds more events to the tree. Returns false when there are none.
     fn add_events(&self) -> Result<bool, TrailError> {
         let next = AuditIndex(self.kept().size().saturating_add(1));
+        if self.adopt_tiles(next)? {
+            return Ok(true);
+        }
         let (events, _) = self.trail.shared_events(next, EVENTS_PER_READ)?;
         let mut kept = self.kept();
         for event in events.iter().flat_map(|events| events.iter()) {
@@ -133,6 +170,25 @@ impl Tree {
         let size = kept.size();
         self.size.send_replace(size);
         Ok(size >= next.0)
+    }
+
+    /// Takes the tiles that a snapshot brought, if the event `next` would have to be downloaded. Returns whether there
+    /// were any.
+    fn adopt_tiles(&self, next: AuditIndex) -> Result<bool, StorageError> {
+        let segment = self.trail.name_at(next).and_then(|name| self.trail.locate(name.first, &name.address));
+        if !matches!(segment, Some((_, Location::Archived))) {
+            return Ok(false);
+        }
+        let closed = self.trail.closed().index;
+        let mut kept = self.kept();
+        let roots = stored_tiles(self.trail.engine(), kept.tiles.len(), closed, TILES_PER_READ)?;
+        if roots.is_empty() {
+            return Ok(false);
+        }
+        roots.into_iter().for_each(|root| kept.tiles.push(root));
+        (kept.open, kept.stored) = (Complete::default(), kept.tiles.len());
+        self.size.send_replace(kept.size());
+        Ok(true)
     }
 
     /// Adds the events up to `head` while they are still in memory. A tree that is further behind reads segments anyway,
@@ -262,7 +318,15 @@ pub async fn run(weak: WeakHandle) {
                 }
                 sleep(GATHER_PAUSE).await;
             }
-            Err(TrailError::Rows(LoadError::Storage(StorageError::Closed))) => return,
+            Err(error) if error.is_closed() => return,
+            Err(TrailError::Archived { first, address, .. }) => {
+                drop(tree);
+                let Some(handle) = weak.upgrade() else { return };
+                if handle.download(first, address).await.is_err() {
+                    drop(handle);
+                    sleep(RETRY_PAUSE).await;
+                }
+            }
             Err(error) => {
                 tracing::info!(code = error.code(), %error, "the audit tree cannot be extended yet");
                 drop(tree);

@@ -142,6 +142,7 @@ fn segment_row(name: &SegmentName) -> (Vec<u8>, Option<Vec<u8>>) {
         address: bytes::Bytes::copy_from_slice(&name.address.0),
         bytes: name.bytes,
         hash: bytes::Bytes::copy_from_slice(&name.hash.0),
+        ..Default::default()
     };
     (key, Some(row.encode_to_vec()))
 }

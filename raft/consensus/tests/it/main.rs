@@ -8,8 +8,10 @@
     reason = "tests may fail loudly"
 )]
 
+mod archive;
 mod cluster;
 mod compare;
+mod cost_files;
 mod faults;
 mod fixture;
 mod fixture_interop;
@@ -23,5 +25,6 @@ mod peers;
 mod reads;
 mod retention;
 mod segments;
+mod spender;
 mod stored_once;
 mod world;

@@ -193,6 +193,7 @@ pub struct World {
     pub background: only1mcp_cluster::Background,
     /// Row stores in place of those on the nodes' disks.
     pub engines: BTreeMap<u64, Arc<dyn only1mcp_storage::Engine>>,
+    pub archive: Option<only1mcp_consensus::ArchiveOptions>,
     commands: u64,
 }
 
@@ -232,6 +233,7 @@ impl World {
             now_ms: START_MS,
             background: Default::default(),
             engines: BTreeMap::new(),
+            archive: None,
             commands: 0,
         };
         for id in 1..=nodes {
@@ -263,6 +265,9 @@ impl World {
         let mut options = Options::new(NodeId(id), name(id), self.addresses[&id].to_string(), clock);
         options.timing = timing();
         options.background = self.background.clone();
+        options.archive = self.archive.clone();
+        // It signs only after `SetSigningKey`.
+        options.signer = Some(Arc::new(only1mcp_proofs::SigningKey::from_seed([id as u8; 32])));
         options.snapshot_every_entries = self.snapshot_every;
         options.keep_entries = self.keep;
         options.segment_events = self.segment_events;

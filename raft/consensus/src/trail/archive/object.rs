@@ -1,0 +1,94 @@
+//! Reads and writes objects: files that are compressed, and encrypted under a key that all members derive.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use only1mcp_domain::ids::Digest;
+use only1mcp_storage::Key32;
+use only1mcp_storage::archive::Archive;
+use only1mcp_storage::object::{pack, unpack};
+use sha3::{Digest as _, Sha3_256};
+
+use crate::handle::Handle;
+use crate::trail::ArchiveProblem;
+
+/// Separates the archive's key from other keys that are derived from the same secret.
+const KEY_LABEL: &[u8] = b"only1mcp archive key 1";
+
+/// A failed request, with the cause for the node's log.
+#[derive(Debug, thiserror::Error)]
+#[error("{cause}")]
+pub(super) struct ObjectError {
+    pub problem: ArchiveProblem,
+    pub cause: String,
+}
+
+impl ObjectError {
+    pub fn new(problem: ArchiveProblem, cause: impl ToString) -> Self {
+        Self { problem, cause: cause.to_string() }
+    }
+}
+
+fn unreachable(cause: String) -> ObjectError {
+    ObjectError { problem: ArchiveProblem::Unreachable, cause }
+}
+
+pub(super) struct Objects<'a> {
+    handle: &'a Handle,
+    store: Arc<dyn Archive>,
+    key: Arc<Key32>,
+}
+
+impl<'a> Objects<'a> {
+    pub fn open(handle: &'a Handle) -> Result<Self, ObjectError> {
+        let store = handle.trail().archive.options.as_ref().map(|options| Arc::clone(&options.store));
+        let store = store
+            .ok_or_else(|| ObjectError::new(ArchiveProblem::NotConfigured, "no archive is configured"))?;
+        let state = handle.state();
+        let cluster =
+            state.cluster.as_ref().ok_or_else(|| unreachable("the cluster is not formed yet".into()))?;
+        // This secret survives a restore, so a restored cluster can read the archive.
+        let mut key =
+            Sha3_256::new().chain_update(KEY_LABEL).chain_update(cluster.key_hash_key.0).finalize().into();
+        Ok(Self { handle, store, key: Arc::new(Key32::take(&mut key)) })
+    }
+
+    /// Returns the content of a file.
+    pub async fn get(&self, address: Digest) -> Result<Vec<u8>, ObjectError> {
+        let object = self.store.get(address).await.map_err(unreachable)?;
+        let object =
+            object.ok_or_else(|| ObjectError::new(ArchiveProblem::Missing, "the object does not exist"))?;
+        let key = Arc::clone(&self.key);
+        let content = self.handle.background().run(move || unpack(&key, &address, &object)).await;
+        content.map_err(|error| ObjectError::new(ArchiveProblem::Damaged, error))
+    }
+
+    /// Makes sure that the archive returns `content` for `address`. It uploads only if no other member has.
+    // INVARIANT: P6 (the local copy goes only after this)
+    pub async fn ensure(&self, address: Digest, content: Vec<u8>) -> Result<(), ObjectError> {
+        match self.get(address).await {
+            Ok(found) if found == content => return Ok(()),
+            Err(error) if error.problem == ArchiveProblem::Unreachable => return Err(error),
+            Ok(_) | Err(_) => {}
+        }
+        let key = Arc::clone(&self.key);
+        let (object, content) =
+            self.handle.background().run(move || (pack(&key, &address, &content), content)).await;
+        let object = object.map_err(|error| ObjectError::new(ArchiveProblem::Damaged, error))?;
+        self.store.put(address, object.into()).await.map_err(unreachable)?;
+        if self.get(address).await? == content {
+            return Ok(());
+        }
+        Err(ObjectError::new(ArchiveProblem::Damaged, "the archive does not return what was uploaded"))
+    }
+
+    pub async fn delete(&self, address: Digest) -> Result<(), ObjectError> {
+        self.store.delete(address).await.map_err(unreachable)
+    }
+}
+
+impl Handle {
+    pub(super) fn count_archive_failure(&self) {
+        self.trail().archive.failures.fetch_add(1, Ordering::Relaxed);
+    }
+}

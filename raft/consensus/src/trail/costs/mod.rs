@@ -1,0 +1,15 @@
+//! Cost records. `apply` produces them as rows. From feature level 19, those of a closed segment's events move into the
+//! segment's cost file, so that neither the rows nor snapshots grow with the number of calls.
+//!
+//! `file.rs` is the format, `read.rs` reads files and rows as one sequence, `mover.rs` writes and expires the files,
+//! `rows.rs` finds the rows, and `snapshot.rs` provides the records that a snapshot must carry.
+
+mod file;
+mod mover;
+mod read;
+mod rows;
+mod snapshot;
+
+pub(super) use mover::{maintain, write_cost_file};
+pub(super) use read::CostState;
+pub use snapshot::SnapshotCosts;

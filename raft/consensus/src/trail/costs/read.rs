@@ -1,0 +1,132 @@
+//! Reads a tenant's cost records in order: first from the cost files, then from the rows.
+
+use std::collections::VecDeque;
+use std::sync::atomic::AtomicUsize;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
+use only1mcp_domain::row::RowKey;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_storage::blob::read_blob;
+use only1mcp_storage::{FileKind, SegmentCopy, StorageError};
+use tokio::task::yield_now;
+
+use super::file;
+use crate::handle::Handle;
+use crate::trail::{Trail, TrailError};
+
+/// The number of decoded files that stay in memory, because readers take a file in several pages.
+const DECODED_MAX: usize = 4;
+
+type Decoded = VecDeque<(Digest, TenantId, Arc<[CostRecord]>)>;
+
+#[derive(Default)]
+pub(in crate::trail) struct CostState {
+    decoded: Mutex<Decoded>,
+    /// The number of snapshots that are reading cost rows. No row is deleted meanwhile.
+    pub(super) snapshots: AtomicUsize,
+}
+
+impl CostState {
+    pub(super) fn decoded(&self) -> MutexGuard<'_, Decoded> {
+        self.decoded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The records that one source contributes, and whether a later source can have more.
+type Page = (Vec<CostRecord>, bool);
+
+impl Handle {
+    /// Returns the tenant's first `limit` cost records from `from` on that were posted before `to`.
+    /// Errors: `TrailError`. An error is never hidden by returning fewer records.
+    pub async fn cost_records(
+        &self,
+        tenant: &TenantId,
+        from: CostPosition,
+        to: TimestampMs,
+        limit: usize,
+    ) -> Result<Vec<CostRecord>, TrailError> {
+        let (trail, mut out) = (self.trail(), Vec::new());
+        let mut place = trail
+            .read()
+            .entries()
+            .partition_point(|entry| entry.costs.is_some_and(|costs| costs.newest < from.at));
+        while out.len() < limit {
+            let left = limit.saturating_sub(out.len());
+            let (records, more) =
+                self.with_archive(|| trail.cost_page(place, tenant, from, to, left)).await?;
+            out.extend(records);
+            if !more {
+                break;
+            }
+            place = place.saturating_add(1);
+            yield_now().await;
+        }
+        Ok(out)
+    }
+}
+
+impl Trail {
+    /// Reads from the cost file of the segment at `place`, or from the rows if that segment has none.
+    fn cost_page(
+        &self,
+        place: usize,
+        tenant: &TenantId,
+        from: CostPosition,
+        to: TimestampMs,
+        limit: usize,
+    ) -> Result<Page, TrailError> {
+        self.ensure_not_installing(from.index)?;
+        // While the lock is held, no further records move into a file.
+        let catalog = self.read();
+        let Some(costs) = catalog.entries().get(place).and_then(|entry| entry.costs) else {
+            if place != catalog.with_costs() {
+                // A snapshot has replaced the list since the read began.
+                return Err(TrailError::Lacking { first: from.index, last: from.index });
+            }
+            // Rows that have moved may not be deleted yet.
+            let (moved, at) = catalog.costs_moved_until();
+            let from = from.max(CostPosition { at, index: AuditIndex(moved.0.saturating_add(1)), part: 0 });
+            let first = RowKey::cost(tenant, from.at, from.index, from.part);
+            return Ok((self.cost_rows(&first, &RowKey::cost(tenant, to, AuditIndex(0), 0), limit)?, false));
+        };
+        drop(catalog);
+        if costs.oldest >= to {
+            return Ok((Vec::new(), false));
+        }
+        let cached = self.costs.decoded().iter().find_map(|(address, owner, records)| {
+            (*address == costs.address && owner == tenant).then(|| Arc::clone(records))
+        });
+        let records = match cached {
+            Some(records) => records,
+            None if costs.bytes == 0 => return Ok((Vec::new(), true)),
+            None => {
+                let records: Arc<[CostRecord]> = self.read_cost_file(place, Some(tenant))?.into();
+                let mut decoded = self.costs.decoded();
+                decoded.push_front((costs.address, tenant.clone(), Arc::clone(&records)));
+                decoded.truncate(DECODED_MAX);
+                records
+            }
+        };
+        let later = records.iter().skip(records.partition_point(|record| CostPosition::of(record) < from));
+        Ok((later.take_while(|record| record.log_time < to).take(limit).cloned().collect(), true))
+    }
+
+    /// Returns the records of one tenant, or of all, in the cost file of the segment at `place`.
+    pub(super) fn read_cost_file(
+        &self,
+        place: usize,
+        tenant: Option<&TenantId>,
+    ) -> Result<Vec<CostRecord>, TrailError> {
+        let Some((stored, location)) = self.file_at(place, FileKind::Costs) else { return Ok(Vec::new()) };
+        self.ensure_readable(&stored, location)?;
+        let corrupt =
+            |detail| StorageError::Corrupt { what: format!("cost file {}", stored.address), detail };
+        let records = read_blob(self.files(), &stored.address, SegmentCopy::Whole).and_then(|payload| {
+            let payload = payload.ok_or_else(|| corrupt("it does not exist".into()))?;
+            file::decode(&payload, tenant).map_err(corrupt)
+        });
+        records.map_err(|error| self.read_failed(&stored, error))
+    }
+}

@@ -1,0 +1,101 @@
+//! Finds the cost records that are rows, in memory or in the row store.
+
+use std::collections::BTreeMap;
+
+use only1mcp_domain::cost::CostRecord;
+use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::row::{RowKey, RowValue, Table};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_proto::codec;
+
+use crate::store::rows::{LoadError, bad_row};
+use crate::trail::Trail;
+
+/// The first and the largest number of rows read at a time. Most tenants have few records in one segment.
+const PAGE_MIN: usize = 8;
+const PAGE_MAX: usize = 512;
+
+pub(super) fn key_of(record: &CostRecord) -> RowKey {
+    RowKey::cost(&record.tenant, record.log_time, record.audit_index, record.part)
+}
+
+/// Returns the smallest key after `key`.
+pub(super) fn key_after(mut key: RowKey) -> RowKey {
+    key.0.push(0);
+    key
+}
+
+/// Returns the first key of the table, and the first key after it.
+pub(super) fn table_bounds() -> (RowKey, RowKey) {
+    (RowKey(vec![Table::Costs.number()]), RowKey(vec![Table::Costs.number().saturating_add(1)]))
+}
+
+impl Trail {
+    /// Returns at most `limit` records with keys in `from..to` from the row store.
+    pub(super) fn stored_costs(
+        &self,
+        from: &RowKey,
+        to: &RowKey,
+        limit: usize,
+    ) -> Result<Vec<CostRecord>, LoadError> {
+        let decode = |(key, value): (Vec<u8>, Vec<u8>)| match codec::decode_row(Table::Costs, &value) {
+            Ok(RowValue::Cost(record)) if key == key_of(&record).0 => Ok(*record),
+            Ok(_) => Err(bad_row(&key, "not the cost record its key names")),
+            Err(error) => Err(bad_row(&key, error)),
+        };
+        self.engine().scan(&from.0, &from.max(to).0, limit)?.into_iter().map(decode).collect()
+    }
+
+    /// Returns the first `limit` records with keys in `from..to` of each span in memory.
+    pub(super) fn unstored_costs(
+        &self,
+        from: &RowKey,
+        to: &RowKey,
+        limit: usize,
+    ) -> BTreeMap<RowKey, CostRecord> {
+        let rows = self.unstored().rows(from, to, limit);
+        let record = |(key, row): (RowKey, Box<RowValue>)| match *row {
+            RowValue::Cost(record) => Some((key, *record)),
+            _ => None,
+        };
+        rows.into_iter().filter_map(record).collect()
+    }
+
+    /// Returns at most `limit` records with keys in `from..to`, stored or not.
+    pub(super) fn cost_rows(
+        &self,
+        from: &RowKey,
+        to: &RowKey,
+        limit: usize,
+    ) -> Result<Vec<CostRecord>, LoadError> {
+        // Memory is read first, because rows move from there to the disk.
+        let mut all = self.unstored_costs(from, to, limit);
+        all.extend(self.stored_costs(from, to, limit)?.into_iter().map(|record| (key_of(&record), record)));
+        Ok(all.into_values().take(limit).collect())
+    }
+}
+
+/// Returns the first `limit` records of events up to `last`, in key order. `scan` reads a range of keys. A tenant's
+/// records are ordered by event, so its later ones are skipped without being read.
+pub(super) fn records_until(
+    last: AuditIndex,
+    limit: usize,
+    scan: impl Fn(&RowKey, &RowKey, usize) -> Result<Vec<CostRecord>, LoadError>,
+) -> Result<Vec<CostRecord>, LoadError> {
+    let (mut from, end) = table_bounds();
+    let (mut out, mut page) = (Vec::new(), PAGE_MIN);
+    while out.len() < limit {
+        let records = scan(&from, &end, page)?;
+        let Some(newest) = records.last() else { break };
+        (from, page) = if newest.audit_index > last {
+            let tenant_end =
+                RowKey::cost(&newest.tenant, TimestampMs(u64::MAX), AuditIndex(u64::MAX), u32::MAX);
+            (key_after(tenant_end), PAGE_MIN)
+        } else {
+            (key_after(key_of(newest)), page.saturating_mul(2).min(PAGE_MAX))
+        };
+        out.extend(records.into_iter().filter(|record| record.audit_index <= last));
+    }
+    out.truncate(limit);
+    Ok(out)
+}
