@@ -10,8 +10,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::keys::KeysConfig;
 
+mod archive;
 mod cluster;
 
+pub use archive::ArchiveConfig;
 pub use cluster::ClusterConfig;
 
 /// Why a configuration cannot be used.
@@ -70,6 +72,9 @@ pub struct NodeConfig {
     /// Exports a span for each call to an OpenTelemetry collector.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traces: Option<TracesConfig>,
+    /// Moves old segments to object storage. Without it they stay on disk.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<ArchiveConfig>,
     /// The rate at which the node continuously reads its data directory to detect corruption; 0 disables scrubbing.
     #[serde(default = "default_scrub_bytes_per_second")]
     pub scrub_bytes_per_second: u64,
@@ -438,6 +443,9 @@ impl NodeConfig {
         );
         if let Some(cluster) = &self.cluster {
             cluster.check(self, &mut refuse);
+        }
+        if let Some(archive) = &self.archive {
+            archive.check(&mut refuse);
         }
         refuse(self.http.sessions_max == 0, "http.sessions_max", "must be at least 1");
         refuse(

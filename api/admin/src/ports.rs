@@ -368,12 +368,12 @@ pub trait ProofPort: Send + Sync + 'static {
     fn newest(&self) -> Option<(String, u64)>;
 
     /// Returns the path from an event to the root of the tree of `size` events.
-    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, AuditReadError>;
+    fn inclusion(&self, index: AuditIndex, size: u64) -> BoxFuture<'_, Result<Vec<Digest>, AuditReadError>>;
 
     /// Proves that the tree of `size` events continues the tree of `old` events.
-    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, AuditReadError>;
+    fn consistency(&self, old: u64, size: u64) -> BoxFuture<'_, Result<Vec<Digest>, AuditReadError>>;
 
-    fn frontier(&self, size: u64) -> Result<Frontier, AuditReadError>;
+    fn frontier(&self, size: u64) -> BoxFuture<'_, Result<Frontier, AuditReadError>>;
 
     fn sign_export(&self, message: &[u8]) -> ExportSignature;
 }

@@ -71,7 +71,7 @@ pub trait NodePort: Send + Sync + 'static {
 
     fn zones(&self) -> &dyn Zones;
 
-    fn frontier(&self, size: u64) -> Result<Frontier, String>;
+    fn frontier(&self, size: u64) -> BoxFuture<'_, Result<Frontier, String>>;
 
     fn sign_export(&self, message: &[u8]) -> ExportSigned;
 

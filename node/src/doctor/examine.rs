@@ -215,7 +215,11 @@ fn rows(
     }
     if !faulty(|fault| matches!(fault, InspectError::Segment { .. })) {
         let bytes: u64 = inspected.segments.iter().map(|name| name.bytes).sum();
-        report.sound(Part::Segments, format!("{} in {bytes} bytes", inspected.segments.len()));
+        let archived = match inspected.archived {
+            0 => String::new(),
+            count => format!("; {count} of them are archived, and were not checked"),
+        };
+        report.sound(Part::Segments, format!("{} in {bytes} bytes{archived}", inspected.segments.len()));
     }
     if inspected.faults.is_empty() {
         let (index, hash) = (inspected.head.index, inspected.head.hash);

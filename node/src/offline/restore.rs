@@ -10,7 +10,7 @@ use only1mcp_domain::command::{AdoptKeys, Command, EpochCause, Restored, Secret3
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::{RecoveryKey, generation_check};
-use only1mcp_storage::{DataDirectory, Key32, SegmentCheck, SegmentCopy, SegmentName, Segments as _};
+use only1mcp_storage::{DataDirectory, Key32, SegmentCopy, Segments as _, StoredFile};
 use serde_json::json;
 
 use super::{single_node, stores};
@@ -96,6 +96,13 @@ pub async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         let faults: Vec<String> = faults.iter().map(ToString::to_string).collect();
         anyhow::anyhow!("backup {} cannot be restored: {}", manifest.name(), faults.join("; "))
     })?;
+    ensure!(
+        !manifest.without_archived || config.archive.is_some(),
+        "backup {} does not contain the archived segments: add the original cluster's `archive` section to {} \
+         (ARCHIVE_NOT_CONFIGURED)",
+        manifest.name(),
+        args.config.display()
+    );
     let table = table(args)?;
     let directory = empty_directory(&config.data_dir)?;
     stores::begin(&directory, COMMAND)?;
@@ -211,23 +218,21 @@ fn empty_directory(path: &Path) -> anyhow::Result<DataDirectory> {
     Ok(DataDirectory::open(path)?)
 }
 
-/// Copies the segments that the image names, and reads each back.
+/// Copies the segments and cost files of the backup, and reads each back.
 fn segments(target: &Target, checked: &CheckedBackup, stores: &Stores) -> anyhow::Result<()> {
     let files = &*stores.segments;
-    let mut before = Digest::default();
-    for (done, name) in checked.segments.iter().enumerate() {
+    for (done, name) in checked.files.iter().enumerate() {
         copy_segment(target, name, stores).with_context(|| format!("segment {}", name.address))?;
-        SegmentCheck::of(*name, before, SegmentCopy::Part).run(files)?;
+        name.check(files, SegmentCopy::Part)?;
         files.finish(&name.address)?;
-        before = name.hash;
         if (done + 1).is_multiple_of(16) {
-            print::progress(format!("{} of {} segments", done + 1, checked.segments.len()));
+            print::progress(format!("{} of {} files", done + 1, checked.files.len()));
         }
     }
     Ok(())
 }
 
-fn copy_segment(target: &Target, name: &SegmentName, stores: &Stores) -> anyhow::Result<()> {
+fn copy_segment(target: &Target, name: &StoredFile, stores: &Stores) -> anyhow::Result<()> {
     let mut at = 0;
     while at < name.bytes {
         let length = limits::SEGMENT_CHUNK_BYTES_MAX;

@@ -495,6 +495,9 @@ async fn start_consensus(
     options.scrub_bytes_per_second = config.scrub_bytes_per_second;
     options.promised_ms_max = identity.promised_ms_max;
     options.feature_level_max = feature_level_max();
+    if let Some(archive) = &config.archive {
+        options.archive = Some(crate::serve::ports::archive::open(archive).await?);
+    }
     if let Some(events) = test_setting("ONLY1MCP_TEST_SEGMENT_EVENTS") {
         options.segment_events = events;
     }

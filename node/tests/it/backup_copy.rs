@@ -17,7 +17,7 @@ use only1mcp_domain::model::NodeRole;
 use only1mcp_node::ctl::backup::{
     BackupDefect, CopySummary, Origin, Protection, Replaced, Source, Target, check, copy,
 };
-use only1mcp_storage::{FileRaftLog, FileSegments, RaftLogOptions, SegmentName, SledEngine};
+use only1mcp_storage::{FileRaftLog, FileSegments, RaftLogOptions, SledEngine, StoredFile};
 use tokio::time::Instant;
 
 use crate::cluster::run;
@@ -80,7 +80,7 @@ impl Node {
 
     pub async fn back_up(&self, directory: &Path, protection: &Protection) -> anyhow::Result<CopySummary> {
         let target = Target::create(directory.to_str().unwrap(), protection).await?;
-        copy(self, &target, |_| {}).await
+        copy(self, &target, false, |_| {}).await
     }
 }
 
@@ -110,7 +110,7 @@ impl Source for Node {
 
     fn segment<'a>(
         &'a self,
-        name: &'a SegmentName,
+        name: &'a StoredFile,
         offset: u64,
     ) -> BoxFuture<'a, anyhow::Result<futures_util::stream::BoxStream<'static, anyhow::Result<Bytes>>>> {
         Box::pin(async move {

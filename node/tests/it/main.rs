@@ -13,6 +13,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod archive;
 mod audit;
 mod backup;
 mod backup_copy;

@@ -46,8 +46,12 @@ pub(crate) async fn export(
     let places = (to + 1).saturating_sub(from);
     record_trail_read(&core, &call, AuditReadKind::Export, &trail, range_text(from, to), places)?;
     let cluster_id = view.state.cluster.as_ref().map(|cluster| cluster.id.0.to_vec()).unwrap_or_default();
-    let frontier =
-        core.ports.proofs.frontier(start.index.0).map_err(|failure| super::read_error(failure, 1, to))?;
+    let frontier = core
+        .ports
+        .proofs
+        .frontier(start.index.0)
+        .await
+        .map_err(|failure| super::read_error(failure, 1, to))?;
     let header = Header {
         frontier: frontier.peaks().iter().map(|hash| hash.0.to_vec().into()).collect(),
         cluster_id: cluster_id.into(),

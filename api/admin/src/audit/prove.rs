@@ -39,7 +39,7 @@ pub(crate) async fn checkpoint(
 ) -> Result<pb::GetCheckpointResponse, AdminError> {
     core.read(call, None, &call.identity.tenant).await?;
     let (checkpoint, size) = newest_checkpoint(core, call, message.size_min.max(message.old_size)).await?;
-    let proven = core.ports.proofs.consistency(message.old_size, size);
+    let proven = core.ports.proofs.consistency(message.old_size, size).await;
     let proven = proven.map_err(|failure| read_error(failure, message.old_size, size))?;
     Ok(pb::GetCheckpointResponse { checkpoint, size, path: path_bytes(proven) })
 }
@@ -71,7 +71,7 @@ pub(crate) async fn event(
     };
     record_trail_read(core, call, AuditReadKind::Verify, &trail, range_text(index, index), 1)?;
     let (checkpoint, size) = newest_checkpoint(core, call, index).await?;
-    let proven = core.ports.proofs.inclusion(AuditIndex(index), size);
+    let proven = core.ports.proofs.inclusion(AuditIndex(index), size).await;
     let proven = proven.map_err(|failure| read_error(failure, index, size))?;
     Ok(pb::ProveAuditResponse {
         record: Some(record),

@@ -73,7 +73,10 @@ async fn read_chunk(
             AdminError::AuditUnreadable
         }
     })?;
-    let is_replaced = || core.ports.cluster.view().state.drops_of(first).next().is_some();
+    let is_replaced = || {
+        let state = core.ports.cluster.view().state;
+        state.drops_of(first).next().is_some() || state.retention.costs_expired_before > TimestampMs(0)
+    };
     found.ok_or_else(|| match is_replaced() {
         true => AdminError::SegmentReplaced { first },
         false => AdminError::invalid("address", "is no segment that begins there"),

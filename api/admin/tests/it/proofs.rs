@@ -59,16 +59,16 @@ impl ProofPort for Memory {
         Some(self.checkpoint_now())
     }
 
-    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, AuditReadError> {
-        merkle::prove_inclusion(&mut self.tree(), index.0 - 1, size)
+    fn inclusion(&self, index: AuditIndex, size: u64) -> BoxFuture<'_, Result<Vec<Digest>, AuditReadError>> {
+        Box::pin(async move { merkle::prove_inclusion(&mut self.tree(), index.0 - 1, size) })
     }
 
-    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, AuditReadError> {
-        merkle::prove_consistency(&mut self.tree(), old, size)
+    fn consistency(&self, old: u64, size: u64) -> BoxFuture<'_, Result<Vec<Digest>, AuditReadError>> {
+        Box::pin(async move { merkle::prove_consistency(&mut self.tree(), old, size) })
     }
 
-    fn frontier(&self, size: u64) -> Result<Frontier, AuditReadError> {
-        merkle::frontier(&mut self.tree(), size)
+    fn frontier(&self, size: u64) -> BoxFuture<'_, Result<Frontier, AuditReadError>> {
+        Box::pin(async move { merkle::frontier(&mut self.tree(), size) })
     }
 
     fn sign_export(&self, message: &[u8]) -> ExportSignature {

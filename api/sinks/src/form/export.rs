@@ -30,7 +30,15 @@ pub(crate) async fn file(link: &Connector, whole: &Batch) -> Result<String, Stri
         end_index: whole.to,
         log_time_ms: statement.log_time_ms,
         epoch: cluster.epoch,
-        frontier: link.shared.node.frontier(whole.after)?.peaks().iter().map(ToString::to_string).collect(),
+        frontier: link
+            .shared
+            .node
+            .frontier(whole.after)
+            .await?
+            .peaks()
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
     };
     let (mut out, mut signer) = (format!("{}\n", json!(header)), ExportSigner::default());
     let (mut at, mut items) = (whole.after, whole.items.iter().peekable());

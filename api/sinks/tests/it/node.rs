@@ -123,7 +123,7 @@ impl NodePort for Memory {
         self
     }
 
-    fn frontier(&self, _: u64) -> Result<Frontier, String> {
+    fn frontier(&self, _: u64) -> BoxFuture<'_, Result<Frontier, String>> {
         unreachable!("archives are tested with real nodes")
     }
 

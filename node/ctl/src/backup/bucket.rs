@@ -1,7 +1,7 @@
 //! A bucket that holds backups, in AWS S3 or a compatible store. Large files pass through a directory for temporary
 //! files, so that objects are written completely or not at all, and fetched in one request.
 //!
-//! `bucket_access.rs` finds credentials, region and endpoint. `bucket_objects.rs` has the large files.
+//! `bucket_objects.rs` has the large files.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, mpsc};
@@ -12,11 +12,11 @@ use object_store::ClientConfigKey;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::path::Path;
 use object_store::{ObjectStore as _, ObjectStoreExt as _, PutMode, PutPayload};
+use only1mcp_bucket::{BucketUrl, find_access};
 use only1mcp_storage::{FileSegments, Segments};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-use super::bucket_access;
 use super::bucket_objects::Objects;
 use super::place::{Part, Place, WriteOutcome};
 
@@ -77,16 +77,12 @@ impl fmt::Debug for Bucket {
 
 impl Bucket {
     pub(super) fn open(at: &str) -> anyhow::Result<Self> {
-        Self::over(Worker::start()?.wait(async { Ok(bucket_access::find().await) })?, at)
+        Self::over(Worker::start()?.wait(async { Ok(find_access().await) })?, at)
     }
 
     /// Opens a bucket through the access that `store` describes.
     pub(super) fn over(store: AmazonS3Builder, at: &str) -> anyhow::Result<Self> {
-        let place = at.strip_prefix("s3://").unwrap_or(at);
-        let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
-        ensure!(!bucket.is_empty(), "{at} names no bucket: write s3://BUCKET/PREFIX");
-        let prefix =
-            Path::parse(prefix.trim_end_matches('/')).with_context(|| format!("{at}: the prefix"))?;
+        let BucketUrl { bucket, prefix } = BucketUrl::parse(at)?;
         let store = store.with_bucket_name(bucket);
         let timeout = AmazonS3ConfigKey::Client(ClientConfigKey::Timeout);
         let silence = AmazonS3ConfigKey::Client(ClientConfigKey::ReadTimeout);

@@ -4,10 +4,10 @@ use only1mcp_domain::State;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::ImageCheck;
-use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName};
+use only1mcp_storage::{SegmentCopy, SegmentEntry, SegmentName, StoredFile};
 use sha3::{Digest as _, Sha3_256};
 
-use super::copy::segment_name;
+use super::copy::segment_entry;
 use super::manifest::Manifest;
 use super::target::{Target, image_address};
 
@@ -26,30 +26,30 @@ pub enum BackupDefect {
 #[derive(Debug)]
 pub struct CheckedBackup {
     pub state: State,
-    pub segments: Vec<SegmentName>,
+    /// The segments and cost files that the backup holds.
+    pub files: Vec<StoredFile>,
 }
 
 /// Checks the image and every segment of a backup.
 /// Errors: all defects that were found.
 pub fn check(target: &Target, manifest: &Manifest) -> Result<CheckedBackup, Vec<BackupDefect>> {
-    let (state, segments) = image(target, manifest).map_err(|fault| vec![fault])?;
+    let (state, entries) = image(target, manifest).map_err(|fault| vec![fault])?;
     let mut faults = Vec::new();
-    let mut before = Digest::default();
-    for name in &segments {
-        if let Err(error) = SegmentCheck::of(*name, before, SegmentCopy::Whole).run(target.segments()) {
+    let files = manifest.files(&entries);
+    for file in &files {
+        if let Err(error) = file.check(target.segments(), SegmentCopy::Whole) {
             faults.push(BackupDefect::Segment {
-                first: name.first.0,
-                last: name.last.0,
-                address: name.address,
+                first: file.first.0,
+                last: file.last.0,
+                address: file.address,
                 problem: error.to_string(),
             });
         }
-        before = name.hash;
     }
-    if faults.is_empty() { Ok(CheckedBackup { state, segments }) } else { Err(faults) }
+    if faults.is_empty() { Ok(CheckedBackup { state, files }) } else { Err(faults) }
 }
 
-fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentName>), BackupDefect> {
+fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentEntry>), BackupDefect> {
     let fault = |error: anyhow::Error| BackupDefect::Image(format!("{error:#}"));
     let bytes = target.images().size(&image_address(&manifest.name()), SegmentCopy::Whole);
     let bytes = bytes.map_err(|error| BackupDefect::Image(error.to_string()))?;
@@ -68,7 +68,9 @@ fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentName
         return Err(BackupDefect::Image("it is not what its hash says".to_owned()));
     }
     let image = check.finish().map_err(|error| BackupDefect::Image(error.to_string()))?;
-    let named = image.segments.iter().map(segment_name).collect::<anyhow::Result<Vec<_>>>().map_err(fault)?;
+    let entries =
+        image.segments.iter().map(segment_entry).collect::<anyhow::Result<Vec<_>>>().map_err(fault)?;
+    let named: Vec<SegmentName> = entries.iter().map(|entry| entry.name).collect();
     if manifest.segment_names().map_err(fault)? != named {
         return Err(BackupDefect::Manifest("segments"));
     }
@@ -81,5 +83,5 @@ fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentName
     if (chain.index.0, chain.hash.to_string()) != (manifest.audit_index, manifest.audit_hash.clone()) {
         return Err(BackupDefect::Manifest("audit chain"));
     }
-    Ok((image.state, named))
+    Ok((image.state, entries))
 }

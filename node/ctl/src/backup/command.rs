@@ -50,6 +50,9 @@ pub(crate) enum Command {
         /// Take the backup from the node of the endpoint, even if it is the leader.
         #[arg(long)]
         here: bool,
+        /// Leave out the segments that are in the cluster's archive. A restored cluster then needs that archive.
+        #[arg(long)]
+        without_archived: bool,
         #[command(flatten)]
         write: WriteArgs,
     },
@@ -100,10 +103,10 @@ impl KeysArgs {
 
 pub(crate) async fn run(connection: &Connection, output: Output, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Create { to, keys, plaintext, here, write } => {
+        Command::Create { to, keys, plaintext, here, without_archived, write } => {
             let protection = if plaintext { Protection::Plaintext } else { keys.protection()? };
             let target = Target::create(&to, &protection).await?;
-            create(connection, output, &target, here, write).await
+            create(connection, output, &target, here, without_archived, write).await
         }
         Command::Keys { to, recovery, write } => keys(connection, output, &to, &recovery, write).await,
         Command::List { from, keys } => {
@@ -125,12 +128,13 @@ async fn create(
     output: Output,
     target: &Target,
     here: bool,
+    without_archived: bool,
     write: WriteArgs,
 ) -> anyhow::Result<()> {
     let node = NodeSource::open(connection, output, here, write).await?;
     let on_terminal = std::io::stderr().is_terminal();
     let mut shown = String::new();
-    let copied = copy(&node, target, |progress| {
+    let copied = copy(&node, target, without_archived, |progress| {
         if on_terminal {
             show(progress, &mut shown);
         }
@@ -206,6 +210,7 @@ fn described(manifest: &Manifest) -> Value {
         "audit_index": manifest.audit_index,
         "audit_hash": manifest.audit_hash,
         "segments": manifest.segments.len(),
+        "without_archived": manifest.without_archived,
         "bytes": bytes.saturating_add(manifest.image.bytes),
     })
 }

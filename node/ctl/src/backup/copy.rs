@@ -10,7 +10,9 @@ use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::{Image, ImageCheck};
-use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName, StorageError};
+use only1mcp_storage::{
+    CostFileName, FileKind, SegmentCopy, SegmentEntry, SegmentName, StorageError, StoredFile,
+};
 use sha3::{Digest as _, Sha3_256};
 use tokio::time::{Duration, sleep};
 
@@ -54,15 +56,15 @@ pub type Chunks = BoxStream<'static, anyhow::Result<Bytes>>;
 pub trait Source: Send + Sync {
     fn image(&self) -> BoxFuture<'_, anyhow::Result<(Origin, Chunks)>>;
 
-    /// Reads a segment from `offset` on. Errors: `Replaced`, instead of the pieces or as one of them.
-    fn segment<'a>(&'a self, name: &'a SegmentName, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>>;
+    /// Reads a segment or its cost file from `offset` on. Errors: `Replaced`, instead of the pieces or as one of them.
+    fn segment<'a>(&'a self, file: &'a StoredFile, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>>;
 }
 
 /// The progress of a backup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Progress {
     pub image_bytes: u64,
-    /// Like all fields below, this counts only segments that the target lacks.
+    /// Like all fields below, this counts only the segments and cost files that the target lacks.
     pub segments_done: usize,
     pub segments: usize,
     pub segment_bytes_done: u64,
@@ -82,12 +84,13 @@ pub struct CopySummary {
 pub async fn copy(
     source: &dyn Source,
     target: &Target,
+    without_archived: bool,
     mut report: impl FnMut(Progress),
 ) -> anyhow::Result<CopySummary> {
     let (mut segments, mut bytes) = (0, 0);
     let mut images = 1;
     loop {
-        match attempt(source, target, (&mut segments, &mut bytes), &mut report).await {
+        match attempt(source, target, without_archived, (&mut segments, &mut bytes), &mut report).await {
             Ok(manifest) => {
                 return Ok(CopySummary { manifest, segments_sent: segments, segment_bytes_sent: bytes });
             }
@@ -104,6 +107,7 @@ pub async fn copy(
 async fn attempt(
     source: &dyn Source,
     target: &Target,
+    without_archived: bool,
     sent: (&mut usize, &mut u64),
     report: &mut impl FnMut(Progress),
 ) -> anyhow::Result<Manifest> {
@@ -111,7 +115,7 @@ async fn attempt(
     let (origin, pieces) = source.image().await?;
     let name = manifest::name(&origin.cluster_id.to_string(), origin.epoch, origin.log_index);
     let (image, file) = take_image(pieces, &name, target, &mut progress, report).await?;
-    let names = image.segments.iter().map(segment_name).collect::<anyhow::Result<Vec<_>>>()?;
+    let entries = image.segments.iter().map(segment_entry).collect::<anyhow::Result<Vec<_>>>()?;
     let manifest = Manifest {
         format: FORMAT.to_owned(),
         cluster_id: origin.cluster_id.to_string(),
@@ -124,7 +128,9 @@ async fn attempt(
         version: origin.version,
         created_at_ms: origin.created_at_ms,
         image: file,
-        segments: names.iter().map(SegmentFile::of).collect(),
+        segments: entries.iter().map(|entry| SegmentFile::of(&entry.name)).collect(),
+        without_archived: without_archived
+            && entries.iter().any(|entry| entry.archived || entry.costs.is_some_and(|costs| costs.archived)),
     };
     let cluster = image.state.cluster.as_ref();
     let same = cluster.is_some_and(|c| c.id == origin.cluster_id && c.epoch == origin.epoch);
@@ -132,7 +138,7 @@ async fn attempt(
     let ahead = image.state.last_applied > origin.log_index;
     ensure!(!ahead, "the image is of another index than its header says");
     target.images().finish(&image_address(&name))?;
-    take_segments(source, target, &names, sent, &mut progress, report).await?;
+    take_segments(source, target, &manifest.files(&entries), sent, &mut progress, report).await?;
     target.put_manifest(&manifest)?;
     target.sweep()?;
     Ok(manifest)
@@ -165,46 +171,53 @@ async fn take_image(
     Ok((image, ImageFile { bytes: progress.image_bytes, sha3 }))
 }
 
-pub(super) fn segment_name(segment: &only1mcp_proto::snapshot::Segment) -> anyhow::Result<SegmentName> {
+/// Returns the part of a segment's entry that says which files it has.
+pub(super) fn segment_entry(segment: &only1mcp_proto::snapshot::Segment) -> anyhow::Result<SegmentEntry> {
     let digest = |bytes: &Bytes| {
         let bytes: Result<[u8; 32], _> = bytes.as_ref().try_into();
         bytes.map(Digest).context("a hash is not 32 bytes long")
     };
-    Ok(SegmentName {
+    let name = SegmentName {
         first: AuditIndex(segment.first),
         last: AuditIndex(segment.last),
         address: digest(&segment.address)?,
         bytes: segment.bytes,
         hash: digest(&segment.hash)?,
-    })
+    };
+    let costs = segment.costs.as_ref().map(|costs| {
+        let (bytes, archived) = (costs.bytes, costs.archived);
+        digest(&costs.address).map(|address| CostFileName {
+            address,
+            bytes,
+            archived,
+            ..CostFileName::default()
+        })
+    });
+    Ok(SegmentEntry { archived: segment.archived, costs: costs.transpose()?, ..SegmentEntry::new(name) })
 }
 
 async fn take_segments(
     source: &dyn Source,
     target: &Target,
-    names: &[SegmentName],
+    files: &[StoredFile],
     (segments, bytes): (&mut usize, &mut u64),
     progress: &mut Progress,
     report: &mut impl FnMut(Progress),
 ) -> anyhow::Result<()> {
-    let mut before = Digest::default();
-    let mut lacking = Vec::new();
-    let present = target.present(names)?;
-    for name in names {
-        if !present.contains(&name.address) {
-            lacking.push((*name, before));
-        }
-        before = name.hash;
-    }
+    let present = target.present(files)?;
+    let lacking: Vec<&StoredFile> = files.iter().filter(|file| !present.contains(&file.address)).collect();
     progress.segments = lacking.len();
-    progress.segment_bytes = lacking.iter().map(|(name, _)| name.bytes).sum();
+    progress.segment_bytes = lacking.iter().map(|file| file.bytes).sum();
     let needed = progress.segment_bytes.saturating_add(MARGIN_BYTES);
     if let Some(free) = target.free_bytes()? {
         ensure!(needed <= free, "the segments need {needed} bytes, {} has {free}", target.location());
     }
-    for (name, before) in lacking {
-        *bytes += take_segment(source, target, &name, before, progress, report).await?;
-        *segments += 1;
+    for file in lacking {
+        let sent = take_segment(source, target, file, progress, report).await?;
+        if file.kind == FileKind::Events {
+            *bytes += sent;
+            *segments += 1;
+        }
         progress.segments_done = progress.segments_done.saturating_add(1);
         report(*progress);
     }
@@ -215,8 +228,7 @@ async fn take_segments(
 async fn take_segment(
     source: &dyn Source,
     target: &Target,
-    name: &SegmentName,
-    before: Digest,
+    file: &StoredFile,
     progress: &mut Progress,
     report: &mut impl FnMut(Progress),
 ) -> anyhow::Result<u64> {
@@ -225,40 +237,40 @@ async fn take_segment(
     let mut sent: u64 = 0;
     let mut restarted = false;
     loop {
-        let have = files.size(&name.address, SegmentCopy::Part)?.unwrap_or(0);
-        if have < name.bytes {
-            match take_pieces(source, target, name, have, progress, report).await {
+        let have = files.size(&file.address, SegmentCopy::Part)?.unwrap_or(0);
+        if have < file.bytes {
+            match take_pieces(source, target, file, have, progress, report).await {
                 Ok(bytes) => sent = sent.saturating_add(bytes),
                 Err(error) if error.is::<Replaced>() => {
                     // The rest of this segment does not exist any more.
-                    files.remove(&name.address, SegmentCopy::Part)?;
+                    files.remove(&file.address, SegmentCopy::Part)?;
                     return Err(error);
                 }
                 Err(error) => {
-                    let now = files.size(&name.address, SegmentCopy::Part)?.unwrap_or(0);
+                    let now = files.size(&file.address, SegmentCopy::Part)?.unwrap_or(0);
                     sent = sent.saturating_add(now.saturating_sub(have));
                     attempts = if now > have { 0 } else { attempts + 1 };
                     if attempts >= ATTEMPTS {
-                        return Err(error.context(format!("segment {} was not sent", name.address)));
+                        return Err(error.context(format!("segment {} was not sent", file.address)));
                     }
                     sleep(AGAIN).await;
                 }
             }
             continue;
         }
-        match SegmentCheck::of(*name, before, SegmentCopy::Part).run(files) {
-            Ok(_) => {
-                files.finish(&name.address)?;
+        match file.check(files, SegmentCopy::Part) {
+            Ok(()) => {
+                files.finish(&file.address)?;
                 return Ok(sent);
             }
             // Parts from several attempts may not fit together: fetch the whole segment once more.
             Err(StorageError::Corrupt { .. } | StorageError::Version { .. }) if !restarted => {
-                files.remove(&name.address, SegmentCopy::Part)?;
+                files.remove(&file.address, SegmentCopy::Part)?;
                 restarted = true;
             }
             Err(error) => {
-                files.remove(&name.address, SegmentCopy::Part)?;
-                return Err(error).context(format!("segment {} arrived damaged", name.address));
+                files.remove(&file.address, SegmentCopy::Part)?;
+                return Err(error).context(format!("segment {} arrived damaged", file.address));
             }
         }
     }
@@ -267,24 +279,24 @@ async fn take_segment(
 async fn take_pieces(
     source: &dyn Source,
     target: &Target,
-    name: &SegmentName,
+    file: &StoredFile,
     from: u64,
     progress: &mut Progress,
     report: &mut impl FnMut(Progress),
 ) -> anyhow::Result<u64> {
-    let mut pieces = source.segment(name, from).await?;
+    let mut pieces = source.segment(file, from).await?;
     let mut at = from;
     while let Some(piece) = pieces.next().await {
         let piece = piece?;
         let end = at.saturating_add(u64::try_from(piece.len()).unwrap_or(u64::MAX));
-        if piece.is_empty() || end > name.bytes {
-            bail!("{end} bytes arrived instead of {}", name.bytes);
+        if piece.is_empty() || end > file.bytes {
+            bail!("{end} bytes arrived instead of {}", file.bytes);
         }
-        target.segments().append(&name.address, at, &piece)?;
+        target.segments().append(&file.address, at, &piece)?;
         progress.segment_bytes_done = progress.segment_bytes_done.saturating_add(end.saturating_sub(at));
         report(*progress);
         at = end;
     }
-    ensure!(at == name.bytes, "the segment was cut off");
+    ensure!(at == file.bytes, "the segment was cut off");
     Ok(at.saturating_sub(from))
 }

@@ -3,7 +3,7 @@
 
 use anyhow::{Context as _, ensure};
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_storage::SegmentName;
+use only1mcp_storage::{SegmentEntry, SegmentName, StoredFile, stored_files};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use sha3::{Digest as _, Sha3_256};
@@ -32,6 +32,9 @@ pub struct Manifest {
     pub image: ImageFile,
     /// The segments of the audit trail, from event 1 on without a gap. The image holds the later events.
     pub segments: Vec<SegmentFile>,
+    /// Whether the files that the image marks as archived were left out, so that the backup needs the archive.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_archived: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -112,6 +115,11 @@ impl Manifest {
         Ok(StoredManifest { manifest, seal })
     }
 
+    /// Returns the files of the image's segments that the backup holds.
+    pub(super) fn files(&self, entries: &[SegmentEntry]) -> Vec<StoredFile> {
+        stored_files(entries).filter(|file| !(self.without_archived && file.archived)).collect()
+    }
+
     pub fn segment_names(&self) -> anyhow::Result<Vec<SegmentName>> {
         self.segments.iter().map(SegmentFile::name).collect()
     }
@@ -172,6 +180,7 @@ mod tests {
                 bytes: 99,
                 hash: "02".repeat(32),
             }],
+            without_archived: false,
         }
     }
 

@@ -9,7 +9,6 @@
 //! `command.rs` is `ctl backup`.
 
 mod bucket;
-mod bucket_access;
 mod bucket_objects;
 #[cfg(test)]
 mod bucket_tests;

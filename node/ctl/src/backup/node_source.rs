@@ -7,7 +7,7 @@ use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::Digest;
 use only1mcp_proto::admin as pb;
-use only1mcp_storage::SegmentName;
+use only1mcp_storage::StoredFile;
 use tonic::Request;
 
 use super::copy::{Chunks, Origin, Replaced, Source};
@@ -26,7 +26,7 @@ pub(super) struct NodeSource {
 
 /// Turns a status into an error. `Replaced` means that payloads were dropped from the segment meanwhile, and that a new
 /// image is needed, which names the new segment.
-fn failed(status: tonic::Status, name: &SegmentName) -> anyhow::Error {
+fn failed(status: tonic::Status, name: &StoredFile) -> anyhow::Error {
     match code(&status).as_str() {
         "SEGMENT_REPLACED" => Replaced { first: name.first }.into(),
         _ => status.into(),
@@ -119,7 +119,7 @@ impl Source for NodeSource {
         })
     }
 
-    fn segment<'a>(&'a self, name: &'a SegmentName, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>> {
+    fn segment<'a>(&'a self, name: &'a StoredFile, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>> {
         Box::pin(async move {
             let address = Bytes::copy_from_slice(&name.address.0);
             let mut request = Request::new(pb::ReadSegmentRequest { first: name.first.0, address, offset });

@@ -10,9 +10,7 @@ use bytes::Bytes;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::KeyRing;
-use only1mcp_storage::{
-    EncryptedSegments, Encryptor, SegmentCopy, SegmentName, Segments, StorageError, segment_exists,
-};
+use only1mcp_storage::{EncryptedSegments, Encryptor, SegmentCopy, Segments, StorageError, StoredFile};
 
 use super::manifest::{Manifest, StoredManifest};
 use super::manifest_mac::{ManifestMac, Seals, UNSEALED};
@@ -108,12 +106,12 @@ impl Target {
     }
 
     /// Returns the addresses of segments that need not be sent again.
-    pub(super) fn present(&self, names: &[SegmentName]) -> anyhow::Result<BTreeSet<Digest>> {
+    pub(super) fn present(&self, files: &[StoredFile]) -> anyhow::Result<BTreeSet<Digest>> {
         if self.place.is_remote() {
             return Ok(self.segments().addresses()?.into_iter().collect());
         }
-        let here = names.iter().filter(|name| segment_exists(self.segments(), name));
-        Ok(here.map(|name| name.address).collect())
+        let here = files.iter().filter(|file| file.exists(self.segments()));
+        Ok(here.map(|file| file.address).collect())
     }
 
     /// Writes the manifest, which completes a backup. Everything that it names must be stored and synced. Errors: the

@@ -3,6 +3,7 @@
 
 mod admin_port;
 mod by_name;
+mod history;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -407,6 +408,7 @@ impl Sources {
             None,
             count_to_f64(lacking),
         )?;
+        self.history(writer)?;
         let dropped = "Payloads of audit events dropped on this node since it started";
         writer.counter("audit_payloads_dropped", dropped, self.handle.payloads_dropped())?;
         let age = "Age of the oldest audit event that no signed checkpoint covers; 0 where all are covered";

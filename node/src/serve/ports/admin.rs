@@ -18,7 +18,6 @@ use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::{ApiKeyId, AuditIndex, NodeId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::model::{NodeRole, Provider, Sender, Upstream};
-use only1mcp_domain::row::RowKey;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, Health, ProbeFailure};
@@ -227,7 +226,7 @@ impl ClusterPort for AdminCluster {
             // The chain has no gaps, so the last `wanted` events begin here.
             let start = if reverse { last - wanted + 1 } else { first };
             let count = usize::try_from(wanted).unwrap_or(usize::MAX);
-            let mut events = self.handle.audit_events(AuditIndex(start), count)?;
+            let mut events = self.handle.load_audit_events(AuditIndex(start), count).await?;
             events.retain(|event| event.index.0 <= last);
             if reverse {
                 events.reverse();
@@ -247,11 +246,10 @@ impl ClusterPort for AdminCluster {
         to: TimestampMs,
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>> {
-        let first = RowKey::cost(tenant, from.at, from.index, from.part);
-        let end = RowKey::cost(tenant, to, AuditIndex(0), 0);
-        Box::pin(
-            async move { self.handle.cost_records(&first, &end, limit).map_err(|error| error.to_string()) },
-        )
+        let tenant = tenant.clone();
+        Box::pin(async move {
+            self.handle.cost_records(&tenant, from, to, limit).await.map_err(|error| error.to_string())
+        })
     }
 
     fn recall<'a>(

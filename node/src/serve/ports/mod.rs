@@ -1,6 +1,7 @@
 //! Adapters between the node's components: each implements one component's port with another.
 
 pub mod admin;
+pub mod archive;
 pub mod backup;
 pub mod issuers;
 pub mod sinks;

@@ -75,8 +75,9 @@ impl NodePort for SinksNode {
         &SystemZones
     }
 
-    fn frontier(&self, size: u64) -> Result<Frontier, String> {
-        self.proofs.frontier(size).map_err(|_| "this node has not built the Merkle tree yet".to_owned())
+    fn frontier(&self, size: u64) -> BoxFuture<'_, Result<Frontier, String>> {
+        let unavailable = |_| "this node cannot read the Merkle tree yet".to_owned();
+        Box::pin(async move { self.proofs.frontier(size).await.map_err(unavailable) })
     }
 
     fn sign_export(&self, message: &[u8]) -> ExportSigned {

@@ -35,16 +35,16 @@ impl ProofPort for Proofs {
         Some((known.note.to_string(), known.checkpoint.tree.size))
     }
 
-    fn inclusion(&self, index: AuditIndex, size: u64) -> Result<Vec<Digest>, AuditReadError> {
-        Ok(self.0.handle.tree().inclusion(index, size)?)
+    fn inclusion(&self, index: AuditIndex, size: u64) -> BoxFuture<'_, Result<Vec<Digest>, AuditReadError>> {
+        Box::pin(async move { Ok(self.0.handle.prove(|tree| tree.inclusion(index, size)).await?) })
     }
 
-    fn consistency(&self, old: u64, size: u64) -> Result<Vec<Digest>, AuditReadError> {
-        Ok(self.0.handle.tree().consistency(old, size)?)
+    fn consistency(&self, old: u64, size: u64) -> BoxFuture<'_, Result<Vec<Digest>, AuditReadError>> {
+        Box::pin(async move { Ok(self.0.handle.prove(|tree| tree.consistency(old, size)).await?) })
     }
 
-    fn frontier(&self, size: u64) -> Result<Frontier, AuditReadError> {
-        Ok(self.0.handle.tree().frontier(size)?)
+    fn frontier(&self, size: u64) -> BoxFuture<'_, Result<Frontier, AuditReadError>> {
+        Box::pin(async move { Ok(self.0.handle.prove(|tree| tree.frontier(size)).await?) })
     }
 
     fn sign_export(&self, message: &[u8]) -> ExportSignature {

@@ -35,7 +35,7 @@ fn is_set(name: &str) -> bool {
 }
 
 /// Builds the access to a store. Credentials are not requested before the first use.
-pub(super) async fn find() -> AmazonS3Builder {
+pub async fn find() -> AmazonS3Builder {
     let mut store = AmazonS3Builder::from_env();
     let access = AwsAccess::find().await;
     let lacks = |key| store.get_config_value(&key).is_none_or(|value| value.is_empty());
