@@ -1,9 +1,10 @@
 //! The state of a world that survives its nodes: time, trace, oracle, observations of Raft, and violations.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::model::Budget;
+use only1mcp_storage::archive::MemArchive;
 
 use crate::history::History;
 use crate::invariants::Watch;
@@ -32,6 +33,7 @@ pub struct Shared {
     pub budgets: Vec<Budget>,
     /// Administrative writes that clients request from nodes, by number.
     pub writes: Mutex<Vec<Entry>>,
+    pub archive: Arc<MemArchive>,
     violations: Mutex<Vec<String>>,
 }
 
@@ -48,6 +50,7 @@ impl Shared {
             registers: Mutex::default(),
             budgets,
             writes: Mutex::default(),
+            archive: Arc::default(),
             violations: Mutex::default(),
         }
     }

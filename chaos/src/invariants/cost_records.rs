@@ -5,16 +5,34 @@
 
 use std::collections::BTreeMap;
 
+use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ledger::{AccountKey, limit_of_account};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::row::RowValue;
 
 use crate::history::Step;
 
+/// Returns the cost records that an entry produced.
+pub fn produced<'a>(step: &'a Step<'_>) -> impl Iterator<Item = &'a CostRecord> {
+    step.applied.rows.iter().filter_map(|row| match &row.value {
+        Some(RowValue::Cost(record)) => Some(&**record),
+        _ => None,
+    })
+}
+
+/// Checks that a node returns exactly the records that the log produced, whether from rows, files or the archive.
+pub fn check_stored(produced: &[CostRecord], stored: &[CostRecord]) -> Result<(), String> {
+    let mut expected: Vec<&CostRecord> = produced.iter().collect();
+    expected.sort_by_key(|record| (&record.tenant, CostPosition::of(record)));
+    match expected.into_iter().eq(stored) {
+        true => Ok(()),
+        false => Err(format!("its {} records are not the {} of the log", stored.len(), produced.len())),
+    }
+}
+
 pub fn check(step: &Step<'_>) -> Result<(), String> {
     let mut recorded: BTreeMap<&AccountKey, i128> = BTreeMap::new();
-    for row in &step.applied.rows {
-        let Some(RowValue::Cost(record)) = &row.value else { continue };
+    for record in produced(step) {
         for charge in &record.charges {
             let sum = recorded.entry(&charge.account).or_default();
             *sum = sum.saturating_add(charge.amount);

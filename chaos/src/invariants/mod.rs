@@ -7,7 +7,7 @@ pub mod calls;
 pub mod chain;
 pub mod charged_once;
 mod conservation;
-mod cost_records;
+pub mod cost_records;
 pub mod crossing;
 pub mod election;
 pub mod escrow;

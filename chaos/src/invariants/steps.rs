@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::State;
 use only1mcp_domain::command::Entry;
+use only1mcp_domain::cost::CostRecord;
 use only1mcp_domain::ids::NodeId;
 
 use super::{
@@ -19,6 +20,7 @@ pub struct ReplayResult {
     /// Violated invariants, each at its first entry.
     pub broken: Vec<(&'static str, String)>,
     pub usage: Usage,
+    pub cost_records: Vec<CostRecord>,
     /// Rare situations that occurred, by kind.
     pub coincidences: BTreeMap<&'static str, u64>,
 }
@@ -43,7 +45,9 @@ pub fn check_entries(entries: &[(u64, Entry)], cut_off_at: impl Fn(u64) -> BTree
     let mut log_time = log_time::LogTime::default();
     let mut phantom = phantom_refusals::PhantomRefusals::default();
     let (mut usage, mut coincidences) = (Usage::default(), BTreeMap::new());
+    let mut produced = Vec::new();
     let state = replay(entries, |step| {
+        produced.extend(cost_records::produced(step).cloned());
         usage.count(step);
         coincidences::count_in_step(step, &cut_off_at(step.index), &mut coincidences);
         let checks = [
@@ -67,7 +71,7 @@ pub fn check_entries(entries: &[(u64, Entry)], cut_off_at: impl Fn(u64) -> BTree
             }
         }
     });
-    ReplayResult { state, broken, usage, coincidences }
+    ReplayResult { state, broken, usage, cost_records: produced, coincidences }
 }
 
 impl Usage {

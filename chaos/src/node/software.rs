@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use only1mcp_consensus::{Consensus, Handlers, Options, Seed, StartError, Stores};
+use only1mcp_consensus::{ArchiveOptions, Consensus, Handlers, Options, Seed, StartError, Stores};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_enforcer::{Parts, Service, SystemZones};
 use only1mcp_storage::{
@@ -129,6 +129,13 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     options.snapshot_every_entries = 80;
     options.keep_entries = 20;
     options.segment_events = 16;
+    options.archive = host.shared.shape.archives.then(|| ArchiveOptions {
+        store: host.shared.archive.clone(),
+        after_ms: 2_000,
+        keep_replaced_ms: 0,
+        cache_bytes: 0,
+        interval: Duration::from_millis(200),
+    });
     let stores = Stores {
         log: Arc::new(log),
         engine: Arc::new(engine),

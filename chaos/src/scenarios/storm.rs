@@ -1,14 +1,12 @@
 //! Random faults under load. Then all faults end, and the cluster must recover, serve every client and have kept its
 //! promises.
 
-use only1mcp_domain::ids::AuditIndex;
-
 use super::replacement::Replacement;
 use super::spending::{self, SPENDERS};
 use crate::faults::{Fault, Faults, SEGMENT_ROT};
 use crate::node::RunningNode;
 use crate::shared::locked;
-use crate::world::{World, judge};
+use crate::world::{World, judge, read_back};
 
 pub const CALLERS: u64 = 4;
 const FAULTS_MS: u64 = 8_000;
@@ -22,8 +20,6 @@ const CHANGED_MS: u64 = 30_000;
 const SETTLE_MS: u64 = 8_000;
 /// The interval between reads of the whole trail, which are slow compared with a simulated millisecond.
 const READ_EVERY_MS: u64 = 50;
-/// More than any world has.
-const EVENTS_MAX: usize = 100_000;
 
 pub fn play(world: &mut World) {
     if !world.form() {
@@ -125,12 +121,14 @@ pub fn is_in_sync(world: &World) -> bool {
     applied.len() == world.members().count() && applied.windows(2).all(|pair| pair.first() == pair.last())
 }
 
-/// Waits until all nodes have found damaged segments by reading them, and fetched them again.
+/// Waits until all nodes have found damaged segments by reading them, and fetched them again, and can read the archive.
 fn repair_segments(world: &mut World) -> bool {
-    if !locked(&world.shared.oracle).faults.contains_key(SEGMENT_ROT) {
+    if !locked(&world.shared.oracle).faults.contains_key(SEGMENT_ROT) && !world.shared.shape.archives {
         return true;
     }
-    let reads = |running: RunningNode| running.handle.audit_events(AuditIndex(1), EVENTS_MAX).is_ok();
+    let reads = |running: RunningNode| {
+        read_back::events(&running.handle).is_ok() && read_back::cost_records(&running.handle).is_ok()
+    };
     for _ in 0..SETTLE_MS / READ_EVERY_MS {
         if is_in_sync(world) && world.members().filter_map(|host| host.running()).all(reads) {
             return true;

@@ -4,19 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use only1mcp_domain::State;
-use only1mcp_domain::audit::{ChainedEvent, decode};
-use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::audit::decode;
 
-use super::World;
+use super::{World, read_back};
 use crate::invariants::{
-    Final, admin, calls, chain, charged_once, crossing, escrow, linearizable, refusals, sealed_answers,
-    spendable, steps, within_limit,
+    Final, admin, calls, chain, charged_once, cost_records, crossing, escrow, linearizable, refusals,
+    sealed_answers, spendable, steps, within_limit,
 };
 use crate::node::SimHost;
 use crate::oracle::{Life, Oracle};
 use crate::shared::{Shared, locked};
-
-const EVENTS_STEP: usize = 1_000;
 
 /// Checks the invariants of the product. All nodes must be up and at the same entry.
 pub fn judge(world: &World) {
@@ -35,7 +32,7 @@ pub fn judge(world: &World) {
     shared.check("P1 charged once", charged_once::check(&end.events, &oracle));
     shared.check("P1 crossing accounts", crossing::check(&end.events));
     shared.check("P1 spendable", spendable::check(end.states.values(), &oracle.binding_budget));
-    replay(shared, &end, &mut oracle);
+    replay(shared, &end, &members, &mut oracle);
     shared.check("P2 sealed answers", sealed_answers::check(&end, &oracle));
     shared.check("P3 each call once", calls::check(&end, &oracle));
     match refusals::check(&end, &oracle, &living) {
@@ -54,7 +51,7 @@ pub fn judge(world: &World) {
 }
 
 /// Replays the log entry by entry, and compares the result with the nodes' state.
-fn replay(shared: &Shared, end: &Final, oracle: &mut Oracle) {
+fn replay(shared: &Shared, end: &Final, members: &[Arc<SimHost>], oracle: &mut Oracle) {
     let last = end.states.values().map(|state| state.last_applied).max().unwrap_or(0);
     let entries = match locked(&shared.history).committed(last) {
         Ok(entries) => entries,
@@ -73,6 +70,11 @@ fn replay(shared: &Shared, end: &Final, oracle: &mut Oracle) {
             "the log replayed gives another ledger or chain than nodes hold",
         );
     }
+    for running in members.iter().filter_map(|host| host.running()) {
+        let stored = read_back::cost_records(&running.handle);
+        let same = stored.and_then(|stored| cost_records::check_stored(&replayed.cost_records, &stored));
+        shared.check("P1 stored cost records", same.map_err(|what| format!("{}: {what}", running.life)));
+    }
     for (name, what) in &replayed.broken {
         shared.violated(name, what);
     }
@@ -88,16 +90,7 @@ fn gather(hosts: &[Arc<SimHost>]) -> Result<Final, String> {
     let mut states = BTreeMap::new();
     for host in hosts {
         let running = host.running().ok_or_else(|| format!("{} is down", host.name))?;
-        let mut chain: Vec<ChainedEvent> = Vec::new();
-        loop {
-            let from = chain.last().map_or(1, |event| event.index.0.saturating_add(1));
-            let events = running.handle.audit_events(AuditIndex(from), EVENTS_STEP);
-            let events = events.map_err(|error| format!("{}: {error}", host.name))?;
-            if events.is_empty() {
-                break;
-            }
-            chain.extend(events);
-        }
+        let chain = read_back::events(&running.handle).map_err(|error| format!("{}: {error}", host.name))?;
         chains.insert(host.node, chain);
         states.insert(host.node, running.handle.state());
     }

@@ -2,6 +2,7 @@
 
 pub mod judge;
 mod options;
+pub mod read_back;
 mod run;
 mod shape;
 

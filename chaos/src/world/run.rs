@@ -27,6 +27,9 @@ const FORMED_WITHIN_MS: u64 = 30_000;
 
 /// The share of milliseconds in which a lossy link loses messages.
 const LOST_PERCENT: u64 = 2;
+/// While faults strike, the archive is unreachable for a part of each period.
+const ARCHIVE_OUTAGE_EVERY_MS: u64 = 2_100;
+const ARCHIVE_OUTAGE_MS: u64 = 700;
 /// The number of clients that read and write registers.
 const REGISTRARS: u64 = 3;
 
@@ -127,6 +130,10 @@ impl World {
     pub fn step(&mut self) -> bool {
         self.shared.time.set_ms(self.now_ms().saturating_add(1));
         self.lose_messages();
+        if self.shared.shape.archives {
+            let is_outage = self.now_ms() % ARCHIVE_OUTAGE_EVERY_MS < ARCHIVE_OUTAGE_MS;
+            self.shared.archive.content().unreachable = is_outage && !locked(&self.shared.oracle).faults_over;
+        }
         if let Err(error) = self.sim.step() {
             self.shared.violated("the harness", error);
         }

@@ -24,6 +24,11 @@ const CUT_OFF_BEFORE_MS: u64 = 500;
 const ROT_SELDOM_EVERY: u64 = 20;
 const ROT_SELDOM_AT: u64 = 11;
 
+/// One in this many worlds has an archive.
+const ARCHIVES_EVERY: u64 = 3;
+/// The remainder of their seeds.
+const ARCHIVES_AT: u64 = 2;
+
 /// The size of a world and the events planned in it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shape {
@@ -45,6 +50,8 @@ pub struct Shape {
     pub spends_apart: bool,
     /// Whether calls count against quotas and limits of roles. With them, a node that is cut off soon has no allowance.
     pub has_quotas: bool,
+    /// Whether old segments move to an archive, which is unreachable at times.
+    pub archives: bool,
     /// How long a call waits for its node to be fresh again.
     pub stale_wait_ms: u64,
 }
@@ -63,6 +70,7 @@ impl Shape {
             cut_off_at_ms: rng.percent(30).then(|| hour_ends_ms.saturating_sub(CUT_OFF_BEFORE_MS)),
             spends_apart: rng.percent(30),
             has_quotas: true,
+            archives: seed % ARCHIVES_EVERY == ARCHIVES_AT,
             stale_wait_ms: STALE_WAIT_MS_MAX,
         }
     }
@@ -79,6 +87,7 @@ impl Shape {
             cut_off_at_ms: None,
             spends_apart: false,
             has_quotas: true,
+            archives: false,
             stale_wait_ms: STALE_WAIT_MS_MAX,
         }
     }
