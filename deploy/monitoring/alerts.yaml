@@ -187,6 +187,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} lacks parts of the audit trail'
           runbook_url: deploy/manual/operations/runbooks.md#segmentslacking
+      - alert: Only1mcpArchiveFailing
+        expr: increase(only1mcp_archive_failures_total[10m]) > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot use the archive'
+          runbook_url: deploy/manual/operations/runbooks.md#archivefailing
       - alert: Only1mcpDeliveryFailing
         expr: max by (job, namespace, kind, tenant, id) (only1mcp_delivery_failing) > 0
         for: 15m

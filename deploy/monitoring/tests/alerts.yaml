@@ -379,6 +379,20 @@ tests:
             exp_annotations:
               summary: 'b lacks parts of the audit trail'
               runbook_url: deploy/manual/operations/runbooks.md#segmentslacking
+  - name: ArchiveFailing
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_archive_failures_total{instance="a"}', values: 0+2x30 60x40 }
+      - { series: 'only1mcp_archive_failures_total{instance="b"}', values: 0+2x70 }
+    alert_rule_test:
+      - { alertname: Only1mcpArchiveFailing, eval_time: 59m }
+      - alertname: Only1mcpArchiveFailing
+        eval_time: 62m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b }
+            exp_annotations:
+              summary: 'b cannot use the archive'
+              runbook_url: deploy/manual/operations/runbooks.md#archivefailing
   - name: DeliveryFailing
     interval: 1m
     input_series:
