@@ -47,6 +47,12 @@ pub struct Config {
     pub list_ttl_ms: u64,
     /// The same if it does not announce them.
     pub list_ttl_unannounced_ms: u64,
+    /// How long a shared listing connection stays open after its last session has ended or connected.
+    pub listing_idle_ms: u64,
+    /// The most listing connections without a session, for one upstream and tenant.
+    pub idle_listings_max: usize,
+    /// A list request replaces a listing connection of this age, so that an updated server is noticed.
+    pub listing_age_ms_max: u64,
     /// How often a comment is sent on an idle event stream.
     pub keep_alive_ms: u64,
     /// A response that takes longer becomes an event stream, which can be kept alive.
@@ -108,6 +114,9 @@ impl Default for Config {
             list_items_max: 10_000,
             list_ttl_ms: 60_000,
             list_ttl_unannounced_ms: 5_000,
+            listing_idle_ms: 60_000,
+            idle_listings_max: 4,
+            listing_age_ms_max: 10 * 60_000,
             keep_alive_ms: 15_000,
             stream_after_ms: 10_000,
             stream_unread_events_max: 1_024,

@@ -1,5 +1,6 @@
 //! Ends sessions, streams and requests whose caller lost its authority (P4), and closes unused sessions.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use only1mcp_domain::ids::TenantId;
@@ -68,6 +69,7 @@ pub(crate) async fn reap(reconciler: Arc<Reconciler>) {
         reconciler.store.copies.remove_expired(now_ms);
         reconciler.store.sessions.forget_ended();
         reconciler.pool.warm_upstreams();
+        reconciler.pool.close_idle_listings();
         reconciler.dispatcher.parked.remove_abandoned();
         reconciler.dispatcher.results.remove_old(&reconciler.cluster.state());
         for session in reconciler.store.sessions.all() {
@@ -152,10 +154,14 @@ impl Reconciler {
 
     fn upstreams_changed(&self, tenant: &TenantId) {
         self.pool.close_changed_upstreams(tenant);
+        let mut upstreams = HashMap::new();
         for session in [self.store.sessions.all(), self.store.sessions.all_retired()].concat() {
             // Shared upstreams belong to the system tenant, and every tenant may see them.
             if tenant.is_system() || session.caller.tenant == *tenant {
-                let current = self.directory.upstreams(&session.caller.tenant);
+                let current = upstreams
+                    .entry(session.caller.tenant.clone())
+                    .or_insert_with_key(|tenant| self.directory.upstreams(tenant));
+                session.leases.retain(|slot| !slot.is_closed());
                 session.close_slots(|slot| current.iter().any(|known| **known == *slot.state.upstream));
                 session.policy_changed();
             }

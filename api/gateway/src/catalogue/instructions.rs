@@ -41,7 +41,7 @@ impl Catalogue {
     ) -> Option<String> {
         let known = self.pool.upstream_state(upstream).known.of(session.map(|session| session.audience()));
         let until = known.needed_since() + ms(self.config.instructions_ms_max);
-        // The session keeps the connection and the list, which it would ask for next.
+        // The list stays cached, and the session would ask for it next.
         let tools = match known.list(ListKind::Tools) {
             Some(tools) => tools,
             None if until <= Instant::now() => return None,

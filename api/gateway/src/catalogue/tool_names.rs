@@ -92,13 +92,8 @@ impl Catalogue {
         upstream: &Arc<Upstream>,
         session: Option<&Arc<Session>>,
     ) -> Option<Arc<Listed>> {
-        self.pool.items(upstream, session, ListKind::Tools).await.ok().or_else(|| {
-            let slot = self.pool.slot(upstream, session)?;
-            slot.state
-                .known
-                .of(session.filter(|_| slot.owner().is_some()).map(|session| session.audience()))
-                .list(ListKind::Tools)
-        })
+        let fetched = self.pool.items(upstream, session, ListKind::Tools).await;
+        fetched.ok().or_else(|| self.pool.last_list(upstream, session, ListKind::Tools))
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::model::{SessionMode, Upstream};
@@ -12,13 +13,14 @@ use crate::json::RawObject;
 use crate::lifecycle::Lifecycle;
 use crate::placement::Placement;
 use crate::pool::Slot;
-use crate::pool::unsolicited::{handle_unsolicited, restore_client_state};
+use crate::pool::shared_listing::SharedListings;
+use crate::pool::unsolicited::{handle_unsolicited, send_log_level};
 use crate::ports::{CallPolicy, CallerInfo, ClusterView, UpstreamAccess, UpstreamDirectory};
 use crate::session::{Session, SessionStore};
 use crate::shared::Shared;
 use crate::upstream::{Connection, Connector, InitializeParams, UpstreamError, UpstreamState};
 
-type UpstreamKey = (TenantId, UpstreamId);
+pub(super) type UpstreamKey = (TenantId, UpstreamId);
 
 #[derive(Default)]
 pub(super) struct PoolTable {
@@ -41,6 +43,7 @@ pub(crate) fn upstream_key(upstream: &Upstream) -> UpstreamKey {
 /// The connections to upstreams, and the health of each upstream.
 pub(crate) struct UpstreamPool {
     table: Mutex<PoolTable>,
+    pub(super) shared_listings: SharedListings,
     pub(crate) connector: Connector,
     pub(super) config: Arc<Config>,
     pub(super) lifecycle: Arc<Lifecycle>,
@@ -56,6 +59,7 @@ impl UpstreamPool {
     pub(crate) fn new(shared: &Shared, placement: &Arc<Placement>, store: &Arc<SessionStore>) -> Arc<Self> {
         Arc::new(Self {
             table: Mutex::default(),
+            shared_listings: SharedListings::default(),
             connector: Connector {
                 client: shared.client.clone(),
                 config: shared.config.clone(),
@@ -90,12 +94,13 @@ impl UpstreamPool {
                     let slot = trial
                         .unwrap_or_else(|| Slot::new(self.upstream_state(upstream), &self.lifecycle.stop));
                     slot.set_owner(session);
-                    // The client may have set a log level before there was a connection.
                     if let Some(connection) = slot.open_connection() {
+                        session.leases.release(&upstream.id);
+                        // The client may have set a log level before there was a connection.
                         let (pool, slot) = (self.clone(), Arc::downgrade(&slot));
-                        self.lifecycle.tasks.spawn(async move {
-                            restore_client_state(&pool, &slot, &Arc::downgrade(&connection)).await;
-                        });
+                        self.lifecycle
+                            .tasks
+                            .spawn(async move { send_log_level(&pool, &slot, &connection).await });
                     }
                     slot
                 };
@@ -133,19 +138,28 @@ impl UpstreamPool {
         }
         let own = session.filter(|_| slot.state.upstream.session_mode == SessionMode::PerSession);
         let known = slot.state.known.of(own.map(|session| session.audience()));
+        // INVARIANT: P7 (a listing connection states the kind of client, never the caller)
+        let owner = own.filter(|_| !slot.is_listing);
         let mut initialize = InitializeParams {
             known,
-            ..InitializeParams::plain(own.and_then(|own| self.token_holder(&own.caller)))
+            ..InitializeParams::plain(owner.and_then(|owner| self.token_holder(&owner.caller)))
         };
         if let Some(session) = own {
             (initialize.version, initialize.capabilities) = (session.version, session.capabilities.clone());
         }
         let (pool, of) = (self.clone(), Arc::downgrade(slot));
         let opened = move |connection: Arc<Connection>, unsolicited| {
-            let tasks = pool.lifecycle.tasks.clone();
-            tasks.spawn(handle_unsolicited(pool, of, Arc::downgrade(&connection), unsolicited));
+            let handler =
+                handle_unsolicited(pool.clone(), of.clone(), Arc::downgrade(&connection), unsolicited);
+            pool.lifecycle.tasks.spawn(handler);
+            // Awaited, so that the level applies to the call that opens the connection.
+            async move { send_log_level(&pool, &of, &connection).await }.boxed()
         };
-        slot.connection(&self.connector, &initialize, opened).await
+        let connection = slot.connection(&self.connector, &initialize, opened).await?;
+        if let Some(owner) = owner {
+            owner.leases.release(&slot.state.upstream.id);
+        }
+        Ok(connection)
     }
 
     /// Opens a connection for which no request is waiting. The future is boxed because the task that serves a
@@ -193,6 +207,7 @@ impl UpstreamPool {
 
     /// Closes the connections of `tenant`'s own upstreams that were changed or removed.
     pub(crate) fn close_changed_upstreams(&self, tenant: &TenantId) {
+        self.close_changed_listings(tenant);
         let current = self.directory.upstreams(tenant);
         let stays = |owner: &TenantId, upstream: &Arc<Upstream>| {
             owner != tenant || current.iter().any(|known| is_same_upstream(known, upstream))

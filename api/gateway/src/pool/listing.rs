@@ -5,16 +5,15 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use only1mcp_domain::model::{Transport, Upstream};
+use only1mcp_domain::model::{SessionMode, Transport, Upstream};
 use tokio::sync::SetOnce;
 use tokio::time::{Duration, Instant, timeout, timeout_at};
 
 use crate::config::ms;
-use crate::json::notification;
 use crate::pool::{Slot, UpstreamPool};
 use crate::protocol::{ListKind, Listed, fetch};
 use crate::session::Session;
-use crate::upstream::{Connection, UpstreamError};
+use crate::upstream::{Connection, UpstreamError, UpstreamState};
 
 /// How long an upstream that is connected may take for a list.
 const FETCH_WITHIN: Duration = Duration::from_secs(30);
@@ -42,11 +41,37 @@ impl UpstreamPool {
         session: Option<&Arc<Session>>,
         kind: ListKind,
     ) -> Fetched {
-        let slot = self.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
+        let slot = self.list_slot(upstream, session).ok_or(UpstreamError::NoSession)?;
+        let fetched = self.items_of(&slot, session, kind).await;
+        let audience = session.map(|session| session.audience());
+        if slot.is_listing && slot.is_closed() && slot.state.known.of(audience).asks_client() {
+            // The upstream asked for a client meanwhile, so the shared result does not count.
+            let own = self.slot(upstream, session).ok_or(UpstreamError::NoSession)?;
+            return self.items_of(&own, session, kind).await;
+        }
+        fetched
+    }
+
+    /// Returns the last list that the upstream gave to a client like this one, before any call.
+    pub(crate) fn last_list(
+        &self,
+        upstream: &Arc<Upstream>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+    ) -> Option<Arc<Listed>> {
+        known_list(&self.upstream_state(upstream), session, kind)
+    }
+
+    async fn items_of(
+        self: &Arc<Self>,
+        slot: &Arc<Slot>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+    ) -> Fetched {
         if let Some(list) = slot.open_connection().and_then(|open| open.cached_list(kind, &self.config)) {
             return Ok(list);
         }
-        let listing = self.listing(&slot, session, kind);
+        let listing = self.listing(slot, session, kind);
         if timeout_at(listing.until, listing.result.wait()).await.is_err() {
             listing.is_missed.store(true, Ordering::SeqCst);
         }
@@ -55,7 +80,8 @@ impl UpstreamPool {
             return result.clone();
         }
         slot.state.known.everybody.set_late(kind, true);
-        let is_starting = !slot.is_connected() && matches!(upstream.transport, Transport::Stdio { .. });
+        let is_starting =
+            !slot.is_connected() && matches!(slot.state.upstream.transport, Transport::Stdio { .. });
         listing.known.clone().ok_or(if is_starting {
             UpstreamError::Starting
         } else {
@@ -84,12 +110,11 @@ impl UpstreamPool {
         session: Option<&Arc<Session>>,
         kind: ListKind,
     ) -> Arc<Listing> {
-        let owner = session.filter(|_| slot.owner().is_some());
         let mut listings = slot.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
         let known = match listings.get(&kind).map(|last| (last, last.result.get())) {
             Some((running, None)) => return running.clone(),
             Some((_, Some(last))) => last.clone().ok(),
-            None => slot.state.known.of(owner.map(|session| session.audience())).list(kind),
+            None => known_list(&slot.state, session, kind),
         };
         // Only a session's home node can notify it of the new list.
         let is_brief = (known.is_some() && session.is_some()) || slot.state.known.everybody.is_late(kind);
@@ -106,7 +131,7 @@ impl UpstreamPool {
         self.lifecycle.tasks.spawn(self.clone().run_listing(
             listing.clone(),
             slot.clone(),
-            owner.cloned(),
+            session.cloned(),
             kind,
         ));
         listing
@@ -127,11 +152,17 @@ impl UpstreamPool {
         self: Arc<Self>,
         listing: Arc<Listing>,
         slot: Arc<Slot>,
-        owner: Option<Arc<Session>>,
+        session: Option<Arc<Session>>,
         kind: ListKind,
     ) {
+        // Overlapping sessions would keep a listing connection for ever, and with it an outdated process.
+        let is_old = |open: &Connection| open.opened_at.elapsed() >= ms(self.config.listing_age_ms_max);
+        if slot.is_listing && slot.disconnect_if(is_old) {
+            // A change between the two connections is announced by neither.
+            listing.is_missed.store(true, Ordering::SeqCst);
+        }
         let attempt = || async {
-            let connection = self.connect(&slot, owner.as_ref()).await?;
+            let connection = self.connect(&slot, session.as_ref()).await?;
             timeout(FETCH_WITHIN, self.fetch_current(&connection, kind))
                 .await
                 .unwrap_or(Err(UpstreamError::TimedOut))
@@ -146,17 +177,19 @@ impl UpstreamPool {
         if result.is_ok() {
             slot.state.known.everybody.set_late(kind, false);
         }
+        // A process that hangs must not keep its lists from later sessions.
+        slot.disconnect_if(|_| slot.is_listing && matches!(result, Err(UpstreamError::TimedOut)));
         let differs = !texts(result.as_deref().ok()).eq(texts(listing.known.as_deref()));
         let _ = listing.result.set(result);
         if differs && listing.is_missed.load(Ordering::SeqCst) {
-            match owner {
-                Some(session) => {
-                    session.notify_client(notification(&kind.changed_method(), None).to_line());
-                }
-                None => self.announce_shared_change(&slot.state.upstream, &kind.changed_method()),
-            }
+            self.announce_change(&slot, &kind.changed_method());
         }
     }
+}
+
+fn known_list(state: &UpstreamState, session: Option<&Arc<Session>>, kind: ListKind) -> Option<Arc<Listed>> {
+    let client = session.filter(|_| state.upstream.session_mode == SessionMode::PerSession);
+    state.known.of(client.map(|session| session.audience())).list(kind)
 }
 
 fn texts(list: Option<&Listed>) -> impl Iterator<Item = &str> {

@@ -4,8 +4,10 @@
 mod backoff;
 mod caller_headers;
 mod connections;
+mod leases;
 mod listing;
 mod relay;
+mod shared_listing;
 mod slot;
 mod trial;
 mod unsolicited;
@@ -13,6 +15,7 @@ mod warm;
 
 pub(crate) use caller_headers::forwardable;
 pub(crate) use connections::UpstreamPool;
+pub(crate) use leases::Leases;
 pub(crate) use relay::{
     Outgoing, answered_number, expose_error, expose_questions, expose_result, notification_out,
     reject_server_request, request_out, server_request_number,

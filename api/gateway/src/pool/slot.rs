@@ -1,5 +1,5 @@
 //! A slot for one connection, which is opened when first needed and reopened after it broke. There is one slot per
-//! session and upstream, or one per node for a shared upstream.
+//! session and upstream, or one per node for a shared upstream. `shared_listing.rs` has slots that serve only lists.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -49,9 +49,12 @@ enum ConnectionState {
 
 pub(crate) struct Slot {
     pub(crate) state: Arc<UpstreamState>,
-    /// The session that owns the slot. Unset for a shared upstream, and for a trial's connection until a session takes
-    /// it over.
+    /// The session that owns the slot. Unset for a shared upstream, for a listing connection, and for a trial's
+    /// connection until a session takes it over.
     owner: OnceLock<Weak<Session>>,
+    /// Whether it holds a shared listing connection.
+    pub(crate) is_listing: bool,
+    has_connected: AtomicBool,
     connection_state: Mutex<ConnectionState>,
     backoff: Mutex<Backoff>,
     pub(crate) listings: Listings,
@@ -72,9 +75,19 @@ pub(crate) struct Slot {
 
 impl Slot {
     pub(crate) fn new(state: Arc<UpstreamState>, stop: &CancellationToken) -> Arc<Self> {
+        Self::build(state, stop, false)
+    }
+
+    pub(super) fn for_listing(state: Arc<UpstreamState>, stop: &CancellationToken) -> Arc<Self> {
+        Self::build(state, stop, true)
+    }
+
+    fn build(state: Arc<UpstreamState>, stop: &CancellationToken, is_listing: bool) -> Arc<Self> {
         Arc::new(Self {
             state,
+            is_listing,
             owner: OnceLock::new(),
+            has_connected: AtomicBool::new(false),
             connection_state: Mutex::default(),
             backoff: Mutex::default(),
             listings: Listings::default(),
@@ -98,8 +111,13 @@ impl Slot {
         self.owner.get()
     }
 
+    /// Whether a connection was ever opened or tried.
+    pub(crate) fn has_connected(&self) -> bool {
+        self.has_connected.load(Ordering::Relaxed)
+    }
+
     /// Returns a working connection. If there is none, it is opened once for all waiting callers. `opened` gets each
-    /// new connection and its unsolicited messages.
+    /// new connection and its unsolicited messages, and completes before those callers continue.
     pub(crate) async fn connection<F>(
         self: &Arc<Self>,
         connector: &Connector,
@@ -107,7 +125,7 @@ impl Slot {
         opened: F,
     ) -> Result<Arc<Connection>, UpstreamError>
     where
-        F: FnOnce(Arc<Connection>, mpsc::Receiver<Message>) + Send + 'static,
+        F: FnOnce(Arc<Connection>, mpsc::Receiver<Message>) -> BoxFuture<'static, ()> + Send + 'static,
     {
         let opening = {
             let mut connection_state = lock(&self.connection_state);
@@ -119,6 +137,7 @@ impl Slot {
                         return Err(UpstreamError::Closed);
                     }
                     lock(&self.backoff).check()?;
+                    self.has_connected.store(true, Ordering::Relaxed);
                     let opening = self.open(connector.clone(), initialize.clone(), opened).boxed().shared();
                     connector.tasks.spawn(opening.clone());
                     *connection_state = ConnectionState::Opening(opening.clone());
@@ -137,7 +156,7 @@ impl Slot {
         opened: F,
     ) -> impl Future<Output = Result<Arc<Connection>, UpstreamError>> + Send + use<F>
     where
-        F: FnOnce(Arc<Connection>, mpsc::Receiver<Message>) + Send + 'static,
+        F: FnOnce(Arc<Connection>, mpsc::Receiver<Message>) -> BoxFuture<'static, ()> + Send + 'static,
     {
         let (slot, state, closed) = (Arc::downgrade(self), self.state.clone(), self.closed.clone());
         async move {
@@ -157,7 +176,8 @@ impl Slot {
             match made {
                 Ok((connection, unsolicited)) => {
                     *lock(&slot.connection_state) = ConnectionState::Open(connection.clone());
-                    opened(connection.clone(), unsolicited);
+                    drop(slot);
+                    opened(connection.clone(), unsolicited).await;
                     Ok(connection)
                 }
                 Err(error) => {
@@ -174,6 +194,21 @@ impl Slot {
             ConnectionState::Open(connection) if connection.is_usable() => Some(connection.clone()),
             ConnectionState::Empty | ConnectionState::Opening(_) | ConnectionState::Open(_) => None,
         }
+    }
+
+    /// Releases the open connection if `is_due`, so that the next request opens another. Requests in flight continue.
+    /// Returns whether it did.
+    pub(crate) fn disconnect_if(&self, is_due: impl FnOnce(&Connection) -> bool) -> bool {
+        let mut connection_state = lock(&self.connection_state);
+        let is_due = matches!(&*connection_state, ConnectionState::Open(connection) if is_due(connection));
+        if is_due {
+            *connection_state = ConnectionState::Empty;
+        }
+        is_due
+    }
+
+    pub(crate) fn reset_backoff(&self) {
+        lock(&self.backoff).record(None);
     }
 
     /// Whether there is an open connection, even if the upstream has lost its session.
@@ -242,6 +277,10 @@ impl Slot {
 
     pub(crate) fn close(&self) {
         self.closed.cancel();
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.closed.is_cancelled()
     }
 }
 

@@ -52,12 +52,15 @@ impl UpstreamPool {
         }
     }
 
-    /// Returns the connection of a trial for a session whose client has no capabilities. An upstream learns the
-    /// capabilities of its client when it is connected to, and the trial stated none. The connection's protocol version
-    /// may be newer than the client's, as with shared upstreams.
+    /// Whether a trial has left a connection that `session` can take over.
+    pub(super) fn has_trial_for(&self, upstream: &Upstream, session: &Session) -> bool {
+        let has_trial = self.lock().trials.contains_key(&upstream_key(upstream));
+        has_trial && suits_trial(upstream, session)
+    }
+
+    /// Returns the connection of a trial, if there is one that suits `session`.
     pub(crate) fn take_trial_slot(&self, upstream: &Arc<Upstream>, session: &Session) -> Option<Arc<Slot>> {
-        let capabilities = RawObject::of(&session.capabilities)?;
-        if capabilities.names().next().is_some() || upstream.is_personal() || session.is_implied() {
+        if !suits_trial(upstream, session) {
             return None;
         }
         let trial = self.lock().trials.remove(&upstream_key(upstream))?;
@@ -67,4 +70,12 @@ impl UpstreamPool {
         trial.close();
         None
     }
+}
+
+/// Whether the session's client has no capabilities. An upstream learns the capabilities of its client when it is
+/// connected to, and the trial stated none. The connection's protocol version may be newer than the client's, as with
+/// shared upstreams.
+fn suits_trial(upstream: &Upstream, session: &Session) -> bool {
+    let has_none = RawObject::of(&session.capabilities).is_some_and(|all| all.names().next().is_none());
+    has_none && !upstream.is_personal() && !session.is_implied()
 }

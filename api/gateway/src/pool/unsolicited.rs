@@ -25,7 +25,7 @@ pub(crate) async fn handle_unsolicited(
     connection: Weak<Connection>,
     mut unsolicited: mpsc::Receiver<Message>,
 ) {
-    restore_client_state(&pool, &slot, &connection).await;
+    send_subscriptions(&pool, &slot, &connection).await;
     let Some(closed) = connection.upgrade().map(|connection| connection.closed()) else { return };
     let mut messages = pin!(poll_fn(|context| unsolicited.poll_recv(context)).take_until(closed));
     while let Some(message) = messages.next().await {
@@ -59,20 +59,21 @@ async fn resume_subscriptions(pool: &Arc<UpstreamPool>, slot: &Weak<Slot>, conne
     }
 }
 
-/// Sends the session's log level and subscriptions over a new connection.
-pub(crate) async fn restore_client_state(
-    pool: &UpstreamPool,
-    slot: &Weak<Slot>,
-    connection: &Weak<Connection>,
-) {
-    let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
-    let Some(session) = slot.owner().and_then(Weak::upgrade) else { return };
-    let within = ms(pool.config.list_ms_max);
-    if let Some(level) = session.log_level().filter(|_| connection.offers.logging) {
+/// Sends the session's log level over a new connection.
+pub(crate) async fn send_log_level(pool: &UpstreamPool, slot: &Weak<Slot>, connection: &Connection) {
+    let level = slot.upgrade().and_then(|slot| slot.owner()?.upgrade()?.log_level());
+    if let Some(level) = level.filter(|_| connection.offers.logging) {
         let params = RawObject::default().with("level", level);
-        // An upstream that does not answer must not delay its other messages.
-        let _ = timeout(within, connection.ask("logging/setLevel", params.to_raw())).await;
+        // An upstream that does not answer must still get its calls.
+        let _ =
+            timeout(ms(pool.config.list_ms_max), connection.ask("logging/setLevel", params.to_raw())).await;
     }
+}
+
+/// Sends the session's subscriptions over a new connection.
+async fn send_subscriptions(pool: &UpstreamPool, slot: &Weak<Slot>, connection: &Weak<Connection>) {
+    let (Some(slot), Some(connection)) = (slot.upgrade(), connection.upgrade()) else { return };
+    let within = ms(pool.config.list_ms_max);
     for uri in slot.subscriptions() {
         let params = RawObject::default().with("uri", string(&uri));
         let subscribed = timeout(within, connection.ask("resources/subscribe", params.to_raw())).await;
@@ -104,13 +105,16 @@ async fn handle_message(
     let Some(message) = without_data(slot.may_be_masked(&message), connection, message).await else { return };
     let asks_for_roots = message.method() == "roots/list";
     let outgoing = match &message.kind {
+        Kind::Request { method, .. } if slot.is_listing && method != "ping" => {
+            return pool.stop_sharing(slot, connection);
+        }
         Kind::Request { .. } => request_out(session, connection, message, None).await,
         Kind::Notification { method } if session.is_none() => {
             let changed = ListKind::changed_by(method);
             changed.iter().for_each(|kind| connection.drop_cached_list(*kind));
             // INVARIANT: P2 (a call of any tenant may have changed the list).
             if !changed.is_empty() && all_sealed(pool, &slot.active()).await {
-                pool.announce_shared_change(&connection.upstream, method);
+                pool.announce_change(slot, method);
             }
             None
         }
@@ -166,6 +170,17 @@ async fn all_sealed(pool: &UpstreamPool, active: &[ActiveCall]) -> bool {
 }
 
 impl UpstreamPool {
+    /// Announces a changed list to the sessions that get it from `slot`.
+    pub(super) fn announce_change(&self, slot: &Arc<Slot>, method: &str) {
+        let sessions = match slot.owner() {
+            Some(owner) => owner.upgrade().into_iter().collect(),
+            None if slot.is_listing => self.sessions_listing_on(slot),
+            None => return self.announce_shared_change(&slot.state.upstream, method),
+        };
+        let line = notification(method, None).to_line();
+        sessions.iter().for_each(|session| session.notify_client(line.clone()));
+    }
+
     /// Announces changed lists of a shared upstream to every session that may use it. The notification is written by
     /// the gateway, because the upstream's own may contain data of one of its callers.
     /// INVARIANT: P7

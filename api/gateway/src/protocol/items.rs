@@ -204,9 +204,7 @@ pub(crate) async fn fetch(
     config: &Config,
 ) -> Result<Arc<Listed>, UpstreamError> {
     if !connection.offers(kind) {
-        let none = Arc::<Listed>::default();
-        connection.keep_list(kind, &none);
-        return Ok(none);
+        return Ok(connection.keep_list(kind, Listed::default()));
     }
     if let Some(list) = connection.cached_list(kind, config) {
         return Ok(list);
@@ -257,9 +255,7 @@ pub(crate) async fn fetch(
     } else {
         OPERATIONS_NAMED_MAX
     });
-    let list = Arc::new(list);
-    connection.keep_list(kind, &list);
-    Ok(list)
+    Ok(connection.keep_list(kind, list))
 }
 
 #[cfg(test)]

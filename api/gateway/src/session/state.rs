@@ -6,14 +6,15 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use only1mcp_domain::ids::{McpSessionId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{Digest, McpSessionId, TenantId, UpstreamId};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
+use crate::crypto::digest_of;
 use crate::json::{Line, notification};
-use crate::pool::Slot;
+use crate::pool::{Leases, Slot};
 use crate::ports::{CallerInfo, SessionPermit};
 use crate::protocol::{ListKind, Version};
 use crate::session::stateful::Stateful;
@@ -69,10 +70,13 @@ pub(crate) struct Session {
     pub(crate) version: Version,
     /// The client's capabilities as it stated them. Upstreams of this session receive the same.
     pub(crate) capabilities: Box<RawValue>,
+    /// `None` if the client has no capabilities.
+    capabilities_digest: Option<Digest>,
     pub(crate) expires_at_ms: u64,
     /// 0 at its first home. It is the upper half of the numbers of streams and requests, so no two homes give the same.
     pub(crate) generation: u32,
     pub(crate) stateful: Stateful,
+    pub(crate) leases: Leases,
     pub(crate) listeners: Listeners,
     pub(crate) tasks: SessionTasks,
     /// The stream for messages that belong to no request. The client reads it by GET.
@@ -99,7 +103,7 @@ struct Notified {
 
 impl Session {
     pub(crate) fn audience(&self) -> Audience<'_> {
-        Audience { tenant: &self.caller.tenant, capabilities: self.capabilities.get() }
+        Audience { tenant: &self.caller.tenant, capabilities: self.capabilities_digest }
     }
 
     pub(crate) fn new(
@@ -115,10 +119,13 @@ impl Session {
             id: token.session,
             caller,
             version: token.version,
+            capabilities_digest: (capabilities.get() != "{}")
+                .then(|| digest_of(capabilities.get().as_bytes())),
             capabilities,
             expires_at_ms: token.expires_at_ms,
             generation,
             stateful: Stateful::default(),
+            leases: Leases::default(),
             listeners: Listeners::default(),
             tasks: SessionTasks::default(),
             stream: EventLog::new(first, Bounds::of_session(config)),
@@ -246,6 +253,11 @@ impl Session {
         slot
     }
 
+    /// Whether the session has opened, or tried to open, a connection of its own to the upstream.
+    pub(crate) fn has_connected(&self, key: &(TenantId, UpstreamId), fits: impl Fn(&Slot) -> bool) -> bool {
+        self.lock().slots.get(key).is_some_and(|slot| slot.has_connected() && fits(slot))
+    }
+
     pub(crate) fn slots(&self) -> Vec<Arc<Slot>> {
         self.lock().slots.values().cloned().collect()
     }
@@ -326,6 +338,7 @@ impl Session {
     pub(crate) fn close(&self) {
         self.closed.cancel();
         self.retire();
+        self.leases.retain(|_| false);
         let mut parts = self.lock();
         for (_, slot) in parts.slots.drain() {
             slot.close();

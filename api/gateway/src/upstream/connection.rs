@@ -208,12 +208,14 @@ impl Connection {
         self.lists().get(&kind).filter(|cached| cached.at.elapsed() < ttl).map(|cached| cached.list.clone())
     }
 
-    pub(crate) fn keep_list(&self, kind: ListKind, list: &Arc<Listed>) {
+    pub(crate) fn keep_list(&self, kind: ListKind, list: Listed) -> Arc<Listed> {
+        let list = self.state.lists.intern(list);
         self.lists().insert(kind, Cached { at: Instant::now(), list: list.clone() });
-        self.state.record_list(kind, list);
+        self.state.record_list(kind, &list);
         if !self.is_used.load(Ordering::Relaxed) {
             self.known.set_list(kind, list.clone());
         }
+        list
     }
 
     pub(crate) fn drop_cached_list(&self, kind: ListKind) {

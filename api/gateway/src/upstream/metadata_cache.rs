@@ -7,17 +7,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use only1mcp_domain::ids::{Digest, TenantId};
 use tokio::time::Instant;
 
-use crate::crypto::digest_of;
 use crate::protocol::{ListKind, Listed};
 
+/// Beyond this number, the audiences without a connection are dropped.
 const AUDIENCES_MAX: usize = 64;
 
 /// Identifies the sessions that may share cached metadata.
 #[derive(Clone, Copy)]
 pub(crate) struct Audience<'a> {
     pub(crate) tenant: &'a TenantId,
-    /// The client's capabilities, as JSON.
-    pub(crate) capabilities: &'a str,
+    /// The digest of the client's capabilities as it stated them. `None` if it has none.
+    pub(crate) capabilities: Option<Digest>,
 }
 
 #[derive(Default)]
@@ -38,13 +38,14 @@ impl Audiences {
         if self.is_personal {
             return Arc::default();
         }
-        let Some(owner) = owner.filter(|owner| owner.capabilities != "{}") else {
+        let Some(Audience { tenant, capabilities: Some(capabilities) }) = owner else {
             return self.everybody.clone();
         };
-        let key = (owner.tenant.clone(), digest_of(owner.capabilities.as_bytes()));
+        let key = (tenant.clone(), capabilities);
         let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
         if others.len() >= AUDIENCES_MAX && !others.contains_key(&key) {
-            others.clear();
+            // A listing connection fills its cache only once, for all later sessions.
+            others.retain(|_, cache| Arc::strong_count(cache) > 1);
         }
         let new =
             || Arc::new(MetadataCache { cached: Mutex::default(), fallback: Some(self.everybody.clone()) });
@@ -66,6 +67,7 @@ struct CachedMetadata {
     /// Empty if it has none.
     instructions: Option<Arc<str>>,
     first_needed: Option<Instant>,
+    asks_client: bool,
 }
 
 impl MetadataCache {
@@ -92,6 +94,15 @@ impl MetadataCache {
         } else {
             late.remove(&kind)
         };
+    }
+
+    /// Whether the upstream sends requests to such a client before any call. Its lists may depend on the answers.
+    pub(crate) fn asks_client(&self) -> bool {
+        self.lock().asks_client
+    }
+
+    pub(crate) fn set_asks_client(&self) {
+        self.lock().asks_client = true;
     }
 
     pub(crate) fn instructions(&self) -> Option<Arc<str>> {

@@ -15,6 +15,7 @@ mod id_scanner;
 mod ids;
 mod lines;
 mod link;
+mod list_store;
 mod listen;
 mod metadata_cache;
 mod modern;

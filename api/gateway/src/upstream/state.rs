@@ -14,6 +14,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::protocol::{ListKind, Listed};
 use crate::upstream::UpstreamError;
+use crate::upstream::list_store::ListStore;
 use crate::upstream::metadata_cache::Audiences;
 use crate::upstream::spare::Spare;
 
@@ -59,6 +60,7 @@ struct HealthRecord {
 pub(crate) struct UpstreamState {
     pub(crate) upstream: Arc<Upstream>,
     pub(crate) known: Audiences,
+    pub(super) lists: ListStore,
     pub(super) spare: Spare,
     pub(super) document: super::openapi::Document,
     /// Held while changed tools are reported.
@@ -87,6 +89,7 @@ impl UpstreamState {
             upstream,
             document: Default::default(),
             reviewing: Arc::default(),
+            lists: ListStore::default(),
             spare: Spare::default(),
             permits,
             concurrency,
