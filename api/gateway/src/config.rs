@@ -25,6 +25,9 @@ pub struct Config {
     pub connect_ms_max: u64,
     /// The same for an upstream that is a process. Launchers such as `npx` and `uvx` download the server first.
     pub process_start_ms_max: u64,
+    /// How long a new connection waits for the upstream's listening stream. Some servers send no headers before the first
+    /// event.
+    pub listen_ms_max: u64,
     /// An upstream session with subscriptions that is lost after at least this time is reopened immediately. One that
     /// is lost sooner is reopened only when a request needs it.
     pub session_reopen_ms_min: u64,
@@ -101,6 +104,7 @@ impl Default for Config {
             instructions_ms_max: 2_000,
             connect_ms_max: 10_000,
             process_start_ms_max: 120_000,
+            listen_ms_max: 500,
             session_reopen_ms_min: 10_000,
             permit_wait_ms_max: 2_000,
             session_idle_ms: 30 * 60_000,

@@ -75,6 +75,25 @@ async fn session_deleted_on_one_node_ends_on_all() {
     assert_eq!(status_of(&home.at(&cluster.mcp_url(2)), "ping").await, 404);
 }
 
+/// All of them share one HTTP/2 connection between the two nodes, which also carries other requests.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_over_a_thousand_streams_are_forwarded_to_one_home() {
+    const SESSIONS: usize = 1_100;
+    let mut cluster = Cluster::start(25).await;
+    cluster.kill(1);
+    let path = cluster.path("node-1.yaml");
+    let mut config: serde_json::Value = serde_norway::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+    config["http"]["sessions_per_principal_max"] = json!(2 * SESSIONS);
+    std::fs::write(&path, config.to_string()).unwrap();
+    cluster.restart(1).await;
+    let (key, mut streams) = (cluster.key("admin"), Vec::new());
+    for _ in 0..SESSIONS {
+        streams.push(cluster.client(1, &key).await.at(&cluster.mcp_url(2)).listen().await);
+    }
+    let mut client = cluster.client(1, &key).await.at(&cluster.mcp_url(2));
+    assert_eq!(client.call("demo__echo", json!({"text": "x"})).await.text(), Some("x"));
+}
+
 pub async fn session_is_usable_only_by_its_owner(cluster: &Cluster) {
     let own = cluster.client(1, &cluster.key("developer")).await;
     let other_tenant = cluster.file["tenants"][1]["keys"]["developer"].as_str().unwrap().to_owned();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use http::HeaderMap;
 use tokio::sync::mpsc;
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 use tokio_util::task::TaskTracker;
 
 use crate::json::{Line, Message, RawObject};
@@ -83,11 +83,16 @@ impl HttpLink {
     }
 
     /// Reads the upstream's unsolicited messages in the background, and ends its session when the connection closes.
-    pub(crate) fn listen_in_background(&self, unsolicited: mpsc::Sender<Message>) {
-        let (wire, closed) = (self.wire.clone(), self.closed.clone());
+    /// The future resolves when the upstream has opened or refused the stream, or the connection closes.
+    pub(crate) fn listen_in_background(
+        &self,
+        unsolicited: mpsc::Sender<Message>,
+    ) -> WaitForCancellationFutureOwned {
+        let (wire, closed, tried) = (self.wire.clone(), self.closed.clone(), self.closed.child_token());
+        let outcome = tried.clone().cancelled_owned();
         self.tasks.spawn(async move {
             tokio::select! {
-                () = listen(&wire, unsolicited) => closed.cancelled().await,
+                () = listen(&wire, unsolicited, tried) => closed.cancelled().await,
                 () = closed.cancelled() => {}
             }
             let is_kept = wire.keeps_session.load(std::sync::atomic::Ordering::Relaxed);
@@ -95,5 +100,6 @@ impl HttpLink {
                 let _ = tokio::time::timeout(DELETE_WITHIN, wire.delete()).await;
             }
         });
+        outcome
     }
 }

@@ -153,7 +153,9 @@ impl StartedLink {
         if let Link::Http(http) = &link
             && initialize.resumed.is_none()
         {
-            http.listen_in_background(self.link_context.unsolicited);
+            // Servers drop what they would send on this stream before it is open, such as the first call's questions.
+            let listening = http.listen_in_background(self.link_context.unsolicited);
+            let _ = timeout(ms(connector.config.listen_ms_max), listening).await;
         }
         Ok(ReadyLink { link, offers, received: self.received, closed: self.guard.disarm() })
     }

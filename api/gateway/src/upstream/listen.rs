@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use http::StatusCode;
 use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
 
 use crate::json::Message;
 use crate::upstream::UpstreamError;
@@ -18,11 +19,14 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
 
 /// Listens until the upstream refuses the stream. A refusal means that it offers none, and says nothing about its other
 /// requests. If there was a stream before, the upstream may have lost the session, and this is checked.
-pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>) {
+/// `tried` is cancelled when the first attempt has an outcome.
+pub(crate) async fn listen(wire: &Wire, unsolicited: mpsc::Sender<Message>, tried: CancellationToken) {
     let (mut last_event_id, mut has_listened) = (None::<String>, false);
     let (mut retry, mut wait) = (RETRY_AFTER, RETRY_AFTER);
     loop {
-        match wire.get(last_event_id.as_deref()).await {
+        let response = wire.get(last_event_id.as_deref()).await;
+        tried.cancel();
+        match response {
             Ok(response) if response.status() == StatusCode::OK && is_event_stream(&response) => {
                 has_listened = true;
                 let mut events = SseBody::new(response, wire.message_bytes_max);

@@ -71,7 +71,8 @@ async fn an_outage_does_not_send_a_call_to_another_upstream() {
         false => asked.is("tools/list").then(|| asked.answer(&json!({"tools": tools}))),
     })
     .await;
-    let world = World::new(vec![http("board", board.addr), http("chart", chart.addr)]).await;
+    let upstreams = vec![http("board", board.addr), http("chart", chart.addr)];
+    let world = World::with(1, upstreams, |config| config.list_ttl_unannounced_ms = 0).await;
     assert_eq!(host(&world).await.names("tools/list", "tools").await.len(), 4);
     is_down.store(true, Ordering::SeqCst);
     assert_eq!(refusal(&host(&world).await.call(1, "refresh", json!({})).await), "upstream_unknown");

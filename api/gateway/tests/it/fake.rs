@@ -416,7 +416,8 @@ impl SessionControl for Fake {
 
 impl UpstreamDirectory for Fake {
     fn upstreams(&self, tenant: &TenantId) -> Vec<Arc<Upstream>> {
-        if tenant.as_str() == "acme" { self.upstreams.lock().unwrap().clone() } else { Vec::new() }
+        let is_usable = |upstream: &&Arc<Upstream>| tenant.as_str() == "acme" || upstream.tenant.is_system();
+        self.upstreams.lock().unwrap().iter().filter(is_usable).cloned().collect()
     }
 
     fn upstream(&self, tenant: &TenantId, id: &UpstreamId) -> Option<Arc<Upstream>> {
@@ -440,7 +441,7 @@ impl UpstreamDirectory for Fake {
 
 impl UpstreamAccess for Fake {
     fn upstream_token(&self, _: TokenRequest) -> BoxFuture<'_, Result<Option<String>, NoToken>> {
-        panic!("the tests of nodes cover tokens")
+        Box::pin(async { Ok(Some("token".to_owned())) })
     }
 
     fn identity_token(&self, caller: &CallerInfo, _: &Upstream) -> Option<String> {

@@ -30,7 +30,7 @@ async fn custom_notification_reaches_only_admitted_upstreams() {
     let upstreams = vec![http("listed", listed.addr), shared(http("all", all.addr)), http("used", used.addr)];
     let world = World::new(upstreams).await;
     let (client, neighbour) = (world.ann().await, world.ann().await);
-    // Opens a connection to `listed`, on which no call is admitted.
+    // Opens a listing connection to `listed`, on which no call is admitted.
     client.ask(1, "tools/list", json!({})).await;
     assert_eq!(notify(&client, &note("too early")).await, 202);
     client.call(2, "all__t", json!({})).await;

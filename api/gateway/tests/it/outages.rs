@@ -50,8 +50,8 @@ async fn refused_request_does_not_affect_other_clients() {
         }
         assert_eq!(
             upstream.begun(),
-            3,
-            "{name}: not one session for each client and one for the shared upstream"
+            4,
+            "{name}: not one session for each client, one for lists and one for the shared upstream"
         );
     }
 }
@@ -94,7 +94,8 @@ async fn upstream_without_a_listening_stream_answers_calls() {
         for id in 1..=3 {
             assert!(client.call(id, "up__t", json!({})).await.get("result").is_some(), "{code}");
         }
-        assert_eq!((upstream.begun(), asked()), (1, 1), "{code}");
+        crate::world::until("the second stream's refusal", || asked() >= 2).await;
+        assert_eq!((upstream.begun(), asked()), (2, 2), "{code}: one session for lists, one for calls");
         world.shutdown().await;
     }
 }

@@ -185,7 +185,10 @@ async fn closed_session_ends_its_starting_program() {
     std::fs::create_dir_all(&directory).unwrap();
     let pid = directory.join("pid");
     let start = format!("echo $$ > {}; sleep 60", pid.display());
-    let world = World::with(1, vec![program(&start, "")], |config| config.list_ms_max = 100).await;
+    let world = World::with(1, vec![program(&start, "")], |config| {
+        (config.list_ms_max, config.listing_idle_ms) = (100, 0);
+    })
+    .await;
     let client = world.ann().await;
     client.ask(1, "tools/list", json!({})).await;
     let read = || std::fs::read_to_string(&pid).ok()?.trim().parse::<u32>().ok();

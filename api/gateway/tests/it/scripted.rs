@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use http::StatusCode;
 use http_body_util::BodyExt as _;
 use serde_json::{Value, json};
-use tokio::sync::broadcast;
+use tokio::sync::{broadcast, watch};
 
 type Script = dyn Fn(Value) -> BoxFuture<'static, Response> + Send + Sync;
 
@@ -28,6 +28,8 @@ pub struct Scripted {
     /// The messages for the clients' listening streams.
     pub said: broadcast::Sender<String>,
     pub listens: Arc<AtomicBool>,
+    /// Requests for the listening stream wait while this is set.
+    pub holds_stream: watch::Sender<bool>,
 }
 
 pub fn json_body(text: impl Into<String>) -> Response {
@@ -59,6 +61,7 @@ impl Scripted {
             capabilities: Arc::new(Mutex::new(json!({"tools": {}, "resources": {}, "prompts": {}}))),
             said: broadcast::Sender::new(64),
             listens: Arc::default(),
+            holds_stream: watch::Sender::new(false),
         };
         let (this, script) = (scripted.clone(), Arc::new(script) as Arc<Script>);
         let app = axum::Router::new().fallback(move |request: Request| {
@@ -81,6 +84,7 @@ impl Scripted {
             return status(204);
         }
         if parts.method == "GET" {
+            let _ = self.holds_stream.subscribe().wait_for(|holds| !holds).await;
             return match parts.headers.get("last-event-id") {
                 Some(last) => script(json!({"method": "resume", "last": last.to_str().unwrap()})).await,
                 None if self.listens.load(Ordering::SeqCst) => {

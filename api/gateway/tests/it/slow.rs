@@ -33,7 +33,7 @@ async fn a_list_over_fifty_upstreams_does_not_wait_for_one() {
     let quick = always(json!({"tools": [{"name": "t", "inputSchema": {"type": "object"}}]})).await;
     let upstreams = (1..50).map(|n| http(&format!("up{n}"), quick.addr)).chain([http("slow", slow.addr)]);
     let world = World::with(1, upstreams.collect(), |config| {
-        (config.list_ms_max, config.known_list_ms_max) = (600_000, 10)
+        (config.list_ms_max, config.known_list_ms_max, config.list_ttl_unannounced_ms) = (600_000, 10, 0)
     })
     .await;
     let first = world.ann().await.names("tools/list", "tools").await;

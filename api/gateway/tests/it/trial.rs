@@ -87,10 +87,11 @@ async fn first_suitable_client_takes_over_the_trials_connection() {
     };
     probe(&world, http("up", addr)).await.tools.unwrap();
     use_it(json!({"sampling": {}})).await;
-    assert_eq!(sessions(), 2, "a client with capabilities got the trial's connection");
+    // Other clients need one connection for their lists and one for their calls.
+    assert_eq!(sessions(), 3, "a client with capabilities got the trial's connection");
     use_it(json!({})).await;
-    assert_eq!(sessions(), 2);
+    assert_eq!(sessions(), 3);
     use_it(json!({})).await;
-    assert_eq!(sessions(), 3, "two clients got the trial's connection");
+    assert_eq!(sessions(), 5, "two clients got the trial's connection");
     world.shutdown().await;
 }

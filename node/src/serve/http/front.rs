@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use only1mcp_ports::{DeferredRoutes, Threads};
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -54,6 +55,9 @@ impl Front {
             threads.clone(),
         );
         let mut limits = tls::HttpLimits { drain_ms_max: config.shutdown_ms, ..tls::HttpLimits::default() };
+        // Each session may keep a connection busy with its stream, which must leave room for requests.
+        limits.connections_max =
+            limits.connections_max.saturating_add(config.http.sessions_max).min(Semaphore::MAX_PERMITS);
         if let Some(idle_ms) = config.http.idle_timeout_ms {
             limits.headers_ms_max = idle_ms.get().into();
         }

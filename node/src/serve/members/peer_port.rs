@@ -20,6 +20,7 @@ use crate::tls::{
     self, AcceptLimits, CertificateStore, ClientCertificate, ConnectionInfo, Incoming, ServerTls,
 };
 
+/// The concurrent requests of one peer, in addition to the streams of sessions that it forwards.
 const STREAMS_MAX: u32 = 1_024;
 
 pub fn accept(
@@ -51,7 +52,9 @@ pub async fn serve(
         routes = routes.add_service(InterceptedService::new(ListedServer::new(admissions), identify));
     }
     let routes = only1mcp_ports::peer_port(routes.into_axum_router(), threads.clone());
-    let limits = tls::HttpLimits { streams_max: STREAMS_MAX, ..tls::HttpLimits::default() };
+    // Forwarded streams share their connection with proposals, and last as long as their sessions.
+    let streams_max = STREAMS_MAX.saturating_add(u32::try_from(config.http.sessions_max).unwrap_or(u32::MAX));
+    let limits = tls::HttpLimits { streams_max, ..tls::HttpLimits::default() };
     tasks.spawn(tls::serve_http(incoming, routes, limits, stop.clone()));
     Ok(())
 }
