@@ -118,3 +118,22 @@ impl MetadataCache {
         self.lock().instructions = Some(text.into());
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_audiences_without_a_connection_are_dropped_beyond_audiences_max() {
+        let (audiences, tenant) = (Audiences::default(), TenantId::new("acme").unwrap());
+        let of = |number: usize| {
+            let capabilities = Some(crate::crypto::digest_of(&number.to_be_bytes()));
+            audiences.of(Some(Audience { tenant: &tenant, capabilities }))
+        };
+        let _connected = of(0);
+        (0..AUDIENCES_MAX).for_each(|number| of(number).set_asks_client());
+        assert!(of(1).asks_client());
+        of(AUDIENCES_MAX);
+        assert!(of(0).asks_client() && !of(1).asks_client());
+    }
+}
