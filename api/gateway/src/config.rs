@@ -25,6 +25,9 @@ pub struct Config {
     pub connect_ms_max: u64,
     /// The same for an upstream that is a process. Launchers such as `npx` and `uvx` download the server first.
     pub process_start_ms_max: u64,
+    /// How long a new connection waits for the upstream's listening stream. Some servers send no headers before the first
+    /// event.
+    pub listen_ms_max: u64,
     /// An upstream session with subscriptions that is lost after at least this time is reopened immediately. One that
     /// is lost sooner is reopened only when a request needs it.
     pub session_reopen_ms_min: u64,
@@ -47,6 +50,12 @@ pub struct Config {
     pub list_ttl_ms: u64,
     /// The same if it does not announce them.
     pub list_ttl_unannounced_ms: u64,
+    /// How long a shared listing connection stays open after its last session has ended or connected.
+    pub listing_idle_ms: u64,
+    /// The most listing connections without a session, for one upstream and tenant.
+    pub idle_listings_max: usize,
+    /// A list request replaces a listing connection of this age, so that an updated server is noticed.
+    pub listing_age_ms_max: u64,
     /// How often a comment is sent on an idle event stream.
     pub keep_alive_ms: u64,
     /// A response that takes longer becomes an event stream, which can be kept alive.
@@ -95,6 +104,7 @@ impl Default for Config {
             instructions_ms_max: 2_000,
             connect_ms_max: 10_000,
             process_start_ms_max: 120_000,
+            listen_ms_max: 500,
             session_reopen_ms_min: 10_000,
             permit_wait_ms_max: 2_000,
             session_idle_ms: 30 * 60_000,
@@ -108,6 +118,9 @@ impl Default for Config {
             list_items_max: 10_000,
             list_ttl_ms: 60_000,
             list_ttl_unannounced_ms: 5_000,
+            listing_idle_ms: 60_000,
+            idle_listings_max: 4,
+            listing_age_ms_max: 10 * 60_000,
             keep_alive_ms: 15_000,
             stream_after_ms: 10_000,
             stream_unread_events_max: 1_024,
