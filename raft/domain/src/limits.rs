@@ -1,6 +1,10 @@
 //! All bounds of the product. Whatever exceeds a bound is refused clearly, and nothing grows without one. Each constant
 //! has a test on both sides, named after it.
 
+mod raised;
+
+pub use raised::*;
+
 /// Slug identifiers (tenants, upstreams), in bytes.
 pub const SLUG_BYTES_MAX: usize = 32;
 /// Other identifiers, in bytes.
@@ -26,11 +30,7 @@ pub const ROLE_PATHS_MAX: usize = 256;
 /// In a cluster restored from a backup, node ids start above the next multiple of this. The old cluster may have
 /// registered nodes after the backup.
 pub const EPOCH_NODE_IDS: u64 = 1_000;
-/// Roles of one tenant.
-pub const ROLES_PER_TENANT_MAX: usize = 20_000;
-/// Grants one principal holds.
-pub const GRANTS_PER_PRINCIPAL_MAX: usize = 64;
-/// API keys one principal holds, revoked ones not counted.
+/// API keys of one principal, without revoked ones and, from [`FEATURE_LEVEL_GROWTH`], expired ones.
 pub const KEYS_PER_PRINCIPAL_MAX: usize = 32;
 /// Identity providers of a tenant.
 pub const PROVIDERS_PER_TENANT_MAX: usize = 32;
@@ -61,8 +61,7 @@ pub const BACKUP_CODES_MAX: u32 = 20;
 pub const RUN_AS_MS_MAX: u64 = 4 * 3_600_000;
 /// A document within a record, such as SAML metadata or certificates, in bytes.
 pub const DOCUMENT_BYTES_MAX: usize = 40 << 10;
-/// Groups that SCIM keeps in a tenant, and of one user.
-pub const SCIM_GROUPS_PER_TENANT_MAX: usize = 10_000;
+/// SCIM groups of one user.
 pub const SCIM_GROUPS_PER_PERSON_MAX: usize = 1_000;
 /// How long a login's id is kept at least, even after it ends. This makes a provider's assertion single-use, so
 /// assertions must expire sooner.
@@ -75,28 +74,13 @@ pub const TOKEN_CLAIMS_MAX: usize = 16;
 pub const ISSUER_KEYS_BYTES_MAX: usize = 16 << 10;
 /// A token of another issuer, in bytes.
 pub const TOKEN_BYTES_MAX: usize = 32 << 10;
-/// Principals of one tenant.
-pub const PRINCIPALS_PER_TENANT_MAX: usize = 100_000;
 /// Tenants of one cluster.
 pub const TENANTS_MAX: usize = 10_000;
-/// Tool restrictions of one tenant, and, on their own, explicit denies.
-pub const RULES_PER_TENANT_MAX: usize = 1_000;
-/// Upstreams of one tenant.
-pub const UPSTREAMS_PER_TENANT_MAX: usize = 500;
-/// Budgets of one tenant.
-pub const BUDGETS_PER_TENANT_MAX: usize = 1_000;
 /// The highest amount of a budget, in units of its measure: a billion dollars in pico-USD, with headroom for sums and
 /// products.
 pub const BUDGET_AMOUNT_MAX: i128 = 1_000_000_000 * 1_000_000_000_000;
 /// The subject of an account, in bytes. A longer one is replaced by its beginning and a digest.
 pub const SUBJECT_BYTES_MAX: usize = 160;
-/// Accounts of the ledger at one time.
-pub const ACCOUNTS_MAX: usize = 1_000_000;
-/// Accounts of one tenant.
-pub const ACCOUNTS_PER_TENANT_MAX: usize = 100_000;
-/// Up to this number of accounts in a tenant, one may be opened for a single principal, tool and the like. The rest is
-/// for accounts of the whole tenant.
-pub const ACCOUNTS_OF_EACH_PER_TENANT_MAX: usize = 90_000;
 /// Accounts one call may touch. A call that touches more is refused.
 pub const CALL_ACCOUNTS_MAX: usize = 64;
 /// Other role paths that are tried for a call if the limit of the deciding one is used up.
@@ -127,6 +111,11 @@ pub const SHORT_ACCOUNT_AGE_MS: u64 = 3_600_000;
 pub const LONG_ACCOUNT_AGE_MS: u64 = 400 * 24 * 3_600_000;
 /// The same for longer periods of a single principal, tool or other subject, from feature level 9 on.
 pub const EACH_ACCOUNT_AGE_MS: u64 = 8 * 24 * 3_600_000;
+/// From [`FEATURE_LEVEL_GROWTH`], a tenant with more accounts of single subjects than this loses the closed ones early,
+/// oldest first. The same holds, separately, for its other accounts.
+pub const ACCOUNTS_KEPT_PER_TENANT_MAX: usize = 50_000;
+/// How long a record is kept after it has expired, was revoked or was superseded, from [`FEATURE_LEVEL_GROWTH`].
+pub const ENDED_RECORD_AGE_MS: u64 = 30 * 24 * 3_600_000;
 /// Networks of one IP allowlist.
 pub const NETWORKS_MAX: usize = 64;
 /// Entries of any other list inside a record (projects, allowed roles, attributes, disabled tools).
@@ -319,8 +308,6 @@ pub const NOTE_SIGNATURES_MAX: usize = 64;
 pub const STABLE_MS_DEFAULT: u64 = 500;
 /// The longest such time.
 pub const STABLE_MS_MAX: u64 = 3_600_000;
-/// Closed MCP sessions that are remembered.
-pub const CLOSED_SESSIONS_MAX: usize = 1_000_000;
 /// Maximum number of records of each kind that one entry forgets, so that a jump of log time makes no entry slow.
 pub const FORGET_PER_ENTRY_MAX: usize = 256;
 /// Entries of one append between members, in bytes. One entry is always sent, whatever its size.
@@ -360,12 +347,6 @@ pub const PRICE_MAX: u64 = 1_000_000_000;
 pub const EXCHANGE_RATE_MAX: u64 = 1_000_000;
 /// Units of one meter in one call, and the highest start of a tier.
 pub const UNITS_MAX: u64 = 1_000_000_000_000_000;
-/// Prices of one tenant. `system` holds a whole imported list.
-pub const PRICES_PER_TENANT_MAX: usize = 10_000;
-/// Meterings of one tenant.
-pub const METERINGS_PER_TENANT_MAX: usize = 1_000;
-/// Exchange rates, of all currencies together.
-pub const RATES_MAX: usize = 1_000;
 /// Cost records of one tenant that were corrected.
 pub const CORRECTIONS_PER_TENANT_MAX: usize = 10_000;
 /// Bytes of a call's input that count as one token of `max_context_size`.
@@ -387,7 +368,7 @@ pub const POINTER_BYTES_MAX: usize = 512;
 /// Numbers subtracted from another one, so that no unit is counted on two meters.
 pub const POINTERS_MAX: usize = 8;
 /// Records that one request can name to apply or delete.
-pub const APPLIED_RECORDS_MAX: usize = 50_000;
+pub const APPLIED_RECORDS_MAX: usize = 200_000;
 /// Changes of records in one entry.
 pub const CHANGES_MAX: usize = 10_000;
 /// Records per tenant, for each kind without its own limit.
@@ -396,6 +377,8 @@ pub const RECORDS_PER_TENANT_MAX: usize = 1_000;
 pub const SINKS_PER_TENANT_MAX: usize = 32;
 /// Alerts of one tenant.
 pub const ALERTS_PER_TENANT_MAX: usize = 64;
+/// First-use alerts of one tenant.
+pub const FIRST_USE_ALERTS_PER_TENANT_MAX: usize = 2;
 /// Firing instances of one alert. Further ones are aggregated.
 pub const INSTANCES_PER_ALERT_MAX: usize = 500;
 /// The text of an alert, as a template and filled in, in bytes.
@@ -418,9 +401,6 @@ pub const WEBHOOK_ANSWER_BYTES_MAX: usize = 64 << 10;
 pub const WEBHOOK_REQUESTS_MAX: usize = 33;
 /// Requests to webhooks of one tenant that run at once on one node, including that one.
 pub const WEBHOOK_REQUESTS_PER_TENANT_MAX: usize = 4;
-/// Users of one tenant, including those who were deleted or erased. Beyond it no new user can be created. Existing
-/// principals can still get a key, and be held and erased, so there are at most `PRINCIPALS_PER_TENANT_MAX` more.
-pub const SUBJECTS_PER_TENANT_MAX: usize = 200_000;
 /// Keys of users that one entry adds or wraps again.
 pub const SUBJECT_KEYS_MAX: usize = 1_000;
 /// The time within which an erased user becomes unrecoverable, in milliseconds: 30 days.
@@ -459,9 +439,8 @@ pub const RULES_OF_CALL_MAX: usize = 32;
 pub const MASK_POINTERS_MAX: usize = 64;
 /// Lines in a completion that describe what masks removed.
 pub const TAKEN_OUT_MAX: usize = 64;
-/// Unexpired approvals, whatever their status.
+/// Unexpired approvals of one principal, whatever their status.
 pub const APPROVALS_PER_PRINCIPAL_MAX: usize = 32;
-pub const APPROVALS_PER_TENANT_MAX: usize = 1_000;
 /// The arguments of a call that can be parked.
 pub const APPROVAL_ARGUMENTS_BYTES_MAX: usize = 32 * 1_024;
 pub const APPROVAL_REASON_BYTES_MAX: usize = 1_024;
@@ -472,8 +451,6 @@ pub const APPROVAL_MS_MAX: u64 = 7 * APPROVAL_MS;
 pub const APPROVED_GRANT_MS_MAX: u64 = 90 * 24 * 3_600_000;
 pub const BREAK_GLASS_MS_MAX: u64 = 24 * 3_600_000;
 
-/// What the earlier versions of one tenant's policy may take together. Beyond it the oldest are dropped.
-pub const PAST_BYTES_PER_TENANT_MAX: usize = 64 << 20;
 /// How long a version is kept after it was replaced.
 pub const PAST_MS_MAX: u64 = 400 * 86_400_000;
 /// What a version counts beside its texts, which also bounds their number.

@@ -120,7 +120,7 @@ pub(super) fn follow(tracker: &mut InstanceTracker, state: &State, selection: &S
     let mut subjects = Vec::new();
     for asked in lasting.filter(|asked| asked.is_among(selection)) {
         let subject = asked.subject(&alert);
-        if !is_of_glass && !tracker.open.contains_key(&subject) && tracker.open.len() < alert.instances_max()
+        if !is_of_glass && !tracker.open.contains_key(&subject) && tracker.open.len() < tracker.instances_max
         {
             tracker.begin(asked.instance(&alert, state.chain.index.0));
         }

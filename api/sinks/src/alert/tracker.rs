@@ -19,6 +19,8 @@ const RECENT_MAX: usize = 100_000;
 pub(super) struct InstanceTracker {
     pub(super) alert: Alert,
     pub(super) open: BTreeMap<String, AlertInstance>,
+    /// Depends on the feature level.
+    pub(super) instances_max: usize,
     /// Instances that differ from their replicated copy.
     pub(super) changed: BTreeSet<String>,
     /// Time, subject and count of the events in the window, oldest first, and the total per subject.
@@ -31,7 +33,8 @@ pub(super) struct InstanceTracker {
 }
 
 impl InstanceTracker {
-    pub(super) fn new(alert: Alert, stored: Vec<&AlertInstance>) -> Self {
+    pub(super) fn new(alert: Alert, stored: Vec<&AlertInstance>, feature_level: u32) -> Self {
+        let instances_max = alert.instances_max(feature_level);
         let raised_ms = stored
             .iter()
             .filter(|instance| instance.notices > 0)
@@ -39,7 +42,16 @@ impl InstanceTracker {
             .collect();
         let open = stored.into_iter().map(|instance| (instance.subject.clone(), instance.clone())).collect();
         let (changed, recent, sums, beyond) = Default::default();
-        Self { alert: rule::with_defaults(alert), open, changed, recent, sums, beyond, raised_ms }
+        Self {
+            alert: rule::with_defaults(alert),
+            open,
+            instances_max,
+            changed,
+            recent,
+            sums,
+            beyond,
+            raised_ms,
+        }
     }
 
     fn is_once(&self) -> bool {
@@ -121,7 +133,7 @@ impl InstanceTracker {
     }
 
     pub(super) fn begin(&mut self, instance: AlertInstance) {
-        if self.open.len() < self.alert.instances_max() {
+        if self.open.len() < self.instances_max {
             self.changed.insert(instance.subject.clone());
             self.open.insert(instance.subject.clone(), instance);
         } else if !instance.is_silent {
@@ -149,7 +161,7 @@ impl InstanceTracker {
             OTHERS => {
                 has_rested
                     && !self.open.values().any(|instance| instance.is_silent)
-                    && self.open.len() < self.alert.instances_max()
+                    && self.open.len() < self.instances_max
             }
             _ if self.alert.watch().reads_events() => has_rested,
             subject => !self.beyond.contains_key(subject),

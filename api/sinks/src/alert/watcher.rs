@@ -24,6 +24,8 @@ use crate::worker::{POLL_INTERVAL, REPORT_INTERVAL, SKIP_MIN};
 
 /// How long count changes may stay uncommitted.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
+/// Each round visits every instance, and a first-use alert can have millions.
+const PAUSE_PER_INSTANCE: Duration = Duration::from_micros(10);
 /// Chosen so that the changes of one batch, plus as many earlier ones, fit in one entry.
 const EVENTS_MAX: usize = limits::LIST_MAX / 2 - 1;
 
@@ -45,7 +47,7 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
         let Some(cursor) = state.singleton_jobs.get(&alert.job()).map(|job| job.cursor.0) else { return };
         let (selection, tracker) = (
             Selection::new(&alert.tenant, &alert.tenants, &alert.filter),
-            InstanceTracker::new(alert.clone(), state.alert_instances_of(&alert)),
+            InstanceTracker::new(alert.clone(), state.alert_instances_of(&alert), state.feature_level()),
         );
         drop(state);
         let Err(why) = Watcher {
@@ -71,6 +73,7 @@ impl Watcher<'_> {
         loop {
             let state = port.state();
             let (head, now, is_fresh) = (state.chain.index.0, state.log_time, port.is_fresh());
+            self.tracker.instances_max = alert.instances_max(state.feature_level());
             if is_fresh && alert.watch().is_of_approvals() {
                 self.look_at_approvals(&state).await?;
             }
@@ -80,7 +83,8 @@ impl Watcher<'_> {
             }
             // Measurements are more expensive to collect.
             sleep(if alert.watch().reads_events() || alert.watch().is_of_approvals() {
-                POLL_INTERVAL
+                let instances = u32::try_from(self.tracker.open.len()).unwrap_or(u32::MAX);
+                POLL_INTERVAL.max(PAUSE_PER_INSTANCE.saturating_mul(instances))
             } else {
                 Duration::from_millis((alert.window_ms / 10).clamp(2_000, 60_000))
             })

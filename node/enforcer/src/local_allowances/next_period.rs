@@ -46,7 +46,11 @@ impl AllowanceTable {
         let state = now.state;
         let soon = slice.end.since_ms(state.log_time) <= limits::PERIOD_AHEAD_MS_MAX;
         let next = AccountKey { start: slice.end, ..account.clone() };
-        if !slice.used || !soon || self.slices.contains_key(&next) || !state.ledger.has_capacity(&next) {
+        if !slice.used
+            || !soon
+            || self.slices.contains_key(&next)
+            || !state.ledger.has_capacity(&next, state.feature_level())
+        {
             return None;
         }
         let limit = limit_of_account(state, account).filter(|limit| limit.hard)?;

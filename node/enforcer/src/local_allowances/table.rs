@@ -363,7 +363,7 @@ impl AllowanceTable {
                     Shortage::Exceeded { account, end }
                 });
             }
-            if found.is_none() && !ledger.has_capacity(&account) {
+            if found.is_none() && !ledger.has_capacity(&account, now.state.feature_level()) {
                 return Some(Shortage::TooManyAccounts { account, end });
             }
         }

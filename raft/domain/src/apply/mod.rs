@@ -41,5 +41,5 @@ pub use authority::{Required, required, required_for_change};
 pub use epoch::first_node_of_next_epoch;
 pub use holdings::Holdings;
 pub use kinds::upstream::header_values;
-pub use records::NamedRecords;
+pub use records::{NamedRecords, RecordUsage};
 pub use rows::StateHasher;

@@ -8,7 +8,7 @@ mod strip;
 pub(super) use self::keep::{Before, keep};
 use crate::apply::records::{Kind, RecordVisitor};
 use crate::ids::TenantId;
-use crate::limits::{PAST_BYTES_PER_TENANT_MAX, PAST_VERSION_BYTES};
+use crate::limits::{EARLIER_PAST_BYTES_PER_TENANT_MAX, PAST_VERSION_BYTES};
 use crate::model::past::VersionKey;
 use crate::model::{PolicyHistory, PolicyHistoryRow, PreviousRecord, Version};
 
@@ -69,10 +69,10 @@ impl PolicyHistory {
         if bytes > 0 {
             self.bytes.insert(tenant.clone(), bytes);
         }
-        if bytes > PAST_BYTES_PER_TENANT_MAX {
-            self.overfull.insert(tenant.clone());
+        if bytes > EARLIER_PAST_BYTES_PER_TENANT_MAX {
+            self.large.insert(tenant.clone());
         } else {
-            self.overfull.remove(tenant);
+            self.large.remove(tenant);
         }
     }
 }

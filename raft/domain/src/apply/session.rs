@@ -17,7 +17,8 @@ pub(super) fn close(
     let known = change.state.closed_sessions.get(&session).copied();
     if known.is_none() {
         let count = change.state.closed_sessions.len() + 1;
-        at_most(count, limits::CLOSED_SESSIONS_MAX, "remembered sessions that were closed")?;
+        let max = limits::closed_sessions_max(change.state.feature_level());
+        at_most(count, max, "remembered sessions that were closed")?;
     }
     let expires_at =
         expires_at.min(change.now().plus_ms(limits::TOMBSTONE_AGE_MS)).max(known.unwrap_or_default());

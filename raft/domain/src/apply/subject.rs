@@ -37,7 +37,8 @@ pub(super) fn check_capacity(state: &State, record: &Principal) -> Check {
         return Ok(());
     }
     let count = state.lookup.subjects_in.get(&record.tenant).copied().unwrap_or(0);
-    at_most(count + 1, limits::SUBJECTS_PER_TENANT_MAX, "persons in one tenant, those who are gone included,")
+    let max = limits::subjects_per_tenant_max(state.feature_level());
+    at_most(count + 1, max, "persons in one tenant, those who are gone included,")
 }
 
 /// Returns the principal as it is stored. A key that came with it moves to the user's own row.

@@ -72,6 +72,11 @@ pub(super) fn list(field: &str, len: usize) -> Check {
     list_of(field, len, limits::LIST_MAX)
 }
 
+/// Like [`list`], for lists that grow with the organization.
+pub(super) fn long_list(state: &State, field: &str, len: usize) -> Check {
+    list_of(field, len, limits::long_list_max(state.feature_level()))
+}
+
 pub(super) fn list_of(field: &str, len: usize, max: usize) -> Check {
     if len <= max {
         Ok(())

@@ -66,7 +66,8 @@ pub fn smallest_grant(state: &State, request: &Request<'_>) -> Option<SmallestGr
             roles.retain(|other| *other != role);
         }
     }
-    let has_room = trial.state.grants.len() + roles.len() <= limits::GRANTS_PER_PRINCIPAL_MAX;
+    let has_room = trial.state.grants.len() + roles.len()
+        <= limits::grants_per_principal_max(trial.state.feature_level());
     (!roles.is_empty() && has_room).then(|| SmallestGrant {
         new_role: trial.new_role.clone().filter(|(id, _)| roles.contains(id)),
         needs_approval: obstacle == Obstacle::None { needs_approval: true },

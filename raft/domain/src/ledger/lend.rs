@@ -158,7 +158,8 @@ impl State {
     /// hard limit, or if the period is impossible at the current log time.
     fn open_account(&mut self, part: &AskPart, changed: &mut BTreeSet<AccountKey>) -> Option<Limit> {
         let limit = limit_of_account(self, &part.account).filter(|limit| limit.hard)?;
-        if !self.ledger.open(&part.account, part.period(), limit.period, self.log_time)? {
+        let level = self.feature_level();
+        if !self.ledger.open(&part.account, part.period(), limit.period, self.log_time, level)? {
             return Some(limit);
         }
         changed.insert(part.account.clone());

@@ -1,6 +1,6 @@
 //! Opens accounts at their first use, within bounds, and finds those that are old enough to be forgotten.
 
-use crate::ids::NodeId;
+use crate::ids::{NodeId, TenantId};
 use crate::ledger::{Account, AccountKey, Ledger, Period};
 use crate::limits;
 use crate::model::PeriodKind;
@@ -54,6 +54,7 @@ impl Ledger {
         period: Period,
         kind: PeriodKind,
         log_time: TimestampMs,
+        feature_level: u32,
     ) -> Option<bool> {
         if let Some(account) = self.accounts.get(key) {
             return (account.end == period.end).then_some(false);
@@ -61,7 +62,7 @@ impl Ledger {
         let length = period.end.0.checked_sub(period.start.0).filter(|ms| *ms > 0)?;
         let begun = period.lending_starts_at() <= log_time;
         let over = period.end <= log_time;
-        if length > kind.ms_max() || !begun || over || !self.has_capacity(key) {
+        if length > kind.ms_max() || !begun || over || !self.has_capacity(key, feature_level) {
             return None;
         }
         let before = self.accounts.range(key.first()..key.clone()).next_back();
@@ -99,18 +100,25 @@ impl Ledger {
     }
 
     /// Whether there is capacity for one more account with this key. INVARIANT: P7
-    pub fn has_capacity(&self, key: &AccountKey) -> bool {
-        let in_tenant = self.in_tenant.get(&key.tenant).copied().unwrap_or(0);
-        has_capacity(self.accounts.len(), in_tenant, !key.subject.is_empty())
+    pub fn has_capacity(&self, key: &AccountKey, feature_level: u32) -> bool {
+        has_capacity(self.accounts.len(), self.count_in(&key.tenant), !key.subject.is_empty(), feature_level)
+    }
+
+    /// Returns the number of a tenant's accounts.
+    pub fn count_in(&self, tenant: &TenantId) -> usize {
+        self.in_tenant.get(tenant).copied().unwrap_or(0)
     }
 }
 
 /// `each`: the account counts for a single subject, not for the whole tenant.
-fn has_capacity(all: usize, in_tenant: usize, each: bool) -> bool {
+fn has_capacity(all: usize, in_tenant: usize, each: bool, level: u32) -> bool {
     // Caller-controlled names (of tools, of resources) must not use up the accounts that the tenant's own quotas need.
-    let in_tenant_max =
-        if each { limits::ACCOUNTS_OF_EACH_PER_TENANT_MAX } else { limits::ACCOUNTS_PER_TENANT_MAX };
-    in_tenant < in_tenant_max && all < limits::ACCOUNTS_MAX
+    let in_tenant_max = if each {
+        limits::accounts_of_each_per_tenant_max(level)
+    } else {
+        limits::accounts_per_tenant_max(level)
+    };
+    in_tenant < in_tenant_max && all < limits::accounts_max(level)
 }
 
 fn is_long(key: &AccountKey, end: TimestampMs) -> bool {
@@ -134,7 +142,6 @@ fn each_forgettable_from(key: &AccountKey, end: TimestampMs) -> Option<Timestamp
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::TenantId;
     use crate::ledger::LimitId;
 
     fn key(tenant: &str, subject: &str, start: u64) -> AccountKey {
@@ -171,15 +178,17 @@ mod tests {
         let mut ledger = Ledger::default();
         let period = |start: u64| Period { start: TimestampMs(start), end: TimestampMs(start + 1) };
         let open = |ledger: &mut Ledger, key: &AccountKey| {
-            ledger.open(key, period(key.start.0), PeriodKind::Minute, key.start).is_some()
+            ledger
+                .open(key, period(key.start.0), PeriodKind::Minute, key.start, limits::FEATURE_LEVEL_INTEROP)
+                .is_some()
         };
-        let each = limits::ACCOUNTS_OF_EACH_PER_TENANT_MAX;
+        let each = limits::EARLIER_ACCOUNTS_OF_EACH_PER_TENANT_MAX;
         for number in 0..each {
             assert!(open(&mut ledger, &key("acme", &format!("tool-{number}"), 1)));
         }
         assert!(!open(&mut ledger, &key("acme", "one more", 1)), "made-up names have had their share");
         assert!(open(&mut ledger, &key("acme", "tool-0", 1)), "it is there");
-        for number in each..limits::ACCOUNTS_PER_TENANT_MAX {
+        for number in each..limits::EARLIER_ACCOUNTS_PER_TENANT_MAX {
             assert!(
                 open(&mut ledger, &key("acme", "", number as u64)),
                 "the tenant's own quotas still count"
@@ -187,16 +196,25 @@ mod tests {
         }
         assert!(!open(&mut ledger, &key("acme", "", 0)));
         assert!(open(&mut ledger, &key("other", "anyone", 1)), "another tenant notices nothing");
+        assert!(ledger.has_capacity(&key("acme", "one more", 1), limits::FEATURE_LEVEL_GROWTH));
     }
 
     #[test]
     fn accounts_max() {
-        assert!(
-            has_capacity(limits::ACCOUNTS_MAX - 1, 0, true)
-                && has_capacity(limits::ACCOUNTS_MAX - 1, 0, false)
-        );
-        assert!(
-            !has_capacity(limits::ACCOUNTS_MAX, 0, true) && !has_capacity(limits::ACCOUNTS_MAX, 0, false)
-        );
+        let earlier = [
+            limits::EARLIER_ACCOUNTS_MAX,
+            limits::EARLIER_ACCOUNTS_PER_TENANT_MAX,
+            limits::EARLIER_ACCOUNTS_OF_EACH_PER_TENANT_MAX,
+        ];
+        let raised =
+            [limits::ACCOUNTS_MAX, limits::ACCOUNTS_PER_TENANT_MAX, limits::ACCOUNTS_OF_EACH_PER_TENANT_MAX];
+        for (level, [all, in_tenant, of_each]) in
+            [(limits::FEATURE_LEVEL_INTEROP, earlier), (limits::FEATURE_LEVEL_GROWTH, raised)]
+        {
+            for (each, in_tenant) in [(false, in_tenant), (true, of_each)] {
+                assert!(has_capacity(all - 1, in_tenant - 1, each, level));
+                assert!(!has_capacity(all, 0, each, level) && !has_capacity(0, in_tenant, each, level));
+            }
+        }
     }
 }

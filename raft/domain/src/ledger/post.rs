@@ -46,7 +46,8 @@ impl State {
         if !self.ledger.accounts.contains_key(key) {
             let limit = limit.as_ref()?;
             let period = Period { start: key.start, end: charge.end };
-            self.ledger.open(key, period, limit.period, self.log_time)?;
+            let level = self.feature_level();
+            self.ledger.open(key, period, limit.period, self.log_time, level)?;
         }
         let mut account = self.ledger.accounts.get(key).cloned()?;
         let amount = charge.amount.max(0);

@@ -5,10 +5,6 @@ use crate::limits;
 use crate::model::{JobId, TimeWindow, named};
 use std::collections::BTreeMap;
 
-/// Maximum number of first-use alerts per tenant, and of uses that each remembers. Their instances are not subject to a
-/// quota.
-pub(crate) const FIRST_USES_MAX: (usize, usize) = (2, 20_000);
-
 named! {
     AlertSource {
         Events = "events",
@@ -111,8 +107,12 @@ impl Alert {
         AlertSource::parse(&self.watch).unwrap_or(AlertSource::Events)
     }
 
-    pub fn instances_max(&self) -> usize {
-        if self.watch() == AlertSource::FirstUse { FIRST_USES_MAX.1 } else { limits::INSTANCES_PER_ALERT_MAX }
+    pub fn instances_max(&self, feature_level: u32) -> usize {
+        if self.watch() == AlertSource::FirstUse {
+            limits::first_uses_max(feature_level)
+        } else {
+            limits::INSTANCES_PER_ALERT_MAX
+        }
     }
 
     pub fn job(&self) -> JobId {

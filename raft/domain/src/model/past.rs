@@ -59,8 +59,8 @@ pub struct PolicyHistory {
     /// Derived from `versions`, like the next two.
     pub(crate) by_age: OrdSet<(TimestampMs, VersionKey)>,
     pub(crate) bytes: OrdMap<TenantId, usize>,
-    /// The tenants that are above their bound.
-    pub(crate) overfull: OrdSet<TenantId>,
+    /// The tenants that are above the lowest bound of any feature level.
+    pub(crate) large: OrdSet<TenantId>,
 }
 
 impl PolicyHistory {

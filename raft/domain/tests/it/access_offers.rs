@@ -235,7 +235,7 @@ fn break_glass_does_not_renew_itself() {
     assert_refused(ask(&mut world, "dev", "a2", wanted, HOUR_MS), "NOT_FOUND", "offer");
 }
 
-/// GRANTS_PER_PRINCIPAL_MAX
+/// EARLIER_GRANTS_PER_PRINCIPAL_MAX
 #[test]
 fn waiting_calls_keep_nobody_from_the_glass() {
     let mut world = offered();
@@ -243,7 +243,7 @@ fn waiting_calls_keep_nobody_from_the_glass() {
         park(&mut world, "dev", &format!("c{number}"), number as u8).unwrap();
     }
     assert_refused(ask(&mut world, "dev", "a", auditor(), 1), "LIMIT_REACHED", "one principal");
-    for number in 1..GRANTS_PER_PRINCIPAL_MAX {
+    for number in 1..EARLIER_GRANTS_PER_PRINCIPAL_MAX {
         ask(&mut world, "dev", &format!("b{number}"), admin_at_once(), HOUR_MS).unwrap();
     }
     assert_refused(ask(&mut world, "dev", "a", admin_at_once(), HOUR_MS), "LIMIT_REACHED", "grants");

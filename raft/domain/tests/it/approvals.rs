@@ -450,11 +450,11 @@ fn cannot_be_written_or_deleted_as_a_record() {
     assert_refused(world.submit(&by("ann"), put(own)).outcome.map(drop), "PART_REFUSED", "oneself");
 }
 
-/// APPROVALS_PER_PRINCIPAL_MAX, APPROVALS_PER_TENANT_MAX
+/// APPROVALS_PER_PRINCIPAL_MAX, EARLIER_APPROVALS_PER_TENANT_MAX
 #[test]
 fn are_bounded_for_each_principal_and_tenant() {
     let mut world = world();
-    for number in 0..APPROVALS_PER_TENANT_MAX {
+    for number in 0..EARLIER_APPROVALS_PER_TENANT_MAX {
         let (who, own) =
             (format!("p{}", number / APPROVALS_PER_PRINCIPAL_MAX), number % APPROVALS_PER_PRINCIPAL_MAX);
         if own == 0 {

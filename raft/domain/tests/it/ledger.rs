@@ -420,7 +420,7 @@ fn budget_amount_max() {
 #[test]
 fn budgets_per_tenant_max() {
     let mut world = World::with_acme();
-    for number in 0..BUDGETS_PER_TENANT_MAX {
+    for number in 0..EARLIER_BUDGETS_PER_TENANT_MAX {
         world.must(put(budget(&format!("b{number}"), 1)));
     }
     assert!(matches!(world.refused(put(budget("more", 1))), Rejection::LimitReached { .. }));

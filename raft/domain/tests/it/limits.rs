@@ -247,28 +247,28 @@ fn record_counts_are_bounded() {
     assert_record_maximum(
         &world,
         3,
-        PRINCIPALS_PER_TENANT_MAX,
+        EARLIER_PRINCIPALS_PER_TENANT_MAX,
         |n| RowValue::from(versioned(principal("acme", &format!("p{n}")))),
         Command::Record(RecordCommand::CreatePrincipal(principal("acme", "more"))),
     );
     assert_record_maximum(
         &world,
         0,
-        ROLES_PER_TENANT_MAX,
+        EARLIER_ROLES_PER_TENANT_MAX,
         |n| RowValue::from(versioned(role("acme", &format!("r{n}"), &[], &[]))),
         put_role("acme", "more", &[], &[]),
     );
     assert_record_maximum(
         &world,
         1,
-        GRANTS_PER_PRINCIPAL_MAX,
+        EARLIER_GRANTS_PER_PRINCIPAL_MAX,
         |n| RowValue::from(versioned(grant("acme", &format!("g{n}"), "dev", "viewer"))),
         Command::Record(RecordCommand::CreateGrant(grant("acme", "more", "dev", "viewer"))),
     );
     assert_record_maximum(
         &world,
         0,
-        RULES_PER_TENANT_MAX,
+        EARLIER_RULES_PER_TENANT_MAX,
         |n| {
             let Command::Record(RecordCommand::PutRestriction { rule, .. }) =
                 restriction("acme", &format!("r{n}"), "*", &["admin"])
@@ -282,7 +282,7 @@ fn record_counts_are_bounded() {
     assert_record_maximum(
         &world,
         0,
-        RULES_PER_TENANT_MAX,
+        EARLIER_RULES_PER_TENANT_MAX,
         |n| {
             let Command::Record(RecordCommand::PutDeny { rule, .. }) =
                 deny("acme", &format!("d{n}"), "*", DenySubject::Everyone)
@@ -296,7 +296,7 @@ fn record_counts_are_bounded() {
     assert_record_maximum(
         &world,
         1,
-        UPSTREAMS_PER_TENANT_MAX,
+        EARLIER_UPSTREAMS_PER_TENANT_MAX,
         |n| RowValue::from(versioned(upstream("acme", &format!("u{n}")))),
         put_upstream(upstream("acme", "more")),
     );
@@ -318,7 +318,7 @@ fn closed_sessions_max() {
         McpSessionId(id)
     };
     let expires_at = TimestampMs(START_MS + 1_000);
-    let rows = (1..CLOSED_SESSIONS_MAX).map(|n| RowValue::ClosedSession { id: id(n), expires_at });
+    let rows = (1..EARLIER_CLOSED_SESSIONS_MAX).map(|n| RowValue::ClosedSession { id: id(n), expires_at });
     let own = world.state.rows().into_iter().filter_map(|row| row.value);
     let mut state = State::from_rows(own.chain(rows)).unwrap();
     let mut close = |n: usize| {
@@ -334,8 +334,8 @@ fn closed_sessions_max() {
         };
         state.apply(100 + n as u64, &entry).outcome
     };
-    assert!(close(CLOSED_SESSIONS_MAX).is_ok());
-    assert!(matches!(close(CLOSED_SESSIONS_MAX + 1), Err(Rejection::LimitReached { .. })));
+    assert!(close(EARLIER_CLOSED_SESSIONS_MAX).is_ok());
+    assert!(matches!(close(EARLIER_CLOSED_SESSIONS_MAX + 1), Err(Rejection::LimitReached { .. })));
     assert!(close(1).is_ok(), "a session that is closed already");
 }
 
@@ -424,7 +424,7 @@ fn event_states_are_bounded() {
     assert!(after.starts_with("{\"sha3_256\":\"") && after.len() <= EVENT_STATE_BYTES_MAX);
 }
 
-/// SUBJECTS_PER_TENANT_MAX: no new person can be created, and existing ones can still be changed. Below feature level 4
+/// EARLIER_SUBJECTS_PER_TENANT_MAX: no new person can be created, and existing ones can still be changed. Below feature level 4
 /// there is no bound.
 #[test]
 fn subjects_per_tenant_max() {
@@ -435,13 +435,13 @@ fn subjects_per_tenant_max() {
         subject: Subject { hold: "h".to_owned(), ..Subject::default() },
     };
     let one_more = Command::Record(RecordCommand::CreatePrincipal(principal("acme", "more")));
-    let mut unbounded = with_rows(&world, (0..SUBJECTS_PER_TENANT_MAX).map(subject_row));
+    let mut unbounded = with_rows(&world, (0..EARLIER_SUBJECTS_PER_TENANT_MAX).map(subject_row));
     assert!(unbounded.submit(&operator(), one_more.clone()).outcome.is_ok());
     let level = FEATURE_LEVEL_GENERATION_KEYS;
     let settings = ClusterSettings { feature_level: level, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
-    assert_record_maximum(&world, 0, SUBJECTS_PER_TENANT_MAX, subject_row, one_more);
-    let mut full = with_rows(&world, (0..SUBJECTS_PER_TENANT_MAX).map(subject_row));
+    assert_record_maximum(&world, 0, EARLIER_SUBJECTS_PER_TENANT_MAX, subject_row, one_more);
+    let mut full = with_rows(&world, (0..EARLIER_SUBJECTS_PER_TENANT_MAX).map(subject_row));
     full.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "gone7"))));
     let dev = full.state.principals.keys().find(|(tenant, _)| tenant.as_str() == "acme").unwrap().1.clone();
     let hold =

@@ -6,8 +6,8 @@ use only1mcp_domain::State;
 use only1mcp_domain::command::{BeginEpoch, Command, EpochCause, RecordCommand, Restored, Secret32};
 use only1mcp_domain::decide::{Ability, CompiledPolicy, could_during, principals_during};
 use only1mcp_domain::ids::{Digest, RecordId};
+use only1mcp_domain::limits::{EARLIER_PAST_BYTES_PER_TENANT_MAX, PAST_MS_MAX, PAST_VERSION_BYTES};
 use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, FORGET_PER_ENTRY_MAX};
-use only1mcp_domain::limits::{PAST_BYTES_PER_TENANT_MAX, PAST_MS_MAX, PAST_VERSION_BYTES};
 use only1mcp_domain::model::*;
 use only1mcp_domain::model::{
     AnyRecord, Catalogue, HistoryUnavailable, LoginPolicy, PolicyHistoryRow, PreviousRecord, Project, Version,
@@ -240,7 +240,7 @@ fn past_bytes_per_tenant_max() {
     let description = "x".repeat(EACH - PAST_VERSION_BYTES - "acmep".len() - 3 * 16);
     let id = RecordId::new("p").unwrap();
     let large = Project { tenant: acme.clone(), id, environment: Environment::Staging, description };
-    for ordinal in 0..(PAST_BYTES_PER_TENANT_MAX / EACH) as u32 {
+    for ordinal in 0..(EARLIER_PAST_BYTES_PER_TENANT_MAX / EACH) as u32 {
         let (until, was) =
             (since.plus_ms(1 + u64::from(ordinal)), PreviousRecord::Record(Box::new(large.clone().into())));
         let version = Version { tenant: acme.clone(), log_index: 1, ordinal, until, was };

@@ -153,8 +153,8 @@ fn masks_projects_and_the_time_of_approvals_are_bounded() {
 
     type Numbered = fn(usize) -> Command;
     let kinds: [(usize, Numbered); 2] = [
-        (RULES_PER_TENANT_MAX, |n| put(mask(&acme(), &format!("m{n}"), "*"))),
-        (RECORDS_PER_TENANT_MAX, |n| put(project(&acme(), &format!("p{n}"), Environment::Staging))),
+        (EARLIER_RULES_PER_TENANT_MAX, |n| put(mask(&acme(), &format!("m{n}"), "*"))),
+        (EARLIER_PROJECTS_PER_TENANT_MAX, |n| put(project(&acme(), &format!("p{n}"), Environment::Staging))),
     ];
     for (max, numbered) in kinds {
         assert!(world.submit(&by_key("acme", "dev"), numbered(0)).outcome.is_err(), "it takes RoleAssign");

@@ -207,16 +207,22 @@ fn price_record_counts_are_bounded() {
         (0..count).for_each(|n| drop(world.must(make(n))));
     };
     let nth = |n: usize| price("acme", &format!("p{n}"), &format!("t{n}"), Meter::Call, "1");
-    let rows = (0..PRICES_PER_TENANT_MAX - 1)
+    let rows = (0..EARLIER_PRICES_PER_TENANT_MAX - 1)
         .map(|n| RowValue::from(Versioned { revision: 1, value: std::sync::Arc::new(nth(n)) }));
     let mut full = with_rows(&world, rows);
-    full.must(put(nth(PRICES_PER_TENANT_MAX)));
-    assert!(matches!(full.refused(put(nth(PRICES_PER_TENANT_MAX + 1))), Rejection::LimitReached { .. }));
+    full.must(put(nth(EARLIER_PRICES_PER_TENANT_MAX)));
+    assert!(matches!(
+        full.refused(put(nth(EARLIER_PRICES_PER_TENANT_MAX + 1))),
+        Rejection::LimitReached { .. }
+    ));
     let metering_at = |n: usize| put_metering(metering("acme", &format!("m{n}"), 1));
-    many(&mut world, METERINGS_PER_TENANT_MAX, &metering_at);
-    assert!(matches!(world.refused(metering_at(METERINGS_PER_TENANT_MAX)), Rejection::LimitReached { .. }));
-    many(&mut world, RATES_MAX, &|n| rate("EUR", n as u64));
-    assert!(matches!(world.refused(rate("EUR", RATES_MAX as u64)), Rejection::LimitReached { .. }));
+    many(&mut world, EARLIER_METERINGS_PER_TENANT_MAX, &metering_at);
+    assert!(matches!(
+        world.refused(metering_at(EARLIER_METERINGS_PER_TENANT_MAX)),
+        Rejection::LimitReached { .. }
+    ));
+    many(&mut world, EARLIER_RATES_MAX, &|n| rate("EUR", n as u64));
+    assert!(matches!(world.refused(rate("EUR", EARLIER_RATES_MAX as u64)), Rejection::LimitReached { .. }));
 }
 
 fn money_budget(id: &str, amount: i128) -> Budget {

@@ -123,13 +123,13 @@ fn only_the_named_account_provisions_and_names_are_unique() {
     world.assert_mirrored();
 }
 
-/// SCIM_GROUPS_PER_TENANT_MAX, SCIM_GROUPS_PER_PERSON_MAX
+/// EARLIER_SCIM_GROUPS_PER_TENANT_MAX, SCIM_GROUPS_PER_PERSON_MAX
 #[test]
 fn groups_are_bounded() {
     let mut world = with_eve();
     let mut member = world.state.scim_user(&company(), &principal_id("eve")).unwrap().clone();
     let mut rows = world.mirror.clone();
-    for number in 2..SCIM_GROUPS_PER_TENANT_MAX {
+    for number in 2..EARLIER_SCIM_GROUPS_PER_TENANT_MAX {
         let mut value = world.state.scim_group(&company(), "g1").unwrap().value.clone();
         value.name = format!("{number:016}");
         value.id = RecordId::new(&value.name).unwrap();
@@ -142,7 +142,7 @@ fn groups_are_bounded() {
     world.state = State::from_rows(rows.into_values()).unwrap();
     provision(&mut world, "last", group("last", &["eve"], &[])).unwrap();
     for (id, joined, max) in [
-        ("more", &[][..], SCIM_GROUPS_PER_TENANT_MAX),
+        ("more", &[][..], EARLIER_SCIM_GROUPS_PER_TENANT_MAX),
         ("0000000000005000", &["eve"], SCIM_GROUPS_PER_PERSON_MAX),
     ] {
         let refused = provision(&mut world, id, group(id, joined, &[]));

@@ -198,7 +198,8 @@ async fn full_tenant_gets_no_further_account() {
     let world = quiet().await;
     let rows = world.state().rows().into_iter().filter_map(|row| row.value);
     let account = Account::new(TimestampMs(u64::MAX));
-    let many = (0..limits::ACCOUNTS_PER_TENANT_MAX as u64).map(|number| RowValue::Account {
+    let max = limits::accounts_per_tenant_max(world.state().feature_level());
+    let many = (0..max as u64).map(|number| RowValue::Account {
         key: AccountKey { limit: LimitId::QuotaRequests, start: TimestampMs(number), ..key(0) },
         account: account.clone(),
     });

@@ -148,5 +148,5 @@ fn check_new(change: &Change<'_>, new: &Approval) -> Check {
     }
     let own = state.approvals_of(tenant, &new.principal).count();
     at_most(own.saturating_add(1), limits::APPROVALS_PER_PRINCIPAL_MAX, "approvals of one principal")?;
-    at_most(state.count_of::<Approval>(tenant).saturating_add(1), Approval::BOUND.0, Approval::BOUND.1)
+    Approval::check_bound(state, state.count_of::<Approval>(tenant).saturating_add(1))
 }

@@ -5,7 +5,7 @@ use crate::apply::change::Change;
 use crate::apply::holdings::role;
 use crate::apply::kinds::tenant::already_exists;
 use crate::apply::records::Kind as _;
-use crate::apply::validate::{Check, at_most, ensure, invalid};
+use crate::apply::validate::{Check, ensure, invalid};
 use crate::audit::event_digest;
 use crate::ids::{GrantId, RoleId};
 use crate::model::{
@@ -73,7 +73,7 @@ fn own_role(
         ensure(is_unchanged, "role", &format!("{id} gives something else than was approved: delete it"))?;
         return Ok(id);
     }
-    at_most(change.state.count_of::<Role>(&approval.tenant).saturating_add(1), Role::BOUND.0, Role::BOUND.1)?;
+    Role::check_bound(change.state, change.state.count_of::<Role>(&approval.tenant).saturating_add(1))?;
     change.put(Role {
         tenant: approval.tenant.clone(),
         id: id.clone(),

@@ -5,7 +5,7 @@ use crate::apply::call_conditions::known_roles;
 use crate::apply::change::Change;
 use crate::apply::holdings::{Holdings, reachable_roles};
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, ensure, list};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, RoleId, TenantId};
@@ -19,7 +19,7 @@ impl Kind for AccessOffer {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::RULES_PER_TENANT_MAX, "access offers in one tenant");
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "access offers in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;
 
     type Options = ();

@@ -8,14 +8,13 @@ use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
 use crate::apply::kinds::{alert_instance, sink};
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list_of, one_of, text, time_window};
 use crate::audit::{FIELDS, FieldFilter, Severity, is_field};
 use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::alert::FIRST_USES_MAX;
 use crate::model::{Alert, AlertSource, Permission, TimeWindow, fill_template};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -79,7 +78,7 @@ impl Alert {
 impl Kind for Alert {
     const NAME: &'static str = "alert";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::ALERTS_PER_TENANT_MAX, "alerts in one tenant");
+    const BOUND: CountBound = (|_| limits::ALERTS_PER_TENANT_MAX, "alerts in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;
     type Options = ();
 
@@ -148,7 +147,7 @@ impl Kind for Alert {
             of_tenant(&state.plain.alerts, &self.tenant).filter(|other| other.id != self.id).chain([self]);
         at_most(
             all.filter(|alert| alert.watch() == AlertSource::FirstUse).count(),
-            FIRST_USES_MAX.0,
+            limits::FIRST_USE_ALERTS_PER_TENANT_MAX,
             "alerts on first uses in one tenant",
         )?;
         let is_of_cluster = matches!(self.watch(), AlertSource::NodeLost | AlertSource::Certificate);

@@ -4,14 +4,13 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::singleton_job;
-use crate::apply::validate::{Check, at_most, ensure, invalid, list, text};
+use crate::apply::validate::{Check, ensure, invalid, list, text};
 use crate::audit::Severity;
 use crate::command::JobProgress;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
-use crate::model::alert::FIRST_USES_MAX;
 use crate::model::{Alert, AlertEvaluation, AlertInstance, AlertStep, Permission};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -64,7 +63,7 @@ fn keep(change: &mut Change<'_>, alert: &Alert, instance: &AlertInstance, new_no
     let given = change.state.plain.alert_instances.get(&instance.key()).map_or(0, |old| old.value.notices);
     ensure(instance.notices == given.saturating_add(new_notices), "notices", "is not the next number")?;
     change.put(instance.clone());
-    at_most(AlertInstance::count(change.state, &alert.tenant), AlertInstance::BOUND.0, AlertInstance::BOUND.1)
+    AlertInstance::check_bound(change.state, AlertInstance::count(change.state, &alert.tenant))
 }
 
 pub(super) fn forget(change: &mut Change<'_>, alert: &Alert) {
@@ -75,9 +74,11 @@ pub(super) fn forget(change: &mut Change<'_>, alert: &Alert) {
 impl Kind for AlertInstance {
     const NAME: &'static str = "matter";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (
-        (limits::INSTANCES_PER_ALERT_MAX + 1) * limits::ALERTS_PER_TENANT_MAX
-            + FIRST_USES_MAX.0 * FIRST_USES_MAX.1,
+    const BOUND: CountBound = (
+        |level| {
+            (limits::INSTANCES_PER_ALERT_MAX + 1) * limits::ALERTS_PER_TENANT_MAX
+                + limits::FIRST_USE_ALERTS_PER_TENANT_MAX * limits::first_uses_max(level)
+        },
         "open matters in one tenant",
     );
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;

@@ -9,7 +9,7 @@ use crate::apply::json::Object;
 use crate::apply::kinds::principal::find;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::people::run_as;
-use crate::apply::records::{self, Kind, WriteMode, sum, texts};
+use crate::apply::records::{self, CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, text};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
@@ -26,7 +26,7 @@ impl Kind for ApiKey {
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::UserModify;
     /// The limit is per principal; see [`check_capacity`].
-    const BOUND: (usize, &'static str) = (usize::MAX, "api keys in one tenant");
+    const BOUND: CountBound = (|_| usize::MAX, "api keys in one tenant");
     const SIZED_FROM_LEVEL: u32 = 0;
 
     type Options = ();

@@ -1,7 +1,7 @@
 //! Approvals as records, and how they are found. Their steps are in `apply/approvals/`.
 
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{Digest, PrincipalId, RecordId, TenantId};
 use crate::limits;
@@ -74,7 +74,7 @@ impl Approval {
 impl Kind for Approval {
     const NAME: &'static str = "approval";
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::APPROVALS_PER_TENANT_MAX, "approvals in one tenant");
+    const BOUND: CountBound = (limits::approvals_per_tenant_max, "approvals in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;
 
     type Options = ();

@@ -3,7 +3,7 @@
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, ensure, filled, zone};
 use crate::ids::{BudgetId, TenantId};
 use crate::ledger::{AccountKey, LimitId};
@@ -16,7 +16,7 @@ use crate::time::TimestampMs;
 impl Kind for Budget {
     const NAME: &'static str = "budget";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const BOUND: (usize, &'static str) = (limits::BUDGETS_PER_TENANT_MAX, "budgets in one tenant");
+    const BOUND: CountBound = (limits::budgets_per_tenant_max, "budgets in one tenant");
 
     type Options = ();
 

@@ -4,7 +4,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::tool_pin;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, distinct, domain, ensure, gateway_address, list};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
@@ -22,7 +22,7 @@ impl Kind for Catalogue {
     const NAME: &'static str = "catalogue";
     /// A catalog publishes to unauthenticated clients, and can turn pinning off.
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (1, "catalogues in one tenant");
+    const BOUND: CountBound = (|_| 1, "catalogues in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
 
     type Options = ();

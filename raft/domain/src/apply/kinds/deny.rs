@@ -3,7 +3,7 @@
 use crate::apply::call_conditions;
 use crate::apply::json::Object;
 use crate::apply::kinds::{principal, role};
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, start_and_end};
 use crate::audit::EventKind;
 use crate::ids::{RuleId, TenantId};
@@ -18,7 +18,7 @@ impl Kind for DenyRule {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::RULES_PER_TENANT_MAX, "explicit denies in one tenant");
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "explicit denies in one tenant");
 
     type Options = ();
 

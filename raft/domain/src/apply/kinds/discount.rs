@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, LINE_BYTES, sum, texts};
+use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
 use crate::apply::validate::Check;
 use crate::ids::{DiscountId, TenantId};
 use crate::lookup::of_tenant;
@@ -17,7 +17,7 @@ impl Kind for Arc<Discount> {
     const NAME: &'static str = "discount";
     const PERMISSION: Permission = Permission::CostBudgetSet;
     /// The discounts of a tenant are checked together.
-    const BOUND: (usize, &'static str) = (usize::MAX, "discounts in one tenant");
+    const BOUND: CountBound = (|_| usize::MAX, "discounts in one tenant");
 
     type Options = ();
 

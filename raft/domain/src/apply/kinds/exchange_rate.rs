@@ -3,7 +3,7 @@
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Key, Kind, WriteMode, texts};
+use crate::apply::records::{CountBound, Key, Kind, WriteMode, texts};
 use crate::apply::validate::Check;
 use crate::ids::TenantId;
 use crate::limits;
@@ -47,7 +47,7 @@ impl Kind for ExchangeRate {
     const NAME: &'static str = "exchange_rate";
     const TITLE: &'static str = "exchange rate";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::RATES_MAX, "exchange rates");
+    const BOUND: CountBound = (limits::rates_max, "exchange rates");
 
     type Options = ();
 

@@ -8,7 +8,7 @@ use crate::apply::describe::described_constraints;
 use crate::apply::holdings::{Holdings, is_past, reachable_roles};
 use crate::apply::json::Object;
 use crate::apply::kinds::{principal, role};
-use crate::apply::records::{Kind, constraints_bytes, fits_row, sum, texts};
+use crate::apply::records::{CountBound, Kind, constraints_bytes, fits_row, sum, texts};
 use crate::apply::validate::{Check, at_most, constraints, distinct, ensure, list, start_and_end, text};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{GrantId, TenantId};
@@ -25,7 +25,7 @@ impl Kind for Grant {
     const DELETE_VERB: &'static str = "revoke";
     const PERMISSION: Permission = Permission::RoleAssign;
     /// The limit is per principal; see [`Kind::check`].
-    const BOUND: (usize, &'static str) = (usize::MAX, "grants in one tenant");
+    const BOUND: CountBound = (|_| usize::MAX, "grants in one tenant");
     const GIVES_AUTHORITY: bool = true;
 
     type Options = ();
@@ -89,7 +89,7 @@ impl Kind for Grant {
             return Ok(());
         }
         let held = state.lookup.grants_of(&self.tenant, &self.principal).count();
-        at_most(held + 1, limits::GRANTS_PER_PRINCIPAL_MAX, "grants of one principal")
+        at_most(held + 1, limits::grants_per_principal_max(state.feature_level()), "grants of one principal")
     }
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {

@@ -2,7 +2,7 @@
 
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::Check;
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
@@ -14,7 +14,7 @@ impl Kind for Link {
     const NAME: &'static str = "link";
     /// Reassigning a link allows impersonating its user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (2 * limits::PRINCIPALS_PER_TENANT_MAX, "links in one tenant");
+    const BOUND: CountBound = (limits::links_per_tenant_max, "links in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TOKENS;
 
     type Options = ();

@@ -2,7 +2,7 @@
 
 use crate::apply::json::Object;
 use crate::apply::kinds::role;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, distinct, document, ensure, invalid, list, safe_url};
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
@@ -12,7 +12,7 @@ use crate::state::State;
 impl Kind for LoginPolicy {
     const NAME: &'static str = "login_policy";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (1, "login policies in one tenant");
+    const BOUND: CountBound = (|_| 1, "login policies in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
 
     type Options = ();

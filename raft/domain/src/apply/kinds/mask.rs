@@ -2,7 +2,7 @@
 
 use crate::apply::call_conditions::{known_roles, pointer};
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, ensure, list_of};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
@@ -15,7 +15,7 @@ impl Kind for Mask {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::RULES_PER_TENANT_MAX, "masks in one tenant");
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "masks in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;
 
     type Options = ();

@@ -6,7 +6,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, LINE_BYTES, sum, texts};
+use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
 use crate::apply::validate::Check;
 use crate::ids::{MeteringId, TenantId};
 use crate::limits;
@@ -18,7 +18,7 @@ use crate::state::State;
 impl Kind for Arc<Metering> {
     const NAME: &'static str = "metering";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const BOUND: (usize, &'static str) = (limits::METERINGS_PER_TENANT_MAX, "meterings in one tenant");
+    const BOUND: CountBound = (limits::meterings_per_tenant_max, "meterings in one tenant");
 
     type Options = ();
 

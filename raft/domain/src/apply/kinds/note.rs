@@ -1,7 +1,7 @@
 //! Validation and event descriptions of notes.
 
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, description, filled, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
@@ -11,7 +11,7 @@ use crate::state::State;
 impl Kind for Note {
     const NAME: &'static str = "note";
     const PERMISSION: Permission = Permission::UserModify;
-    const BOUND: (usize, &'static str) = (limits::RECORDS_PER_TENANT_MAX, "notes in one tenant");
+    const BOUND: CountBound = (|_| limits::RECORDS_PER_TENANT_MAX, "notes in one tenant");
 
     type Options = ();
 

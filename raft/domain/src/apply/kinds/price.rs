@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, LINE_BYTES, sum, texts};
+use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{PriceId, TenantId};
 use crate::limits;
@@ -43,7 +43,7 @@ pub(in crate::apply) fn free_calls(version: u64) -> Option<PriceEntry> {
 impl Kind for Arc<PriceEntry> {
     const NAME: &'static str = "price";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const BOUND: (usize, &'static str) = (limits::PRICES_PER_TENANT_MAX, "prices in one tenant");
+    const BOUND: CountBound = (limits::prices_per_tenant_max, "prices in one tenant");
 
     type Options = ();
 

@@ -7,7 +7,7 @@ use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::api_key;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{Kind, WriteMode, sum, texts};
+use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::subject;
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
 use crate::audit::EventKind;
@@ -26,7 +26,7 @@ impl Kind for Principal {
     const PUT_EVENT: EventKind = EventKind::DataModification;
     const DELETE_EVENT: EventKind = EventKind::DataDeletion;
     const PERMISSION: Permission = Permission::UserModify;
-    const BOUND: (usize, &'static str) = (limits::PRINCIPALS_PER_TENANT_MAX, "principals in one tenant");
+    const BOUND: CountBound = (limits::principals_per_tenant_max, "principals in one tenant");
     const SIZED_FROM_LEVEL: u32 = 0;
     const GIVES_AUTHORITY: bool = true;
 

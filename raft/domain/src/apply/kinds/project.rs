@@ -1,7 +1,7 @@
 //! Validation and event descriptions of projects.
 
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, description};
 use crate::audit::EventKind;
 use crate::ids::{RecordId, TenantId};
@@ -14,7 +14,7 @@ impl Kind for Project {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::RECORDS_PER_TENANT_MAX, "projects in one tenant");
+    const BOUND: CountBound = (limits::projects_per_tenant_max, "projects in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_POLICY;
 
     type Options = ();

@@ -7,8 +7,10 @@ use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::role;
 use crate::apply::people::provision;
-use crate::apply::records::{Kind, sum, texts};
-use crate::apply::validate::{Check, distinct, domain, ensure, filled, invalid, list, safe_url, text};
+use crate::apply::records::{CountBound, Kind, sum, texts};
+use crate::apply::validate::{
+    Check, distinct, domain, ensure, filled, invalid, list, long_list, safe_url, text,
+};
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::limits;
 use crate::model::{Permission, Protocol, Provider};
@@ -26,8 +28,7 @@ impl Kind for Provider {
     const NAME: &'static str = "provider";
     /// Whoever configures the provider can impersonate any user.
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) =
-        (limits::PROVIDERS_PER_TENANT_MAX, "identity providers in one tenant");
+    const BOUND: CountBound = (|_| limits::PROVIDERS_PER_TENANT_MAX, "identity providers in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_TOKENS;
 
     type Options = ();
@@ -89,7 +90,7 @@ impl Kind for Provider {
             ensure(!scope.contains(' '), "scopes", "has a space: list each scope by itself")?;
         }
         text("groups_claim", &self.groups_claim, limits::NAME_BYTES_MAX)?;
-        list("roles", self.roles.len())?;
+        long_list(state, "roles", self.roles.len())?;
         for (group, id) in &self.roles {
             filled("roles", group, limits::LABEL_BYTES_MAX)?;
             let id = RoleId::new(id).map_err(|error| invalid("roles", error.to_string()))?;

@@ -3,7 +3,7 @@
 use crate::apply::call_conditions;
 use crate::apply::json::Object;
 use crate::apply::kinds::role;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, distinct, ensure, list};
 use crate::audit::EventKind;
 use crate::ids::{RuleId, TenantId};
@@ -19,7 +19,7 @@ impl Kind for ToolRestriction {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::RULES_PER_TENANT_MAX, "tool restrictions in one tenant");
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "tool restrictions in one tenant");
     const SIZED_FROM_LEVEL: u32 = 0;
 
     type Options = ();

@@ -8,7 +8,7 @@ use crate::apply::holdings::{Holdings, is_built_in, reachable_roles};
 use crate::apply::json::Object;
 use crate::apply::kinds::role_graph;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{Kind, TEXT_OVERHEAD_BYTES, constraints_bytes, sum, texts};
+use crate::apply::records::{CountBound, Kind, TEXT_OVERHEAD_BYTES, constraints_bytes, sum, texts};
 use crate::apply::validate::{Check, constraints, description, distinct, filled, list_of, text};
 use crate::audit::EventKind;
 use crate::ids::{RoleId, TenantId};
@@ -23,7 +23,7 @@ impl Kind for Role {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::ROLES_PER_TENANT_MAX, "roles in one tenant");
+    const BOUND: CountBound = (limits::roles_per_tenant_max, "roles in one tenant");
     const SIZED_FROM_LEVEL: u32 = 0;
     const GIVES_AUTHORITY: bool = true;
 

@@ -1,7 +1,7 @@
 //! The record kind of SCIM groups. `people/provision.rs` writes them.
 
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
@@ -11,7 +11,7 @@ use crate::state::State;
 impl Kind for ScimGroup {
     const NAME: &'static str = "scim_group";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::SCIM_GROUPS_PER_TENANT_MAX, "SCIM groups in one tenant");
+    const BOUND: CountBound = (limits::scim_groups_per_tenant_max, "SCIM groups in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
 
     type Options = ();

@@ -1,7 +1,7 @@
 //! The record kind of SCIM users. `people/provision.rs` writes them.
 
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
@@ -12,7 +12,7 @@ use crate::state::State;
 impl Kind for ScimUser {
     const NAME: &'static str = "scim_user";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::PRINCIPALS_PER_TENANT_MAX, "SCIM users in one tenant");
+    const BOUND: CountBound = (limits::subjects_per_tenant_max, "SCIM users in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
 
     type Options = ();

@@ -1,7 +1,7 @@
 //! Validation and event descriptions of senders.
 
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, document, ensure, filled, invalid, safe_url, server, text};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
@@ -28,7 +28,7 @@ impl Sender {
 impl Kind for Sender {
     const NAME: &'static str = "sender";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (2, "senders in one tenant");
+    const BOUND: CountBound = (|_| 2, "senders in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
 
     type Options = ();

@@ -8,7 +8,7 @@ use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, WriteMode, sum, texts};
+use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, invalid};
 use crate::audit::event_digest;
@@ -23,7 +23,7 @@ use crate::state::State;
 impl Kind for Sink {
     const NAME: &'static str = "sink";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::SINKS_PER_TENANT_MAX, "sinks in one tenant");
+    const BOUND: CountBound = (|_| limits::SINKS_PER_TENANT_MAX, "sinks in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_SINKS;
     type Options = ();
 

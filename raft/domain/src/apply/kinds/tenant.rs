@@ -6,9 +6,11 @@ use crate::apply::change::Change;
 use crate::apply::describe::{described_constraints, seal_mode, texts_by_name};
 use crate::apply::json::Object;
 use crate::apply::kinds::residency;
-use crate::apply::records::{Kind, WriteMode, constraints_bytes, fits_row, networks_bytes, sum, texts};
+use crate::apply::records::{
+    CountBound, Kind, WriteMode, constraints_bytes, fits_row, networks_bytes, sum, texts,
+};
 use crate::apply::validate::{
-    Check, constraints, distinct, domain, ensure, filled, invalid, list, list_of, revision, text,
+    Check, constraints, distinct, domain, ensure, filled, invalid, list, list_of, long_list, revision, text,
 };
 use crate::audit::Severity;
 use crate::ids::TenantId;
@@ -24,7 +26,7 @@ use crate::state::{State, Versioned};
 impl Kind for Tenant {
     const NAME: &'static str = "tenant";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::TENANTS_MAX, "tenants");
+    const BOUND: CountBound = (|_| limits::TENANTS_MAX, "tenants");
 
     type Options = ();
 
@@ -222,7 +224,7 @@ fn check_fields(state: &State, tenant: &Tenant) -> Check {
     let tools = tenant.tool_seal_modes.keys();
     tools.into_iter().try_for_each(|tool| filled("tool_seal_modes", tool, limits::TOOL_NAME_BYTES_MAX))?;
     check_cost_tags(&tenant.cost_tags)?;
-    list("shared_upstreams", tenant.shared_upstreams.as_ref().map_or(0, Vec::len))?;
+    long_list(state, "shared_upstreams", tenant.shared_upstreams.as_ref().map_or(0, Vec::len))?;
     constraints(state, &tenant.constraints)?;
     // Here, because the first refusal is recorded in the chain.
     fits_row(tenant)?;

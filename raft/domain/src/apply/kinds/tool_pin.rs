@@ -4,7 +4,7 @@ use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{Kind, fits_row, sum, texts};
+use crate::apply::records::{CountBound, Kind, fits_row, sum, texts};
 use crate::apply::validate::{Check, at_most, ensure, filled};
 use crate::audit::{EventKind, Severity};
 use crate::ids::{RecordId, TenantId, UpstreamId};
@@ -80,8 +80,10 @@ impl Kind for ToolPin {
     const PUT_EVENT: EventKind = EventKind::ServerModified;
     const DELETE_EVENT: EventKind = EventKind::ServerModified;
     const PERMISSION: Permission = Permission::ServerModify;
-    const BOUND: (usize, &'static str) =
-        (limits::PINS_PER_UPSTREAM_MAX * limits::UPSTREAMS_PER_TENANT_MAX, "pinned tools in one tenant");
+    const BOUND: CountBound = (
+        |level| limits::PINS_PER_UPSTREAM_MAX.saturating_mul(limits::upstreams_per_tenant_max(level)),
+        "pinned tools in one tenant",
+    );
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
 
     type Options = ();

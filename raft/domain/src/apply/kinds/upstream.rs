@@ -7,7 +7,7 @@ use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, is_resident, not_found};
 use crate::apply::kinds::{caller_headers, tool_pin, upstream_login, upstream_oauth};
-use crate::apply::records::{Kind, WriteMode, fits_row, sum, texts};
+use crate::apply::records::{CountBound, Kind, WriteMode, fits_row, sum, texts};
 use crate::apply::validate::{
     Check, description, distinct, document, ensure, filled, invalid, list, list_of, url,
 };
@@ -26,7 +26,7 @@ impl Kind for Upstream {
     const PUT_EVENT: EventKind = EventKind::ServerModified;
     const DELETE_EVENT: EventKind = EventKind::ServerRemoved;
     const PERMISSION: Permission = Permission::ServerModify;
-    const BOUND: (usize, &'static str) = (limits::UPSTREAMS_PER_TENANT_MAX, "upstreams in one tenant");
+    const BOUND: CountBound = (limits::upstreams_per_tenant_max, "upstreams in one tenant");
 
     type Options = ();
 

@@ -5,7 +5,7 @@ use crate::apply::change::Change;
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{Kind, fits_row, sum, texts};
+use crate::apply::records::{CountBound, Kind, fits_row, sum, texts};
 use crate::apply::validate::{Check, ensure, invalid, revision};
 use crate::audit::EventKind;
 use crate::decide::upstream_in;
@@ -63,8 +63,10 @@ impl Kind for UpstreamLogin {
     const NAME: &'static str = "upstream_login";
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::UserModify;
-    const BOUND: (usize, &'static str) = (
-        limits::PRINCIPALS_PER_TENANT_MAX * limits::UPSTREAMS_PER_TENANT_MAX,
+    const BOUND: CountBound = (
+        |level| {
+            limits::principals_per_tenant_max(level).saturating_mul(limits::upstreams_per_tenant_max(level))
+        },
         "logins at upstreams in one tenant",
     );
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;

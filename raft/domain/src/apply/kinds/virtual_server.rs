@@ -3,8 +3,8 @@
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::catalogue::check_search;
-use crate::apply::records::{Kind, sum, texts};
-use crate::apply::validate::{Check, description, distinct, ensure, filled, invalid, list, text};
+use crate::apply::records::{CountBound, Kind, sum, texts};
+use crate::apply::validate::{Check, description, distinct, ensure, filled, invalid, list, long_list, text};
 use crate::ids::{RecordId, TenantId, UpstreamId};
 use crate::limits;
 use crate::model::{Permission, VirtualServer};
@@ -13,7 +13,7 @@ use crate::state::State;
 impl Kind for VirtualServer {
     const NAME: &'static str = "virtual_server";
     const PERMISSION: Permission = Permission::ServerModify;
-    const BOUND: (usize, &'static str) = (limits::RECORDS_PER_TENANT_MAX, "virtual servers in one tenant");
+    const BOUND: CountBound = (limits::virtual_servers_per_tenant_max, "virtual servers in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_CATALOGUE;
 
     type Options = ();
@@ -49,7 +49,7 @@ impl Kind for VirtualServer {
             .bounded()
     }
 
-    fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {
+    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
         UpstreamId::new(&self.id)
             .map_err(|_| invalid("id", "is part of an address: use lower-case letters, digits and '-'"))?;
         text("title", &self.title, limits::LABEL_BYTES_MAX)?;
@@ -64,7 +64,7 @@ impl Kind for VirtualServer {
             "items",
             "is empty: name items, or an upstream",
         )?;
-        list("items", self.items.len())?;
+        long_list(state, "items", self.items.len())?;
         for item in &self.items {
             filled("items", item, limits::TOOL_NAME_BYTES_MAX)?;
             ensure(

@@ -7,7 +7,7 @@ use crate::apply::change::Change;
 use crate::apply::describe::without_query;
 use crate::apply::json::Object;
 use crate::apply::kinds::tenant::{ensure_open, not_found};
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::singleton_job;
 use crate::apply::validate::{Check, at_most, description, distinct, ensure, revision, text, url};
 use crate::audit::Severity;
@@ -39,7 +39,7 @@ impl Default for Secret {
 impl Kind for Webhook {
     const NAME: &'static str = "webhook";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const BOUND: (usize, &'static str) = (limits::WEBHOOKS_PER_TENANT_MAX, "webhooks in one tenant");
+    const BOUND: CountBound = (|_| limits::WEBHOOKS_PER_TENANT_MAX, "webhooks in one tenant");
 
     type Options = Secret;
 

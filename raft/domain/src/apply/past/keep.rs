@@ -12,8 +12,8 @@ use crate::apply::records::{Key as _, Stored, fits_row};
 use crate::ids::TenantId;
 use crate::limits;
 use crate::model::{
-    DenyRule, Grant, LoginPolicy, PolicyHistory, PolicyHistoryRow, PreviousRecord, Principal, Project, Role,
-    Tenant, ToolPin, ToolRestriction, Upstream, Version,
+    DenyRule, Grant, LoginPolicy, PolicyHistoryRow, PreviousRecord, Principal, Project, Role, Tenant,
+    ToolPin, ToolRestriction, Upstream, Version,
 };
 use crate::row::RowValue;
 use crate::state::{State, Versioned};
@@ -130,15 +130,18 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, before: Option<Before>, is
 
 fn trim(change: &mut Change<'_>, most: usize) {
     for _ in 0..most {
-        let Some(version) = next_to_drop(&change.state.past, change.now()).cloned() else { break };
+        let Some(version) = next_to_drop(change.state).cloned() else { break };
         change.state.past.unset(&version);
         note_dropped(change, &version.tenant, version.until);
         change.erase(PolicyHistoryRow::Version(version).key());
     }
 }
 
-fn next_to_drop(past: &PolicyHistory, now: TimestampMs) -> Option<&Arc<Version>> {
-    if let Some(tenant) = past.overfull.get_min() {
+fn next_to_drop(state: &State) -> Option<&Arc<Version>> {
+    let (past, now) = (&state.past, state.log_time);
+    let max = limits::past_bytes_per_tenant_max(state.feature_level());
+    let is_over = |tenant: &&TenantId| past.bytes.get(*tenant).is_some_and(|bytes| *bytes > max);
+    if let Some(tenant) = past.large.iter().find(is_over) {
         return past.of_tenant(tenant).next();
     }
     let (_, place) = past.by_age.get_min().filter(|(until, _)| now.since_ms(*until) > limits::PAST_MS_MAX)?;

@@ -7,7 +7,7 @@ use sha3::{Digest as _, Sha3_256};
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::kinds::principal;
-use crate::apply::validate::{at_most, invalid, list};
+use crate::apply::validate::{at_most, invalid, list, long_list};
 use crate::ids::{Digest, GrantId, PrincipalId, ProjectId, RoleId};
 use crate::limits;
 use crate::model::{Constraints, Grant, Principal, Protocol, Provider};
@@ -74,7 +74,7 @@ pub(super) fn follow_login(
     person: &PrincipalId,
     groups: &[String],
 ) -> Result<MembershipChanges, Rejection> {
-    list("groups", groups.len())?;
+    long_list(change.state, "groups", groups.len())?;
     let mut roles = provider.roles_of(change.state, groups);
     if provider.protocol() == Protocol::Tokens {
         // The caller's other tokens have other scopes. Each login uses only its own roles.
@@ -170,7 +170,11 @@ pub(super) fn give_roles(
         changes.given.push(role.to_string());
     }
     let count = change.state.lookup.grants_of(tenant, person).count();
-    at_most(count, limits::GRANTS_PER_PRINCIPAL_MAX, "grants of one principal")?;
+    at_most(
+        count,
+        limits::grants_per_principal_max(change.state.feature_level()),
+        "grants of one principal",
+    )?;
     Ok(changes)
 }
 

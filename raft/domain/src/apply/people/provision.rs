@@ -131,8 +131,8 @@ fn put_group(
     {
         return Err(already_exists("group", name));
     }
-    let (max, what) = ScimGroup::BOUND;
-    at_most(change.state.count_of::<ScimGroup>(&request.tenant) + usize::from(old.is_none()), max, what)?;
+    let count = change.state.count_of::<ScimGroup>(&request.tenant) + usize::from(old.is_none());
+    ScimGroup::check_bound(change.state, count)?;
     let new = ScimGroup {
         tenant: request.tenant.clone(),
         id: request.id.clone(),

@@ -9,7 +9,7 @@ use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::ensure_open;
-use crate::apply::validate::Check;
+use crate::apply::validate::{Check, at_most};
 use crate::audit::EventKind;
 use crate::ids::{ApiKeyId, TenantId};
 use crate::limits;
@@ -61,6 +61,9 @@ pub(in crate::apply) trait Stored: Sized {
     fn records_mut(state: &mut State) -> &mut OrdMap<Self::Key, Versioned<Self>>;
 }
 
+/// The maximum number of records per tenant at a feature level, and their name in the error for exceeding it.
+pub(in crate::apply) type CountBound = (fn(u32) -> usize, &'static str);
+
 /// The rules of one record kind.
 pub(in crate::apply) trait Kind:
     Stored + Into<AnyRecord> + Clone + PartialEq + Debug
@@ -77,8 +80,7 @@ pub(in crate::apply) trait Kind:
     const DELETE_VERB: &'static str = "delete";
     /// The permission to create, change and delete the records of a tenant.
     const PERMISSION: Permission;
-    /// The maximum number of records per tenant, and their name in the error for exceeding it.
-    const BOUND: (usize, &'static str);
+    const BOUND: CountBound;
     /// The feature level from which a record must fit into a row.
     const SIZED_FROM_LEVEL: u32 = limits::FEATURE_LEVEL_RECORDS;
     /// The feature level from which there are such records.
@@ -149,6 +151,12 @@ pub(in crate::apply) trait Kind:
     /// The number of records that count towards [`Kind::BOUND`].
     fn count(state: &State, tenant: &TenantId) -> usize {
         state.count_of::<Self>(tenant)
+    }
+
+    /// Checks that a tenant may have `count` records of the kind.
+    fn check_bound(state: &State, count: usize) -> Check {
+        let (max, what) = Self::BOUND;
+        at_most(count, max(state.feature_level()), what)
     }
 
     /// The quota of the tenant that bounds the records as well, and its name in the refusal of one more.

@@ -12,14 +12,16 @@ mod size;
 mod source;
 mod store;
 mod table;
+mod usage;
 mod write;
 
 pub(in crate::apply) use changes::{apply_all, apply_one, concerns_administrators, visit_write};
 pub(in crate::apply) use command::{ChangeVisitor, visit_command};
-pub(in crate::apply) use kind::{Key, Kind, Stored};
+pub(in crate::apply) use kind::{CountBound, Key, Kind, Stored};
 pub use read::NamedRecords;
 pub(in crate::apply) use size::{
     LINE_BYTES, TEXT_OVERHEAD_BYTES, constraints_bytes, fits_row, networks_bytes, sum, texts,
 };
 pub(in crate::apply) use table::{EachKind, KindVisitor, RecordVisitor, kinds, rows};
-pub(in crate::apply) use write::{WriteConditions, WriteMode, check, put};
+pub use usage::RecordUsage;
+pub(in crate::apply) use write::{WriteConditions, WriteMode, check, check_capacity, put};

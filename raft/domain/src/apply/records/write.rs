@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found, quotas};
 use crate::apply::records::size::fits_row;
 use crate::apply::records::{Key as _, Kind};
-use crate::apply::validate::{Check, at_most, ensure, revision, within_quota};
+use crate::apply::validate::{Check, ensure, revision, within_quota};
 use crate::ids::TenantId;
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -73,10 +73,9 @@ pub(in crate::apply) fn check<T: Kind>(
 }
 
 /// Checks that the tenant may have one more record of the kind.
-fn check_capacity<T: Kind>(state: &State, tenant: &TenantId) -> Check {
-    let (max, what) = T::BOUND;
+pub(in crate::apply) fn check_capacity<T: Kind>(state: &State, tenant: &TenantId) -> Check {
     let count = T::count(state, tenant).saturating_add(1);
-    at_most(count, max, what)?;
+    T::check_bound(state, count)?;
     // A tenant that is being created has no quotas yet.
     let Ok(quotas) = quotas(state, tenant) else { return Ok(()) };
     T::quota(quotas).map_or(Ok(()), |(quota, what)| within_quota(count, quota, tenant, what))

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use crate::apply::json::Object;
 use crate::apply::kinds::principal;
 use crate::apply::records::{sum, texts};
-use crate::apply::validate::{Check, document, ensure, filled, invalid, list, safe_url, server, text};
+use crate::apply::validate::{
+    Check, document, ensure, filled, invalid, list, long_list, safe_url, server, text,
+};
 use crate::ids::{PrincipalId, ProjectId};
 use crate::limits;
 use crate::model::Protocol::{Ldap, OAuth, OpenId, Password, Saml, Tokens};
@@ -127,7 +129,7 @@ impl Provider {
         ensure(is_client || self.scopes.is_empty(), "scopes", &foreign)?;
         for (name, types, values) in self.newer_fields() {
             ensure(types.contains(&protocol), name, &foreign)?;
-            list(name, values.len())?;
+            if name == "projects" { long_list(state, name, values.len()) } else { list(name, values.len()) }?;
             values.iter().try_for_each(|value| match name {
                 "metadata" | "certificate_authority" | "service_key" => document(name, value),
                 _ => text(name, value, limits::URL_BYTES_MAX),
