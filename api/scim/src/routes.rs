@@ -14,7 +14,8 @@ use crate::store::{Store, StoreError};
 use crate::view::{View, location};
 use crate::write::write;
 
-pub const BODY_BYTES_MAX: usize = 1 << 20;
+/// Enough for the whole member list of a group of 50,000.
+pub const BODY_BYTES_MAX: usize = 8 << 20;
 /// Path and query together.
 const ADDRESS_BYTES_MAX: usize = 16 << 10;
 

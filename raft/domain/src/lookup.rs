@@ -1,11 +1,19 @@
 //! Indexes that are derived from the records of the state. They are never stored: they are rebuilt from the records,
 //! and updated by the only code that writes them (`apply/records/store.rs`, `apply/store.rs`).
 
+mod departed;
+mod lifetimes;
+
 use std::ops::Bound;
 
 use imbl::{OrdMap, OrdSet};
 
-use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, RoleId, RuleId, SubjectKeyId, TenantId};
+use self::departed::Departed;
+pub(crate) use self::lifetimes::Lifetime;
+use self::lifetimes::Lifetimes;
+use crate::ids::{
+    ApiKeyId, BudgetId, GrantId, PrincipalId, RecordId, RoleId, RuleId, SubjectKeyId, TenantId,
+};
 use crate::model::{BUILT_IN_ROLES, Principal, Role};
 use crate::state::{State, Versioned};
 use crate::time::TimestampMs;
@@ -46,6 +54,13 @@ pub struct Lookup {
     pub(crate) hinted_in: OrdMap<TenantId, usize>,
     /// Tool restrictions that limit a rate.
     pub(crate) rated: OrdSet<(TenantId, RuleId)>,
+    /// Budgets by [`crate::model::BudgetScope::index_key`].
+    pub(crate) budgets_by_scope: OrdSet<(TenantId, String, BudgetId)>,
+    /// SCIM groups by their names in lower case.
+    pub(crate) groups_named: OrdSet<(TenantId, String, RecordId)>,
+    pub(crate) upstream_logins_of: OrdSet<(TenantId, PrincipalId, RecordId)>,
+    pub(crate) departed: Departed,
+    pub(crate) lifetimes: Lifetimes,
 }
 
 impl Lookup {
@@ -165,7 +180,7 @@ pub(crate) fn relist(
 }
 
 /// Returns the third parts of the members that begin with `tenant` and `middle`.
-fn of<'a, M, I>(
+pub(crate) fn of<'a, M, I>(
     set: &'a OrdSet<(TenantId, M, I)>,
     tenant: &'a TenantId,
     middle: &'a M,
@@ -250,6 +265,15 @@ impl<I: AsRef<str>> equivalent::Comparable<(TenantId, I)> for First<'_> {
     fn compare(&self, (tenant, id): &(TenantId, I)) -> std::cmp::Ordering {
         let order = self.0.cmp(tenant.as_str()).then_with(|| self.1.cmp(id.as_ref()));
         order.then(std::cmp::Ordering::Less)
+    }
+}
+
+/// Adds `member` to the set if `is_in`, and otherwise removes it.
+pub(crate) fn set_member<T: Ord + Clone>(set: &mut OrdSet<T>, member: T, is_in: bool) {
+    if is_in {
+        set.insert(member);
+    } else {
+        set.remove(&member);
     }
 }
 

@@ -226,11 +226,12 @@ impl Applier {
         let after = without_stamps(presenter.show(&self.view.state, &record));
         let same = before.clone().is_some_and(|before| without_stamps(before) == after);
         let claims = self.message.take_over && self.view.state.sources.get(&name) != self.source.as_ref();
+        let is_swept = stored.is_none() && self.view.state.would_sweep(&record);
         let if_revision = Some(stored.map_or(0, |stored| stored.revision));
         let write = RecordWrite::Put { record: Box::new(record), if_revision };
         let needed =
             PlannedChange { name, position: Some(position), write, before, new_secret, forbidden: false };
-        Ok((needed, !same || claims))
+        Ok((needed, (!same || claims) && !is_swept))
     }
 
     fn plan_deletions(&self, named: &BTreeMap<RecordName, u32>, plan: &mut Plan) -> Result<(), AdminError> {

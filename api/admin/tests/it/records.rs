@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use only1mcp_domain::limits::{
-    APPLIED_RECORDS_MAX, DESCRIPTION_BYTES_MAX, ENTRY_BYTES_MAX, FEATURE_LEVEL_RECORDS,
+    APPLIED_RECORDS_MAX, DESCRIPTION_BYTES_MAX, ENTRY_BYTES_MAX, FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_RECORDS,
     RECORDS_PER_TENANT_MAX, URL_BYTES_MAX,
 };
 use only1mcp_files::{Sources, read};
@@ -309,4 +309,15 @@ async fn applied_records_max() {
         let refused = apply(&world, "acme/admin", request).await.unwrap_err();
         assert!(refused.message().contains(problem), "{refused}");
     }
+}
+
+#[tokio::test]
+async fn record_that_was_swept_is_not_created_again() {
+    let text = "principals: [{id: ada}]\ngrants: [{principal: ada, role: viewer, expires_at: 2001-01-01}]\n";
+    let world = world().await;
+    let refused = apply(&world, "acme/admin", request(text)).await.unwrap_err();
+    assert!(refused.message().contains("is in the past"), "{refused}");
+    set_level(&world, FEATURE_LEVEL_GROWTH);
+    let applied = apply(&world, "acme/admin", request(text)).await.unwrap();
+    assert_eq!((shown(&applied), applied.unchanged), (vec!["+principal/ada".to_owned()], 1));
 }

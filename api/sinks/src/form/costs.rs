@@ -12,7 +12,7 @@ use crate::batch::DAY_MS;
 use crate::receiver::Connector;
 
 /// Project names are caller-controlled. Lines above this limit are summed without their names.
-const LINES_MAX: usize = 50_000;
+const LINES_MAX: usize = 500_000;
 
 pub(crate) async fn file(link: &Connector, at_ms: u64) -> Result<String, String> {
     let (start, day) = (TimestampMs(at_ms - at_ms % DAY_MS), dated(at_ms, "%F"));

@@ -43,6 +43,8 @@ impl AllowanceTable {
                 // The slice was requested before its period began, so the time of the request does not show how long it
                 // lasts.
                 (slice.used, slice.asked_at) = (true, now.at);
+                let renew_at = TimestampMs(slice.end.0.saturating_sub(limits::PERIOD_AHEAD_MS_MAX));
+                self.due.insert((renew_at, need.account.clone()));
             }
             let slice = *slice;
             let low = self.free(state, &need.account) < slice.want / 4;
@@ -76,6 +78,7 @@ impl AllowanceTable {
         }
         slice.want = slice.want.clamp(least, most.max(least));
         slice.asked_at = now;
+        self.due.insert((slice.end, need.account.clone()));
         self.asked.insert(need.account.clone());
         AskPart { account: need.account.clone(), end: need.end, need: need.amount, want: slice.want }
     }

@@ -1,13 +1,17 @@
 //! Requests the next period's slices in advance, so that a node partitioned by then still has an allowance and the
-//! first calls of a period do not wait for the log.
+//! first calls of a period do not wait for the log. Drops the slices of periods that are over.
 
+use only1mcp_domain::State;
 use only1mcp_domain::ids::CallId;
 use only1mcp_domain::ledger::{AccountKey, Limit, Period, limit_of_account};
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 
 use super::asking::{Slice, ask};
-use super::table::{AllowanceTable, Decisions, Need, StateAt};
+use super::table::{AllowanceTable, Decisions, Need, StateAt, returns};
+
+/// Slices that one round renews or drops. There is a round a second, which spreads the work at the end of an hour.
+pub(super) const DUE_PER_ROUND_MAX: usize = 4_096;
 
 impl AllowanceTable {
     /// Asks once for each account that calls here used in its current period.
@@ -17,37 +21,50 @@ impl AllowanceTable {
         calendar: impl Fn(&Limit, TimestampMs) -> Option<Period>,
         turn: &mut Decisions,
     ) {
-        // Periods that are over need no slices.
-        self.slices.retain(|_, slice| slice.end > now.state.log_time);
-        let due: Vec<(Need, Slice)> = self
-            .slices
-            .iter()
-            .filter_map(|(key, slice)| self.next_need(now, key, slice, &calendar))
-            .collect();
-        let mut parts = Vec::with_capacity(due.len());
-        for (need, slice) in due {
-            self.slices.insert(need.account.clone(), slice);
-            parts.push(self.ask_part(now.at, &need));
+        let (state, mut parts, mut ended) = (now.state, Vec::new(), Vec::new());
+        for _ in 0..DUE_PER_ROUND_MAX {
+            let Some((account, slice)) = self.take_due(state.log_time) else { break };
+            let Some(slice) = slice else { continue };
+            if slice.end <= state.log_time {
+                self.slices.remove(&account);
+                ended.push((account, slice.end));
+                continue;
+            }
+            let Some(period) = self.next_period(state, &account, &slice, &calendar) else { continue };
+            if period.lending_starts_at() > state.log_time {
+                self.due.insert((period.lending_starts_at(), account));
+                continue;
+            }
+            let account = AccountKey { start: period.start, ..account };
+            let renewed = Slice { asked_at: now.at, end: period.end, used: false, ..slice };
+            self.slices.insert(account.clone(), renewed);
+            parts.push(self.ask_part(now.at, &Need { account, end: period.end, amount: slice.need }));
         }
         // The slices belong to no call, because none waits for them.
         let records = parts.chunks(limits::ASK_PARTS_MAX);
         let records = records.filter_map(|parts| ask(CallId([0; 16]), false, TimestampMs(0), parts.to_vec()));
         turn.records.extend(records);
+        self.return_behind_long_call(state, ended, turn);
     }
 
-    /// Returns what to request of the period after that of `slice`, if it is time and not done yet.
-    fn next_need(
+    /// Removes the next account that is due, and returns it with its slice unless that was recalled.
+    fn take_due(&mut self, now: TimestampMs) -> Option<(AccountKey, Option<Slice>)> {
+        self.due.first().filter(|(at, _)| *at <= now)?;
+        let (_, account) = self.due.pop_first()?;
+        let slice = self.slices.get(&account).copied();
+        Some((account, slice))
+    }
+
+    /// Returns the period after that of `slice`, if a slice of it should be requested and was not yet.
+    fn next_period(
         &self,
-        now: StateAt<'_>,
+        state: &State,
         account: &AccountKey,
         slice: &Slice,
         calendar: impl Fn(&Limit, TimestampMs) -> Option<Period>,
-    ) -> Option<(Need, Slice)> {
-        let state = now.state;
-        let soon = slice.end.since_ms(state.log_time) <= limits::PERIOD_AHEAD_MS_MAX;
+    ) -> Option<Period> {
         let next = AccountKey { start: slice.end, ..account.clone() };
         if !slice.used
-            || !soon
             || self.slices.contains_key(&next)
             || !state.ledger.has_capacity(&next, state.feature_level())
         {
@@ -57,11 +74,26 @@ impl AllowanceTable {
         // If a node's share does not suffice for one call, a node that dies must not take what another could use.
         let members = state.nodes.keys().filter(|node| state.is_member(**node)).count().max(1);
         let share = limit.amount / i128::try_from(members.saturating_mul(2)).ok()?;
-        let period = calendar(&limit, slice.end)?;
-        if share < slice.need || period.start != slice.end || period.lending_starts_at() > state.log_time {
-            return None;
+        calendar(&limit, slice.end).filter(|period| share >= slice.need && period.start == slice.end)
+    }
+
+    /// While a long call is open, this node reports no later period as settled, and the ledger keeps every closed account
+    /// of which the node has an allowance. So the rest of those allowances is returned.
+    fn return_behind_long_call(
+        &mut self,
+        state: &State,
+        ended: Vec<(AccountKey, TimestampMs)>,
+        turn: &mut Decisions,
+    ) {
+        if ended.is_empty() {
+            return;
         }
-        let need = Need { account: next, end: period.end, amount: slice.need };
-        Some((need, Slice { asked_at: now.at, end: period.end, used: false, ..*slice }))
+        let Some(oldest) = self.calls.values().copied().min() else { return };
+        let behind = ended.into_iter().filter(|(_, end)| end.since_ms(oldest) > limits::SHORT_ACCOUNT_AGE_MS);
+        let accounts: Vec<AccountKey> = behind.map(|(account, _)| account).collect();
+        for accounts in accounts.chunks(limits::RECALL_PARTS_MAX) {
+            let (parts, _) = self.recall(state, accounts);
+            turn.records.extend(returns(&parts));
+        }
     }
 }

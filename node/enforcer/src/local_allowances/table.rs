@@ -121,6 +121,8 @@ pub(super) struct AllowanceTable {
     /// Calls for which the cluster was asked directly and the request is not applied yet, with their tenants.
     pub(super) direct: BTreeMap<CallId, TenantId>,
     pub(super) slices: BTreeMap<AccountKey, Slice>,
+    /// When to renew a slice for its next period, and when to drop it. Units: log time.
+    pub(super) due: BTreeSet<(TimestampMs, AccountKey)>,
 }
 
 impl AllowanceTable {
@@ -137,6 +139,7 @@ impl AllowanceTable {
             asked: BTreeSet::new(),
             direct: BTreeMap::new(),
             slices: BTreeMap::new(),
+            due: BTreeSet::new(),
         }
     }
 

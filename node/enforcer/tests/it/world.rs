@@ -504,6 +504,8 @@ pub fn budget(state: &mut State, id: &str, measure: Measure, amount: i128, hard:
         created_by: "test".to_owned(),
     };
     state.budgets.insert((acme(), budget_id), versioned(budget));
+    // Calls find budgets through the lookups, which are built from rows.
+    *state = State::from_rows(state.rows().into_iter().filter_map(|row| row.value)).unwrap();
 }
 
 pub fn put_price(state: &mut State, price: PriceEntry) {

@@ -12,6 +12,7 @@ mod cluster;
 mod compare;
 mod faults;
 mod fixture;
+mod fixture_growth;
 mod fixture_interop;
 mod fixture_listed;
 mod fixture_policy;

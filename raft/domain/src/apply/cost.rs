@@ -174,6 +174,9 @@ pub(super) fn correct(change: &mut Change<'_>, correction: &CorrectCost) -> Resu
         if back > 0 {
             change.touch(account);
         }
+        // The cost record states the refund even then, so that reports do not depend on when accounts are forgotten.
+        let is_recorded = forgotten && change.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+        let back = if is_recorded { *amount } else { back };
         if let Some(charge) = recorded_charge(change.state, account, -back) {
             taken_back.push(charge);
         }

@@ -21,10 +21,14 @@ impl State {
     /// command.
     pub fn apply(&mut self, log_index: u64, entry: &Entry) -> Applied {
         let before = past::Before::of(self);
+        let approved_on = approvals::Dependencies::of(self);
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
-        approvals::expire_due(&mut change);
+        if outcome.is_ok() {
+            records::sweep_due(&mut change);
+        }
+        approvals::expire_due(&mut change, approved_on.as_ref());
         expiry::expire_due(&mut change);
         ledger::serve_waiters(&mut change);
         memory::forget_expired(&mut change);

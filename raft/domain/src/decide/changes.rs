@@ -6,11 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use imbl::OrdMap;
 use imbl::ordmap::DiffItem;
 
-use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, TenantId};
-use crate::model::{Grant, LoginPolicy, Principal, Role};
+use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId, UpstreamId};
+use crate::model::{
+    DenyRule, Grant, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolRestriction, Upstream,
+};
 use crate::state::{State, Versioned};
 
-/// The records that compiled principals depend on, as they were when they were compiled.
+/// The records that compiled tenants depend on, as they were when they were compiled.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CompiledRecords {
     principals: OrdMap<(TenantId, PrincipalId), Versioned<Principal>>,
@@ -18,6 +20,12 @@ pub(super) struct CompiledRecords {
     roles: OrdMap<(TenantId, RoleId), Versioned<Role>>,
     /// They add conditions to roles.
     policies: OrdMap<(TenantId, RecordId), Versioned<LoginPolicy>>,
+    tenants: OrdMap<TenantId, Versioned<Tenant>>,
+    upstreams: OrdMap<(TenantId, UpstreamId), Versioned<Upstream>>,
+    projects: OrdMap<(TenantId, RecordId), Versioned<Project>>,
+    denies: OrdMap<(TenantId, RuleId), Versioned<DenyRule>>,
+    restrictions: OrdMap<(TenantId, RuleId), Versioned<ToolRestriction>>,
+    masks: OrdMap<(TenantId, RecordId), Versioned<Mask>>,
 }
 
 /// The tenants and principals whose records differ.
@@ -28,6 +36,10 @@ pub(super) struct PolicyDiff {
     roles: BTreeSet<(TenantId, RoleId)>,
     /// Each principal with its grants that differ, including those that it no longer has.
     principals: BTreeMap<(TenantId, PrincipalId), BTreeSet<GrantId>>,
+    /// Whether these parts are unchanged in every tenant.
+    pub(super) same_rules: bool,
+    pub(super) same_upstreams: bool,
+    pub(super) same_projects: bool,
 }
 
 impl CompiledRecords {
@@ -37,11 +49,24 @@ impl CompiledRecords {
             grants: state.grants.clone(),
             roles: state.roles.clone(),
             policies: state.plain.login_policies.clone(),
+            tenants: state.tenants.clone(),
+            upstreams: state.upstreams.clone(),
+            projects: state.plain.projects.clone(),
+            denies: state.denies.clone(),
+            restrictions: state.restrictions.clone(),
+            masks: state.plain.masks.clone(),
         }
     }
 
     pub(super) fn changes_to(&self, state: &State) -> PolicyDiff {
-        let mut changes = PolicyDiff::default();
+        let mut changes = PolicyDiff {
+            same_rules: self.denies.ptr_eq(&state.denies)
+                && self.restrictions.ptr_eq(&state.restrictions)
+                && self.masks.ptr_eq(&state.plain.masks),
+            same_upstreams: self.upstreams.ptr_eq(&state.upstreams) && self.tenants.ptr_eq(&state.tenants),
+            same_projects: self.projects.ptr_eq(&state.plain.projects),
+            ..PolicyDiff::default()
+        };
         for item in self.roles.diff(&state.roles) {
             changes.roles.insert(sides(item).0.clone());
         }

@@ -26,12 +26,12 @@ pub struct CompiledTenant {
     pub(super) demands: TenantConditions,
     pub(super) principals: Arc<Principals>,
     role_cache: RoleCache,
-    pub(super) rules: ToolRules,
+    pub(super) rules: Arc<ToolRules>,
     /// Those that have a record.
-    pub(super) projects: Index<RecordId, Environment>,
+    pub(super) projects: Arc<Index<RecordId, Environment>>,
     /// Whether some condition concerns annotations.
     pub(super) asks_for_hints: bool,
-    pub(super) upstreams: Upstreams,
+    pub(super) upstreams: Arc<Upstreams>,
     seal_mode: SealMode,
     tool_seal_modes: Index<String, SealMode>,
 }
@@ -136,7 +136,7 @@ impl CompiledTenant {
     pub(super) fn compile(state: &State, tenant: &Tenant) -> Self {
         let mut compiler = RoleCompiler::new(state, &tenant.id, RoleCache::default());
         let principals = compile_principals(state, tenant, &mut compiler);
-        Self::assemble(state, tenant, Arc::new(principals), compiler.finish())
+        Self::assemble(state, tenant, Arc::new(principals), compiler.finish(), None)
     }
 
     /// Like [`CompiledTenant::compile`], but reuses everything that `changes` does not name.
@@ -174,12 +174,24 @@ impl CompiledTenant {
             true => self.principals.clone(),
             false => Arc::new(self.principals.with(renewed)),
         };
-        Self::assemble(state, tenant, principals, compiler.finish())
+        Self::assemble(state, tenant, principals, compiler.finish(), Some((self, changes)))
     }
 
-    /// Builds the rest of the tenant around its principals and roles. It is little, so it is compiled again each time.
-    fn assemble(state: &State, tenant: &Tenant, principals: Arc<Principals>, role_cache: RoleCache) -> Self {
-        let projects = of_tenant(&state.plain.projects, &tenant.id);
+    /// Builds the rest of the tenant around its principals and roles. Unchanged parts are shared with `earlier`, so
+    /// that a login does not compile thousands of rules and upstreams again.
+    fn assemble(
+        state: &State,
+        tenant: &Tenant,
+        principals: Arc<Principals>,
+        role_cache: RoleCache,
+        earlier: Option<(&Self, &PolicyDiff)>,
+    ) -> Self {
+        let unchanged = |is_same: fn(&PolicyDiff) -> bool| {
+            earlier.filter(|(_, changes)| is_same(changes)).map(|(old, _)| old)
+        };
+        let projects = of_tenant(&state.plain.projects, &tenant.id)
+            .map(|(id, project)| (id.clone(), project.environment));
+        let upstreams = of_tenant(&state.upstreams, &tenant.id).map(|(_, upstream)| upstream);
         Self {
             id: Arc::new(tenant.id.clone()),
             active: tenant.status == TenantStatus::Active,
@@ -187,10 +199,13 @@ impl CompiledTenant {
             demands: TenantConditions::new(tenant),
             principals,
             role_cache,
-            rules: ToolRules::of(state, &tenant.id),
-            projects: Index::new(projects.map(|(id, project)| (id.clone(), project.environment))),
+            rules: unchanged(|changes| changes.same_rules)
+                .map_or_else(|| Arc::new(ToolRules::of(state, &tenant.id)), |old| old.rules.clone()),
+            projects: unchanged(|changes| changes.same_projects)
+                .map_or_else(|| Arc::new(Index::new(projects)), |old| old.projects.clone()),
             asks_for_hints: state.lookup.hinted_in.contains_key(&tenant.id),
-            upstreams: Upstreams::new(tenant, of_tenant(&state.upstreams, &tenant.id).map(|(_, up)| up)),
+            upstreams: unchanged(|changes| changes.same_upstreams)
+                .map_or_else(|| Arc::new(Upstreams::new(tenant, upstreams)), |old| old.upstreams.clone()),
             seal_mode: tenant.seal_mode,
             tool_seal_modes: Index::new(
                 tenant.tool_seal_modes.iter().map(|(tool, mode)| (tool.clone(), *mode)),

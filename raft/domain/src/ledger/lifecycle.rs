@@ -12,8 +12,8 @@ impl Ledger {
         self.waiters.values().any(|waiter| waiter.parts.iter().any(|(wanted, _)| wanted == key))
     }
 
-    /// Returns the oldest account that may be forgotten at `now`: its period ended long ago, and no node can have an
-    /// open call in it.
+    /// Returns the oldest account that may be forgotten at `now`: its period ended long ago, or its tenant has too many,
+    /// and no node can have an open call in it.
     pub(crate) fn forgettable(
         &self,
         now: TimestampMs,
@@ -29,7 +29,9 @@ impl Ledger {
         let has_each = feature_level >= limits::FEATURE_LEVEL_RECORDS;
         let oldest = [self.by_age.get_min(), self.each_by_age.get_min().filter(|_| has_each)];
         let found = oldest.into_iter().flatten().find(|(at, key)| *at <= now && settled(key));
-        found.map(|(_, key)| key.clone())
+        let surplus =
+            || (feature_level >= limits::FEATURE_LEVEL_GROWTH).then(|| self.surplus(now, members)).flatten();
+        found.map(|(_, key)| key).or_else(surplus).cloned()
     }
 
     /// Whether late reports may still change the account, because some member may have an open call in its period.
@@ -81,6 +83,7 @@ impl Ledger {
         if self.accounts.insert(key.clone(), account).is_none() {
             let count = self.in_tenant.get(&key.tenant).copied().unwrap_or(0);
             self.in_tenant.insert(key.tenant.clone(), count.saturating_add(1));
+            self.by_end.update(&key, end, true);
             self.each_by_age.extend(each_forgettable_from(&key, end).map(|at| (at, key.clone())));
             self.by_age.insert((forgettable_from(&key, end), key));
         }
@@ -88,6 +91,7 @@ impl Ledger {
 
     pub(crate) fn unset_account(&mut self, key: &AccountKey) {
         if let Some(account) = self.accounts.remove(key) {
+            self.by_end.update(key, account.end, false);
             self.by_age.remove(&(forgettable_from(key, account.end), key.clone()));
             if let Some(at) = each_forgettable_from(key, account.end) {
                 self.each_by_age.remove(&(at, key.clone()));

@@ -14,6 +14,7 @@
 //! - `settle.rs`: an allowance ends without a call: returned, given up by a restarted node, or forfeited by a lost one.
 //! - `level.rs`: which shares of a budget its use has reached.
 //! - `lifecycle.rs`: when accounts are opened and forgotten, and how many there may be.
+//! - `surplus.rs`: which closed accounts are forgotten early in a tenant that has many.
 //! - `limit.rs`: what a limit allows, as read from the records of the state.
 //! - `uses.rs`: which limits a call, or the start of a session, touches.
 //!
@@ -32,6 +33,7 @@ mod lifecycle;
 mod limit;
 mod post;
 mod settle;
+mod surplus;
 mod uses;
 
 pub use account::{Account, Lent};
@@ -63,4 +65,6 @@ pub struct Ledger {
     pub(crate) by_age: OrdSet<(TimestampMs, AccountKey)>,
     /// The same for accounts of single subjects, from feature level 9 on. Derived.
     pub(crate) each_by_age: OrdSet<(TimestampMs, AccountKey)>,
+    /// Derived.
+    pub(crate) by_end: surplus::AccountsByEnd,
 }

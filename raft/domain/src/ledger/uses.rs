@@ -1,13 +1,14 @@
 //! Finds the limits that a call touches, from the records of the state.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::decide::RolePath;
-use crate::ids::{PrincipalId, ProjectId, TenantId, UpstreamId};
+use crate::ids::{BudgetId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use crate::ledger::key::subject;
 use crate::ledger::limit::{Limit, limit_of};
 use crate::ledger::{AccountKey, LimitId};
-use crate::lookup::of_tenant;
+use crate::lookup;
 use crate::model::{Budget, Dimension};
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -66,7 +67,7 @@ pub fn uses(state: &State, call: &CallUse<'_>) -> Vec<TouchedLimit> {
         }
     }
     touch(call.tenant, LimitId::QuotaConcurrency, Arc::from(""));
-    for budget in of_tenant(&state.budgets, call.tenant) {
+    for budget in budgets_for(state, call) {
         if let Some(subject) = budget_subject(budget, call) {
             touch(call.tenant, LimitId::Budget(budget.id.clone()), subject);
         }
@@ -80,6 +81,16 @@ pub fn session_limit(state: &State, tenant: &TenantId) -> Option<TouchedLimit> {
     let limit = limit_of(state, tenant, &id)?;
     let (tenant, subject, start) = (tenant.clone(), Arc::from(""), TimestampMs::default());
     Some(TouchedLimit { account: AccountKey { tenant, limit: id, subject, start }, limit })
+}
+
+/// Returns a superset of the budgets that apply to the call, in the order of their ids.
+fn budgets_for<'s>(state: &'s State, call: &CallUse<'_>) -> Vec<&'s Budget> {
+    let project = call.project.map_or("", ProjectId::as_str);
+    let keys = ["", call.principal.as_str(), project, call.upstream.as_str()].map(str::to_owned);
+    let ids: BTreeSet<&BudgetId> =
+        keys.iter().flat_map(|key| lookup::of(&state.lookup.budgets_by_scope, call.tenant, key)).collect();
+    let budgets = ids.into_iter().filter_map(|id| state.budgets.get(&(call.tenant.clone(), id.clone())));
+    budgets.map(|budget| &budget.value).collect()
 }
 
 /// Returns the subject under which `budget` counts the call; `None` if the budget does not apply to it.

@@ -126,6 +126,16 @@ pub struct BudgetScope {
     pub cost_center: Option<String>,
 }
 
+impl BudgetScope {
+    /// The principal, project or upstream by which calls find the budget; empty if it names none. Names of different
+    /// kinds may be equal, so a call must still check the whole scope.
+    pub(crate) fn index_key(&self) -> String {
+        let principal = self.principal.as_ref().map(PrincipalId::as_str);
+        let named = principal.or(self.project.as_ref().map(ProjectId::as_str));
+        named.or(self.upstream.as_ref().map(UpstreamId::as_str)).unwrap_or_default().to_owned()
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Budget {
     pub tenant: TenantId,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::ids::TenantId;
 use crate::model::Glob;
+use crate::price::by_upstream::ByUpstream;
 use crate::price::names::by_any_name;
 use crate::price::quote::ApplicableRecords;
 use crate::price::{
@@ -44,8 +45,8 @@ pub struct PriceBook {
 struct TenantRecords {
     /// By provider, then model.
     models: BTreeMap<String, BTreeMap<String, Vec<Arc<PriceEntry>>>>,
-    tools: Vec<(Glob, Arc<PriceEntry>)>,
-    meterings: Vec<Arc<Metering>>,
+    tools: ByUpstream<(Glob, Arc<PriceEntry>)>,
+    meterings: ByUpstream<Arc<Metering>>,
     discounts: Vec<Arc<Discount>>,
 }
 
@@ -72,7 +73,7 @@ impl PriceBook {
     pub fn add_price(&mut self, entry: Arc<PriceEntry>) {
         let own = self.tenants.entry(entry.tenant.clone()).or_default();
         match &entry.subject {
-            PriceSubject::Tool(glob) => own.tools.push((glob.clone(), entry)),
+            PriceSubject::Tool(glob) => own.tools.add(glob, (glob.clone(), entry.clone())),
             PriceSubject::Model { provider, model } => {
                 let models = own.models.entry(provider.clone()).or_default();
                 models.entry(model.clone()).or_default().push(entry);
@@ -81,7 +82,11 @@ impl PriceBook {
     }
 
     pub fn add_metering(&mut self, metering: Arc<Metering>) {
-        self.tenants.entry(metering.tenant.clone()).or_default().meterings.push(metering);
+        self.tenants
+            .entry(metering.tenant.clone())
+            .or_default()
+            .meterings
+            .add(&metering.tools, metering.clone());
     }
 
     pub fn add_discount(&mut self, discount: Arc<Discount>) {
@@ -95,7 +100,7 @@ impl PriceBook {
     /// Returns the metering of a tool, if there is one.
     pub fn metering(&self, tenant: &TenantId, tool: &str) -> Option<&Arc<Metering>> {
         self.own_first(tenant, |own| {
-            let matching = own.meterings.iter().filter(|metering| metering.tools.matches(tool));
+            let matching = own.meterings.candidates(tool).filter(|metering| metering.tools.matches(tool));
             matching.max_by_key(|metering| (exactness(&metering.tools), &metering.id))
         })
     }
@@ -158,7 +163,8 @@ impl PriceBook {
 impl TenantRecords {
     /// Returns the newest price of the most exact pattern that has a valid one.
     fn tool(&self, tool: &str, at: TimestampMs) -> Option<&PriceEntry> {
-        let valid = self.tools.iter().filter(|(glob, entry)| entry.valid_from <= at && glob.matches(tool));
+        let valid =
+            self.tools.candidates(tool).filter(|(glob, entry)| entry.valid_from <= at && glob.matches(tool));
         let best =
             valid.max_by_key(|(glob, entry)| (exactness(glob), entry.valid_from, entry.version, &entry.id));
         best.map(|(_, entry)| entry.as_ref())

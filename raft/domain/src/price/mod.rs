@@ -26,6 +26,7 @@
 //! are the same, and the factors of the hold are the largest that the call can get. Unknown usage costs the hold.
 
 mod book;
+mod by_upstream;
 mod cost;
 mod currency;
 mod discount;

@@ -248,3 +248,48 @@ fn waiting_calls_keep_nobody_from_the_glass() {
     }
     assert_refused(ask(&mut world, "dev", "a", admin_at_once(), HOUR_MS), "LIMIT_REACHED", "grants");
 }
+
+/// From feature level 19 only the approvals that a change affects are checked.
+#[test]
+fn voided_approvals_end_the_same_at_every_level() {
+    let mut before = offered();
+    ask(&mut before, "dev", "granted", auditor(), HOUR_MS).unwrap();
+    take(&mut before, &by("boss"), "granted", yes()).unwrap();
+    ask(&mut before, "dev", "asked", tool("vault__read"), HOUR_MS).unwrap();
+    park(&mut before, "dev", "parked", 4).unwrap();
+    let grant = find(&before, "granted").unwrap().grant.clone().unwrap();
+    let changes = [
+        (delete("principal", "dev"), 3),
+        (delete("grant", grant.as_str()), 1),
+        (delete("restriction", "careful"), 1),
+        (put(offer()), 1),
+        (put(principal("acme", "dev")), 0),
+    ];
+    for (change, count) in changes {
+        let ended = [FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_GROWTH].map(|level| {
+            let mut world = before.clone();
+            crate::logins::set_level(&mut world, level);
+            world.must(change.clone());
+            let ends = world.events.into_iter().filter(|event| event.action == "approval.end");
+            ends.map(|event| (event.resource.id, event.reason)).collect::<Vec<_>>()
+        });
+        assert!(ended[0] == ended[1] && ended[0].len() == count, "{ended:?}");
+    }
+}
+
+#[test]
+fn role_of_an_extended_grant_is_swept_with_it() {
+    let mut world = offered();
+    crate::logins::set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    let roles = world.state.roles.len();
+    ask(&mut world, "dev", "a1", tool("vault__read"), HOUR_MS).unwrap();
+    take(&mut world, &by("boss"), "a1", yes()).unwrap();
+    let id = find(&world, "a1").unwrap().grant.clone().unwrap();
+    let given = world.state.grants[&(tenant_id("acme"), id)].value.clone();
+    world.must(put(Grant { expires_at: given.expires_at.map(|at| at.plus_ms(HOUR_MS)), ..given }));
+    pass_ms(&mut world, HOUR_MS);
+    assert_eq!(world.state.roles.len(), roles + 1);
+    pass_ms(&mut world, HOUR_MS + ENDED_RECORD_AGE_MS);
+    assert_eq!(world.state.roles.len(), roles);
+    world.assert_mirrored();
+}

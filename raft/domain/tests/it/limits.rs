@@ -321,7 +321,7 @@ fn closed_sessions_max() {
     let rows = (1..EARLIER_CLOSED_SESSIONS_MAX).map(|n| RowValue::ClosedSession { id: id(n), expires_at });
     let own = world.state.rows().into_iter().filter_map(|row| row.value);
     let mut state = State::from_rows(own.chain(rows)).unwrap();
-    let mut close = |n: usize| {
+    let close_in = |state: &mut State, n: usize| {
         let command = Command::CloseMcpSession { tenant: tenant_id("acme"), session: id(n), expires_at };
         let entry = only1mcp_domain::command::Entry {
             actor: node(1),
@@ -334,9 +334,14 @@ fn closed_sessions_max() {
         };
         state.apply(100 + n as u64, &entry).outcome
     };
-    assert!(close(EARLIER_CLOSED_SESSIONS_MAX).is_ok());
-    assert!(matches!(close(EARLIER_CLOSED_SESSIONS_MAX + 1), Err(Rejection::LimitReached { .. })));
-    assert!(close(1).is_ok(), "a session that is closed already");
+    assert!(close_in(&mut state, EARLIER_CLOSED_SESSIONS_MAX).is_ok());
+    assert!(matches!(
+        close_in(&mut state, EARLIER_CLOSED_SESSIONS_MAX + 1),
+        Err(Rejection::LimitReached { .. })
+    ));
+    assert!(close_in(&mut state, 1).is_ok(), "a session that is closed already");
+    state.cluster.as_mut().unwrap().settings.value.feature_level = FEATURE_LEVEL_GROWTH;
+    assert!(close_in(&mut state, EARLIER_CLOSED_SESSIONS_MAX + 1).is_ok());
 }
 
 #[test]
@@ -443,6 +448,9 @@ fn subjects_per_tenant_max() {
     assert_record_maximum(&world, 0, EARLIER_SUBJECTS_PER_TENANT_MAX, subject_row, one_more);
     let mut full = with_rows(&world, (0..EARLIER_SUBJECTS_PER_TENANT_MAX).map(subject_row));
     full.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "gone7"))));
+    let mut raised = full.clone();
+    crate::logins::set_level(&mut raised, FEATURE_LEVEL_GROWTH);
+    raised.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "more"))));
     let dev = full.state.principals.keys().find(|(tenant, _)| tenant.as_str() == "acme").unwrap().1.clone();
     let hold =
         Command::HoldSubject { tenant: tenant_id("acme"), principal: dev.clone(), hold: "x".to_owned() };

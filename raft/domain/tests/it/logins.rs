@@ -43,9 +43,13 @@ pub fn put(record: impl Into<AnyRecord>) -> Command {
 
 pub fn at_level(feature_level: u32) -> World {
     let mut world = World::with_acme();
+    set_level(&mut world, feature_level);
+    world
+}
+
+pub fn set_level(world: &mut World, feature_level: u32) {
     let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };
     world.must(Command::SetSettings { settings, if_revision: None });
-    world
 }
 
 fn with_provider(provider: Provider) -> World {

@@ -164,3 +164,29 @@ fn full_storage_keeps_no_leaver_in() {
         assert_eq!(provision(&mut world, "eve", longer).is_ok(), is_taken);
     }
 }
+
+#[test]
+fn deleted_user_does_not_count_until_enabled_again() {
+    let (mut world, mut acme) = (with_eve(), tenant("acme"));
+    acme.quotas.max_users = Quota::AtMost(4);
+    world.must(put(acme));
+    tell(&mut world, "eve", Provisioned::UserGone).unwrap();
+    world.refused(put(principal("acme", "joiner")));
+    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    world.must(put(principal("acme", "joiner")));
+    assert_eq!(world.state.user_count(&tenant_id("acme")), 4);
+    world.assert_mirrored();
+    let enable = put(Principal { enabled: true, ..eve(&world).clone() });
+    assert!(world.refused(enable.clone()).to_string().contains("quota"));
+    for active in [true, false] {
+        assert!(tell(&mut world, "eve", user("eve", active)).unwrap_err().to_string().contains("quota"));
+    }
+    world.must(crate::approvals::delete("principal", "joiner"));
+    let mut erased = world.clone();
+    erased.must(crate::approvals::delete("principal", "eve"));
+    world.must(enable);
+    for (world, count) in [(world, 4), (erased, 3)] {
+        assert_eq!(world.state.user_count(&tenant_id("acme")), count);
+        world.assert_mirrored();
+    }
+}

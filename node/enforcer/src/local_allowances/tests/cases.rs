@@ -6,6 +6,7 @@ use only1mcp_domain::row::RowValue;
 
 use super::*;
 use crate::local_allowances::asking::may_ask;
+use crate::local_allowances::next_period::DUE_PER_ROUND_MAX;
 
 /// A simulated cluster at its start, with no records to send.
 async fn quiet() -> World {
@@ -351,4 +352,41 @@ async fn answer_at_the_deadline_is_kept() {
     let shortage =
         QueueGuard::new(local_allowances.clone(), call, answer).wait(until, newest).await.unwrap_err();
     assert!(matches!(shortage, Shortage::Unavailable { .. }), "{shortage:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn due_per_round_max() {
+    let mut world = quiet().await;
+    for number in 0..=DUE_PER_ROUND_MAX {
+        let account = AccountKey { subject: number.to_string().into(), ..key(MINUTE) };
+        let need = Need { account, end: START, amount: 1 };
+        world.nodes[0].local_allowances.lock().ask_part(Instant::now(), &need);
+    }
+    for left in [1, 0] {
+        world.look_ahead(0);
+        assert_eq!(world.nodes[0].local_allowances.lock().slices.len(), left);
+    }
+}
+
+/// Otherwise one long call would keep the ledger from forgetting any closed account.
+#[tokio::test(start_paused = true)]
+async fn allowances_of_closed_periods_are_returned_behind_a_long_call() {
+    for (open_ms, is_returned) in [(0, false), (limits::SHORT_ACCOUNT_AGE_MS + MINUTE_MS, true)] {
+        let mut world = quiet().await;
+        world.call(0, &[0], 1);
+        (0..5).for_each(|_| world.pass());
+        world.run(&Op::Later { ms: open_ms });
+        world.pass();
+        let (account, _) = account_of_bit(MINUTE, world.now);
+        world.call(0, &[MINUTE], 1);
+        (0..5).for_each(|_| world.pass());
+        world.end(0, 1, 100);
+        world.run(&Op::Later { ms: MINUTE_MS });
+        (0..5).for_each(|_| world.pass());
+        world.look_ahead(0);
+        (0..5).for_each(|_| world.pass());
+        let found = &world.state().ledger.accounts[&account];
+        assert_eq!((found.posted, found.outstanding() == 0), (1, is_returned));
+        world.check();
+    }
 }

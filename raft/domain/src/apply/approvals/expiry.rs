@@ -2,8 +2,8 @@
 
 use crate::activity::Admission;
 use crate::apply::activity_event::{detail, event_by_node};
-use crate::apply::approvals::grants;
 use crate::apply::approvals::step::details;
+use crate::apply::approvals::{Dependencies, grants};
 use crate::apply::change::Change;
 use crate::apply::records::Kind as _;
 use crate::audit::{AuditEvent, EventKind, EventResource, Severity};
@@ -49,15 +49,21 @@ pub(super) fn remove(change: &mut Change<'_>, approval: &Approval, at_once: bool
 }
 
 /// Runs after every entry; there is at least one per second. INVARIANT: P4
-pub(in crate::apply) fn expire_due(change: &mut Change<'_>) {
+pub(in crate::apply) fn expire_due(change: &mut Change<'_>, before: Option<&Dependencies>) {
     if change.state.plain.approvals.is_empty() {
         return;
     }
-    if change.state.policy_revision == Revision(change.log_index) {
-        let all = change.state.plain.approvals.values().map(|record| &record.value);
-        let void: Vec<_> = all.filter_map(|one| Some((why_void(change.state, one)?, one.clone()))).collect();
-        void.iter().for_each(|(why, approval)| end(change, approval, why));
-    }
+    let state = &*change.state;
+    let suspect = match before {
+        Some(before) => before.affected(state),
+        None if state.policy_revision == Revision(change.log_index) => {
+            state.plain.approvals.values().map(|record| &record.value).collect()
+        }
+        None => Vec::new(),
+    };
+    let void: Vec<_> =
+        suspect.into_iter().filter_map(|one| Some((why_void(state, one)?, one.clone()))).collect();
+    void.iter().for_each(|(why, approval)| end(change, approval, why));
     for _ in 0..limits::FORGET_PER_ENTRY_MAX {
         let next = change.state.lookup.approvals_by_end.get_min().filter(|(at, _)| *at <= change.now());
         let Some(approval) = next.and_then(|(_, (tenant, id))| change.state.approval(tenant, id)).cloned()

@@ -3,6 +3,7 @@
 
 use crate::apply::change::Change;
 use crate::apply::holdings::role;
+use crate::apply::kinds::grant::sweep_surplus;
 use crate::apply::kinds::tenant::already_exists;
 use crate::apply::records::Kind as _;
 use crate::apply::validate::{Check, ensure, invalid};
@@ -55,6 +56,7 @@ pub(super) fn give(change: &mut Change<'_>, approval: &mut Approval, for_ms: u64
         (ApprovalStatus::Granted, ends_at, Some(grant.id.clone()));
     change.policy_changed(Some(&grant.tenant));
     change.put(grant);
+    sweep_surplus(change, &approval.tenant, &approval.principal);
     Ok(())
 }
 
@@ -99,6 +101,11 @@ pub(super) fn take_back(change: &mut Change<'_>, approval: &Approval, at_once: b
     }
     change.remove::<Grant>(&key);
     change.policy_changed(Some(&grant.tenant));
+    remove_unused_role(change, &grant);
+}
+
+/// Deletes the role of a deleted grant if an approval made it and nothing else uses it.
+pub(in crate::apply) fn remove_unused_role(change: &mut Change<'_>, grant: &Grant) {
     let made =
         role(change.state, &grant.tenant, &grant.role).filter(|role| role.id.as_str().starts_with(PREFIX));
     if let Some(key) = made.filter(|role| role.check_unused(change.state).is_ok()).map(Role::key) {

@@ -4,9 +4,12 @@
 
 mod ask;
 mod decide;
+mod dependencies;
 mod expiry;
 mod grants;
 mod step;
 
+pub(super) use dependencies::Dependencies;
 pub(super) use expiry::{are_open, expire_due, use_up};
+pub(super) use grants::remove_unused_role;
 pub(super) use step::take_step;

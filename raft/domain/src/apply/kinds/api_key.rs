@@ -14,6 +14,7 @@ use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, te
 use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
 use crate::limits;
+use crate::lookup::Lifetime;
 use crate::model::{ApiKey, Permission, Principal};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -135,6 +136,13 @@ impl Kind for ApiKey {
         Err(invalid("api_key", "is never deleted: revoke it"))
     }
 
+    fn lifetime(&self) -> Option<Lifetime> {
+        // A revoked login stays until it expires, because the caller's tokens could otherwise recreate it.
+        let end =
+            if self.login.is_some() { self.expires_at.or(self.revoked_at) } else { self.invalid_from() };
+        end.map(Lifetime::Until)
+    }
+
     fn index(lookup: &mut crate::lookup::Lookup, old: Option<&Self>, new: Option<&Self>) {
         let place = |key: &Self| (key.tenant.clone(), key.principal.clone(), key.id.clone());
         let by_issuer = |key: &Self| {
@@ -155,6 +163,13 @@ impl Kind for ApiKey {
             }
             by_issuer(new).map(|place| lookup.keys_by_issuer.insert(place));
         }
+    }
+}
+
+impl ApiKey {
+    /// When the key expires or its revocation takes effect, whichever comes first.
+    fn invalid_from(&self) -> Option<TimestampMs> {
+        self.expires_at.into_iter().chain(self.revoked_at).min()
     }
 }
 
@@ -256,7 +271,7 @@ pub(in crate::apply) fn recover_admin(change: &mut Change<'_>, key: &ApiKey) -> 
     Ok(report)
 }
 
-/// Checks the bound on valid keys. `replaced` is about to be revoked and not counted. As many revoked keys
+/// Checks the bound on valid keys. `replaced` is about to be revoked and not counted. As many invalid keys
 /// are kept as may be valid, the newest ones.
 pub(in crate::apply) fn check_capacity(
     change: &mut Change<'_>,
@@ -264,10 +279,12 @@ pub(in crate::apply) fn check_capacity(
     replaced: Option<&ApiKeyId>,
 ) -> Check {
     let now = change.now();
+    let counts_expired = change.state.feature_level() < limits::FEATURE_LEVEL_GROWTH;
     let (mut live, mut dead) = (0usize, Vec::new());
     for id in change.state.lookup.keys_of(&key.tenant, &key.principal) {
         let Some(known) = change.state.api_keys.get(id).map(|record| &record.value) else { continue };
-        match known.revoked_at.filter(|at| *at <= now) {
+        let end = if counts_expired { known.revoked_at } else { known.invalid_from() };
+        match end.filter(|at| *at <= now) {
             Some(at) => dead.push((at, id.clone())),
             None if replaced == Some(id) => {}
             None => live += 1,

@@ -8,6 +8,7 @@ use crate::apply::validate::{Check, description, ensure, filled, zone};
 use crate::ids::{BudgetId, TenantId};
 use crate::ledger::{AccountKey, LimitId};
 use crate::limits;
+use crate::lookup::{Lookup, set_member};
 use crate::model::{Budget, PeriodKind, Permission};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -96,6 +97,14 @@ impl Kind for Budget {
         report: Report,
     ) -> Result<Report, Rejection> {
         Ok(report_reached_levels(change, self, report))
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (budget, is_stored) in [(old, false), (new, true)] {
+            let Some(budget) = budget else { continue };
+            let member = (budget.tenant.clone(), budget.scope.index_key(), budget.id.clone());
+            set_member(&mut lookup.budgets_by_scope, member, is_stored);
+        }
     }
 }
 

@@ -8,6 +8,7 @@ use crate::apply::validate::{Check, description, start_and_end};
 use crate::audit::EventKind;
 use crate::ids::{RuleId, TenantId};
 use crate::limits;
+use crate::lookup::Lifetime;
 use crate::model::{CallConditions, DenyRule, DenySubject, Permission};
 use crate::state::State;
 
@@ -60,6 +61,10 @@ impl Kind for DenyRule {
 
     fn call_conditions(&self) -> Option<&CallConditions> {
         self.when.as_deref()
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        self.expires_at.map(Lifetime::Until)
     }
 
     fn since_level(&self) -> u32 {

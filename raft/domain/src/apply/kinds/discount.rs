@@ -7,7 +7,7 @@ use crate::apply::json::Object;
 use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
 use crate::apply::validate::Check;
 use crate::ids::{DiscountId, TenantId};
-use crate::lookup::of_tenant;
+use crate::lookup::{Lifetime, of_tenant};
 use crate::model::Permission;
 use crate::outcome::Rejection;
 use crate::price::{Discount, DiscountKind, check_discounts};
@@ -68,6 +68,15 @@ impl Kind for Arc<Discount> {
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         Ok(Arc::new(Discount { version: change.log_index, ..Discount::clone(self) }))
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        let subject = match self.kind {
+            DiscountKind::Cache(_) => "cache",
+            DiscountKind::Volume(_) => "volume",
+            DiscountKind::Commitment(_) => "commitment",
+        };
+        Some(Lifetime::UntilSuperseded { subject: subject.to_owned(), valid_from: self.valid_from })
     }
 
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {

@@ -7,6 +7,7 @@ use crate::apply::records::{CountBound, Key, Kind, WriteMode, texts};
 use crate::apply::validate::Check;
 use crate::ids::TenantId;
 use crate::limits;
+use crate::lookup::Lifetime;
 use crate::model::Permission;
 use crate::outcome::Rejection;
 use crate::price::{Currency, ExchangeRate};
@@ -94,7 +95,7 @@ impl Kind for ExchangeRate {
 
     /// The last rate of a currency stays while a price uses it.
     fn check_unused(&self, state: &State) -> Check {
-        if state.rates.keys().filter(|(of, _)| *of == self.currency).count() > 1 {
+        if state.rates_of(self.currency).nth(1).is_some() {
             return Ok(());
         }
         match state.prices.values().find(|price| price.value.currency == self.currency) {
@@ -107,7 +108,18 @@ impl Kind for ExchangeRate {
         }
     }
 
+    fn lifetime(&self) -> Option<Lifetime> {
+        Some(Lifetime::UntilSuperseded { subject: self.currency.to_string(), valid_from: self.valid_from })
+    }
+
     fn announce(change: &mut Change<'_>, _tenant: &TenantId) {
         change.policy_changed(None);
+    }
+}
+
+impl State {
+    pub(super) fn rates_of(&self, currency: Currency) -> impl Iterator<Item = &ExchangeRate> {
+        let all = (currency, TimestampMs(0))..=(currency, TimestampMs(u64::MAX));
+        self.rates.range(all).map(|(_, rate)| &rate.value)
     }
 }

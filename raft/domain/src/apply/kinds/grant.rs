@@ -1,5 +1,6 @@
 //! Grants, each of which gives a role to a principal.
 
+use crate::apply::approvals;
 use crate::apply::audit::Report;
 use crate::apply::authority::may_give;
 use crate::apply::call_conditions::level_if;
@@ -8,13 +9,13 @@ use crate::apply::describe::described_constraints;
 use crate::apply::holdings::{Holdings, is_past, reachable_roles};
 use crate::apply::json::Object;
 use crate::apply::kinds::{principal, role};
-use crate::apply::records::{CountBound, Kind, constraints_bytes, fits_row, sum, texts};
+use crate::apply::records::{CountBound, Kind, constraints_bytes, fits_row, sum, sweep_one, texts};
 use crate::apply::validate::{Check, at_most, constraints, distinct, ensure, list, start_and_end, text};
 use crate::audit::{EventKind, Severity};
-use crate::ids::{GrantId, TenantId};
+use crate::ids::{GrantId, PrincipalId, TenantId};
 use crate::limits;
-use crate::lookup::Lookup;
-use crate::model::{CallConditions, Grant, Permission, PrincipalKind};
+use crate::lookup::{Lifetime, Lookup};
+use crate::model::{CallConditions, Grant, Permission, PrincipalKind, RecordName};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -89,6 +90,7 @@ impl Kind for Grant {
             return Ok(());
         }
         let held = state.lookup.grants_of(&self.tenant, &self.principal).count();
+        let held = held.saturating_sub(replaceable(state, &self.tenant, &self.principal).len());
         at_most(held + 1, limits::grants_per_principal_max(state.feature_level()), "grants of one principal")
     }
 
@@ -104,17 +106,26 @@ impl Kind for Grant {
 
     fn after_put(
         &self,
-        _change: &mut Change<'_>,
+        change: &mut Change<'_>,
         _old: Option<&Self>,
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
+        sweep_surplus(change, &self.tenant, &self.principal);
         let report = self.with_holder(report);
         Ok(if self.waive_mfa { report.detail("waives", "mfa").severity(Severity::Warning) } else { report })
     }
 
     fn after_delete(&self, _change: &mut Change<'_>, report: Report) -> Report {
         self.with_holder(report)
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        self.expires_at.map(Lifetime::Until)
+    }
+
+    fn after_sweep(&self, change: &mut Change<'_>) {
+        approvals::remove_unused_role(change, self);
     }
 
     fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
@@ -135,4 +146,30 @@ impl Grant {
     fn with_holder(&self, report: Report) -> Report {
         report.detail("principal", self.principal.as_str()).detail("role", self.role.as_str())
     }
+}
+
+/// Deletes expired grants of a principal who has more grants than the bound allows.
+pub(in crate::apply) fn sweep_surplus(change: &mut Change<'_>, tenant: &TenantId, principal: &PrincipalId) {
+    let held = change.state.lookup.grants_of(tenant, principal).count();
+    let surplus = held.saturating_sub(limits::grants_per_principal_max(change.state.feature_level()));
+    if surplus == 0 {
+        return;
+    }
+    let mut expired = replaceable(change.state, tenant, principal);
+    // Those from files go last, because applying the file again would fail on their past expiry.
+    expired.sort_by_cached_key(|grant| {
+        (change.state.sources.contains_key(&RecordName::of::<Grant>(&grant.key(), tenant)), grant.expires_at)
+    });
+    let keys: Vec<_> = expired.into_iter().take(surplus).map(Grant::key).collect();
+    keys.iter().for_each(|key| sweep_one::<Grant>(change, key));
+}
+
+/// Returns the principal's expired grants, at feature levels where they make room for new ones.
+fn replaceable<'s>(state: &'s State, tenant: &TenantId, principal: &PrincipalId) -> Vec<&'s Grant> {
+    if state.feature_level() < limits::FEATURE_LEVEL_GROWTH {
+        return Vec::new();
+    }
+    let ids = state.lookup.grants_of(tenant, principal);
+    let held = ids.filter_map(|id| state.grants.get(&(tenant.clone(), id.clone()))).map(|grant| &grant.value);
+    held.filter(|grant| is_past(grant.expires_at, state.log_time)).collect()
 }

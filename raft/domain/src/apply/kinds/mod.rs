@@ -13,7 +13,7 @@ mod credential;
 mod deny;
 mod discount;
 mod exchange_rate;
-mod grant;
+pub(in crate::apply) mod grant;
 mod link;
 mod login_policy;
 mod mask;

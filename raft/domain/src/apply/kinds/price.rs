@@ -9,7 +9,7 @@ use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{PriceId, TenantId};
 use crate::limits;
-use crate::lookup::of_tenant;
+use crate::lookup::Lifetime;
 use crate::model::{Glob, Permission};
 use crate::outcome::Rejection;
 use crate::price::{Currency, FREE_CALLS, Meter, PriceEntry, PriceLine, PriceSubject, ValidationError};
@@ -87,15 +87,32 @@ impl Kind for Arc<PriceEntry> {
     }
 
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
-        self.validate(|currency| state.rates.keys().any(|(of, _)| *of == currency))?;
-        Ok(self.check_overlap(of_tenant(&state.prices, &self.tenant).map(Arc::as_ref))?)
+        self.validate(|currency| state.rates_of(currency).next().is_some())?;
+        let series = (Self::NAME.to_owned(), self.tenant.clone(), series_name(&self.subject));
+        let later = state.lookup.lifetimes.valid_from(&series, self.valid_from);
+        let simultaneous = later
+            .take_while(|(from, _)| *from == self.valid_from)
+            .filter_map(|(_, id)| state.prices.get(&(self.tenant.clone(), PriceId::new(id).ok()?)));
+        Ok(self.check_overlap(simultaneous.map(|other| &*other.value))?)
     }
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         Ok(Arc::new(PriceEntry { version: change.log_index, ..PriceEntry::clone(self) }))
     }
 
+    fn lifetime(&self) -> Option<Lifetime> {
+        Some(Lifetime::UntilSuperseded { subject: series_name(&self.subject), valid_from: self.valid_from })
+    }
+
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {
         change.shared_policy_changed(tenant);
+    }
+}
+
+/// Returns a text that differs for different subjects.
+fn series_name(subject: &PriceSubject) -> String {
+    match subject {
+        PriceSubject::Tool(tools) => format!("tools {}", tools.as_str()),
+        PriceSubject::Model { provider, model } => format!("model {} {provider} {model}", provider.len()),
     }
 }

@@ -7,13 +7,14 @@ use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
 use crate::apply::kinds::api_key;
 use crate::apply::kinds::tenant::not_found;
-use crate::apply::records::{CountBound, Kind, WriteMode, sum, texts};
+use crate::apply::records::{CountBound, Kind, WriteMode, check_capacity, sum, texts};
 use crate::apply::subject;
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
 use crate::audit::EventKind;
 use crate::command::Command;
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, TenantId};
 use crate::limits;
+use crate::lookup::Lookup;
 use crate::model::{
     ApiKey, Credential, Grant, Link, Permission, Principal, PrincipalKind, Quota, ResourceQuotas, ScimUser,
     SlotPart,
@@ -98,6 +99,10 @@ impl Kind for Principal {
         Ok(())
     }
 
+    fn count(state: &State, tenant: &TenantId) -> usize {
+        state.user_count(tenant)
+    }
+
     fn quota(quotas: &ResourceQuotas) -> Option<(Quota, &'static str)> {
         Some((quotas.max_users, "users in this tenant by its quota"))
     }
@@ -106,6 +111,9 @@ impl Kind for Principal {
     fn accept(&self, change: &mut Change<'_>, old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         if old.is_none() {
             subject::check_capacity(change.state, self)?;
+        }
+        if self.enabled && change.state.has_departed(&self.key()) {
+            check_capacity::<Self>(change.state, &self.tenant)?;
         }
         // Setting the email address decides who can claim the record, and `apply` cannot see whether an encrypted one
         // changes.
@@ -134,6 +142,19 @@ impl Kind for Principal {
         let report = report.personal(SlotPart::Before, self.personal.as_ref());
         delete_grants_and_keys(change, &self.tenant, &self.id, report)
     }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        if let Some(user) = new.or(old) {
+            lookup.departed.set_disabled(user.key(), new.is_some_and(|new| !new.enabled));
+        }
+    }
+}
+
+impl State {
+    /// Returns the number of a tenant's principals that count towards its bound and its quota `max_users`.
+    pub fn user_count(&self, tenant: &TenantId) -> usize {
+        self.count_of::<Principal>(tenant).saturating_sub(self.departed_count(tenant))
+    }
 }
 
 /// Whether a first login can claim the record by its email address.
@@ -160,7 +181,7 @@ fn delete_grants_and_keys(
     let own = (tenant.clone(), RecordId::from(id));
     change.remove::<Credential>(&own);
     change.remove::<ScimUser>(&own);
-    super::upstream_login::forget(change, |_, login| login.principal == *id && login.tenant == *tenant);
+    super::upstream_login::forget_of(change, tenant, id);
     report
         .detail("deleted_grants", joined(&grants))
         .detail("deleted_grant_count", grants.len().to_string())

@@ -5,6 +5,7 @@ use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
+use crate::lookup::{Lookup, set_member};
 use crate::model::{Permission, ScimGroup};
 use crate::state::State;
 
@@ -38,5 +39,13 @@ impl Kind for ScimGroup {
 
     fn check_unused(&self, _state: &State) -> Check {
         Err(invalid(Self::NAME, "is changed at its provider"))
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (group, is_stored) in [(old, false), (new, true)] {
+            let Some(group) = group else { continue };
+            let member = (group.tenant.clone(), group.name.to_ascii_lowercase(), group.id.clone());
+            set_member(&mut lookup.groups_named, member, is_stored);
+        }
     }
 }

@@ -9,8 +9,9 @@ use crate::apply::records::{CountBound, Kind, fits_row, sum, texts};
 use crate::apply::validate::{Check, ensure, invalid, revision};
 use crate::audit::EventKind;
 use crate::decide::upstream_in;
-use crate::ids::{RecordId, TenantId};
+use crate::ids::{PrincipalId, RecordId, TenantId};
 use crate::limits;
+use crate::lookup::{self, Lookup, set_member};
 use crate::model::{Permission, TokenChange, TokenStep, UpstreamLogin};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -50,6 +51,13 @@ pub(in crate::apply) fn keep(change: &mut Change<'_>, request: &TokenChange) -> 
     // The user's tool lists change.
     change.policy_changed(Some(tenant));
     Ok(Report::changed(None, None))
+}
+
+/// Removes the logins of one principal.
+pub(super) fn forget_of(change: &mut Change<'_>, tenant: &TenantId, principal: &PrincipalId) {
+    let ids: Vec<RecordId> =
+        lookup::of(&change.state.lookup.upstream_logins_of, tenant, principal).cloned().collect();
+    ids.into_iter().for_each(|id| change.remove::<UpstreamLogin>(&(tenant.clone(), id)));
 }
 
 /// Removes the logins for which `goes` holds.
@@ -94,5 +102,13 @@ impl Kind for UpstreamLogin {
 
     fn check(&self, _state: &State, _old: Option<&Self>, (): &()) -> Check {
         Err(invalid(Self::NAME, "is made by its person, and can only be deleted"))
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (login, is_stored) in [(old, false), (new, true)] {
+            let Some(login) = login else { continue };
+            let member = (login.tenant.clone(), login.principal.clone(), login.id.clone());
+            set_member(&mut lookup.upstream_logins_of, member, is_stored);
+        }
     }
 }

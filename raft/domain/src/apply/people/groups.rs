@@ -6,6 +6,7 @@ use sha3::{Digest as _, Sha3_256};
 
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
+use crate::apply::kinds::grant::sweep_surplus;
 use crate::apply::kinds::principal;
 use crate::apply::validate::{at_most, invalid, list, long_list};
 use crate::ids::{Digest, GrantId, PrincipalId, ProjectId, RoleId};
@@ -169,6 +170,7 @@ pub(super) fn give_roles(
         });
         changes.given.push(role.to_string());
     }
+    sweep_surplus(change, tenant, person);
     let count = change.state.lookup.grants_of(tenant, person).count();
     at_most(
         count,

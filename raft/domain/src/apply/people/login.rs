@@ -217,7 +217,9 @@ fn evict_logins(change: &mut Change<'_>, key: &ApiKey) -> Check {
     let own = change.state.lookup.keys_of(&key.tenant, &key.principal);
     let own: Vec<&ApiKey> =
         own.filter_map(|id| change.state.api_keys.get(id)).map(|record| &record.value).collect();
-    let surplus = (own.len() + 1).saturating_sub(limits::KEYS_PER_PRINCIPAL_MAX);
+    let counts_invalid = change.state.feature_level() < limits::FEATURE_LEVEL_GROWTH;
+    let counted = own.iter().filter(|key| counts_invalid || key.login.is_some() || key.check(now).is_ok());
+    let surplus = (counted.count() + 1).saturating_sub(limits::KEYS_PER_PRINCIPAL_MAX);
     let mut logins: Vec<_> = own
         .iter()
         .filter_map(|key| Some((key.check(now).is_ok(), key.login.as_ref()?.renewed_at, key)))

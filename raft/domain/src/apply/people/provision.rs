@@ -9,13 +9,13 @@ use crate::apply::people::groups::{self, GroupSource};
 use crate::apply::people::{login, person};
 use crate::apply::records::{self, Kind as _, WriteConditions, WriteMode, fits_row};
 use crate::apply::validate::{Check, at_most, ensure, filled, invalid, revision, text};
-use crate::ids::{PrincipalId, ProjectId};
-use crate::limits;
+use crate::ids::{PrincipalId, ProjectId, RecordId};
 use crate::model::{
     Confidential, Grant, Principal, PrincipalKind, Provider, Provision, Provisioned, ScimGroup, ScimUser,
 };
 use crate::outcome::Rejection;
 use crate::state::State;
+use crate::{limits, lookup};
 
 pub(in crate::apply) fn provision(change: &mut Change<'_>, request: &Provision) -> Result<Report, Rejection> {
     person::ensure_supported(change.state, &request.tenant)?;
@@ -68,6 +68,9 @@ fn put_user(
         stored.as_ref().filter(|stored| !stored.value.deleted).map_or(0, |stored| stored.revision),
     )?;
     let stored = stored.map(|stored| stored.value);
+    if change.state.has_departed(&person.key()) {
+        records::check_capacity::<Principal>(change.state, tenant)?;
+    }
     let created_at = change.state.principals.get(&person.key()).map(|known| known.value.created_at);
     let mut report = if created_at == Some(person.created_at) {
         // A user whom an administrator disabled stays disabled, unless the provider reactivates them.
@@ -125,9 +128,12 @@ fn put_group(
     let stored = change.state.plain.scim_groups.get(&(request.tenant.clone(), request.id.clone())).cloned();
     revision(Some(request.revision), stored.as_ref().map_or(0, |stored| stored.revision))?;
     let old = stored.map(|stored| stored.value);
-    let is_other = |other: &ScimGroup| other.id != request.id && other.name.eq_ignore_ascii_case(name);
+    let lower_case = name.to_ascii_lowercase();
+    let is_other = |other: &RecordId| {
+        *other != request.id && change.state.scim_group(provider, other.as_str()).is_some()
+    };
     if old.as_ref().is_some_and(|old| old.provider != provider.id)
-        || change.state.scim_groups(provider).any(is_other)
+        || lookup::of(&change.state.lookup.groups_named, &request.tenant, &lower_case).any(is_other)
     {
         return Err(already_exists("group", name));
     }

@@ -13,7 +13,7 @@ use crate::apply::validate::{Check, at_most};
 use crate::audit::EventKind;
 use crate::ids::{ApiKeyId, TenantId};
 use crate::limits;
-use crate::lookup::{Lookup, records_of_tenant};
+use crate::lookup::{Lifetime, Lookup, records_of_tenant};
 use crate::model::{AnyRecord, CallConditions, Permission, Quota, ResourceQuotas};
 use crate::outcome::Rejection;
 use crate::row::{RowKey, Table};
@@ -194,6 +194,14 @@ pub(in crate::apply) trait Kind:
     fn after_delete(&self, _change: &mut Change<'_>, report: Report) -> Report {
         report
     }
+
+    /// How the record ends by itself, after which it is swept; `None` if it stays until it is deleted.
+    fn lifetime(&self) -> Option<Lifetime> {
+        None
+    }
+
+    /// Deletes what only the swept record needed.
+    fn after_sweep(&self, _change: &mut Change<'_>) {}
 
     /// Announces a change to decisions that depend on such records.
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {

@@ -4,6 +4,7 @@ use imbl::OrdMap;
 
 use crate::apply::records::Kind;
 use crate::ids::TenantId;
+use crate::model::RecordName;
 use crate::state::{State, Versioned};
 
 /// What a stored record takes beside its texts: its numbers, times and field names. It counts towards the tenant's
@@ -40,6 +41,14 @@ impl State {
             }
         }
         set_or_forget(&mut self.lookup.records_in, (T::NAME, tenant), count);
+        let (old_lifetime, new_lifetime) = (old.and_then(T::lifetime), new.and_then(T::lifetime));
+        if old_lifetime != new_lifetime {
+            for (record, lifetime, is_stored) in [(old, old_lifetime, false), (new, new_lifetime, true)] {
+                let Some((record, lifetime)) = record.zip(lifetime) else { continue };
+                let name = RecordName::of::<T>(&record.key(), record.tenant());
+                self.lookup.lifetimes.update(name, lifetime, is_stored);
+            }
+        }
         T::index(&mut self.lookup, old, new);
     }
 

@@ -1,0 +1,35 @@
+//! Adds to the fixture what feature level 19 introduced: swept records, and lists beyond their earlier bound.
+
+use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
+use only1mcp_domain::ids::{RecordId, RuleId, TenantId};
+use only1mcp_domain::limits::EARLIER_LONG_LIST_MAX;
+use only1mcp_domain::model::{AnyRecord, DenyRule, VirtualServer};
+use only1mcp_domain::money::Exact;
+use only1mcp_domain::price::{Currency, ExchangeRate};
+use only1mcp_domain::time::TimestampMs;
+
+use crate::world::World;
+
+pub async fn add(world: &mut World) {
+    let (tenant, state) = (TenantId::system(), world.handle(1).state());
+    let currency = Currency::parse("CHF").unwrap();
+    let rate =
+        |ms| ExchangeRate { currency, usd_per_unit: Exact::ONE, valid_from: TimestampMs(ms), version: 0 };
+    let deny = state.denies[&(tenant.clone(), RuleId::new("private").unwrap())].value.clone();
+    let expired = DenyRule { id: RuleId::new("expired").unwrap(), expires_at: Some(TimestampMs(1)), ..deny };
+    let server = VirtualServer {
+        upstream: String::new(),
+        items: (0..=EARLIER_LONG_LIST_MAX).map(|number| format!("files__{number}")).collect(),
+        ..VirtualServer::of_upstream(tenant, RecordId::new("wide").unwrap())
+    };
+    let records: [AnyRecord; 5] =
+        [rate(1).into(), rate(2).into(), rate(3).into(), expired.into(), server.into()];
+    let put = |record| RecordChange {
+        write: RecordWrite::Put { record: Box::new(record), if_revision: None },
+        signature: None,
+    };
+    let changes = Changes { source: None, take_over: false, list: records.map(put).into() };
+    world.command(1, Command::Change(changes), Via::ApiKey).await;
+    let after = world.handle(1).state();
+    assert_eq!((after.rates.len(), after.denies.len()), (state.rates.len() + 2, state.denies.len()));
+}

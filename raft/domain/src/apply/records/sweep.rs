@@ -1,0 +1,62 @@
+//! Deletes records some time after they have ended: see [`Kind::lifetime`]. Until then they can be listed and renewed.
+//!
+//! A sweep leaves no event, because it changes no decision and no price. The events that wrote the record describe it.
+
+use crate::apply::change::Change;
+use crate::apply::kinds::visit_kind;
+use crate::apply::records::{Key as _, Kind, KindVisitor, RecordVisitor};
+use crate::limits;
+use crate::model::{AnyRecord, RecordName};
+use crate::state::State;
+use crate::time::TimestampMs;
+
+/// Runs after every accepted entry; there is at least one per second.
+pub(in crate::apply) fn sweep_due(change: &mut Change<'_>) {
+    for _ in 0..limits::FORGET_PER_ENTRY_MAX {
+        let next = change.state.lookup.lifetimes.first().filter(|(end, _)| is_due(change.state, *end));
+        let Some((_, record)) = next.cloned() else { break };
+        visit_kind(&record.kind, Sweep(&mut *change, &record));
+    }
+}
+
+pub(in crate::apply) fn sweep_one<T: Kind>(change: &mut Change<'_>, key: &T::Key) {
+    let Some(record) = T::records(change.state).get(key).map(|stored| stored.value.clone()) else { return };
+    change.remove::<T>(key);
+    record.after_sweep(change);
+    T::announce(change, record.tenant());
+}
+
+fn is_due(state: &State, end: TimestampMs) -> bool {
+    state.feature_level() >= limits::FEATURE_LEVEL_GROWTH
+        && end.plus_ms(limits::ENDED_RECORD_AGE_MS) <= state.log_time
+}
+
+struct Sweep<'s, 'c>(&'s mut Change<'c>, &'s RecordName);
+
+impl KindVisitor for Sweep<'_, '_> {
+    type Output = ();
+
+    fn visit<T: Kind>(self) {
+        let Self(change, record) = self;
+        if let Some(key) = T::Key::parse(&record.tenant, &record.name) {
+            sweep_one::<T>(change, &key);
+        }
+    }
+}
+
+impl State {
+    /// Whether the record has ended so long ago that it would be swept at once. A file that still describes it needs no
+    /// change.
+    pub fn would_sweep(&self, record: &AnyRecord) -> bool {
+        struct End<'s>(&'s State);
+        impl RecordVisitor for End<'_> {
+            type Output = Option<TimestampMs>;
+
+            fn visit<T: Kind>(self, record: &T) -> Option<TimestampMs> {
+                let lifetime = record.lifetime()?;
+                self.0.lookup.lifetimes.end_of(RecordName::of::<T>(&record.key(), record.tenant()), lifetime)
+            }
+        }
+        record.visit(End(self)).is_some_and(|end| is_due(self, end))
+    }
+}
