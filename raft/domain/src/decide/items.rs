@@ -117,7 +117,7 @@ impl CompiledPolicy {
     }
 
     pub(super) fn shared_upstreams(&self) -> Option<&Upstreams> {
-        self.system().map(|system| &system.upstreams)
+        self.system().map(|system| &*system.upstreams)
     }
 }
 
