@@ -14,6 +14,7 @@ mod compare;
 mod cost_files;
 mod faults;
 mod fixture;
+mod fixture_growth;
 mod fixture_interop;
 mod fixture_listed;
 mod fixture_policy;

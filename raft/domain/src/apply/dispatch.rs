@@ -22,10 +22,14 @@ impl State {
     pub fn apply(&mut self, log_index: u64, entry: &Entry) -> Applied {
         let before = past::Before::of(self);
         let time_before = self.log_time;
+        let approved_on = approvals::Dependencies::of(self);
         let mut change = Change::new(self, entry, log_index);
         change.update_log_time();
         let outcome = answer_or_run(&mut change);
-        approvals::expire_due(&mut change);
+        if outcome.is_ok() {
+            records::sweep_due(&mut change);
+        }
+        approvals::expire_due(&mut change, approved_on.as_ref());
         expiry::expire_due(&mut change);
         cost_retention::expire_due(&mut change, time_before, outcome.is_ok());
         ledger::serve_waiters(&mut change);

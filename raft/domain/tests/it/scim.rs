@@ -123,13 +123,13 @@ fn only_the_named_account_provisions_and_names_are_unique() {
     world.assert_mirrored();
 }
 
-/// SCIM_GROUPS_PER_TENANT_MAX, SCIM_GROUPS_PER_PERSON_MAX
+/// EARLIER_SCIM_GROUPS_PER_TENANT_MAX, SCIM_GROUPS_PER_PERSON_MAX
 #[test]
 fn groups_are_bounded() {
     let mut world = with_eve();
     let mut member = world.state.scim_user(&company(), &principal_id("eve")).unwrap().clone();
     let mut rows = world.mirror.clone();
-    for number in 2..SCIM_GROUPS_PER_TENANT_MAX {
+    for number in 2..EARLIER_SCIM_GROUPS_PER_TENANT_MAX {
         let mut value = world.state.scim_group(&company(), "g1").unwrap().value.clone();
         value.name = format!("{number:016}");
         value.id = RecordId::new(&value.name).unwrap();
@@ -142,7 +142,7 @@ fn groups_are_bounded() {
     world.state = State::from_rows(rows.into_values()).unwrap();
     provision(&mut world, "last", group("last", &["eve"], &[])).unwrap();
     for (id, joined, max) in [
-        ("more", &[][..], SCIM_GROUPS_PER_TENANT_MAX),
+        ("more", &[][..], EARLIER_SCIM_GROUPS_PER_TENANT_MAX),
         ("0000000000005000", &["eve"], SCIM_GROUPS_PER_PERSON_MAX),
     ] {
         let refused = provision(&mut world, id, group(id, joined, &[]));
@@ -162,5 +162,31 @@ fn full_storage_keeps_no_leaver_in() {
         let Provisioned::User { person, names, .. } = user("eve", active) else { panic!() };
         let longer = Provisioned::User { person, names, profile: Confidential::new("more".to_owned()) };
         assert_eq!(provision(&mut world, "eve", longer).is_ok(), is_taken);
+    }
+}
+
+#[test]
+fn deleted_user_does_not_count_until_enabled_again() {
+    let (mut world, mut acme) = (with_eve(), tenant("acme"));
+    acme.quotas.max_users = Quota::AtMost(4);
+    world.must(put(acme));
+    tell(&mut world, "eve", Provisioned::UserGone).unwrap();
+    world.refused(put(principal("acme", "joiner")));
+    set_level(&mut world, FEATURE_LEVEL_GROWTH);
+    world.must(put(principal("acme", "joiner")));
+    assert_eq!(world.state.user_count(&tenant_id("acme")), 4);
+    world.assert_mirrored();
+    let enable = put(Principal { enabled: true, ..eve(&world).clone() });
+    assert!(world.refused(enable.clone()).to_string().contains("quota"));
+    for active in [true, false] {
+        assert!(tell(&mut world, "eve", user("eve", active)).unwrap_err().to_string().contains("quota"));
+    }
+    world.must(crate::approvals::delete("principal", "joiner"));
+    let mut erased = world.clone();
+    erased.must(crate::approvals::delete("principal", "eve"));
+    world.must(enable);
+    for (world, count) in [(world, 4), (erased, 3)] {
+        assert_eq!(world.state.user_count(&tenant_id("acme")), count);
+        world.assert_mirrored();
     }
 }

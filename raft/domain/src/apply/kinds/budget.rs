@@ -3,11 +3,12 @@
 use crate::apply::audit::Report;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, ensure, filled, zone};
 use crate::ids::{BudgetId, TenantId};
 use crate::ledger::{AccountKey, LimitId};
 use crate::limits;
+use crate::lookup::{Lookup, set_member};
 use crate::model::{Budget, PeriodKind, Permission};
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -16,7 +17,7 @@ use crate::time::TimestampMs;
 impl Kind for Budget {
     const NAME: &'static str = "budget";
     const PERMISSION: Permission = Permission::CostBudgetSet;
-    const BOUND: (usize, &'static str) = (limits::BUDGETS_PER_TENANT_MAX, "budgets in one tenant");
+    const BOUND: CountBound = (limits::budgets_per_tenant_max, "budgets in one tenant");
 
     type Options = ();
 
@@ -96,6 +97,14 @@ impl Kind for Budget {
         report: Report,
     ) -> Result<Report, Rejection> {
         Ok(report_reached_levels(change, self, report))
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (budget, is_stored) in [(old, false), (new, true)] {
+            let Some(budget) = budget else { continue };
+            let member = (budget.tenant.clone(), budget.scope.index_key(), budget.id.clone());
+            set_member(&mut lookup.budgets_by_scope, member, is_stored);
+        }
     }
 }
 

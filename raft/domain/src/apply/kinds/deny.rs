@@ -3,11 +3,12 @@
 use crate::apply::call_conditions;
 use crate::apply::json::Object;
 use crate::apply::kinds::{principal, role};
-use crate::apply::records::{Kind, sum, texts};
+use crate::apply::records::{CountBound, Kind, sum, texts};
 use crate::apply::validate::{Check, description, start_and_end};
 use crate::audit::EventKind;
 use crate::ids::{RuleId, TenantId};
 use crate::limits;
+use crate::lookup::Lifetime;
 use crate::model::{CallConditions, DenyRule, DenySubject, Permission};
 use crate::state::State;
 
@@ -18,7 +19,7 @@ impl Kind for DenyRule {
     const PUT_EVENT: EventKind = EventKind::PermissionChanged;
     const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
     const PERMISSION: Permission = Permission::RoleAssign;
-    const BOUND: (usize, &'static str) = (limits::RULES_PER_TENANT_MAX, "explicit denies in one tenant");
+    const BOUND: CountBound = (limits::rules_per_tenant_max, "explicit denies in one tenant");
 
     type Options = ();
 
@@ -60,6 +61,10 @@ impl Kind for DenyRule {
 
     fn call_conditions(&self) -> Option<&CallConditions> {
         self.when.as_deref()
+    }
+
+    fn lifetime(&self) -> Option<Lifetime> {
+        self.expires_at.map(Lifetime::Until)
     }
 
     fn since_level(&self) -> u32 {

@@ -3,10 +3,11 @@
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{Key, Kind, WriteMode, texts};
+use crate::apply::records::{CountBound, Key, Kind, WriteMode, texts};
 use crate::apply::validate::Check;
 use crate::ids::TenantId;
 use crate::limits;
+use crate::lookup::Lifetime;
 use crate::model::Permission;
 use crate::outcome::Rejection;
 use crate::price::{Currency, ExchangeRate};
@@ -47,7 +48,7 @@ impl Kind for ExchangeRate {
     const NAME: &'static str = "exchange_rate";
     const TITLE: &'static str = "exchange rate";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::RATES_MAX, "exchange rates");
+    const BOUND: CountBound = (limits::rates_max, "exchange rates");
 
     type Options = ();
 
@@ -94,7 +95,7 @@ impl Kind for ExchangeRate {
 
     /// The last rate of a currency stays while a price uses it.
     fn check_unused(&self, state: &State) -> Check {
-        if state.rates.keys().filter(|(of, _)| *of == self.currency).count() > 1 {
+        if state.rates_of(self.currency).nth(1).is_some() {
             return Ok(());
         }
         match state.prices.values().find(|price| price.value.currency == self.currency) {
@@ -107,7 +108,18 @@ impl Kind for ExchangeRate {
         }
     }
 
+    fn lifetime(&self) -> Option<Lifetime> {
+        Some(Lifetime::UntilSuperseded { subject: self.currency.to_string(), valid_from: self.valid_from })
+    }
+
     fn announce(change: &mut Change<'_>, _tenant: &TenantId) {
         change.policy_changed(None);
+    }
+}
+
+impl State {
+    pub(super) fn rates_of(&self, currency: Currency) -> impl Iterator<Item = &ExchangeRate> {
+        let all = (currency, TimestampMs(0))..=(currency, TimestampMs(u64::MAX));
+        self.rates.range(all).map(|(_, rate)| &rate.value)
     }
 }

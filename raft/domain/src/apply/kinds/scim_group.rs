@@ -1,17 +1,18 @@
 //! The record kind of SCIM groups. `people/provision.rs` writes them.
 
 use crate::apply::json::Object;
-use crate::apply::records::{Kind, texts};
+use crate::apply::records::{CountBound, Kind, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{RecordId, TenantId};
 use crate::limits;
+use crate::lookup::{Lookup, set_member};
 use crate::model::{Permission, ScimGroup};
 use crate::state::State;
 
 impl Kind for ScimGroup {
     const NAME: &'static str = "scim_group";
     const PERMISSION: Permission = Permission::GlobalAdmin;
-    const BOUND: (usize, &'static str) = (limits::SCIM_GROUPS_PER_TENANT_MAX, "SCIM groups in one tenant");
+    const BOUND: CountBound = (limits::scim_groups_per_tenant_max, "SCIM groups in one tenant");
     const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PEOPLE;
 
     type Options = ();
@@ -38,5 +39,13 @@ impl Kind for ScimGroup {
 
     fn check_unused(&self, _state: &State) -> Check {
         Err(invalid(Self::NAME, "is changed at its provider"))
+    }
+
+    fn index(lookup: &mut Lookup, old: Option<&Self>, new: Option<&Self>) {
+        for (group, is_stored) in [(old, false), (new, true)] {
+            let Some(group) = group else { continue };
+            let member = (group.tenant.clone(), group.name.to_ascii_lowercase(), group.id.clone());
+            set_member(&mut lookup.groups_named, member, is_stored);
+        }
     }
 }

@@ -9,11 +9,11 @@ use crate::apply::audit::Report;
 use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::kinds::tenant::ensure_open;
-use crate::apply::validate::Check;
+use crate::apply::validate::{Check, at_most};
 use crate::audit::EventKind;
 use crate::ids::{ApiKeyId, TenantId};
 use crate::limits;
-use crate::lookup::{Lookup, records_of_tenant};
+use crate::lookup::{Lifetime, Lookup, records_of_tenant};
 use crate::model::{AnyRecord, CallConditions, Permission, Quota, ResourceQuotas};
 use crate::outcome::Rejection;
 use crate::row::{RowKey, Table};
@@ -61,6 +61,9 @@ pub(in crate::apply) trait Stored: Sized {
     fn records_mut(state: &mut State) -> &mut OrdMap<Self::Key, Versioned<Self>>;
 }
 
+/// The maximum number of records per tenant at a feature level, and their name in the error for exceeding it.
+pub(in crate::apply) type CountBound = (fn(u32) -> usize, &'static str);
+
 /// The rules of one record kind.
 pub(in crate::apply) trait Kind:
     Stored + Into<AnyRecord> + Clone + PartialEq + Debug
@@ -77,8 +80,7 @@ pub(in crate::apply) trait Kind:
     const DELETE_VERB: &'static str = "delete";
     /// The permission to create, change and delete the records of a tenant.
     const PERMISSION: Permission;
-    /// The maximum number of records per tenant, and their name in the error for exceeding it.
-    const BOUND: (usize, &'static str);
+    const BOUND: CountBound;
     /// The feature level from which a record must fit into a row.
     const SIZED_FROM_LEVEL: u32 = limits::FEATURE_LEVEL_RECORDS;
     /// The feature level from which there are such records.
@@ -151,6 +153,12 @@ pub(in crate::apply) trait Kind:
         state.count_of::<Self>(tenant)
     }
 
+    /// Checks that a tenant may have `count` records of the kind.
+    fn check_bound(state: &State, count: usize) -> Check {
+        let (max, what) = Self::BOUND;
+        at_most(count, max(state.feature_level()), what)
+    }
+
     /// The quota of the tenant that bounds the records as well, and its name in the refusal of one more.
     fn quota(_quotas: &ResourceQuotas) -> Option<(Quota, &'static str)> {
         None
@@ -186,6 +194,14 @@ pub(in crate::apply) trait Kind:
     fn after_delete(&self, _change: &mut Change<'_>, report: Report) -> Report {
         report
     }
+
+    /// How the record ends by itself, after which it is swept; `None` if it stays until it is deleted.
+    fn lifetime(&self) -> Option<Lifetime> {
+        None
+    }
+
+    /// Deletes what only the swept record needed.
+    fn after_sweep(&self, _change: &mut Change<'_>) {}
 
     /// Announces a change to decisions that depend on such records.
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {
