@@ -85,6 +85,16 @@ pub enum AdminError {
     RecordOutside { index: AuditIndex, record: AuditIndex },
     #[error("the cost records could not be read on this node")]
     CostsUnreadable,
+    #[error("cost records expired while they were being read: repeat the request")]
+    CostsExpired,
+    #[error(
+        "the report did not finish in time; this node keeps the daily totals computed so far: repeat the request"
+    )]
+    ReportUnfinished,
+    #[error(
+        "{feature} needs feature level {level}: once every node has this version, run `ctl cluster upgrade finish`"
+    )]
+    FeatureLevelLow { feature: &'static str, level: u32 },
     #[error("the period holds more records than one report can read: ask for a shorter one")]
     PeriodTooLong,
     #[error("the policy of that time is not known: {detail}")]
@@ -139,7 +149,7 @@ impl AdminError {
             Self::Rejected(rejection) => rejection.code(),
             Self::InRecord { error, .. } => return error.code(),
             Self::ChangesTooLarge { .. } => "CHANGES_TOO_LARGE",
-            Self::TooOld => "FEATURE_LEVEL_LOW",
+            Self::TooOld | Self::FeatureLevelLow { .. } => "FEATURE_LEVEL_LOW",
             Self::NoCredentials => "NO_CREDENTIALS",
             Self::NotFound { .. } => "NOT_FOUND",
             Self::Invalid { .. } => "INVALID",
@@ -161,7 +171,8 @@ impl AdminError {
             Self::RecordOutside { .. } => "RECORD_OUTSIDE",
             Self::CostsUnreadable => "COSTS_UNREADABLE",
             Self::PastNotKept { .. } => "PAST_NOT_KEPT",
-            Self::PeriodTooLong => "PERIOD_TOO_LONG",
+            Self::CostsExpired => "COSTS_EXPIRED",
+            Self::PeriodTooLong | Self::ReportUnfinished => "PERIOD_TOO_LONG",
             Self::Stopped => "STOPPED",
             Self::Internal { .. } => "INTERNAL",
         };
@@ -185,9 +196,16 @@ impl AdminError {
             | Self::PastNotKept { .. }
             | Self::WrongRegion { .. }
             | Self::TooOld
+            | Self::FeatureLevelLow { .. }
             | Self::TenantKey { .. } => Code::FailedPrecondition,
-            Self::PageTokenStale | Self::NotRead { .. } | Self::SegmentReplaced { .. } => Code::Aborted,
-            Self::Overloaded | Self::PeriodTooLong | Self::ChangesTooLarge { .. } => Code::ResourceExhausted,
+            Self::PageTokenStale
+            | Self::NotRead { .. }
+            | Self::SegmentReplaced { .. }
+            | Self::CostsExpired => Code::Aborted,
+            Self::Overloaded
+            | Self::PeriodTooLong
+            | Self::ReportUnfinished
+            | Self::ChangesTooLarge { .. } => Code::ResourceExhausted,
             Self::AuditUnreadable | Self::CostsUnreadable | Self::Internal { .. } => Code::Internal,
         }
     }
@@ -198,13 +216,16 @@ impl AdminError {
             Self::Unavailable | Self::Stale | Self::Overloaded | Self::Stopped => {
                 Some(Duration::from_millis(500))
             }
-            Self::AuditFetching { .. } => Some(Duration::from_secs(1)),
+            Self::AuditFetching { .. } | Self::CostsExpired | Self::ReportUnfinished => {
+                Some(Duration::from_secs(1))
+            }
             Self::OutcomeUnknown { .. } | Self::TransferUnknown => Some(Duration::from_millis(250)),
             // An operator has to free disk space first.
             Self::InRecord { error, .. } => error.retry_after(),
             Self::DiskLow
             | Self::ChangesTooLarge { .. }
             | Self::TooOld
+            | Self::FeatureLevelLow { .. }
             | Self::WrongRegion { .. }
             | Self::TenantKey { .. }
             | Self::Unauthenticated { .. }

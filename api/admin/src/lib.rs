@@ -49,5 +49,6 @@ mod wire;
 mod write;
 
 pub use backup::{BackupImage, BackupPort};
+pub use costs::maintain::maintain_cost_totals;
 pub use routes::routes;
 pub use rpc::SERVICES;

@@ -24,6 +24,7 @@ use only1mcp_domain::model::{Permission, Provider, Sender, Upstream};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
+pub use only1mcp_totals::TotalsKey;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -208,7 +209,7 @@ pub trait ClusterPort: Send + Sync + 'static {
         from: CostPosition,
         to: TimestampMs,
         limit: usize,
-    ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>>;
+    ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>>;
 
     /// Asks every member to return the allowances of the tenant's limits that no call holds, or only those of `limit`.
     fn recall<'a>(
@@ -378,6 +379,20 @@ pub trait ProofPort: Send + Sync + 'static {
     fn sign_export(&self, message: &[u8]) -> ExportSignature;
 }
 
+/// This node's store of cost totals. They are derived from the cost records, so any of them may be lost. Errors are
+/// texts for this node's log.
+pub trait TotalsPort: Send + Sync + 'static {
+    /// Errors: the totals are damaged, or the disk failed.
+    fn read(&self, key: TotalsKey) -> BoxFuture<'_, Result<Option<Vec<u8>>, String>>;
+
+    /// Replaces what is stored under `key`. It may be called concurrently for one key.
+    fn write(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, Result<(), String>>;
+
+    fn keys(&self) -> BoxFuture<'_, Result<Vec<TotalsKey>, String>>;
+
+    fn remove(&self, key: TotalsKey) -> BoxFuture<'_, Result<(), String>>;
+}
+
 /// All ports that the services need.
 #[derive(Clone)]
 pub struct Ports {
@@ -385,6 +400,7 @@ pub struct Ports {
     pub host: Arc<dyn HostPort>,
     pub backup: Arc<dyn BackupPort>,
     pub proofs: Arc<dyn ProofPort>,
+    pub totals: Arc<dyn TotalsPort>,
     pub zones: Arc<dyn Zones>,
     pub personal: Arc<dyn PersonalPort>,
     pub sinks: Arc<dyn only1mcp_cluster::SinksPort>,

@@ -118,11 +118,11 @@ pub(super) fn line(text: &str) -> anyhow::Result<()> {
 }
 
 /// Returns the header line of a CSV table. Source: RFC 4180, except that lines end as in all other output.
-pub(super) fn csv_header(columns: &[Column<'_>]) -> String {
+fn csv_header(columns: &[Column<'_>]) -> String {
     columns.iter().map(|(_, field)| only1mcp_text::csv_field(field)).collect::<Vec<_>>().join(",")
 }
 
-pub(super) fn csv_row(columns: &[Column<'_>], record: &Value) -> String {
+fn csv_row(columns: &[Column<'_>], record: &Value) -> String {
     let cell = |(_, field): &Column<'_>| match record.get(*field) {
         None | Some(Value::Null) => String::new(),
         Some(Value::String(text)) => only1mcp_text::csv_field(text),

@@ -53,6 +53,7 @@ use crate::serve::ports::admin::{AdminCluster, AdminHost};
 use crate::serve::ports::backup::{LastBackup, NodeBackup};
 use crate::serve::ports::issuers::IssuerClient;
 use crate::serve::ports::sinks::SinksNode;
+use crate::serve::ports::totals::TotalsBlobs;
 use crate::serve::ports::wall_clock::WallClock;
 use crate::serve::proofs::{self, Checkpoints};
 use crate::serve::watch::clock_watch;
@@ -362,6 +363,7 @@ impl Joined {
         };
         let scraped = metrics::router(sources.clone());
         let _ = later.set((gateway.clone(), gateway.router().merge(login).merge(scraped)));
+        let disk = enforcer.clone();
         let ports = Ports {
             cluster,
             sinks: Arc::new(runner),
@@ -373,10 +375,12 @@ impl Joined {
                 issuers,
             }),
             proofs,
+            totals: Arc::new(TotalsBlobs::new(self.segments.clone(), move || disk.is_disk_low())),
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
+        self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
         let routes = only1mcp_admin::routes(ports)?;
         if let Some(config) = config.apply.clone() {
             let (handle, routes) = (self.handle.clone(), routes.clone());

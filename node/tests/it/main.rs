@@ -29,6 +29,7 @@ mod certificates;
 mod cluster;
 mod command_line;
 mod command_reports;
+mod cost_retention;
 mod costs;
 mod crash;
 mod crowd;

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use only1mcp_domain::audit::{ChainedEvent, Expired, RetentionClass};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
-use only1mcp_domain::model::{AppliedDrop, JobId};
+use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_domain::model::{AppliedDrop, JobId, RetentionDays};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 
@@ -78,6 +79,8 @@ pub(crate) async fn show(
         last_error: job.map(|job| job.last_error.clone()).unwrap_or_default(),
         dropped: state.dropped.values().map(|dropped| u64::from(dropped.drop.dropped)).sum(),
         records: records.iter().filter(|record| record.0 > 0).count().try_into().unwrap_or(u64::MAX),
+        cost_days: days.costs,
+        costs_expired_before_ms: state.retention.costs_expired_before.0,
     })
 }
 
@@ -89,6 +92,15 @@ pub(crate) async fn set(
     let result = core.write(call, &message, TenantId::system(), |draft, view| {
         let mut days = view.state.retention.days;
         for (name, wanted) in &message.days {
+            if name == RetentionDays::COSTS {
+                // Below this level `apply` ignores the setting, as older versions do.
+                if view.state.feature_level() < FEATURE_LEVEL_GROWTH {
+                    let feature = "a retention for cost records";
+                    return Err(AdminError::FeatureLevelLow { feature, level: FEATURE_LEVEL_GROWTH });
+                }
+                days.costs = *wanted;
+                continue;
+            }
             let class = RetentionClass::parse(name);
             let unknown = || AdminError::invalid("days", format!("there is no class {name:?}"));
             days.set(class.ok_or_else(unknown)?, *wanted);
@@ -140,5 +152,12 @@ pub(crate) async fn plan(
             break;
         }
     }
-    Ok(pb::PlanRetentionResponse { read: core.read_info(&view), segments, next_index })
+    let costs_due_before = view.state.costs_due_before();
+    Ok(pb::PlanRetentionResponse {
+        read: core.read_info(&view),
+        segments,
+        next_index,
+        costs_due_before_ms: costs_due_before.unwrap_or_default().0,
+        costs_held: costs_due_before.is_some() && !view.state.persons_under_legal_hold().is_empty(),
+    })
 }

@@ -6,9 +6,11 @@ use only1mcp_domain::cost::{CostCharge, CostKind, CostRecord};
 use only1mcp_domain::ledger::AccountKey;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_totals::CostHistory;
 use pb::correct_cost_request::Refund;
 
-use super::{id, scan};
+use super::id;
+use super::source::PortSource;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -20,10 +22,12 @@ pub(crate) async fn correct(
 ) -> Result<pb::CorrectCostResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     // A caller who may not correct costs must learn nothing about the record.
-    core.read(call, None, &tenant).await?;
+    let view = core.read(call, None, &tenant).await?;
     let place = id::parse(&message.record);
     let place = place.ok_or_else(|| AdminError::invalid("record", "is no id of a cost record"))?;
-    let found = scan::find(core, &tenant, place).await?;
+    view.state.ensure_cost_record_kept(place)?;
+    let source = PortSource { ports: &core.ports, deadline: None };
+    let found = CostHistory::new(&source, &view.state, &tenant).find(place).await?;
     let record = found.ok_or_else(|| AdminError::not_found_in("cost record", (&tenant, &message.record)))?;
     let charges = refund_by_account(&record, message.refund.as_ref())?;
     let command = Command::CorrectCost(Box::new(CorrectCost {

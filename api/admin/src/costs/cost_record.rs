@@ -1,11 +1,11 @@
 //! Converts a cost record to its API message.
 
-use only1mcp_domain::activity::ItemKind;
 use only1mcp_domain::cost::{CostCharge, CostRecord};
 use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::CostClass;
 use only1mcp_proto::admin as pb;
+use only1mcp_totals::request_type;
 
 use super::id;
 
@@ -62,16 +62,6 @@ pub(super) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRe
     message.held = cost.held.to_string();
     message.at_hold = cost.at_hold;
     Ok(message)
-}
-
-/// Source: specification, `CostRecord::request_type`.
-pub(super) fn request_type(kind: ItemKind) -> &'static str {
-    match kind {
-        ItemKind::Tool => "tool",
-        ItemKind::Prompt => "prompt",
-        ItemKind::Resource => "resource",
-        ItemKind::Administration => "administration",
-    }
 }
 
 fn charge(charge: &CostCharge) -> pb::PostedCharge {

@@ -7,10 +7,10 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
+use only1mcp_totals::CostHistory;
 use pb::export_costs_response::{Footer, Header, Part};
 
-use super::report::TOO_LARGE;
-use super::scan::CostScan;
+use super::source::{PortSource, TOO_LARGE};
 use super::{cost_record, period};
 use crate::audit::read_record::record_cost_read;
 use crate::call::AdminCall;
@@ -19,8 +19,8 @@ use crate::error::AdminError;
 use crate::long_read::{ResponseSender, ResponseStream};
 use crate::ports::View;
 
-/// Messages that are buffered until the caller takes them.
-const BUFFERED: usize = 64;
+/// Messages that are buffered until the caller takes them: a whole page of records, so that many share one write.
+const BUFFERED: usize = 512;
 
 pub(crate) async fn export(
     core: Arc<Core>,
@@ -49,21 +49,20 @@ async fn send(
     outlet: &ResponseSender<pb::ExportCostsResponse>,
 ) -> Result<(), AdminError> {
     let part = |part| pb::ExportCostsResponse { part: Some(part) };
+    let source = PortSource { ports: &core.ports, deadline: None };
+    let history = CostHistory::new(&source, &view.state, tenant);
     let header = Header {
         read: core.read_info(view),
         tenant: tenant.to_string(),
         from_ms: from.0,
         to_ms: to.0,
         provisional: period::is_provisional(view, to),
+        expired_before_ms: history.expired_since(from).unwrap_or_default().0,
     };
     outlet.send(part(Part::Header(header))).await?;
-    let mut scan = CostScan::new(core, view, tenant, from, to);
+    let mut scan = history.scan(from, to);
     let (mut records, mut sum) = (0, PicoUsd::ZERO);
-    loop {
-        let page = scan.page().await?;
-        if page.is_empty() {
-            break;
-        }
+    while let Some(page) = scan.page().await? {
         // The export stops when the caller loses permission to view costs.
         core.authorize(call, &core.ports.cluster.view(), tenant)?;
         for record in &page {

@@ -1,13 +1,13 @@
 //! The Costs service: what was charged, from the stored cost records.
 //!
-//! `scan.rs` reads the records, `amount.rs` computes the cost of one, and `groups.rs` adds them up.
+//! `only1mcp-totals` reads and adds up the records. `source.rs` connects it to the ports, and `maintain.rs` keeps the
+//! totals of this node up to date.
 
-mod amount;
 pub(crate) mod correct;
 mod cost_record;
 pub(crate) mod export;
-mod groups;
 mod id;
+pub(crate) mod maintain;
 mod period;
 pub(crate) mod report;
-mod scan;
+mod source;

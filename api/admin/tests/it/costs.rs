@@ -19,9 +19,9 @@ use tonic::{Code, Status};
 use crate::memory::NOW_MS;
 use crate::world::{World, code};
 
-const DAY_MS: u64 = 86_400_000;
+pub const DAY_MS: u64 = 86_400_000;
 /// The start of the reported period, a midnight.
-const START: u64 = NOW_MS - NOW_MS % DAY_MS - 7 * DAY_MS;
+pub const START: u64 = NOW_MS - NOW_MS % DAY_MS - 7 * DAY_MS;
 
 fn tenant() -> TenantId {
     TenantId::new("acme").unwrap()
@@ -82,7 +82,7 @@ fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> Cost
 }
 
 /// A world with the cost records of four calls, of a correction to one of them, and of a forced closing.
-async fn world() -> World {
+pub async fn world() -> World {
     let world = World::new().await;
     let calls = [
         call(1, 1, "ann", "files__read", 700),
@@ -118,17 +118,20 @@ async fn world() -> World {
     world
 }
 
-fn week(by: By) -> pb::ReportCostsRequest {
+pub fn week(by: By) -> pb::ReportCostsRequest {
     pb::ReportCostsRequest { from_ms: START, to_ms: NOW_MS, by: by.into(), ..Default::default() }
 }
 
-async fn report(world: &World, request: pb::ReportCostsRequest) -> Result<pb::ReportCostsResponse, Status> {
+pub async fn report(
+    world: &World,
+    request: pb::ReportCostsRequest,
+) -> Result<pb::ReportCostsResponse, Status> {
     let key = world.key("acme/developer");
     world.costs(key).report_costs(request).await.map(tonic::Response::into_inner)
 }
 
 /// The costs of a report's groups by key. Units: pico-USD.
-fn costs(report: &pb::ReportCostsResponse) -> Vec<(&str, i128)> {
+pub fn costs(report: &pb::ReportCostsResponse) -> Vec<(&str, i128)> {
     let groups = report.groups.iter();
     groups.map(|group| (group.key.as_str(), PicoUsd::parse(&group.cost).unwrap().0)).collect()
 }

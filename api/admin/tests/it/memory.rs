@@ -46,6 +46,9 @@ pub struct Memory {
     /// Simulates a full journal: readings cannot be recorded.
     pub records_full: AtomicBool,
     pub unauthenticated: AtomicU64,
+    /// The error with which cost records fail to be read.
+    pub cost_failure: Mutex<Option<AuditReadError>>,
+    pub totals: Arc<crate::memory_totals::MemoryTotals>,
     random: AtomicU64,
 }
 
@@ -70,6 +73,8 @@ impl Memory {
             audit_reads: Mutex::default(),
             records_full: AtomicBool::new(false),
             unauthenticated: AtomicU64::new(0),
+            cost_failure: Mutex::default(),
+            totals: Arc::default(),
             random: AtomicU64::new(1),
         })
     }
@@ -199,7 +204,10 @@ impl ClusterPort for Memory {
         from: CostPosition,
         to: TimestampMs,
         limit: usize,
-    ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>> {
+    ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>> {
+        if let Some(failure) = self.cost_failure.lock().unwrap().clone() {
+            return async move { Err(failure) }.boxed();
+        }
         let inner = self.inner.lock().unwrap();
         let end = CostPosition { at: to, index: AuditIndex(0), part: 0 };
         let within = inner.costs.range((tenant.clone(), from)..(tenant.clone(), end.max(from)));

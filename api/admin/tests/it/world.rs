@@ -50,6 +50,7 @@ pub type Api = InterceptedService<Channel, Bearer>;
 
 pub struct World {
     pub memory: Arc<Memory>,
+    pub ports: Ports,
     pub channel: Channel,
     pub root_key: String,
     /// API keys by tenant and role, for instance `acme/viewer`.
@@ -170,16 +171,17 @@ impl World {
             host: memory.clone(),
             backup: memory.clone(),
             proofs: memory.clone(),
+            totals: memory.totals.clone(),
             zones: Arc::new(TwoZones),
             personal: Arc::new(only1mcp_cluster::NoEncryption),
             sinks: Arc::new(crate::no_sinks::NoSinks),
         };
-        let routes = only1mcp_admin::routes(ports).unwrap();
+        let routes = only1mcp_admin::routes(ports.clone()).unwrap();
         tokio::spawn(
             Server::builder().add_routes(routes).serve_with_incoming(TcpListenerStream::new(listener)),
         );
         let channel = Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
-        let mut world = Self { memory, channel, root_key, keys: BTreeMap::new() };
+        let mut world = Self { memory, ports, channel, root_key, keys: BTreeMap::new() };
         for tenant in ["acme", "other"] {
             world.make_tenant(tenant).await;
         }

@@ -1,4 +1,4 @@
-//! `ctl audit retention`: how long payloads of audit events are kept, and dropping the expired ones.
+//! `ctl audit retention`: how long payloads of audit events and cost records are kept, and dropping the expired ones.
 
 use std::collections::BTreeMap;
 
@@ -6,6 +6,7 @@ use anyhow::bail;
 use clap::{Args, Subcommand};
 use only1mcp_domain::audit::RetentionClass;
 use only1mcp_domain::limits;
+use only1mcp_domain::model::RetentionDays;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
@@ -30,9 +31,13 @@ Events that no segment holds yet (the newest 16,384 or fewer) are not touched.
 An export of all tenants names the record of each dropped payload, and `only1mcp audit verify` checks that both agree.
 Older backups keep the payloads that they hold.
 
+Cost records are kept forever unless `costs` is set. They expire at midnight UTC or in a run, but not while any person is under a
+legal hold.
+
 Examples:
   only1mcp ctl audit retention show
   only1mcp ctl audit retention set authentication=400 compliance=3650
+  only1mcp ctl audit retention set costs=2555
   only1mcp ctl audit retention run --dry-run";
 
 #[derive(Subcommand, Debug)]
@@ -50,9 +55,9 @@ pub(crate) enum Command {
 
 #[derive(Args, Debug)]
 pub(crate) struct SetArgs {
-    /// Days for a class, as authentication=365.
+    /// Days for a class, as authentication=365, or for cost records, as costs=2555 or costs=forever.
     #[arg(required = true, value_name = "CLASS=DAYS", value_parser = class_days)]
-    days: Vec<(RetentionClass, u32)>,
+    days: Vec<(&'static str, u32)>,
     #[command(flatten)]
     write: ConditionalArgs,
 }
@@ -72,13 +77,26 @@ fn whole_days(text: &str) -> Option<u32> {
     u32::try_from(length_ms / DAY_MS).ok()
 }
 
-fn class_days(text: &str) -> Result<(RetentionClass, u32), String> {
+/// The days of cost records that are kept indefinitely.
+const FOREVER: &str = "forever";
+
+fn class_days(text: &str) -> Result<(&'static str, u32), String> {
     let (class, days) = text.split_once('=').ok_or("expected CLASS=DAYS")?;
-    let names = RetentionClass::ALL.map(RetentionClass::name).join(", ");
-    let class = RetentionClass::parse(class).ok_or_else(|| format!("{class:?} is not one of {names}"))?;
-    let (min, max) = (limits::RETENTION_DAYS_MIN, limits::RETENTION_DAYS_MAX);
+    let (name, min, or_forever) = match (RetentionClass::parse(class), class) {
+        (Some(class), _) => (class.name(), limits::RETENTION_DAYS_MIN, ""),
+        (None, RetentionDays::COSTS) if days == FOREVER => return Ok((RetentionDays::COSTS, 0)),
+        (None, RetentionDays::COSTS) => {
+            (RetentionDays::COSTS, limits::COST_RETENTION_DAYS_MIN, ", or forever")
+        }
+        (None, _) => {
+            let names = RetentionClass::ALL.map(RetentionClass::name).join(", ");
+            return Err(format!("{class:?} is not one of {names}, {}", RetentionDays::COSTS));
+        }
+    };
+    let max = limits::RETENTION_DAYS_MAX;
     let days = days.parse().ok().or_else(|| whole_days(days)).filter(|days| (min..=max).contains(days));
-    Ok((class, days.ok_or_else(|| format!("days are a number from {min} to {max}, as 400, 400d or 52w"))?))
+    let problem = || format!("days are a number from {min} to {max}, as 400, 400d or 52w{or_forever}");
+    Ok((name, days.ok_or_else(problem)?))
 }
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
@@ -86,7 +104,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Show => show(session).await,
         Command::Set(SetArgs { days, write }) => {
             let named: BTreeMap<String, u32> =
-                days.iter().map(|(class, days)| (class.name().to_owned(), *days)).collect();
+                days.iter().map(|(class, days)| ((*class).to_owned(), *days)).collect();
             if named.len() != days.len() {
                 bail!("a class is named twice");
             }
@@ -116,7 +134,11 @@ async fn show(session: &Session) -> anyhow::Result<()> {
     if let Some(record) = record.as_object_mut() {
         record.extend(answer.classes.iter().map(|class| (class.name.clone(), json!(class.days))));
         let looked = (answer.looked_at_ms > 0).then(|| time_text(answer.looked_at_ms));
+        let costs = if answer.cost_days == 0 { json!(FOREVER) } else { json!(answer.cost_days) };
+        let expired = (answer.costs_expired_before_ms > 0).then(|| time_text(answer.costs_expired_before_ms));
         record.extend([
+            (RetentionDays::COSTS.to_owned(), costs),
+            ("costs_expired_before".to_owned(), json!(expired)),
             ("run_under_way".to_owned(), json!(answer.wanted)),
             ("node".to_owned(), json!((answer.node > 0).then_some(answer.node))),
             ("last_run".to_owned(), json!(looked)),
@@ -144,6 +166,11 @@ async fn plan(session: &Session) -> anyhow::Result<()> {
         }
         from_index = page.next_index;
         if from_index == 0 {
+            if page.costs_due_before_ms > 0 {
+                let fate =
+                    if page.costs_held { "are due, but a legal hold keeps them" } else { "would expire" };
+                eprintln!("cost records from before {} {fate}", time_text(page.costs_due_before_ms));
+            }
             break;
         }
     }
@@ -166,7 +193,9 @@ mod tests {
 
     #[test]
     fn days_are_parsed_and_bounded() {
-        assert_eq!(class_days("authentication=365"), Ok((RetentionClass::Authentication, 365)));
+        assert_eq!(class_days("authentication=365"), Ok(("authentication", 365)));
+        assert_eq!(["costs=90", "costs=forever"].map(class_days), [Ok(("costs", 90)), Ok(("costs", 0))]);
+        assert!(["costs=89", "costs=0", "default=forever"].iter().all(|bad| class_days(bad).is_err()));
         for bad in ["authentication", "authentication=29", "security=36501", "other=400", "default=x"] {
             assert!(class_days(bad).is_err(), "{bad}");
         }

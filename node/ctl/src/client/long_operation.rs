@@ -24,11 +24,19 @@ pub(crate) fn is_long(method: &str) -> bool {
     METHODS.iter().any(|(name, _)| *name == method)
 }
 
-/// Awaits the request to `path`. If it is a long one, the time goes to standard error: each second on a terminal, and
-/// otherwise every ten.
+/// Awaits the request to `path`. If it is a long one, it shows its progress.
 pub(crate) async fn with_progress<T>(path: &str, request: impl Future<Output = T>) -> T {
     let method = path.rsplit('/').next().unwrap_or_default();
     let Some((_, activity)) = METHODS.iter().find(|(name, _)| *name == method) else { return request.await };
+    showing_progress(|| (*activity).to_owned(), request).await
+}
+
+/// Awaits `request`. Meanwhile the activity and the time go to standard error: each second on a terminal, and otherwise
+/// every ten.
+pub(crate) async fn showing_progress<T>(
+    activity: impl Fn() -> String,
+    request: impl Future<Output = T>,
+) -> T {
     let (is_terminal, began) = (std::io::stderr().is_terminal(), Instant::now());
     let period = Duration::from_secs(if is_terminal { 1 } else { 10 });
     let (mut ticks, mut request) = (interval_at(began + period, period), std::pin::pin!(request));
@@ -36,7 +44,7 @@ pub(crate) async fn with_progress<T>(path: &str, request: impl Future<Output = T
         tokio::select! {
             response = &mut request => break response,
             _ = ticks.tick() => {
-                eprint!("{activity} … {} s{}", began.elapsed().as_secs(), if is_terminal { '\r' } else { '\n' });
+                eprint!("{} … {} s{}", activity(), began.elapsed().as_secs(), if is_terminal { '\r' } else { '\n' });
             }
         }
     };

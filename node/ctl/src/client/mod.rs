@@ -1,7 +1,7 @@
 //! The client of the admin API: connection, failover between nodes, writes and pagination.
 
 mod failover;
-mod long_operation;
+pub(crate) mod long_operation;
 pub(crate) mod pager;
 pub(crate) mod session;
 pub(crate) mod write;

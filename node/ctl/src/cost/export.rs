@@ -1,20 +1,24 @@
 //! `ctl cost export`: writes every cost record of a period.
 
-use std::io::Write;
+use std::io::{BufWriter, IsTerminal as _, Write};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
-use pb::export_costs_response::Part;
-use serde_json::{Value, json};
+use pb::export_costs_response::{Footer, Header, Part};
+use serde_json::json;
 
 use super::period::{TimeRange, range, zone};
+use super::record_line::{write_csv, write_csv_header, write_json};
+use super::report::warn_of_expired;
+use crate::audit;
+use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
-use crate::output::{Column, csv_header, csv_row};
-use crate::parse::tags_text;
-use crate::{audit, parse};
+use crate::parse::time_text;
+use crate::price::text::count;
 
 pub(crate) const EXAMPLE: &str = "Examples:
   Last month's records as lines of JSON:
@@ -24,31 +28,8 @@ pub(crate) const EXAMPLE: &str = "Examples:
 
 The file gets its name only when it is complete: when the number of records and their sum are what the server announced.";
 
-const COLUMNS: [Column<'_>; 23] = [
-    ("ID", "id"),
-    ("TIME", "time"),
-    ("KIND", "kind"),
-    ("TENANT", "tenant"),
-    ("CALLER TENANT", "caller_tenant"),
-    ("PRINCIPAL", "principal"),
-    ("PROJECT", "project"),
-    ("COST CENTER", "cost_center"),
-    ("TAGS", "tags_text"),
-    ("TYPE", "request_type"),
-    ("TOOL", "tool"),
-    ("UPSTREAM", "upstream"),
-    ("PROVIDER", "provider"),
-    ("MODEL", "model"),
-    ("UNITS", "units"),
-    ("TOKENS", "token_usd"),
-    ("COMPUTE", "compute_usd"),
-    ("STORAGE", "storage_usd"),
-    ("NETWORK", "network_usd"),
-    ("COST", "cost_usd"),
-    ("AT HOLD", "at_hold"),
-    ("CORRECTS", "corrects"),
-    ("CALL", "call"),
-];
+/// The size of one write to the file or pipe.
+const BUFFER_BYTES: usize = 256 << 10;
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArgs {
@@ -72,9 +53,18 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let TimeRange { from_ms, to_ms } =
         range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
     let request = pb::ExportCostsRequest { tenant: args.tenant, from_ms, to_ms };
+    let progress = AtomicU64::new(0);
+    let activity = || format!("exported {} records", count(progress.load(Ordering::Relaxed)));
     let Some(file) = args.file else {
-        let mut out = std::io::BufWriter::new(std::io::stdout());
-        let written = write(session, request, &mut out).await.and_then(|_| Ok(out.flush()?));
+        let mut out = BufWriter::with_capacity(BUFFER_BYTES, std::io::stdout());
+        let writing = write(session, request, &mut out, &progress);
+        // On a terminal the records themselves show the progress.
+        let written = if std::io::stdout().is_terminal() {
+            writing.await
+        } else {
+            showing_progress(activity, writing).await
+        };
+        let written = written.and_then(|_| Ok(out.flush()?));
         // A reader that closed the pipe early is not an error.
         return match written {
             Err(error) if is_broken_pipe(&error) => Ok(()),
@@ -84,12 +74,16 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let partial = file.with_extension("partial");
     let created = std::fs::File::create(&partial);
     let created = created.with_context(|| format!("cannot write {}", partial.display()))?;
-    let mut out = std::io::BufWriter::new(created);
-    let footer = write(session, request, &mut out).await?;
+    let mut out = BufWriter::with_capacity(BUFFER_BYTES, created);
+    let (header, footer) = showing_progress(activity, write(session, request, &mut out, &progress)).await?;
     out.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
     std::fs::rename(&partial, &file).with_context(|| format!("cannot write {}", file.display()))?;
-    let summary =
-        json!({"file": file.display().to_string(), "records": footer.records, "cost_usd": footer.cost});
+    let summary = json!({
+        "file": file.display().to_string(),
+        "records": footer.records,
+        "cost_usd": footer.cost,
+        "expired_before": (header.expired_before_ms > 0).then(|| time_text(header.expired_before_ms)),
+    });
     let sentence = format!("{} records, {} USD, in {}", footer.records, footer.cost, file.display());
     session.printer.done(&sentence, &summary)
 }
@@ -99,21 +93,24 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
     io.is_some_and(|error| error.kind() == std::io::ErrorKind::BrokenPipe)
 }
 
-/// Writes the records of the stream. Errors: the stream broke off, or its records do not match its footer.
+/// Writes the records of the stream, and counts them in `progress`.
+/// Errors: the stream broke off, or its records do not match its footer.
 async fn write(
     session: &Session,
     request: pb::ExportCostsRequest,
     out: &mut (impl Write + Send),
-) -> anyhow::Result<pb::export_costs_response::Footer> {
+    progress: &AtomicU64,
+) -> anyhow::Result<(Header, Footer)> {
     let mut request = tonic::Request::new(request);
     audit::without_deadline(&mut request);
     let mut parts = session.costs().export_costs(request).await?.into_inner();
-    let Some(Part::Header(_)) = parts.message().await?.and_then(|part| part.part) else {
+    let Some(Part::Header(header)) = parts.message().await?.and_then(|part| part.part) else {
         bail!("the export begins without a header");
     };
+    warn_of_expired(header.expired_before_ms);
     let csv = session.printer.is_csv();
     if csv {
-        writeln!(out, "{}", csv_header(&COLUMNS))?;
+        write_csv_header(out)?;
     }
     let (mut records, mut sum) = (0_u64, PicoUsd::ZERO);
     while let Some(part) = parts.message().await? {
@@ -121,14 +118,14 @@ async fn write(
             Part::Header(_) => bail!("the export has a second header"),
             Part::Record(record) => {
                 records += 1;
+                progress.store(records, Ordering::Relaxed);
                 sum = PicoUsd::parse(&record.cost).and_then(|cost| {
                     sum.checked_add(cost).map_err(|_| only1mcp_domain::money::PicoUsdError::TooLarge)
                 })?;
-                let record = to_json(&record);
                 if csv {
-                    writeln!(out, "{}", csv_row(&COLUMNS, &record))?;
+                    write_csv(out, &record)?;
                 } else {
-                    writeln!(out, "{record}")?;
+                    write_json(out, &record)?;
                 }
             }
             Part::Footer(footer) => {
@@ -136,63 +133,9 @@ async fn write(
                 if announced != found {
                     bail!("the export holds {found:?} and should hold {announced:?}");
                 }
-                return Ok(footer);
+                return Ok((header, footer));
             }
         }
     }
     bail!("the export broke off after {records} records")
-}
-
-fn to_json(record: &pb::CostRecord) -> Value {
-    let lines = record.lines.iter().map(|line| {
-        json!({
-            "meter": line.meter, "units": line.units, "cost_usd": line.cost, "price": line.price,
-            "price_version": line.price_version, "exchange_version": line.exchange_version,
-        })
-    });
-    let charges = record.charges.iter().map(|charge| {
-        json!({
-            "limit": charge.limit, "subject": charge.subject, "period_start_ms": charge.period_start_ms,
-            "measure": charge.measure, "amount": charge.amount,
-        })
-    });
-    let discounts =
-        record.discounts.iter().map(|taken| json!({"id": taken.discount, "version": taken.version}));
-    let units = record.lines.iter().map(|line| format!("{} {}", line.meter, line.units));
-    json!({
-        "id": record.id,
-        "time": parse::time_text(record.at_ms),
-        "at_ms": record.at_ms,
-        "audit_index": record.audit_index,
-        "kind": record.kind,
-        "node": record.node,
-        "call": record.call,
-        "observed_at_ms": record.observed_at_ms,
-        "tenant": record.tenant,
-        "caller_tenant": record.caller_tenant,
-        "principal": record.principal,
-        "project": record.project,
-        "cost_center": record.cost_center,
-        "tags": record.tags,
-        "tags_text": tags_text(&record.tags),
-        "request_type": record.request_type,
-        "tool": record.tool,
-        "upstream": record.upstream,
-        "provider": record.provider,
-        "model": record.model,
-        "model_answered": record.model_answered,
-        "metering": record.metering,
-        "units": units.collect::<Vec<_>>().join(" "),
-        "lines": lines.collect::<Vec<_>>(),
-        "discounts": discounts.collect::<Vec<_>>(),
-        "token_usd": record.token_cost,
-        "compute_usd": record.compute_cost,
-        "storage_usd": record.storage_cost,
-        "network_usd": record.network_cost,
-        "cost_usd": record.cost,
-        "held_usd": record.held,
-        "at_hold": record.at_hold,
-        "charges": charges.collect::<Vec<_>>(),
-        "corrects": record.corrects,
-    })
 }

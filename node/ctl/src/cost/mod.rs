@@ -4,6 +4,7 @@ mod command;
 mod export;
 mod money;
 mod period;
+mod record_line;
 mod report;
 
 pub(crate) use command::{Command, run};

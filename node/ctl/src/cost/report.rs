@@ -184,9 +184,10 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
         groups_max: args.groups,
         limit: args.charged_to.clone(),
     });
-    // Reading a year's records takes longer than a usual request.
+    // The node may have to compute daily totals first.
     request.set_timeout(session.timeout.max(audit::WALK));
     let report = session.costs().report_costs(request).await?.into_inner();
+    warn_of_expired(report.expired_before_ms);
     let mut rows = Vec::new();
     for group in &report.groups {
         rows.push(row(args.by.by.name(&group.key, &zone), group)?);
@@ -207,6 +208,7 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
             "to": parse::time_text(to_ms),
             "zone": args.zone,
             "provisional": report.provisional,
+            "expired_before": (report.expired_before_ms > 0).then(|| parse::time_text(report.expired_before_ms)),
             "groups": rows.into_iter().map(|row| row.value).collect::<Vec<_>>(),
             "rest_groups": report.rest_groups,
             "too_many_groups": report.too_many_groups,
@@ -214,6 +216,14 @@ pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<(
             "log_index": report.read.map(|read| read.log_index),
         });
         session.printer.record(&record)
+    }
+}
+
+/// Warns if the period reaches back to records that have expired.
+pub(super) fn warn_of_expired(expired_before_ms: u64) {
+    if expired_before_ms > 0 {
+        let time = parse::time_text(expired_before_ms);
+        eprintln!("warning: cost records from before {time} have expired and are not included");
     }
 }
 

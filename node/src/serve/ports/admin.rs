@@ -246,12 +246,14 @@ impl ClusterPort for AdminCluster {
         from: CostPosition,
         to: TimestampMs,
         limit: usize,
-    ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>> {
+    ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>> {
         let first = RowKey::cost(tenant, from.at, from.index, from.part);
         let end = RowKey::cost(tenant, to, AuditIndex(0), 0);
-        Box::pin(
-            async move { self.handle.cost_records(&first, &end, limit).map_err(|error| error.to_string()) },
-        )
+        Box::pin(async move {
+            self.handle
+                .cost_records(&first, &end, limit)
+                .map_err(|error| AuditReadError::Unreadable(error.to_string()))
+        })
     }
 
     fn recall<'a>(

@@ -4,4 +4,5 @@ pub mod admin;
 pub mod backup;
 pub mod issuers;
 pub mod sinks;
+pub mod totals;
 pub mod wall_clock;

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{ClusterPort, PersonalPort, ProofPort};
+use only1mcp_admin::ports::{AuditReadError, ClusterPort, PersonalPort, ProofPort};
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_enforcer::SystemZones;
 use only1mcp_gateway::Outbound;
@@ -90,7 +90,14 @@ impl NodePort for SinksNode {
         from: CostPosition,
         to: TimestampMs,
     ) -> BoxFuture<'a, Result<Vec<CostRecord>, String>> {
-        self.cluster.cost_scan(tenant, from, to, 500)
+        // Expired records are left out whether or not this node has deleted them yet.
+        let at = self.cluster.view().state.retention.costs_expired_before.min(to);
+        let from = from.max(CostPosition { at, index: AuditIndex(0), part: 0 });
+        Box::pin(async move {
+            self.cluster.cost_scan(tenant, from, to, 500).await.map_err(|failure| match failure {
+                AuditReadError::Fetching { detail, .. } | AuditReadError::Unreadable(detail) => detail,
+            })
+        })
     }
 
     fn members(&self) -> BoxFuture<'_, Vec<Member>> {

@@ -1,0 +1,116 @@
+//! The background task that builds this node's cost totals as days and hours end, and deletes obsolete ones.
+
+use std::collections::VecDeque;
+
+use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{CostHistory, HOUR_MS, Lane, Source, TotalsError, TotalsKey, is_obsolete};
+use tokio::time::{Duration, Instant, sleep};
+
+use super::source::PortSource;
+use crate::error::AdminError;
+use crate::ports::Ports;
+
+/// The pause before each check for new work, and so before a retry.
+const CHECK_INTERVAL: Duration = Duration::from_mins(1);
+/// After each read the task pauses for this multiple of the time that the read took, up to `PAUSE_MAX`.
+const PAUSE_FACTOR: u32 = 4;
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// Runs as long as the node. Reports do not depend on it: they build the totals that they lack.
+pub async fn maintain_cost_totals(ports: Ports) {
+    let mut finished = None;
+    loop {
+        sleep(CHECK_INTERVAL).await;
+        let target = target(&ports);
+        if finished == Some(target) {
+            continue;
+        }
+        match run_round(&ports, target).await {
+            Ok(()) => finished = Some(target),
+            Err(error) => {
+                tracing::warn!(code = "COST_TOTALS_BEHIND", %error, "not all cost totals could be built")
+            }
+        }
+    }
+}
+
+/// Returns the hour of log time and the watermark of expired records. There is new work when either changes.
+fn target(ports: &Ports) -> (u64, TimestampMs) {
+    let state = ports.cluster.view().state;
+    (state.log_time.0 / HOUR_MS, state.retention.costs_expired_before)
+}
+
+/// Builds recent totals, and then older ones until the target changes. Tenants take turns, one day each.
+/// Errors: the first failure. The other tenants are still served.
+async fn run_round(ports: &Ports, began: (u64, TimestampMs)) -> Result<(), Failure> {
+    let mut result = remove_obsolete(ports).await.map_err(Failure::Store);
+    let source = PacedSource(PortSource { ports, deadline: None });
+    for lane in [Lane::Recent, Lane::Older] {
+        let mut pending: VecDeque<TenantId> = ports.cluster.view().state.tenants.keys().cloned().collect();
+        while let Some(tenant) =
+            pending.pop_front().filter(|_| lane == Lane::Recent || target(ports) == began)
+        {
+            let history = CostHistory::new(&source, &ports.cluster.view().state, &tenant);
+            match history.build_ahead(lane).await {
+                Ok(true) => pending.push_back(tenant.clone()),
+                Ok(false) => {}
+                Err(error) => result = result.and(Err(error)),
+            }
+        }
+    }
+    result
+}
+
+async fn remove_obsolete(ports: &Ports) -> Result<(), String> {
+    let mut keys = ports.totals.keys().await?;
+    let state = ports.cluster.view().state;
+    keys.retain(|key| is_obsolete(key, &state));
+    for key in keys {
+        ports.totals.remove(key).await?;
+    }
+    Ok(())
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error(transparent)]
+    Read(#[from] AdminError),
+    #[error(transparent)]
+    Totals(#[from] TotalsError),
+    #[error("{0}")]
+    Store(String),
+}
+
+/// A source that leaves most of the time to other work, and fails if totals cannot be saved.
+struct PacedSource<'a>(PortSource<'a>);
+
+async fn paced<T>(read: impl Future<Output = Result<T, AdminError>>) -> Result<T, Failure> {
+    let began = Instant::now();
+    let result = read.await?;
+    sleep((began.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX)).await;
+    Ok(result)
+}
+
+impl Source for PacedSource<'_> {
+    type Error = Failure;
+
+    async fn records(
+        &self,
+        tenant: &TenantId,
+        from: CostPosition,
+        to: TimestampMs,
+        limit: usize,
+    ) -> Result<Vec<CostRecord>, Failure> {
+        paced(self.0.records(tenant, from, to, limit)).await
+    }
+
+    async fn load(&self, key: TotalsKey) -> Result<Option<Vec<u8>>, Failure> {
+        paced(self.0.load(key)).await
+    }
+
+    async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), Failure> {
+        self.0.ports.totals.write(key, payload).await.map_err(Failure::Store)
+    }
+}

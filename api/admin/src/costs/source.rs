@@ -1,0 +1,88 @@
+//! Reads cost records and totals through the ports, on behalf of a request.
+
+use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{Source, TotalsError, TotalsKey};
+use tokio::time::Instant;
+
+use crate::error::AdminError;
+use crate::ports::{AuditReadError, Ports};
+
+/// A sum of costs that overflows. `apply` adds up the same amounts with overflow checks, so this cannot happen.
+pub(super) const TOO_LARGE: AdminError = AdminError::Internal { detail: "a sum of costs overflows" };
+
+impl From<TotalsError> for AdminError {
+    fn from(error: TotalsError) -> Self {
+        match error {
+            TotalsError::Overflow => TOO_LARGE,
+            TotalsError::OutsideCalendar => {
+                Self::Internal { detail: "a cost record is outside the calendar" }
+            }
+            TotalsError::Malformed => Self::Internal { detail: "new cost totals cannot be decoded" },
+        }
+    }
+}
+
+pub(super) struct PortSource<'a> {
+    pub(super) ports: &'a Ports,
+    /// The time at which a report gives up.
+    pub(super) deadline: Option<Instant>,
+}
+
+impl PortSource<'_> {
+    /// Lets other tasks run between two reads, however long the period is.
+    async fn before_read(&self) -> Result<(), AdminError> {
+        tokio::task::yield_now().await;
+        match self.deadline {
+            Some(deadline) if Instant::now() >= deadline => Err(AdminError::ReportUnfinished),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Source for PortSource<'_> {
+    type Error = AdminError;
+
+    async fn records(
+        &self,
+        tenant: &TenantId,
+        from: CostPosition,
+        to: TimestampMs,
+        limit: usize,
+    ) -> Result<Vec<CostRecord>, AdminError> {
+        self.before_read().await?;
+        let records = self.ports.cluster.cost_scan(tenant, from, to, limit).await;
+        // The files of records that expired after the request began may already be deleted.
+        if from.at < self.ports.cluster.view().state.retention.costs_expired_before {
+            return Err(AdminError::CostsExpired);
+        }
+        records.map_err(|failure| match failure {
+            AuditReadError::Fetching { code, detail } => AdminError::AuditFetching { code, detail },
+            AuditReadError::Unreadable(error) => {
+                tracing::error!(error, %tenant, "cost records cannot be read");
+                AdminError::CostsUnreadable
+            }
+        })
+    }
+
+    async fn load(&self, key: TotalsKey) -> Result<Option<Vec<u8>>, AdminError> {
+        self.before_read().await?;
+        Ok(self.ports.totals.read(key).await.unwrap_or_else(|error| {
+            tracing::warn!(
+                code = "COST_TOTALS_DAMAGED",
+                error,
+                "cost totals cannot be read and will be rebuilt"
+            );
+            None
+        }))
+    }
+
+    /// A report is correct without saved totals, so it does not fail here.
+    async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), AdminError> {
+        if let Err(error) = self.ports.totals.write(key, payload).await {
+            tracing::debug!(error, "cost totals were not saved");
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,114 @@
+//! The dimensions by which a report groups records.
+
+use std::borrow::Cow;
+
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::cost::Cost;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ledger::Period;
+use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::time::{TimestampMs, Zones};
+
+use crate::sums::TotalsError;
+
+/// Records without a value in the dimension form the group with the empty key.
+#[derive(Clone, Copy)]
+pub enum Dimension<'a> {
+    /// One group for all records.
+    None,
+    Kind,
+    /// Days or months in a time zone. The key of a group is its start, in milliseconds since the Unix epoch.
+    Period {
+        zones: &'a dyn Zones,
+        zone: &'a str,
+        kind: PeriodKind,
+    },
+    Attribute(Attribute),
+    /// The values of the tag with this key.
+    Tag(&'a str),
+}
+
+/// A property of a call. A correction has the attributes and tags of the record that it corrects.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Attribute {
+    Principal,
+    Project,
+    Tool,
+    Upstream,
+    Model,
+    Provider,
+    CostCenter,
+    RequestType,
+}
+
+impl Attribute {
+    pub const ALL: [Self; 8] = [
+        Self::Principal,
+        Self::Project,
+        Self::Tool,
+        Self::Upstream,
+        Self::Model,
+        Self::Provider,
+        Self::CostCenter,
+        Self::RequestType,
+    ];
+
+    /// Returns the name of the attribute's table in stored totals.
+    pub(crate) fn table(self) -> &'static str {
+        match self {
+            Self::Principal => "principal",
+            Self::Project => "project",
+            Self::Tool => "tool",
+            Self::Upstream => "upstream",
+            Self::Model => "model",
+            Self::Provider => "provider",
+            Self::CostCenter => "cost_center",
+            Self::RequestType => "request_type",
+        }
+    }
+
+    /// Returns the key of the call's group in a report for the tenant `payer`.
+    pub(crate) fn key<'a>(self, payer: &TenantId, cost: Option<&'a Cost>) -> Cow<'a, str> {
+        let Some(cost) = cost else { return "".into() };
+        match self {
+            Self::Principal if cost.caller_tenant == *payer => cost.principal.as_str().into(),
+            Self::Principal => format!("{}/{}", cost.caller_tenant, cost.principal).into(),
+            Self::Project => cost.project.as_ref().map_or("", |project| project.as_str()).into(),
+            Self::Tool => cost.item.as_str().into(),
+            Self::Upstream => cost.upstream.as_str().into(),
+            Self::Model if cost.model.is_empty() => "".into(),
+            Self::Model => format!("{}/{}", cost.provider, cost.model).into(),
+            Self::Provider => cost.provider.as_str().into(),
+            Self::CostCenter => cost.cost_center.as_str().into(),
+            Self::RequestType => request_type(cost.kind).into(),
+        }
+    }
+}
+
+/// Source: specification, `CostRecord::request_type`.
+pub fn request_type(kind: ItemKind) -> &'static str {
+    match kind {
+        ItemKind::Tool => "tool",
+        ItemKind::Prompt => "prompt",
+        ItemKind::Resource => "resource",
+        ItemKind::Administration => "administration",
+    }
+}
+
+/// Finds the day or month of a time. It remembers the last period found, because times come in ascending order.
+#[derive(Default)]
+pub(crate) struct Calendar(Option<Period>);
+
+impl Calendar {
+    /// Returns the key of the period that holds `at`.
+    pub(crate) fn key(
+        &mut self,
+        zones: &dyn Zones,
+        zone: &str,
+        kind: PeriodKind,
+        at: TimestampMs,
+    ) -> Result<String, TotalsError> {
+        self.0 = self.0.filter(|last| last.contains(at)).or_else(|| zones.period(zone, kind, at));
+        Ok(self.0.ok_or(TotalsError::OutsideCalendar)?.start.0.to_string())
+    }
+}

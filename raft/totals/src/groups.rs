@@ -1,0 +1,140 @@
+//! Adds up costs by group. A report keeps a bounded number of groups apart and lists a bounded number of them.
+
+use indexmap::IndexMap;
+
+use crate::history::Bounds;
+use crate::sums::{Sums, TotalsError};
+
+/// The sums of one report. The groups that appear first are kept apart, so each of them is exact. The group with the
+/// empty key is always kept apart.
+pub struct Groups {
+    bounds: Bounds,
+    separate: IndexMap<String, Sums>,
+    key_bytes: usize,
+    without_key: Sums,
+    /// All further groups in one sum.
+    merged: Sums,
+}
+
+/// The groups as a report lists them.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Listing {
+    pub groups: Vec<(String, Sums)>,
+    /// The sum of all other groups.
+    pub rest: Option<Sums>,
+    pub rest_groups: u64,
+    /// Whether there were more groups than could be kept apart.
+    pub too_many: bool,
+    pub total: Sums,
+}
+
+impl Groups {
+    pub(crate) fn new(bounds: Bounds) -> Self {
+        let (without_key, merged) = Default::default();
+        Self { bounds, separate: IndexMap::new(), key_bytes: 0, without_key, merged }
+    }
+
+    pub(crate) fn add(&mut self, key: &str, sums: &Sums) -> Result<(), TotalsError> {
+        if key.is_empty() {
+            return self.without_key.add(sums);
+        }
+        if let Some(group) = self.separate.get_mut(key) {
+            return group.add(sums);
+        }
+        if self.separate.len() >= self.bounds.groups_max || self.key_bytes >= self.bounds.key_bytes_max {
+            return self.merged.add(sums);
+        }
+        self.key_bytes += key.len();
+        self.separate.insert(key.to_owned(), *sums);
+        Ok(())
+    }
+
+    /// Lists the first `max` groups, by key if `in_key_order` and else by cost, the highest first.
+    /// Errors: `Overflow`.
+    pub fn list(self, max: usize, in_key_order: bool) -> Result<Listing, TotalsError> {
+        let Self { separate, without_key, merged, .. } = self;
+        let mut groups: Vec<(String, Sums)> = separate.into_iter().collect();
+        groups.extend((without_key.records > 0).then(|| (String::new(), without_key)));
+        groups.sort_unstable_by(|(a_key, a), (b_key, b)| match in_key_order {
+            true => a_key.cmp(b_key),
+            false => b.cost.cmp(&a.cost).then_with(|| a_key.cmp(b_key)),
+        });
+        let too_many = merged.records > 0;
+        // The number of merged groups is unknown. They count as one.
+        let rest_groups = groups.len().saturating_sub(max) as u64 + u64::from(too_many);
+        let mut rest = merged;
+        groups.iter().skip(max).try_for_each(|(_, sums)| rest.add(sums))?;
+        groups.truncate(max);
+        let mut total = rest;
+        groups.iter().try_for_each(|(_, sums)| total.add(sums))?;
+        Ok(Listing { groups, rest: (rest.records > 0).then_some(rest), rest_groups, too_many, total })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::limits::REPORT_GROUPS_HELD_MAX;
+    use only1mcp_domain::money::PicoUsd;
+
+    use super::*;
+
+    fn groups<'a>(bounds: Bounds, costs: impl IntoIterator<Item = (&'a str, i128)>) -> Groups {
+        let mut groups = Groups::new(bounds);
+        for (key, pico) in costs {
+            groups.add(key, &Sums { records: 1, cost: PicoUsd(pico), ..Sums::default() }).unwrap();
+        }
+        groups
+    }
+
+    fn costs(listing: &Listing) -> Vec<(&str, i128)> {
+        listing.groups.iter().map(|(key, sums)| (key.as_str(), sums.cost.0)).collect()
+    }
+
+    #[test]
+    fn costliest_groups_come_first_and_others_are_summed() {
+        let all = [("a", 1), ("c", 5), ("b", 5), ("d", 2), ("a", 3), ("d", -1)];
+        let listing = groups(Bounds::default(), all).list(2, false).unwrap();
+        assert_eq!(costs(&listing), [("b", 5), ("c", 5)]);
+        let rest = listing.rest.unwrap();
+        assert_eq!((listing.rest_groups, rest.records, rest.cost.0), (2, 4, 5));
+        assert_eq!((listing.total.records, listing.total.cost.0, listing.too_many), (6, 15, false));
+    }
+
+    #[test]
+    fn key_order_is_kept_and_an_empty_report_is_zero() {
+        let listing = groups(Bounds::default(), [("2", 9), ("1", 1), ("3", 5)]).list(100, true).unwrap();
+        assert_eq!(costs(&listing), [("1", 1), ("2", 9), ("3", 5)]);
+        assert!(listing.rest.is_none() && listing.rest_groups == 0);
+        let empty = groups(Bounds::default(), []).list(100, false).unwrap();
+        assert!(empty.groups.is_empty() && empty.rest.is_none() && empty.total == Sums::default());
+    }
+
+    #[test]
+    fn number_of_separate_groups_is_bounded() {
+        let keys: Vec<String> = (0..REPORT_GROUPS_HELD_MAX).map(|key| key.to_string()).collect();
+        let mut full = groups(Bounds::default(), keys.iter().map(|key| (key.as_str(), 1)));
+        let one = Sums { records: 1, ..Sums::default() };
+        for (key, merged) in [("0", 0), ("", 0), ("one-more", 1)] {
+            full.add(key, &one).unwrap();
+            assert_eq!((full.separate.len(), full.merged.records), (REPORT_GROUPS_HELD_MAX, merged));
+        }
+    }
+
+    #[test]
+    fn bytes_of_keys_are_bounded() {
+        let all = [("ab", 1), ("cd", 1), ("e", 9), ("ab", 1)];
+        let list = |key_bytes_max| {
+            groups(Bounds { key_bytes_max, ..Bounds::default() }, all).list(9, false).unwrap()
+        };
+        assert!(!list(5).too_many);
+        let full = list(4);
+        assert_eq!(costs(&full), [("ab", 2), ("cd", 1)]);
+        assert_eq!((full.too_many, full.rest_groups, full.total.cost.0), (true, 1, 12));
+    }
+
+    #[test]
+    fn overflowing_sum_is_an_error() {
+        let all = groups(Bounds::default(), [("a", i128::MAX), ("b", 1)]);
+        assert_eq!(all.list(9, false), Err(TotalsError::Overflow));
+    }
+}

@@ -1,0 +1,153 @@
+//! The cost records of one tenant as one state sees them, and the source from which they and their totals are read.
+
+use only1mcp_domain::command::Secret32;
+use only1mcp_domain::cost::{CostPosition, CostRecord};
+use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_domain::limits;
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+
+use crate::key::TotalsKey;
+use crate::span::first_position;
+use crate::sums::TotalsError;
+
+/// Records read at one time.
+const PAGE: usize = 500;
+
+/// A node's cost records and stored totals. Any error ends the operation; totals that were stored before it remain.
+pub trait Source: Sync {
+    type Error: From<TotalsError> + Send;
+
+    /// Returns at most `limit` records from `from` on that were posted before `to`, in order. It fails rather than
+    /// leave one out.
+    fn records(
+        &self,
+        tenant: &TenantId,
+        from: CostPosition,
+        to: TimestampMs,
+        limit: usize,
+    ) -> impl Future<Output = Result<Vec<CostRecord>, Self::Error>> + Send;
+
+    /// Returns what was last saved under `key`; `None` if it is missing or damaged.
+    fn load(&self, key: TotalsKey) -> impl Future<Output = Result<Option<Vec<u8>>, Self::Error>> + Send;
+
+    fn save(&self, key: TotalsKey, payload: Vec<u8>) -> impl Future<Output = Result<(), Self::Error>> + Send;
+}
+
+/// The bounds on memory and on the work between two saves.
+#[derive(Clone, Copy, Debug)]
+pub struct Bounds {
+    /// Groups that a report keeps apart, and the bytes of their keys.
+    pub groups_max: usize,
+    pub key_bytes_max: usize,
+    /// The memory of totals that are being computed. At this size they are saved as one part, and another part begins.
+    pub part_bytes_max: usize,
+    /// The records that one part covers.
+    pub part_records_max: u64,
+    /// Totals of an hour with fewer records are not saved, because the records are read as quickly.
+    pub hour_records_min: u64,
+}
+
+impl Default for Bounds {
+    fn default() -> Self {
+        Self {
+            groups_max: limits::REPORT_GROUPS_HELD_MAX,
+            key_bytes_max: limits::REPORT_KEY_BYTES_MAX,
+            part_bytes_max: 64 << 20,
+            part_records_max: 1_000_000,
+            hour_records_min: 500,
+        }
+    }
+}
+
+/// The cost records of one tenant that a state has applied and that have not expired in it.
+pub struct CostHistory<'a, S> {
+    pub(crate) source: &'a S,
+    pub(crate) tenant: &'a TenantId,
+    pub(crate) secret: Secret32,
+    /// Log time. No later record has an earlier time.
+    pub(crate) now: TimestampMs,
+    pub(crate) expired_before: TimestampMs,
+    /// About when the cluster was formed. It only paces the search for records.
+    pub(crate) formed_at: TimestampMs,
+    pub(crate) bounds: Bounds,
+    newest: AuditIndex,
+}
+
+impl<'a, S: Source> CostHistory<'a, S> {
+    pub fn new(source: &'a S, state: &State, tenant: &'a TenantId) -> Self {
+        Self {
+            source,
+            tenant,
+            // Before a cluster is formed there are no records, and no span has ended.
+            secret: state.cluster.as_ref().map_or(Secret32([0; 32]), |cluster| cluster.session_key.clone()),
+            now: state.log_time,
+            expired_before: state.retention.costs_expired_before,
+            formed_at: state
+                .tenants
+                .get(&TenantId::system())
+                .map_or(state.log_time, |system| system.value.created_at),
+            bounds: Bounds::default(),
+            newest: state.chain.index,
+        }
+    }
+
+    pub fn with_bounds(self, bounds: Bounds) -> Self {
+        Self { bounds, ..self }
+    }
+
+    /// Returns the time before which records have expired, if a period that begins at `from` reaches back before it.
+    pub fn expired_since(&self, from: TimestampMs) -> Option<TimestampMs> {
+        (from < self.expired_before).then_some(self.expired_before)
+    }
+
+    /// Reads the records that were posted in `from..to`.
+    pub fn scan(&self, from: TimestampMs, to: TimestampMs) -> Scan<'_, S> {
+        self.scan_from(first_position(from.max(self.expired_before)), to)
+    }
+
+    pub(crate) fn scan_from(&self, next: CostPosition, to: TimestampMs) -> Scan<'_, S> {
+        Scan { history: self, next, to, has_ended: next.at >= to }
+    }
+
+    /// Finds the record at `position`.
+    pub async fn find(&self, position: CostPosition) -> Result<Option<CostRecord>, S::Error> {
+        if position.at < self.expired_before {
+            return Ok(None);
+        }
+        let found = self.source.records(self.tenant, position, position.at.plus_ms(1), 1).await?.pop();
+        Ok(found.filter(|record| CostPosition::of(record) == position))
+    }
+
+    /// Finds the record that `record` corrects.
+    pub(crate) async fn original(&self, record: &CostRecord) -> Result<Option<CostRecord>, S::Error> {
+        match record.corrects {
+            Some(position) => self.find(position).await,
+            None => Ok(None),
+        }
+    }
+}
+
+/// Reads records page by page.
+pub struct Scan<'a, S> {
+    history: &'a CostHistory<'a, S>,
+    next: CostPosition,
+    to: TimestampMs,
+    has_ended: bool,
+}
+
+impl<S: Source> Scan<'_, S> {
+    /// Returns the next records, in the order they were posted, and `None` at the end.
+    pub async fn page(&mut self) -> Result<Option<Vec<CostRecord>>, S::Error> {
+        if self.has_ended {
+            return Ok(None);
+        }
+        let history = self.history;
+        let mut records = history.source.records(history.tenant, self.next, self.to, PAGE).await?;
+        records.retain(|record| record.audit_index <= history.newest);
+        self.has_ended = records.len() < PAGE;
+        let Some(last) = records.last() else { return Ok(None) };
+        self.next = CostPosition::of(last).following();
+        Ok(Some(records))
+    }
+}

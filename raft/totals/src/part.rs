@@ -1,0 +1,205 @@
+//! The stored form of totals: a version byte, then a [`Part`].
+//!
+//! The totals of a span are a chain of parts, usually one. Each covers consecutive records and names the position at
+//! which the next begins. A part has a table for each dimension and tag key. A row holds the sums of one key and one
+//! [`Class`]. Rows are in the order of their first records, so a report meets its groups in the same order as it would
+//! in the records, and keeps the same ones apart.
+
+use bytes::Bytes;
+use only1mcp_domain::cost::CostPosition;
+use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::{Amounts, Meter};
+use only1mcp_domain::time::TimestampMs;
+use prost::Message;
+
+use crate::dimension::Dimension;
+use crate::sums::Sums;
+
+/// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
+const VERSION: u8 = 1;
+
+/// The table whose keys are the kinds of records.
+pub(crate) const KIND_TABLE: &str = "kind";
+/// The table whose keys are the starts of quarter hours.
+pub(crate) const TIME_TABLE: &str = "time";
+
+pub(crate) fn tag_table(key: &str) -> String {
+    format!("tag:{key}")
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Part {
+    /// The position before which this part covers all records. If there were none, it may be days after the span.
+    #[prost(uint64, tag = "1")]
+    next_at_ms: u64,
+    #[prost(uint64, tag = "2")]
+    next_index: u64,
+    #[prost(uint32, tag = "3")]
+    next_part: u32,
+    #[prost(uint64, tag = "4")]
+    pub records: u64,
+    #[prost(message, repeated, tag = "5")]
+    pub classes: Vec<Class>,
+    #[prost(message, repeated, tag = "6")]
+    pub tables: Vec<Table>,
+}
+
+/// What decides whether and how records count in a report. Most records of a tenant share a few classes, so totals do
+/// not grow with the number of limits that a call is charged to.
+#[derive(Clone, PartialEq, Eq, Hash, Message)]
+pub(crate) struct Class {
+    /// The limits in whose reports the records count with the row's amounts. The empty text stands for no limit.
+    #[prost(string, repeated, tag = "1")]
+    pub limits: Vec<String>,
+    /// The keys of the records' tags.
+    #[prost(string, repeated, tag = "2")]
+    pub tags: Vec<String>,
+    /// For corrections, the start of the day of the corrected records. Their attributes and tags expire with that day.
+    #[prost(uint64, optional, tag = "3")]
+    pub corrected_day_ms: Option<u64>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub(crate) struct Table {
+    #[prost(string, tag = "1")]
+    name: String,
+    /// Length-delimited [`Row`] messages. A report decodes only the tables that it needs.
+    #[prost(bytes = "bytes", tag = "2")]
+    rows: Bytes,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct Row {
+    /// An index into the part's classes.
+    #[prost(uint64, tag = "1")]
+    class: u64,
+    #[prost(string, tag = "2")]
+    key: String,
+    #[prost(uint64, tag = "3")]
+    records: u64,
+    /// The low and high 64 bits of each amount. Units: pico-USD.
+    #[prost(uint64, tag = "4")]
+    cost_low: u64,
+    #[prost(sint64, tag = "5")]
+    cost_high: i64,
+    #[prost(uint64, tag = "6")]
+    corrected_low: u64,
+    #[prost(sint64, tag = "7")]
+    corrected_high: i64,
+    /// Pairs of a meter's number and its units.
+    #[prost(uint64, repeated, tag = "8")]
+    units: Vec<u64>,
+}
+
+#[expect(clippy::cast_possible_truncation, reason = "splits the bits into two halves")]
+fn split(PicoUsd(amount): PicoUsd) -> (u64, i64) {
+    (amount as u64, (amount >> 64) as i64)
+}
+
+fn join(low: u64, high: i64) -> PicoUsd {
+    PicoUsd(i128::from(high) << 64 | i128::from(low))
+}
+
+impl Row {
+    fn sums(&self) -> Option<Sums> {
+        let mut units = Amounts::default();
+        for [meter, count] in self.units.as_chunks::<2>().0 {
+            units.set(Meter::from_number(u32::try_from(*meter).ok()?)?, *count);
+        }
+        let (cost, corrected) =
+            (join(self.cost_low, self.cost_high), join(self.corrected_low, self.corrected_high));
+        Some(Sums { records: self.records, cost, corrected, units })
+    }
+}
+
+impl Table {
+    pub(crate) fn new(name: String, rows: impl Iterator<Item = (usize, String, Sums)>) -> Self {
+        let mut bytes = Vec::new();
+        for (class, key, sums) in rows {
+            let ((cost_low, cost_high), (corrected_low, corrected_high)) =
+                (split(sums.cost), split(sums.corrected));
+            let units = sums.units.iter().flat_map(|(meter, units)| [meter.number().into(), units]).collect();
+            let (class, records) = (class as u64, sums.records);
+            let row = Row { class, key, records, cost_low, cost_high, corrected_low, corrected_high, units };
+            bytes.extend(row.encode_length_delimited_to_vec());
+        }
+        Self { name, rows: bytes.into() }
+    }
+}
+
+impl Part {
+    /// Returns a part without records that is followed by the one at `next`.
+    pub(crate) fn until(next: CostPosition) -> Self {
+        Self { next_at_ms: next.at.0, next_index: next.index.0, next_part: next.part, ..Self::default() }
+    }
+
+    pub(crate) fn next(&self) -> CostPosition {
+        CostPosition {
+            at: TimestampMs(self.next_at_ms),
+            index: AuditIndex(self.next_index),
+            part: self.next_part,
+        }
+    }
+
+    pub(crate) fn to_payload(&self) -> Vec<u8> {
+        [&[VERSION][..], &self.encode_to_vec()].concat()
+    }
+
+    /// Returns `None` if the payload has another version or is malformed.
+    pub(crate) fn from_payload(payload: Vec<u8>) -> Option<Self> {
+        let mut payload = Bytes::from(payload);
+        (payload.first() == Some(&VERSION)).then(|| Self::decode(payload.split_off(1)).ok())?
+    }
+
+    /// Returns the keys and sums that count in a report; `None` if a row is malformed. For days and months the keys are
+    /// those of [`TIME_TABLE`].
+    pub(crate) fn select(
+        &self,
+        by: Dimension<'_>,
+        limit: &str,
+        expired_before: TimestampMs,
+    ) -> Option<Vec<(String, Sums)>> {
+        let is_attributed = |class: &Class| class.corrected_day_ms.is_none_or(|day| day >= expired_before.0);
+        let mut selected = Vec::new();
+        let mut take = |table: &str, key_of: &dyn Fn(&Class, String) -> Option<String>| {
+            let table = self.tables.iter().find(|stored| stored.name == table);
+            let mut rows = table.map_or(&[][..], |table| &table.rows[..]);
+            while !rows.is_empty() {
+                let row = Row::decode_length_delimited(&mut rows).ok()?;
+                let class = self.classes.get(usize::try_from(row.class).ok()?)?;
+                if class.limits.iter().any(|counted| counted == limit) {
+                    let sums = row.sums()?;
+                    selected.extend(key_of(class, row.key).map(|key| (key, sums)));
+                }
+            }
+            Some(())
+        };
+        let attributed =
+            |class: &Class, key: String| Some(if is_attributed(class) { key } else { String::new() });
+        match by {
+            Dimension::None => take(KIND_TABLE, &|_, _| Some(String::new()))?,
+            Dimension::Kind => take(KIND_TABLE, &|_, key| Some(key))?,
+            Dimension::Period { .. } => take(TIME_TABLE, &|_, key| Some(key))?,
+            Dimension::Attribute(attribute) => take(attribute.table(), &attributed)?,
+            Dimension::Tag(tag) => {
+                take(&tag_table(tag), &attributed)?;
+                take(KIND_TABLE, &|class, _| class.tags.iter().all(|key| key != tag).then(String::new))?;
+            }
+        }
+        Some(selected)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_keep_all_their_bits() {
+        for amount in [0, 1, -1, 1 << 64, -(1 << 64), i128::MAX, i128::MIN].map(PicoUsd) {
+            let (low, high) = split(amount);
+            assert_eq!(join(low, high), amount);
+        }
+    }
+}

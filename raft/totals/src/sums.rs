@@ -1,0 +1,69 @@
+//! The sums that a report shows for one group, and what one record contributes to them.
+
+use only1mcp_domain::cost::{CostKind, CostRecord};
+use only1mcp_domain::ledger::LimitId;
+use only1mcp_domain::money::{Overflow, PicoUsd};
+use only1mcp_domain::price::{Amounts, Meter};
+
+/// Why costs cannot be added up. None of these is expected with records that `apply` wrote.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum TotalsError {
+    #[error("a sum of costs overflows")]
+    Overflow,
+    #[error("a record's time is outside the calendar")]
+    OutsideCalendar,
+    #[error("newly computed totals cannot be decoded")]
+    Malformed,
+}
+
+impl From<Overflow> for TotalsError {
+    fn from(_: Overflow) -> Self {
+        Self::Overflow
+    }
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub struct Sums {
+    pub records: u64,
+    /// Includes corrections.
+    pub cost: PicoUsd,
+    /// The sum of the corrections.
+    pub corrected: PicoUsd,
+    pub units: Amounts,
+}
+
+impl Sums {
+    /// Returns the sums of one record that counts with `cost`.
+    pub(crate) fn of(record: &CostRecord, cost: PicoUsd) -> Result<Self, TotalsError> {
+        let corrected = if record.kind == CostKind::Correction { cost } else { PicoUsd::ZERO };
+        let mut sums = Self { records: 1, cost, corrected, units: Amounts::default() };
+        for line in record.cost.iter().flat_map(|cost| &cost.lines) {
+            sums.add_units(line.meter, line.units)?;
+        }
+        Ok(sums)
+    }
+
+    pub(crate) fn add(&mut self, other: &Self) -> Result<(), TotalsError> {
+        self.records = self.records.checked_add(other.records).ok_or(Overflow)?;
+        self.cost = self.cost.checked_add(other.cost)?;
+        self.corrected = self.corrected.checked_add(other.corrected)?;
+        other.units.iter().try_for_each(|(meter, units)| self.add_units(meter, units))
+    }
+
+    fn add_units(&mut self, meter: Meter, units: u64) -> Result<(), TotalsError> {
+        let sum = self.units.get(meter).unwrap_or(0).checked_add(units).ok_or(Overflow)?;
+        self.units.set(meter, sum);
+        Ok(())
+    }
+}
+
+/// Returns what the record posted in USD on the accounts of `limit`, or `None` if it posted nothing there. Without a
+/// limit, returns the record's cost.
+pub(crate) fn amount(record: &CostRecord, limit: Option<&LimitId>) -> Result<Option<PicoUsd>, TotalsError> {
+    let Some(limit) = limit else { return Ok(Some(record.amount()?)) };
+    let mut sum = None;
+    for charge in record.usd_charges().filter(|charge| charge.account.limit == *limit) {
+        sum = Some(PicoUsd(charge.amount).checked_add(sum.unwrap_or_default())?);
+    }
+    Ok(sum)
+}

@@ -1,0 +1,194 @@
+//! A report from totals equals one that is computed naively from the records, for all dimensions, zones and periods.
+
+use std::collections::BTreeMap;
+
+use jiff::tz::TimeZone;
+use jiff::{Span, Timestamp};
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::cost::{CostKind, CostPosition, CostRecord};
+use only1mcp_domain::ledger::Period;
+use only1mcp_domain::model::{Measure, PeriodKind};
+use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
+use only1mcp_totals::{
+    Attribute, Bounds, DAY_MS, Dimension, HOUR_MS, Lane, Listing, Query, Sums, is_obsolete,
+};
+use proptest::prelude::*;
+
+use crate::world::{APRIL, World, acme, call, charge};
+
+const ZONES: [&str; 7] = [
+    "UTC",
+    "Europe/Berlin",
+    "Asia/Kathmandu",
+    "America/St_Johns",
+    "Australia/Lord_Howe",
+    "Pacific/Kiritimati",
+    "Etc/GMT+12",
+];
+const LIMITS: [Option<&str>; 5] = [None, None, Some("budget/a"), Some("budget/b"), Some("budget/tokens")];
+
+struct Iana;
+
+impl Zones for Iana {
+    fn local(&self, _: &str, _: TimestampMs) -> Option<LocalTime> {
+        None
+    }
+
+    fn period(&self, zone: &str, kind: PeriodKind, at: TimestampMs) -> Option<Period> {
+        let zone = TimeZone::get(zone).unwrap();
+        let date = Timestamp::from_millisecond(at.0 as i64).unwrap().to_zoned_datetime(zone.clone()).date();
+        let (first, length) = match kind {
+            PeriodKind::Month => (date.first_of_month(), Span::new().try_months(1).unwrap()),
+            _ => (date, Span::new().try_days(1).unwrap()),
+        };
+        let [start, end] = [first, first.checked_add(length).unwrap()].map(|date| {
+            TimestampMs(date.to_zoned_datetime(zone.clone()).unwrap().timestamp().as_millisecond() as u64)
+        });
+        Some(Period { start, end })
+    }
+}
+
+fn dimensions(zone: &str) -> Vec<Dimension<'_>> {
+    let mut all = vec![Dimension::None, Dimension::Kind];
+    all.extend([PeriodKind::Day, PeriodKind::Month].map(|kind| Dimension::Period {
+        zones: &Iana,
+        zone,
+        kind,
+    }));
+    all.extend(["team", "ticket", "unused"].map(Dimension::Tag));
+    all.extend(Attribute::ALL.map(Dimension::Attribute));
+    all
+}
+
+/// A time within five days of the start of April, often at or next to the start of a day, hour or quarter hour.
+fn time() -> impl Strategy<Value = u64> {
+    let step = prop::sample::select(vec![1, HOUR_MS / 4, HOUR_MS, DAY_MS]);
+    (APRIL - 5 * DAY_MS..APRIL + 5 * DAY_MS, step, prop::sample::select(vec![0, 0, 0, 1]))
+        .prop_map(|(at, step, before)| at - at % step - before)
+}
+
+fn records() -> impl Strategy<Value = Vec<CostRecord>> {
+    prop::collection::vec((time(), any::<u64>(), 0..8), 0..80).prop_map(|mut drawn| {
+        drawn.sort_unstable();
+        let mut records: Vec<CostRecord> = Vec::new();
+        for (index, (at, seed, kind)) in (1..).zip(drawn) {
+            let mut record = call(at, index, seed);
+            if kind == 0 && !records.is_empty() {
+                record.corrects = Some(CostPosition::of(&records[seed as usize % records.len()]));
+                record.charges =
+                    vec![charge("budget/a", Measure::Cost, -5), charge("budget/b", Measure::Cost, -3)];
+                (record.kind, record.cost) = (CostKind::Correction, None);
+            } else if kind == 1 {
+                (record.kind, record.cost) = (CostKind::ForceClosed, None);
+                records.push(record.clone());
+                record.part = 1;
+            }
+            records.push(record);
+        }
+        records
+    })
+}
+
+fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> String {
+    let original = kept.iter().find(|other| Some(CostPosition::of(other)) == record.corrects);
+    match (by, original.copied().unwrap_or(record).cost.as_deref()) {
+        (Dimension::Kind, _) => record.kind.text().to_owned(),
+        (Dimension::Period { zone, kind, .. }, _) => {
+            Iana.period(zone, kind, record.log_time).unwrap().start.0.to_string()
+        }
+        (Dimension::None, _) | (_, None) => String::new(),
+        (Dimension::Tag(tag), Some(cost)) => cost.tags.get(tag).cloned().unwrap_or_default(),
+        (Dimension::Attribute(attribute), Some(cost)) => match attribute {
+            Attribute::Principal if cost.caller_tenant == acme() => cost.principal.to_string(),
+            Attribute::Principal => format!("other/{}", cost.principal),
+            Attribute::Project => cost.project.iter().map(ToString::to_string).collect(),
+            Attribute::Tool => cost.item.clone(),
+            Attribute::Upstream => cost.upstream.to_string(),
+            Attribute::Model if cost.model.is_empty() => String::new(),
+            Attribute::Model => format!("{}/{}", cost.provider, cost.model),
+            Attribute::Provider => cost.provider.clone(),
+            Attribute::CostCenter => cost.cost_center.clone(),
+            Attribute::RequestType => if cost.kind == ItemKind::Tool { "tool" } else { "prompt" }.to_owned(),
+        },
+    }
+}
+
+fn naive_report(world: &World, query: &Query<'_>) -> (Listing, u64) {
+    let visible = world.state.retention.costs_expired_before..=world.state.log_time;
+    let kept: Vec<_> = world.records.iter().filter(|record| visible.contains(&record.log_time)).collect();
+    let (mut groups, mut rest, mut total) = (BTreeMap::<String, Sums>::new(), None, Sums::default());
+    let mut records = 0;
+    for record in kept.iter().filter(|record| (query.from..query.to).contains(&record.log_time)) {
+        records += 1;
+        let posted =
+            record.usd_charges().filter(|charge| Some(&charge.account.limit) == query.limit.as_ref());
+        let amount = match query.limit {
+            None => Some(record.amount().unwrap().0),
+            Some(_) => posted.map(|charge| charge.amount).reduce(|a, b| a + b),
+        };
+        let Some(amount) = amount else { continue };
+        let key = naive_key(&kept, record, query.by);
+        let has_room = groups.keys().filter(|key| !key.is_empty()).count() < world.bounds.groups_max;
+        let group = match key.is_empty() || has_room || groups.contains_key(&key) {
+            true => groups.entry(key).or_default(),
+            false => rest.get_or_insert_with(Sums::default),
+        };
+        for sums in [group, &mut total] {
+            sums.records += 1;
+            sums.cost.0 += amount;
+            sums.corrected.0 += if record.kind == CostKind::Correction { amount } else { 0 };
+            for line in record.cost.iter().flat_map(|cost| &cost.lines) {
+                sums.units.set(line.meter, sums.units.get(line.meter).unwrap_or(0) + line.units);
+            }
+        }
+    }
+    let (groups, too_many) = (groups.into_iter().collect(), rest.is_some());
+    (Listing { groups, rest, rest_groups: too_many.into(), too_many, total }, records)
+}
+
+fn bounds() -> impl Strategy<Value = Bounds> {
+    let small = (1..12_usize, 1..20_000_usize, 1..9_u64, 0..3_u64).prop_map(
+        |(groups_max, part_bytes_max, part_records_max, hour_records_min)| Bounds {
+            groups_max,
+            part_bytes_max,
+            part_records_max,
+            hour_records_min,
+            ..Bounds::default()
+        },
+    );
+    prop_oneof![Just(Bounds::default()), small]
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    /// Time passes and records expire between the reports, so later ones use totals that were saved in another state.
+    #[test]
+    fn report_from_totals_equals_report_from_records(
+        records in records(),
+        bounds in bounds(),
+        steps in prop::collection::vec((0..5 * DAY_MS, time(), time(), 0..ZONES.len(), 0..LIMITS.len(), 0..6), 1..5),
+    ) {
+        let mut world = World { bounds, ..World::new(records, APRIL - DAY_MS) };
+        for (elapsed_ms, one, other, zone, limit, event) in steps {
+            world.set_time(world.state.log_time.0 + elapsed_ms);
+            let (mut from, mut to) = (TimestampMs(one.min(other)), TimestampMs(one.max(other) + 1));
+            match event {
+                0 => world.build_ahead(Lane::Recent).unwrap(),
+                1 => {
+                    let expired_before = &mut world.state.retention.costs_expired_before;
+                    *expired_before = TimestampMs(expired_before.0.max(APRIL - 5 * DAY_MS) + DAY_MS);
+                    world.stored.lock().unwrap().retain(|key, _| !is_obsolete(key, &world.state));
+                    (from, to) = (TimestampMs(0), TimestampMs(u64::MAX));
+                }
+                2 => (from, to) = (TimestampMs(0), TimestampMs(u64::MAX)),
+                3 => Period { start: from, end: to } = Iana.period(ZONES[zone], PeriodKind::Month, from).unwrap(),
+                _ => {}
+            }
+            for by in dimensions(ZONES[zone]) {
+                let query = Query { from, to, by, limit: LIMITS[limit].map(|limit| limit.parse().unwrap()) };
+                prop_assert_eq!(world.report(&query).unwrap(), naive_report(&world, &query));
+            }
+        }
+    }
+}

@@ -1,0 +1,171 @@
+//! What is stored, and how many records a report still has to read.
+
+use only1mcp_domain::cost::{CostKind, CostPosition, CostRecord};
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{Attribute, DAY_MS, Dimension, HOUR_MS, Lane, Query, is_obsolete};
+
+use crate::world::{APRIL, Failure, World, call};
+
+const MINUTE_MS: u64 = 60_000;
+
+/// A call every `step_ms` in `from..=now`.
+fn busy(from: u64, now: u64, step_ms: u64) -> World {
+    let times = (from..=now).step_by(step_ms as usize);
+    World::new(times.zip(1..).map(|(at, index)| call(at, index, index * 7_919)).collect(), now)
+}
+
+fn by_principal(from: u64, to: u64) -> Query<'static> {
+    let by = Dimension::Attribute(Attribute::Principal);
+    Query { from: TimestampMs(from), to: TimestampMs(to), by, limit: None }
+}
+
+fn stored(world: &World) -> usize {
+    world.stored.lock().unwrap().len()
+}
+
+#[test]
+fn usual_periods_read_less_than_an_hour_of_records_at_each_edge() {
+    let (march, may) = (APRIL - 31 * DAY_MS, APRIL + 30 * DAY_MS);
+    let world = busy(march - DAY_MS, may + 14 * DAY_MS + 15 * HOUR_MS + 40 * MINUTE_MS, 30 * MINUTE_MS);
+    world.build_ahead(Lane::Recent).unwrap();
+    world.build_ahead(Lane::Older).unwrap();
+    world.take_reads();
+    for (period, from, to, reads) in [
+        ("March in UTC", march, APRIL, 0),
+        ("March in Berlin", march - HOUR_MS, APRIL - 2 * HOUR_MS, 0),
+        ("April in Los Angeles", APRIL + 7 * HOUR_MS, may + 7 * HOUR_MS, 0),
+        ("April in Delhi", APRIL - 330 * MINUTE_MS, may - 330 * MINUTE_MS, 2),
+        ("May so far in Berlin", may - 2 * HOUR_MS, may + 31 * DAY_MS - 2 * HOUR_MS, 2),
+    ] {
+        let (_, records) = world.report(&by_principal(from, to)).unwrap();
+        let posted = world.records.iter().filter(|record| (from..to).contains(&record.log_time.0));
+        assert_eq!((records, world.take_reads()), (posted.count() as u64, reads), "{period}");
+    }
+}
+
+#[test]
+fn repeated_report_continues_where_it_failed() {
+    let mut world = busy(APRIL, APRIL + 10 * DAY_MS, HOUR_MS);
+    world.deadline = 48;
+    let query = by_principal(APRIL, APRIL + 10 * DAY_MS);
+    for _ in 0..4 {
+        assert_eq!(world.report(&query), Err(Failure::Deadline));
+        world.take_reads();
+    }
+    assert_eq!(world.report(&query).unwrap().1, 240);
+}
+
+#[test]
+fn building_ahead_continues_where_it_failed_and_reads_nothing_twice() {
+    let start = APRIL + DAY_MS;
+    let mut world = busy(start, start + 10 * DAY_MS - 1, HOUR_MS);
+    world.set_time(APRIL + 400 * DAY_MS);
+    world.deadline = 120;
+    assert_eq!(world.build_ahead(Lane::Older), Err(Failure::Deadline));
+    world.deadline = usize::MAX;
+    world.build_ahead(Lane::Older).unwrap();
+    assert_eq!(world.take_reads(), 241, "the first record is also read to find the first day");
+    assert_eq!(stored(&world), 11, "ten days and the cursor");
+    world.stored.lock().unwrap().retain(|key, _| key[4] == 255);
+    world.build_ahead(Lane::Older).unwrap();
+    assert_eq!(world.take_reads(), 0, "the cursor is past these days");
+}
+
+#[test]
+fn damaged_totals_and_other_versions_are_rebuilt() {
+    let world = busy(APRIL, APRIL + DAY_MS, HOUR_MS);
+    let query = by_principal(APRIL, APRIL + DAY_MS);
+    let expected = world.report(&query).unwrap();
+    let intact = world.stored.lock().unwrap().clone();
+    let damages: [fn(&mut Vec<u8>); 5] = [
+        |payload| payload[0] += 1,
+        |payload| payload.clear(),
+        |payload| payload.truncate(1),
+        |payload| payload.truncate(payload.len() - 1),
+        |payload| {
+            let key = payload.windows(3).position(|bytes| bytes == b"ann").unwrap();
+            payload[key] = 0xff;
+        },
+    ];
+    for damage in damages {
+        world.stored.lock().unwrap().values_mut().for_each(damage);
+        assert_eq!(world.report(&query).unwrap(), expected);
+        assert_eq!(*world.stored.lock().unwrap(), intact);
+    }
+}
+
+#[test]
+fn day_beyond_a_bound_is_stored_in_several_parts() {
+    let query = by_principal(APRIL, APRIL + DAY_MS);
+    let expected = busy(APRIL, APRIL + DAY_MS, MINUTE_MS).report(&query).unwrap();
+    for (records_max, parts) in [(1_441, 1), (1_439, 2), (500, 3)] {
+        let mut world = busy(APRIL, APRIL + DAY_MS, MINUTE_MS);
+        world.bounds.part_records_max = records_max;
+        assert_eq!((world.report(&query).unwrap(), stored(&world)), (expected.clone(), parts));
+    }
+}
+
+#[test]
+fn unique_tag_values_are_exact_in_bounded_parts() {
+    let mut world = busy(APRIL, APRIL + DAY_MS, MINUTE_MS);
+    for record in &mut world.records {
+        let value = format!("{:0>100}", record.audit_index.0);
+        record.cost.as_mut().unwrap().tags.insert("request".to_owned(), value);
+    }
+    world.bounds.part_bytes_max = 200_000;
+    let query = Query { by: Dimension::Tag("request"), ..by_principal(APRIL, APRIL + DAY_MS) };
+    world.report(&query).unwrap();
+    world.take_reads();
+    assert_eq!((world.report(&query).unwrap().0.groups.len(), world.take_reads()), (1_440, 0));
+    assert!(stored(&world) > 1 && world.stored.lock().unwrap().values().all(|part| part.len() < 100_000));
+}
+
+#[test]
+fn quiet_hours_are_not_stored_and_days_without_records_share_one_part() {
+    for (hour_records_min, parts) in [(60, 1), (61, 0)] {
+        let mut world = busy(APRIL, APRIL + HOUR_MS, MINUTE_MS);
+        world.bounds.hour_records_min = hour_records_min;
+        world.report(&by_principal(APRIL, APRIL + HOUR_MS)).unwrap();
+        assert_eq!(stored(&world), parts);
+    }
+    let world = World::new(vec![call(APRIL, 1, 0)], APRIL + 900 * DAY_MS);
+    assert_eq!(world.report(&by_principal(0, u64::MAX)).unwrap().1, 1);
+    assert_eq!(stored(&world), 3, "before, on and after the day of the record");
+}
+
+#[test]
+fn tenants_do_not_share_totals() {
+    let world = busy(APRIL, APRIL + DAY_MS, HOUR_MS);
+    let query = by_principal(APRIL, APRIL + DAY_MS);
+    assert_eq!(world.report(&query).unwrap().1, 24);
+    assert_eq!(world.report_for(&TenantId::new("other").unwrap(), &query).unwrap().1, 0);
+}
+
+#[test]
+fn expired_days_and_old_hours_are_obsolete() {
+    let mut world = busy(APRIL, APRIL + 3 * DAY_MS - 1, HOUR_MS);
+    world.set_time(APRIL + 3 * DAY_MS);
+    world.build_ahead(Lane::Recent).unwrap();
+    let kept = |world: &World| {
+        world.stored.lock().unwrap().keys().filter(|key| !is_obsolete(key, &world.state)).count()
+    };
+    assert_eq!(kept(&world), 3 * 25 + 1);
+    world.set_time(APRIL + 20 * DAY_MS);
+    assert_eq!(kept(&world), 3 + 24 + 1, "the first day of a month keeps its hours");
+    world.state.retention.costs_expired_before = TimestampMs(APRIL + DAY_MS);
+    assert_eq!(kept(&world), 2 + 1);
+}
+
+#[test]
+fn correction_loses_its_group_when_the_corrected_record_expires() {
+    let original = call(APRIL, 1, 0);
+    let corrects = Some(CostPosition::of(&original));
+    let correction =
+        CostRecord { kind: CostKind::Correction, cost: None, corrects, ..call(APRIL + DAY_MS, 2, 0) };
+    let mut world = World::new(vec![original, correction], APRIL + 2 * DAY_MS);
+    let query = by_principal(APRIL + DAY_MS, APRIL + 2 * DAY_MS);
+    assert_eq!(world.report(&query).unwrap().0.groups[0].0, "ann");
+    world.state.retention.costs_expired_before = TimestampMs(APRIL + DAY_MS);
+    assert_eq!(world.report(&query).unwrap().0.groups[0].0, "", "as on a node that builds the totals now");
+}

@@ -1,0 +1,186 @@
+//! Cost records and stored totals in memory.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
+
+use futures_util::FutureExt as _;
+use only1mcp_domain::activity::ItemKind;
+use only1mcp_domain::cost::{Cost, CostCharge, CostKind, CostPosition, CostRecord, PricedLine};
+use only1mcp_domain::ids::{AuditIndex, NodeId, PrincipalId, ProjectId, TenantId, UpstreamId};
+use only1mcp_domain::ledger::AccountKey;
+use only1mcp_domain::model::Measure;
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::Meter;
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{Bounds, CostHistory, DAY_MS, Lane, Listing, Query, Source, TotalsError, TotalsKey};
+
+/// 2027-04-01T00:00:00Z. Europe changes its clocks four days before, and Lord Howe Island three days after.
+pub const APRIL: u64 = 20_909 * DAY_MS;
+
+#[derive(PartialEq, Debug)]
+pub enum Failure {
+    Totals(TotalsError),
+    Deadline,
+}
+
+impl From<TotalsError> for Failure {
+    fn from(error: TotalsError) -> Self {
+        Self::Totals(error)
+    }
+}
+
+pub struct World {
+    pub state: State,
+    pub bounds: Bounds,
+    /// In the order of their positions.
+    pub records: Vec<CostRecord>,
+    pub stored: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
+    pub records_read: AtomicUsize,
+    /// Reading fails once `records_read` has reached this.
+    pub deadline: usize,
+}
+
+impl Source for World {
+    type Error = Failure;
+
+    async fn records(
+        &self,
+        tenant: &TenantId,
+        from: CostPosition,
+        to: TimestampMs,
+        limit: usize,
+    ) -> Result<Vec<CostRecord>, Failure> {
+        assert!(from.at >= self.state.retention.costs_expired_before, "expired records are not read");
+        if self.records_read.load(SeqCst) >= self.deadline {
+            return Err(Failure::Deadline);
+        }
+        let first = self.records.partition_point(|record| CostPosition::of(record) < from);
+        let within = self.records[first..].iter().take_while(|record| record.log_time < to);
+        let page: Vec<_> = within.filter(|record| record.tenant == *tenant).take(limit).cloned().collect();
+        self.records_read.fetch_add(page.len(), SeqCst);
+        Ok(page)
+    }
+
+    async fn load(&self, key: TotalsKey) -> Result<Option<Vec<u8>>, Failure> {
+        Ok(self.stored.lock().unwrap().get(&key).cloned())
+    }
+
+    async fn save(&self, key: TotalsKey, payload: Vec<u8>) -> Result<(), Failure> {
+        self.stored.lock().unwrap().insert(key, payload);
+        Ok(())
+    }
+}
+
+impl World {
+    pub fn new(records: Vec<CostRecord>, now: u64) -> Self {
+        let bounds = Bounds { hour_records_min: 1, ..Bounds::default() };
+        let (state, stored, records_read) = Default::default();
+        let mut world = Self { state, bounds, records, stored, records_read, deadline: usize::MAX };
+        world.set_time(now);
+        world
+    }
+
+    /// Applies all records that were posted up to `now`.
+    pub fn set_time(&mut self, now: u64) {
+        self.state.log_time = TimestampMs(now);
+        let newest = self.records.iter().rfind(|record| record.log_time.0 <= now);
+        self.state.chain.index = newest.map_or(AuditIndex(0), |record| record.audit_index);
+    }
+
+    pub fn report_for(&self, tenant: &TenantId, query: &Query<'_>) -> Result<(Listing, u64), Failure> {
+        let history = CostHistory::new(self, &self.state, tenant).with_bounds(self.bounds);
+        let report = history.report(query).now_or_never().unwrap()?;
+        Ok((report.groups.list(usize::MAX, true)?, report.records))
+    }
+
+    /// Returns all groups by key, and the number of records in the period.
+    pub fn report(&self, query: &Query<'_>) -> Result<(Listing, u64), Failure> {
+        self.report_for(&acme(), query)
+    }
+
+    pub fn build_ahead(&self, lane: Lane) -> Result<(), Failure> {
+        let tenant = acme();
+        let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
+        while history.build_ahead(lane).now_or_never().unwrap()? {}
+        Ok(())
+    }
+
+    /// Returns how many records were read since the last call.
+    pub fn take_reads(&self) -> usize {
+        self.records_read.swap(0, SeqCst)
+    }
+}
+
+pub fn acme() -> TenantId {
+    TenantId::new("acme").unwrap()
+}
+
+pub fn charge(limit: &str, measure: Measure, amount: i128) -> CostCharge {
+    let account = AccountKey {
+        tenant: acme(),
+        limit: limit.parse().unwrap(),
+        subject: "".into(),
+        start: TimestampMs(0),
+    };
+    CostCharge { account, measure: Some(measure), amount }
+}
+
+/// Returns the record of a call. The bits of `seed` choose its attributes, tags, meters and charges.
+pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
+    let mut pick = |choices: u64| {
+        let choice = seed % choices;
+        seed /= choices;
+        choice as usize
+    };
+    let pico = [7, 0, 1_000_003, 1 << 70][pick(4)];
+    let line = PricedLine {
+        meter: [Meter::Output, Meter::Call, Meter::StoredByte][pick(3)],
+        units: pick(3) as u64,
+        price: None,
+        price_version: 0,
+        exchange_version: 0,
+        pico_usd: PicoUsd(pico),
+    };
+    let tags = [("team", pick(4)), ("ticket", pick(16))].into_iter().filter(|(_, value)| *value > 0);
+    let cost = Cost {
+        caller_tenant: TenantId::new(["acme", "acme", "other"][pick(3)]).unwrap(),
+        principal: PrincipalId::new(["ann", "bob", "eve"][pick(3)]).unwrap(),
+        project: [None, Some("apollo")][pick(2)].map(|id| ProjectId::new(id).unwrap()),
+        cost_center: ["", "4711"][pick(2)].into(),
+        kind: [ItemKind::Tool, ItemKind::Prompt][pick(2)],
+        item: format!("item-{}", pick(5)),
+        upstream: UpstreamId::new(["files", "web"][pick(2)]).unwrap(),
+        provider: ["", "maker"][pick(2)].into(),
+        model: ["", "big", "small"][pick(3)].into(),
+        model_answered: String::new(),
+        metering: None,
+        lines: vec![line],
+        discounts: Vec::new(),
+        tags: tags.map(|(key, value)| (key.to_owned(), format!("v{value}"))).collect(),
+        held: PicoUsd(pico),
+        at_hold: false,
+        month: TimestampMs(0),
+    };
+    let charges = [
+        charge("budget/a", Measure::Cost, pico),
+        charge("budget/b", Measure::Cost, pico + 1),
+        charge("budget/b", Measure::Cost, 2),
+        charge("budget/tokens", Measure::Tokens, 9),
+    ];
+    CostRecord {
+        tenant: acme(),
+        log_time: TimestampMs(at),
+        audit_index: AuditIndex(index),
+        part: 0,
+        kind: CostKind::Call,
+        node: NodeId(1),
+        call: None,
+        observed_at: TimestampMs(at),
+        cost: Some(Box::new(cost)),
+        charges: charges.into_iter().filter(|_| pick(2) == 0).collect(),
+        corrects: None,
+    }
+}
