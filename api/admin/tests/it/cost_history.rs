@@ -36,12 +36,27 @@ async fn set_days(world: &World, name: &str, days: u32) -> Result<(), Status> {
     world.audit(&world.root_key).set_retention(request).await.map(drop)
 }
 
-/// Expires the records of the first day.
-async fn expire_first_day(world: &World) {
+/// Sets a retention, and returns the entry with which the records of the first day expire.
+async fn expiring_entry(world: &World) -> Entry {
     set_level(world, FEATURE_LEVEL_GROWTH);
     set_days(world, "costs", COST_RETENTION_DAYS_MIN).await.unwrap();
     let observed_at = TimestampMs(START + (u64::from(COST_RETENTION_DAYS_MIN) + 1) * DAY_MS);
-    world.memory.apply(&Entry { observed_at, ..by_node(Command::Tick { node: NodeId(1) }) }).outcome.unwrap();
+    Entry { observed_at, ..by_node(Command::Tick { node: NodeId(1) }) }
+}
+
+async fn expire_first_day(world: &World) {
+    let entry = expiring_entry(world).await;
+    world.memory.apply(&entry).outcome.unwrap();
+}
+
+#[tokio::test]
+async fn report_fails_if_records_expire_while_it_runs() {
+    let world = world().await;
+    let entry = expiring_entry(&world).await;
+    *world.memory.during_cost_scan.lock().unwrap() = Some(entry);
+    let refused = report(&world, two_days()).await.unwrap_err();
+    assert_eq!((refused.code(), code(&refused).as_str()), (Code::Aborted, "COSTS_EXPIRED"));
+    assert_eq!(report(&world, two_days()).await.unwrap().total.unwrap().records, 4);
 }
 
 #[tokio::test]

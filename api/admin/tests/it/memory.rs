@@ -48,6 +48,8 @@ pub struct Memory {
     pub unauthenticated: AtomicU64,
     /// The error with which cost records fail to be read.
     pub cost_failure: Mutex<Option<AuditReadError>>,
+    /// An entry that is applied during the next read of cost records.
+    pub during_cost_scan: Mutex<Option<Entry>>,
     pub totals: Arc<crate::memory_totals::MemoryTotals>,
     random: AtomicU64,
 }
@@ -74,6 +76,7 @@ impl Memory {
             records_full: AtomicBool::new(false),
             unauthenticated: AtomicU64::new(0),
             cost_failure: Mutex::default(),
+            during_cost_scan: Mutex::default(),
             totals: Arc::default(),
             random: AtomicU64::new(1),
         })
@@ -205,6 +208,9 @@ impl ClusterPort for Memory {
         to: TimestampMs,
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>> {
+        if let Some(entry) = self.during_cost_scan.lock().unwrap().take() {
+            self.apply(&entry);
+        }
         if let Some(failure) = self.cost_failure.lock().unwrap().clone() {
             return async move { Err(failure) }.boxed();
         }
