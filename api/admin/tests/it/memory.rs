@@ -46,6 +46,11 @@ pub struct Memory {
     /// Simulates a full journal: readings cannot be recorded.
     pub records_full: AtomicBool,
     pub unauthenticated: AtomicU64,
+    /// The error with which cost records fail to be read.
+    pub cost_failure: Mutex<Option<AuditReadError>>,
+    /// An entry that is applied during the next read of cost records.
+    pub during_cost_scan: Mutex<Option<Entry>>,
+    pub totals: Arc<crate::memory_totals::MemoryTotals>,
     random: AtomicU64,
 }
 
@@ -70,6 +75,9 @@ impl Memory {
             audit_reads: Mutex::default(),
             records_full: AtomicBool::new(false),
             unauthenticated: AtomicU64::new(0),
+            cost_failure: Mutex::default(),
+            during_cost_scan: Mutex::default(),
+            totals: Arc::default(),
             random: AtomicU64::new(1),
         })
     }
@@ -199,7 +207,13 @@ impl ClusterPort for Memory {
         from: CostPosition,
         to: TimestampMs,
         limit: usize,
-    ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>> {
+    ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>> {
+        if let Some(entry) = self.during_cost_scan.lock().unwrap().take() {
+            self.apply(&entry);
+        }
+        if let Some(failure) = self.cost_failure.lock().unwrap().clone() {
+            return async move { Err(failure) }.boxed();
+        }
         let inner = self.inner.lock().unwrap();
         let end = CostPosition { at: to, index: AuditIndex(0), part: 0 };
         let within = inner.costs.range((tenant.clone(), from)..(tenant.clone(), end.max(from)));

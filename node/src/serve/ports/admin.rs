@@ -245,10 +245,10 @@ impl ClusterPort for AdminCluster {
         from: CostPosition,
         to: TimestampMs,
         limit: usize,
-    ) -> BoxFuture<'_, Result<Vec<CostRecord>, String>> {
+    ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>> {
         let tenant = tenant.clone();
         Box::pin(async move {
-            self.handle.cost_records(&tenant, from, to, limit).await.map_err(|error| error.to_string())
+            Ok(self.handle.cost_records(&tenant, from, to, limit).await?)
         })
     }
 

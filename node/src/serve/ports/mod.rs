@@ -5,4 +5,5 @@ pub mod archive;
 pub mod backup;
 pub mod issuers;
 pub mod sinks;
+pub mod totals;
 pub mod wall_clock;
