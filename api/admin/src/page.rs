@@ -6,10 +6,10 @@ use std::ops::Bound;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use imbl::OrdMap;
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits;
 use only1mcp_domain::secret;
 use only1mcp_domain::state::State;
-use sha3::{Digest as _, Sha3_256};
 
 use crate::call::AdminCall;
 use crate::error::AdminError;
@@ -50,12 +50,12 @@ impl Pins {
 
 /// Returns a digest of a list's method, caller's tenant and filters. A page token is valid only for the same digest.
 pub(crate) fn filter_digest(call: &AdminCall, parts: &[&str]) -> [u8; FILTER_BYTES] {
-    let mut hasher = Sha3_256::new();
+    let mut hasher = Sha3::default();
     for part in [call.method, call.identity.tenant.as_str()].iter().chain(parts) {
         hasher.update((part.len() as u64).to_be_bytes());
         hasher.update(part.as_bytes());
     }
-    let digest: [u8; 32] = hasher.finalize().into();
+    let digest = hasher.finish().0;
     let (head, _) = digest.split_at(FILTER_BYTES);
     head.try_into().unwrap_or_default()
 }

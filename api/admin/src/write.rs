@@ -3,11 +3,11 @@
 
 use futures_util::future::BoxFuture;
 use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, TenantId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
-use sha3::{Digest as _, Sha3_256};
 
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
@@ -81,10 +81,10 @@ impl Draft {
 
 /// Derives the public id of a secret from the command's id, so that a retry names the same secret.
 pub(crate) fn derive_secret_id(command: CommandId) -> [u8; 8] {
-    let mut hasher = Sha3_256::new();
+    let mut hasher = Sha3::default();
     hasher.update(b"only1mcp secret id");
     hasher.update(command.0);
-    let digest: [u8; 32] = hasher.finalize().into();
+    let digest = hasher.finish().0;
     let (head, _) = digest.split_at(8);
     head.try_into().unwrap_or_default()
 }
@@ -252,12 +252,12 @@ impl Core {
 /// part of it.
 pub(crate) fn request_digest(call: &AdminCall, message: &dyn Write, if_revision: Option<u64>) -> Digest {
     let options = if_revision.map(|r| pb::WriteOptions { if_revision: Some(r), ..Default::default() });
-    let mut hasher = Sha3_256::new();
+    let mut hasher = Sha3::default();
     for part in [call.method, call.identity.tenant.as_str(), call.identity.principal.as_str()] {
         hasher.update([0]);
         hasher.update(part.as_bytes());
     }
     hasher.update([0]);
     hasher.update(message.encode_with(options));
-    Digest(hasher.finalize().into())
+    hasher.finish()
 }

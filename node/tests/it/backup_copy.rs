@@ -196,6 +196,41 @@ async fn replaced_segment_restarts_the_backup() {
 }
 
 /// Writes the configuration of a node with an encrypted data directory beside the backups. Returns its path.
+/// The bytes that this thread has read from files so far.
+#[cfg(target_os = "linux")]
+fn bytes_read() -> u64 {
+    let counters = std::fs::read_to_string("/proc/thread-self/io").unwrap();
+    counters.lines().find_map(|line| line.strip_prefix("rchar: ")).unwrap().parse().unwrap()
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_does_not_read_earlier_backups() {
+    let node = Node::start().await;
+    node.events(100).await;
+    let directory = tempfile::tempdir().unwrap();
+    let keys = &Protection::load(Path::new(&config(directory.path()))).unwrap();
+    let first = node.back_up(directory.path(), keys).await.unwrap();
+    let files = || {
+        let segments = first.manifest.segments.iter();
+        let paths = segments.map(|segment| directory.path().join("segments").join(&segment.address));
+        paths.map(|path| std::fs::File::options().write(true).open(path).unwrap())
+    };
+    // File times are coarse, so the last segments may be as new as the manifest.
+    files().for_each(|file| file.set_modified(std::time::UNIX_EPOCH).unwrap());
+
+    let target = Target::create(directory.path().to_str().unwrap(), keys).await.unwrap();
+    let before = bytes_read();
+    assert_eq!(copy(&node, &target, |_| {}).await.unwrap().segments_sent, 0);
+    let (read, stored) = (bytes_read() - before, first.segment_bytes_sent);
+    assert!(read < stored / 10, "{read} bytes were read beside {stored} bytes of segments");
+
+    files().next().unwrap().set_len(50).unwrap();
+    let repaired = copy(&node, &target, |_| {}).await.unwrap();
+    assert_eq!(repaired.segments_sent, 1, "a file that was truncated after the last backup is sent again");
+    assert!(check(&target, &repaired.manifest).is_ok());
+}
+
 pub fn config(directory: &Path) -> String {
     let file = directory.join("node.yaml");
     let keys = directory.join("node.keys");

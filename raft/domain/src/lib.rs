@@ -13,6 +13,7 @@ pub mod audit;
 pub mod command;
 pub mod cost;
 pub mod decide;
+pub mod hash;
 pub mod ids;
 pub mod ledger;
 pub mod limits;

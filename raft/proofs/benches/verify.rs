@@ -81,7 +81,7 @@ fn main() {
         two_threads(&events);
         let begun = Instant::now();
         verify(Cursor::new(&text), &VerifyOptions::default()).unwrap();
-        print_rate("an exported file, one thread", begun);
+        print_rate("an exported file, all CPUs", begun);
     }
 }
 

@@ -2,6 +2,7 @@
 
 use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::ids::{AuditIndex, Digest};
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use crate::checkpoint::Origin;
@@ -19,8 +20,8 @@ pub struct ExportStatement {
 }
 
 /// Hashes the records of an export in order, for the signature.
-#[derive(Clone, Debug, Default)]
-pub struct ExportSigner(Sha256);
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct ExportSigner(#[serde(with = "crate::hash_state::sha256")] Sha256);
 
 impl ExportSigner {
     /// Adds a record. `has_bytes`: whether the export includes the event's bytes.

@@ -6,6 +6,7 @@
 //! its own event, and the verifier reports where it began.
 
 use only1mcp_domain::audit::{AuditEvent, Signers, epoch_begun};
+use serde::{Deserialize, Serialize};
 
 use crate::checkpoint::{Checkpoint, Origin};
 use crate::error::ProofError;
@@ -27,7 +28,7 @@ impl Trust for Pinned {
 }
 
 /// The signers of a chain in the order in which they came into force.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SignerHistory {
     pinned: Pinned,
     /// The signers after the pinned ones, ascending by index.

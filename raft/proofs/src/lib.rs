@@ -10,8 +10,10 @@ mod bundle;
 mod checkpoint;
 mod error;
 mod export;
+mod export_position;
 pub mod exported;
 mod followed;
+mod hash_state;
 mod key;
 mod note;
 mod pinned;
@@ -23,6 +25,7 @@ pub use bundle::{Bundle, CONSISTENCY_FORMAT, Consistency, PROOF_FORMAT, Proven, 
 pub use checkpoint::{Checkpoint, Origin};
 pub use error::ProofError;
 pub use export::{ExportSigner, ExportStatement};
+pub use export_position::ExportPosition;
 pub use followed::{SignerHistory, Trust};
 pub use key::{SigningKey, verifies};
 pub use note::{KeyType, Note, NoteError, NoteSignature, VerifierKey, key_id};

@@ -27,7 +27,8 @@ struct File {
 }
 
 /// The signers after the event `index`.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
 pub struct Pinned {
     pub origin: Origin,
     pub index: u64,
@@ -70,5 +71,19 @@ impl Pinned {
                 .collect(),
         };
         serde_json::to_string_pretty(&file).unwrap_or_default() + "\n"
+    }
+}
+
+impl From<Pinned> for String {
+    fn from(pinned: Pinned) -> Self {
+        pinned.text()
+    }
+}
+
+impl TryFrom<String> for Pinned {
+    type Error = ProofError;
+
+    fn try_from(text: String) -> Result<Self, ProofError> {
+        Self::parse(&text)
     }
 }

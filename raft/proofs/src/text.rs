@@ -14,19 +14,19 @@ pub fn unbase64(text: &str) -> Option<Vec<u8>> {
 
 /// Returns lower-case hexadecimal text.
 pub fn hex(bytes: &[u8]) -> String {
-    let nibbles = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0x0f]);
-    nibbles.filter_map(|nibble| char::from_digit(nibble.into(), 16)).collect()
+    let digit = |half: u8| if half < 10 { b'0' + half } else { b'a' + half - 10 };
+    let pairs: Vec<[u8; 2]> = bytes.iter().map(|byte| [digit(byte >> 4), digit(byte & 0x0f)]).collect();
+    String::from_utf8(pairs.into_flattened()).unwrap_or_default()
 }
 
 /// Decodes hexadecimal text. `None` if it is not exactly what [`hex`] writes.
 pub fn unhex(text: &str) -> Option<Vec<u8>> {
-    let digit = |byte: u8| match byte {
-        b'0'..=b'9' | b'a'..=b'f' => char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok()),
-        _ => None,
-    };
+    // Neither pass has a branch, so both are vectorized.
+    let is_hex = text.bytes().fold(true, |all, byte| all & matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+    let value = |digit: u8| (digit & 0x0f).wrapping_add((digit >> 6).wrapping_mul(9));
     let (pairs, rest) = text.as_bytes().as_chunks::<2>();
-    let bytes = pairs.iter().map(|[high, low]| Some((digit(*high)? << 4) | digit(*low)?));
-    bytes.collect::<Option<Vec<u8>>>().filter(|_| rest.is_empty())
+    (is_hex && rest.is_empty())
+        .then(|| pairs.iter().map(|[high, low]| (value(*high) << 4) | value(*low)).collect())
 }
 
 /// Parses a decimal number without leading zeros or sign.

@@ -2,11 +2,11 @@
 
 use only1mcp_domain::command::Command;
 use only1mcp_domain::decide::Reason;
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob};
 use only1mcp_proto::admin as pb;
-use sha3::{Digest as _, Sha3_256};
 
 use super::read::{after_write, command_id, texts};
 use super::visibility::Visibility;
@@ -168,14 +168,14 @@ impl AccessRequest<'_> {
     /// Callers choose command ids, and the log forgets them. So the id also covers what is asked: nobody can put another
     /// request under an id that an approver has looked at.
     fn id(&self, call: &AdminCall, command: CommandId) -> Result<RecordId, AdminError> {
-        let mut hasher = Sha3_256::new();
+        let mut hasher = Sha3::default();
         hasher.update(command.0);
         hasher.update(self.for_ms.to_be_bytes());
         for part in [call.identity.principal.as_str(), self.wanted.kind(), self.wanted.name(), self.reason] {
             hasher.update((part.len() as u64).to_be_bytes());
             hasher.update(part.as_bytes());
         }
-        let digest: [u8; 32] = hasher.finalize().into();
+        let digest = hasher.finish().0;
         wire::id("id", &format!("a{}", hex::encode(digest.split_at(ID_BYTES).0)))
     }
 }

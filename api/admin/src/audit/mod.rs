@@ -1,6 +1,7 @@
 //! The Audit service: query, verify, prove, export, watch, and retention.
 
 mod admission_search;
+mod batches;
 pub(crate) mod check_digest;
 pub(crate) mod export;
 mod filter;

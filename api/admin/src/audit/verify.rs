@@ -1,5 +1,8 @@
-//! Verifies the chain on this node: recomputes it event by event, up to the head of the applied state.
+//! Verifies the chain on this node: recomputes it up to the head of the applied state. Batches are checked in parallel,
+//! each from its own first event on, and then linked in order.
 
+use futures_util::StreamExt as _;
+use only1mcp_domain::State;
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{ChainError, ChainHead, ChainedEvent, Expired, Verifier};
 use only1mcp_domain::ids::AuditIndex;
@@ -7,7 +10,7 @@ use only1mcp_proto::admin as pb;
 
 use super::read_record::{range_text, record_trail_read};
 use super::retention::expired_payload;
-use super::{Trail, scan};
+use super::{Trail, batches, scan};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -25,30 +28,24 @@ pub(crate) async fn verify(
     if to > head.index.0 || from > to.saturating_add(1) {
         return Err(AdminError::invalid("to_index", format!("the chain ends at {}", head.index)));
     }
-    let mut verifier = Verifier::after(head_before(core, from).await?);
-    let mut fault = None;
-    let mut next = from;
-    while next <= to && fault.is_none() {
-        let events = scan(core, next, to, false).await?;
-        if events.is_empty() {
-            fault = Some((next, ChainError::Truncated { expected: to, found: next - 1 }));
-        }
-        for sealed in &events {
-            let is_dropped = Expired::parse(&sealed.bytes).is_some();
-            let pushed = match is_dropped {
-                true => check_drop_is_recorded(core, sealed)
-                    .and_then(|()| verifier.push_without_content(sealed.index, sealed.digest, sealed.hash)),
-                false => verifier.push(sealed),
+    let (mut verified, mut fault) = (head_before(core, from).await?, None);
+    let check = |state: &State, events| Ok(check_batch(state, events));
+    let mut batches = batches::process(core.ports.cluster.clone(), from..=to, check);
+    while fault.is_none()
+        && let Some(batch) = batches.next().await
+    {
+        let Some(CheckedBatch { first, end, fault: later }) = batch? else { continue };
+        (verified, fault) =
+            match push(&mut Verifier::after(verified), &core.ports.cluster.view().state, &first) {
+                Ok(()) => (end, later),
+                Err(found) => (verified, Some((first.index.0, found))),
             };
-            if let Err(found) = pushed {
-                fault = Some((sealed.index.0, found));
-                break;
-            }
-            next = sealed.index.0 + 1;
-        }
-        tokio::task::yield_now().await;
     }
-    if fault.is_none() && to == head.index.0 && verifier.head() != head {
+    let next = verified.index.0 + 1;
+    if fault.is_none() && next <= to {
+        fault = Some((next, ChainError::Truncated { expected: to, found: next - 1 }));
+    }
+    if fault.is_none() && to == head.index.0 && verified != head {
         fault = Some((to, ChainError::Forked { index: to }));
     }
     let own = Trail::Of(call.identity.tenant.clone());
@@ -58,17 +55,37 @@ pub(crate) async fn verify(
         events: next - from,
         from_index: from,
         to_index: next - 1,
-        hash: verifier.head().hash.0.to_vec().into(),
+        hash: verified.hash.0.to_vec().into(),
         fault_index: fault.as_ref().map_or(0, |(index, _)| *index),
         fault: fault.map(|(_, fault)| fault.to_string()).unwrap_or_default(),
         read: core.read_info(&view),
     })
 }
 
-/// Checks that the log records the drop of a missing payload.
-fn check_drop_is_recorded(core: &Core, sealed: &ChainedEvent) -> Result<(), ChainError> {
-    let expired = expired_payload(&core.ports.cluster.view().state, sealed);
-    expired.map(|_| ()).ok_or(ChainError::PayloadMissing { index: sealed.index.0 })
+/// A batch whose events were checked on the assumption that its first one is valid.
+struct CheckedBatch {
+    first: ChainedEvent,
+    /// The last valid event.
+    end: ChainHead,
+    fault: Option<(u64, ChainError)>,
+}
+
+/// `None` if the batch is empty.
+fn check_batch(state: &State, events: Vec<ChainedEvent>) -> Option<CheckedBatch> {
+    let mut events = events.into_iter();
+    let first = events.next()?;
+    let mut verifier = Verifier::after(ChainHead { index: first.index, hash: first.hash });
+    let fault = events.find_map(|event| Some((event.index.0, push(&mut verifier, state, &event).err()?)));
+    Some(CheckedBatch { first, end: verifier.head(), fault })
+}
+
+/// Checks the next event. If its payload is missing, the log must record the drop.
+fn push(verifier: &mut Verifier, state: &State, event: &ChainedEvent) -> Result<(), ChainError> {
+    if Expired::parse(&event.bytes).is_none() {
+        return verifier.push(event);
+    }
+    expired_payload(state, event).ok_or(ChainError::PayloadMissing { index: event.index.0 })?;
+    verifier.push_without_content(event.index, event.digest, event.hash)
 }
 
 /// Returns the head of the chain before event `from`.

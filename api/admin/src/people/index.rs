@@ -7,10 +7,10 @@ use std::sync::{Mutex, PoisonError};
 
 use imbl::OrdMap;
 use only1mcp_cluster::{Opened, PersonalPort};
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::{Principal, PrincipalKind, SlotPart};
 use only1mcp_domain::state::{State, Versioned};
-use sha3::{Digest as _, Sha3_256};
 
 /// Begins the id of a person who was created under a email address.
 const ID_PREFIX: &str = "person-";
@@ -38,10 +38,10 @@ impl MailIndex {
     }
 
     fn digest(&self, tenant: &TenantId, address: &str) -> AddressDigest {
-        Sha3_256::new_with_prefix(self.salt)
-            .chain_update(format!("{tenant} {}", address.to_lowercase()))
-            .finalize()
-            .into()
+        let mut hasher = Sha3::default();
+        hasher.update(self.salt);
+        hasher.update(format!("{tenant} {}", address.to_lowercase()));
+        hasher.finish().0
     }
 
     /// Returns the persons who have this address, in any case.

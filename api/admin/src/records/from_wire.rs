@@ -4,6 +4,7 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use only1mcp_domain::command::Secret32;
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, Grant, Tenant, Upstream};
 use only1mcp_domain::secret;
@@ -11,7 +12,6 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use pb::record::Kind;
-use sha3::{Digest as _, Sha3_256};
 
 use super::defaults::RecordContext;
 use crate::error::AdminError;
@@ -115,7 +115,7 @@ impl RecordContext<'_> {
         if message.id.is_empty() {
             message.id = format!("{}/{}", message.principal, message.role);
             if message.id.len() > limits::NAME_BYTES_MAX {
-                let digest: [u8; 32] = Sha3_256::digest(message.id.as_bytes()).into();
+                let digest = Sha3::digest(&message.id).0;
                 message.id = format!("g{}", hex::encode(&digest));
             }
         }

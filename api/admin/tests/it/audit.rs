@@ -160,7 +160,8 @@ async fn every_reading_is_recorded_first() {
     assert!(found > 0);
     let part = pb::VerifyAuditRequest { from_index: 4, to_index: 6 };
     world.audit(&admin).verify_audit(part).await.unwrap();
-    let part = pb::ExportAuditRequest { tenant: "*".into(), from_index: 3, to_index: 7 };
+    let part =
+        pb::ExportAuditRequest { tenant: "*".into(), from_index: 3, to_index: 7, ..Default::default() };
     world.audit(&root).export_audit(part).await.unwrap();
     let from = pb::WatchAuditRequest { tenant: "acme".into(), from_index: 5, filter: None };
     world.audit(&root).watch_audit(from).await.unwrap();

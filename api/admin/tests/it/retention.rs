@@ -87,7 +87,8 @@ async fn exported_range(
     tenant: &str,
     (from_index, to_index): (u64, u64),
 ) -> Result<Vec<pb::AuditRecord>, tonic::Status> {
-    let request = pb::ExportAuditRequest { tenant: tenant.into(), from_index, to_index };
+    let request =
+        pb::ExportAuditRequest { tenant: tenant.into(), from_index, to_index, ..Default::default() };
     let mut parts = world.audit(key).export_audit(request).await?.into_inner();
     let mut records = Vec::new();
     while let Some(part) = parts.message().await.unwrap() {

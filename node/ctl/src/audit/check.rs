@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail, ensure};
 use clap::{ArgGroup, Args};
+use only1mcp_domain::hash::Sha3;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
-use sha3::{Digest as _, Sha3_256};
 
 use super::command::find;
 use crate::client::session::Session;
@@ -34,7 +34,7 @@ pub(crate) struct CheckArgs {
 pub(crate) async fn run(session: &Session, args: CheckArgs) -> anyhow::Result<()> {
     let what = if args.result.is_some() { "result" } else { "arguments" };
     let file = args.result.as_ref().or(args.arguments.as_ref()).context("give --arguments or --result")?;
-    let digests = spellings(file)?.iter().map(|text| Sha3_256::digest(text).to_vec().into()).collect();
+    let digests = spellings(file)?.iter().map(|text| Sha3::digest(text).0.to_vec().into()).collect();
     let index_of = async |event: &str, action: &str| {
         let fields = [("call", args.call.as_str()), ("action", action)]
             .map(|(name, pattern)| (name.to_owned(), pattern.to_owned()));

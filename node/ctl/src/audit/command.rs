@@ -1,24 +1,22 @@
 //! `ctl audit`.
 
-use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use clap::{Args, Subcommand};
-use only1mcp_domain::audit::{self, ChainHead, ChainedEvent};
+use only1mcp_domain::audit::{self, ChainedEvent};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::model::SlotPart;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
-use pb::export_audit_response::Part;
 use serde_json::{Map, Value, json};
 
-use super::{check, prove, retention, story};
+use super::{check, export, prove, retention, story, verify_chain};
 use crate::client::pager::Pager;
 use crate::client::session::Session;
 use crate::parse::{past_time, time_text};
-use only1mcp_proofs::exported::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
+use only1mcp_proofs::exported::readable;
 use only1mcp_proofs::hex;
 
 /// The deadline of streams: far longer than any command runs.
@@ -35,14 +33,7 @@ pub(crate) enum Command {
     /// Checks whether arguments or a result are those of a call.
     Check(check::CheckArgs),
     /// Verifies the hash chain on the connected node.
-    Verify {
-        /// First event; 0: from the beginning.
-        #[arg(long, default_value_t = 0)]
-        from_index: u64,
-        /// Last event; 0: up to the head.
-        #[arg(long, default_value_t = 0)]
-        to_index: u64,
-    },
+    Verify(verify_chain::VerifyArgs),
     /// Writes a file that `only1mcp audit verify` can check without any server.
     Export {
         #[arg(long)]
@@ -56,6 +47,9 @@ pub(crate) enum Command {
         /// Last event; 0: up to the newest.
         #[arg(long, default_value_t = 0)]
         to_index: u64,
+        /// Continue an interrupted export to the same file, if there is one.
+        #[arg(long)]
+        resume: bool,
     },
     /// Prints events as they happen, until stopped.
     Watch {
@@ -197,10 +191,11 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Query(args) => query(session, *args).await,
         Command::Story(args) => Box::pin(story::run(session, args)).await,
         Command::Check(args) => check::run(session, args).await,
-        Command::Verify { from_index, to_index } => verify(session, from_index, to_index).await,
-        Command::Export { file, trail, from_index, to_index } => {
-            let request = pb::ExportAuditRequest { tenant: trail.name(), from_index, to_index };
-            export(session, request, &file).await
+        Command::Verify(args) => Box::pin(verify_chain::run(session, args)).await,
+        Command::Export { file, trail, from_index, to_index, resume } => {
+            let request =
+                pb::ExportAuditRequest { tenant: trail.name(), from_index, to_index, ..Default::default() };
+            Box::pin(export::run(session, request, &file, resume)).await
         }
         Command::Watch { trail, from_index, about } => {
             let mut filter = pb::AuditFilter { tenant: trail.name(), ..about.filter()? };
@@ -331,102 +326,6 @@ pub(crate) async fn require_actor(session: &Session, filter: &pb::AuditFilter) -
     Ok(())
 }
 
-async fn verify(session: &Session, from_index: u64, to_index: u64) -> anyhow::Result<()> {
-    let mut request = tonic::Request::new(pb::VerifyAuditRequest { from_index, to_index });
-    request.set_timeout(session.timeout.max(WALK));
-    let answer = session.audit().verify_audit(request).await?.into_inner();
-    let record = json!({
-        "valid": answer.valid, "events": answer.events, "from_index": answer.from_index, "to_index": answer.to_index,
-        "hash": hex(&answer.hash), "fault": answer.fault, "fault_index": answer.fault_index,
-        "node": answer.read.map(|read| read.node),
-    });
-    if !answer.valid {
-        if !session.printer.is_table() {
-            session.printer.record(&record)?;
-        }
-        bail!("the chain is not valid at event {}: {}", answer.fault_index, answer.fault);
-    }
-    let sentence = format!(
-        "valid: events {} to {} ({} in all); the last hash is {}",
-        answer.from_index,
-        answer.to_index,
-        answer.events,
-        hex(&answer.hash)
-    );
-    session.printer.done(&sentence, &record)
-}
-
-async fn export(session: &Session, request: pb::ExportAuditRequest, file: &Path) -> anyhow::Result<()> {
-    let mut request = tonic::Request::new(request);
-    without_deadline(&mut request);
-    let mut parts = session.audit().export_audit(request).await?.into_inner();
-    let Some(Part::Header(header)) = parts.message().await?.and_then(|part| part.part) else {
-        bail!("the export begins without a header");
-    };
-    // The file takes its name only when it is complete.
-    let partial = file.with_extension("partial");
-    let created = std::fs::File::create(&partial);
-    let created = created.with_context(|| format!("cannot write {}", partial.display()))?;
-    let mut out = std::io::BufWriter::new(created);
-    let start = ChainHead { index: AuditIndex(header.start_index), hash: digest(&header.start_hash)? };
-    let first = Header {
-        format: FORMAT.to_owned(),
-        cluster_id: hex(&header.cluster_id),
-        tenant: header.tenant.clone(),
-        start: Head::of(start),
-        end_index: header.end_index,
-        log_time_ms: header.log_time_ms,
-        epoch: header.epoch,
-        frontier: header.frontier.iter().map(|hash| hex(hash)).collect(),
-    };
-    writeln!(out, "{}", serde_json::to_string(&first)?)?;
-    let (mut events, mut whole, mut last) = (0_u64, 0_u64, start.index.0);
-    while let Some(part) = parts.message().await? {
-        let record = match part.part {
-            Some(Part::Record(record)) => record,
-            Some(Part::Signature(signature)) => {
-                let signed = ExportSigned {
-                    node: signature.node,
-                    key: hex(&signature.key),
-                    signature: hex(&signature.signature),
-                };
-                let checkpoint = (!signature.checkpoint.is_empty()).then_some(signature.checkpoint);
-                writeln!(out, "{}", serde_json::to_string(&Trailer { signed, checkpoint })?)?;
-                continue;
-            }
-            Some(Part::Header(_)) | None => bail!("the export has a second header"),
-        };
-        let sealed = sealed(&record)?;
-        let event = if sealed.bytes.is_empty() { None } else { audit::decode(&sealed.bytes).ok() };
-        let line = Line {
-            index: sealed.index.0,
-            digest: sealed.digest.to_string(),
-            hash: sealed.hash.to_string(),
-            bytes: (!sealed.bytes.is_empty()).then(|| hex(&sealed.bytes)),
-            expired: record
-                .expired
-                .as_ref()
-                .map(|expired| Expired { record: expired.record, class: expired.class.clone() }),
-            event: event.as_ref().map(readable),
-            personal: personal(&record),
-        };
-        writeln!(out, "{}", serde_json::to_string(&line)?)?;
-        events += 1;
-        whole += u64::from(event.is_some());
-        last = sealed.index.0;
-    }
-    if last != header.end_index {
-        bail!("the export ended at event {last} instead of {}", header.end_index);
-    }
-    out.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
-    std::fs::rename(&partial, file).with_context(|| format!("cannot write {}", file.display()))?;
-    let record =
-        json!({"file": file.display().to_string(), "events": events, "whole": whole, "end_index": last});
-    session
-        .printer
-        .done(&format!("{events} events, {whole} whole, up to index {last}, in {}", file.display()), &record)
-}
-
 async fn watch(session: &Session, request: pb::WatchAuditRequest) -> anyhow::Result<()> {
     let mut request = tonic::Request::new(request);
     without_deadline(&mut request);
@@ -451,11 +350,11 @@ async fn watch(session: &Session, request: pb::WatchAuditRequest) -> anyhow::Res
     Ok(())
 }
 
-fn digest(bytes: &[u8]) -> anyhow::Result<Digest> {
+pub(super) fn digest(bytes: &[u8]) -> anyhow::Result<Digest> {
     Ok(Digest(bytes.try_into().context("the server's answer holds a hash that is none")?))
 }
 
-fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
+pub(super) fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {
     let sealed = record.sealed.as_ref().context("the server's answer is incomplete")?;
     Ok(ChainedEvent {
         index: AuditIndex(sealed.index),
@@ -501,7 +400,7 @@ pub(crate) fn to_json(record: &pb::AuditRecord) -> anyhow::Result<Value> {
 }
 
 /// Returns the personal data that the server decrypted for this event; `None` if the event has none.
-fn personal(record: &pb::AuditRecord) -> Option<Value> {
+pub(super) fn personal(record: &pb::AuditRecord) -> Option<Value> {
     let sealed = &record.event.as_ref()?.personal;
     let part = |part: &m::SealedPart| {
         let number = u8::try_from(part.part).ok().and_then(SlotPart::from_number);

@@ -2,9 +2,13 @@
 
 mod check;
 mod command;
+mod export;
+mod export_file;
+mod progress;
 mod prove;
 mod retention;
 mod story;
 pub mod verify;
+mod verify_chain;
 
 pub(crate) use command::{Command, WALK, run, to_json, without_deadline};

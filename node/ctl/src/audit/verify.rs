@@ -2,18 +2,24 @@
 
 use std::fs::File;
 use std::io::BufReader;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
-use only1mcp_proofs::exported::{ExportError as ExportFault, Head, Report, VerifyOptions, readable, verify};
+use only1mcp_proofs::exported::{ExportError, Head, Report, Verification, VerifyOptions, readable};
 use only1mcp_proofs::{
     Bundle, Consistency, Origin, Pinned, Proven, Receipt, Signed, SignerHistory, VerifierKey,
 };
 use serde_json::{Value, json};
 
+use super::progress::{Progress, cannot_resume, read_state, remove_state, write_state};
 use super::prove::read_receipt;
+
+/// Events between two looks at the clock.
+const STEP_EVENTS: u64 = 4_096;
+const READ_BUFFER_BYTES: usize = 256 << 10;
 
 /// Exported audit files.
 #[derive(Args, Debug)]
@@ -63,6 +69,10 @@ struct VerifyArgs {
     /// checked.
     #[arg(long, value_name = "INDEX:HASH", requires = "file")]
     start: Option<Head>,
+    /// Save the progress in this file, and continue from it if it exists. It is removed once the file is found valid. Keep it
+    /// where nobody else can change it.
+    #[arg(long, value_name = "FILE", requires = "file")]
+    state: Option<PathBuf>,
     /// Print the report as JSON.
     #[arg(long)]
     json: bool,
@@ -83,6 +93,15 @@ impl From<anyhow::Error> for Failure {
 impl From<only1mcp_proofs::ProofError> for Failure {
     fn from(fault: only1mcp_proofs::ProofError) -> Self {
         Self::Fault { code: fault.code, detail: fault.detail }
+    }
+}
+
+impl From<ExportError> for Failure {
+    fn from(error: ExportError) -> Self {
+        match error {
+            ExportError::Proof(error) => error.into(),
+            error => Self::Fault { code: error.code(), detail: error.to_string() },
+        }
     }
 }
 
@@ -123,7 +142,8 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
     let followed = match (&keys, &args.since) {
         (Some(keys), None) => Some(SignerHistory::new(keys.clone())),
         (Some(_), Some(export)) => {
-            exported(export, &VerifyOptions { keys: keys.clone(), ..VerifyOptions::default() })?.followed
+            exported(export, &VerifyOptions { keys: keys.clone(), ..VerifyOptions::default() }, None)?
+                .followed
         }
         (None, _) => None,
     };
@@ -149,17 +169,33 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
         checkpoints,
         witnesses: args.witness,
     };
-    let report = exported(&path, &asked)?;
+    let report = exported(&path, &asked, args.state.as_deref())?;
     Ok((as_json(&report), in_words(&report, asked.keys.is_some())))
 }
 
-fn exported(path: &Path, asked: &VerifyOptions) -> Result<Report, Failure> {
-    let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let verified = verify(BufReader::new(file), asked);
-    verified.map_err(|fault| match fault {
-        ExportFault::Proof(fault) => fault.into(),
-        fault => Failure::Fault { code: fault.code(), detail: fault.to_string() },
-    })
+fn exported(path: &Path, asked: &VerifyOptions, state: Option<&Path>) -> Result<Report, Failure> {
+    let cannot_read = || format!("cannot read {}", path.display());
+    let file = File::open(path).with_context(cannot_read)?;
+    let metadata = file.metadata().with_context(cannot_read)?;
+    // Unlike the modification time, the change time cannot be set back.
+    let version = format!("{} {} {}", metadata.len(), metadata.ctime(), metadata.ctime_nsec());
+    let mut verification = Verification::open(BufReader::with_capacity(READ_BUFFER_BYTES, file), asked)?;
+    if let Some(state) = state
+        && let Some(saved) = read_state(state)?
+        && !verification.resume(&saved, &version)?
+    {
+        return Err(cannot_resume(state, "it is damaged, or the file or the options have changed").into());
+    }
+    let mut progress = Progress::new("verifying", verification.index(), verification.header().end_index);
+    while verification.advance(STEP_EVENTS)? {
+        progress.show(verification.index());
+        if let Some(state) = state.filter(|_| progress.is_save_due()) {
+            write_state(state, &verification.save(&version))?;
+        }
+    }
+    let report = verification.finish()?;
+    state.map(remove_state).transpose()?;
+    Ok(report)
 }
 
 fn signers(signed: &Signed) -> Vec<u64> {

@@ -224,8 +224,4 @@ impl Place for Bucket {
     fn free_bytes(&self) -> anyhow::Result<Option<u64>> {
         Ok(None)
     }
-
-    fn is_remote(&self) -> bool {
-        true
-    }
 }

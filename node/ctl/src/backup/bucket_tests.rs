@@ -228,10 +228,6 @@ impl Place for LateRing<'_> {
     fn free_bytes(&self) -> anyhow::Result<Option<u64>> {
         self.place.free_bytes()
     }
-
-    fn is_remote(&self) -> bool {
-        self.place.is_remote()
-    }
 }
 
 /// This must hold in a directory as well, because its lock may not reach every machine that has it mounted.

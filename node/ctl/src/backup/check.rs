@@ -1,11 +1,11 @@
 //! Reads a whole backup back and reports every defect.
 
 use only1mcp_domain::State;
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::ImageCheck;
 use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName};
-use sha3::{Digest as _, Sha3_256};
 
 use super::copy::segment_name;
 use super::manifest::Manifest;
@@ -58,13 +58,13 @@ fn image(target: &Target, manifest: &Manifest) -> Result<(State, Vec<SegmentName
         return Err(BackupDefect::Image(format!("it has {bytes} bytes, not {}", manifest.image.bytes)));
     }
     let mut check = ImageCheck::new(Table::is_outside_state);
-    let mut hasher = Sha3_256::new();
+    let mut hasher = Sha3::default();
     for frame in target.frames(manifest).map_err(fault)? {
         let frame = frame.map_err(fault)?;
         hasher.update(&frame);
         check.take(&frame).map_err(|error| BackupDefect::Image(error.to_string()))?;
     }
-    if Digest(hasher.finalize().into()).to_string() != manifest.image.sha3 {
+    if hasher.finish().to_string() != manifest.image.sha3 {
         return Err(BackupDefect::Image("it is not what its hash says".to_owned()));
     }
     let image = check.finish().map_err(|error| BackupDefect::Image(error.to_string()))?;

@@ -6,12 +6,12 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::{Image, ImageCheck};
 use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName, StorageError};
-use sha3::{Digest as _, Sha3_256};
 use tokio::time::{Duration, sleep};
 
 use super::manifest::{self, FORMAT, ImageFile, Manifest, SegmentFile};
@@ -149,7 +149,7 @@ async fn take_image(
     // The rest of an interrupted attempt.
     files.remove(&address, SegmentCopy::Part)?;
     let mut check = ImageCheck::new(Table::is_outside_state);
-    let mut hasher = Sha3_256::new();
+    let mut hasher = Sha3::default();
     while let Some(frame) = pieces.next().await {
         let frame = frame.context("the image was cut off")?;
         let at = progress.image_bytes;
@@ -161,7 +161,7 @@ async fn take_image(
         report(*progress);
     }
     let image = check.finish().context("the image is damaged")?;
-    let sha3 = Digest(hasher.finalize().into()).to_string();
+    let sha3 = hasher.finish().to_string();
     Ok((image, ImageFile { bytes: progress.image_bytes, sha3 }))
 }
 

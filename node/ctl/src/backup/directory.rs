@@ -1,5 +1,6 @@
 //! A directory that holds backups. Only its owner can read the files.
 
+use std::collections::BTreeSet;
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{ErrorKind, Read as _, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
@@ -125,7 +126,14 @@ impl Place for Directory {
         Ok(Some(free_bytes(&self.root)?))
     }
 
-    fn is_remote(&self) -> bool {
-        false
+    /// These are the files that were written after the newest backup, for example by a copy that was interrupted.
+    fn unconfirmed_segments(&self) -> anyhow::Result<BTreeSet<String>> {
+        let modified = |part: Part, name: &str| {
+            std::fs::metadata(self.root.join(part.name()).join(name)).and_then(|file| file.modified()).ok()
+        };
+        let manifests = self.names(Part::Manifests)?;
+        let newest = manifests.iter().filter_map(|name| modified(Part::Manifests, name)).max();
+        let is_newer = |name: &String| modified(Part::Segments, name).is_none_or(|at| Some(at) >= newest);
+        Ok(self.names(Part::Segments)?.into_iter().filter(is_newer).collect())
     }
 }

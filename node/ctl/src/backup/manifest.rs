@@ -2,11 +2,11 @@
 //! encrypted place the seal of that hash.
 
 use anyhow::{Context as _, ensure};
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_storage::SegmentName;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use sha3::{Digest as _, Sha3_256};
 
 use super::manifest_mac::{ManifestMac, Seals};
 
@@ -70,7 +70,7 @@ pub struct StoredManifest {
 }
 
 pub(super) fn digest_of(bytes: &[u8]) -> Digest {
-    Digest(Sha3_256::digest(bytes).into())
+    Sha3::digest(bytes)
 }
 
 pub(super) fn name(cluster_id: &str, epoch: u64, log_index: u64) -> String {

@@ -1,6 +1,7 @@
 //! The place that holds backups: a directory, or a bucket of an S3-compatible store. Names of files are relative to it,
 //! as in `manifests/NAME.json`.
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
 
@@ -64,8 +65,10 @@ pub(super) trait Place: Send + Sync + Debug {
     /// Returns the free space, if it is known. Units: bytes.
     fn free_bytes(&self) -> anyhow::Result<Option<u64>>;
 
-    /// Returns whether checking a file is as costly as fetching it. If so, a listed file counts as complete.
-    fn is_remote(&self) -> bool;
+    /// Returns the names of the segment files that may be incomplete. Any other listed file counts as complete.
+    fn unconfirmed_segments(&self) -> anyhow::Result<BTreeSet<String>> {
+        Ok(BTreeSet::new())
+    }
 }
 
 /// Opens a place for writing, and creates it if it does not exist.

@@ -107,13 +107,17 @@ impl Target {
         self.place.free_bytes()
     }
 
-    /// Returns the addresses of segments that need not be sent again.
+    /// Returns the addresses of segments that need not be sent again. Segments of earlier backups are not opened, because
+    /// even the header of an encrypted file costs a read per frame.
     pub(super) fn present(&self, names: &[SegmentName]) -> anyhow::Result<BTreeSet<Digest>> {
-        if self.place.is_remote() {
-            return Ok(self.segments().addresses()?.into_iter().collect());
+        let mut present: BTreeSet<Digest> = self.segments().addresses()?.into_iter().collect();
+        let unconfirmed = self.place.unconfirmed_segments()?;
+        for name in names.iter().filter(|name| unconfirmed.contains(&name.address.to_string())) {
+            if !segment_exists(self.segments(), name) {
+                present.remove(&name.address);
+            }
         }
-        let here = names.iter().filter(|name| segment_exists(self.segments(), name));
-        Ok(here.map(|name| name.address).collect())
+        Ok(present)
     }
 
     /// Writes the manifest, which completes a backup. Everything that it names must be stored and synced. Errors: the
@@ -176,13 +180,10 @@ impl Target {
 
     /// Returns the files that an interrupted transfer left behind.
     pub fn leftovers(&self) -> anyhow::Result<Vec<String>> {
-        let (good, bad) = self.manifests()?;
-        let named: BTreeSet<String> = good
-            .iter()
-            .map(|found| found.manifest.name())
-            .chain(bad.into_iter().map(|(name, _)| name))
-            .map(|name| image_address(&name).to_string())
-            .collect();
+        // Manifests are not read: each one lists every segment, and an unreadable one keeps its image too.
+        let manifests = self.place.names(Part::Manifests)?;
+        let backups = manifests.iter().filter_map(|file| file.strip_suffix(EXTENSION));
+        let named: BTreeSet<String> = backups.map(|name| image_address(name).to_string()).collect();
         let images = self.place.names(Part::Images)?.into_iter().filter(|file| !named.contains(file));
         let parts = self.place.names(Part::Segments)?.into_iter().filter(|file| file.ends_with(".part"));
         let images = images.map(|file| format!("{}/{file}", Part::Images.name()));

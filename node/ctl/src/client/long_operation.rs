@@ -5,7 +5,7 @@ use std::io::IsTerminal as _;
 use tokio::time::{Duration, Instant, interval_at};
 
 /// Each method, with what the user waits for.
-const METHODS: [(&str, &str); 12] = [
+const METHODS: [(&str, &str); 11] = [
     ("Apply", "comparing and applying records"),
     ("TestPolicy", "deciding the cases"),
     ("LintPolicy", "checking the policy"),
@@ -13,7 +13,6 @@ const METHODS: [(&str, &str); 12] = [
     ("WhoCan", "deciding for every principal"),
     ("WhatCan", "deciding for every tool"),
     ("QueryAudit", "searching the audit trail"),
-    ("VerifyAudit", "verifying the audit trail"),
     ("ReportCosts", "adding up costs"),
     ("PlanRetention", "finding expired events"),
     ("RunRetention", "dropping expired events"),

@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, ensure};
 use clap::Subcommand;
-use only1mcp_domain::ids::Digest;
+use only1mcp_domain::hash::Sha3;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_proto::model::{PlainRecord, ToolPin};
 use serde_json::{Value, json};
-use sha3::{Digest as _, Sha3_256};
 
 use super::command::UpstreamRef;
 use super::trial::try_upstream;
@@ -117,7 +116,7 @@ async fn pins(
 fn fingerprint(pins: &[ToolPin]) -> String {
     let waiting: Value =
         pins.iter().filter(|pin| !pin.seen.is_empty()).map(|pin| json!([pin.tool, pin.seen])).collect();
-    format!("{:.32}", Digest(Sha3_256::digest(waiting.to_string()).into()).to_string())
+    format!("{:.32}", Sha3::digest(waiting.to_string()).to_string())
 }
 
 async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {

@@ -30,6 +30,7 @@ mod conditions;
 mod credentials;
 mod fuzz_conditions;
 mod fuzz_kit;
+mod hash;
 mod interop;
 mod layering;
 mod ledger;

@@ -9,17 +9,21 @@ use crate::ProofError;
 use only1mcp_domain::audit::{
     AuditEvent, DROP_ACTION, DROP_COUNT, DROP_DIGEST, DROP_FIRST, DROP_LAST, EventOutcome,
 };
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use sha3::{Digest as _, Sha3_256};
+use serde::{Deserialize, Serialize};
 
 /// The events that name one record of a drop.
+#[derive(Clone, Serialize, Deserialize)]
 struct DroppedPayloads {
     first: u64,
     last: u64,
     count: u64,
-    hasher: Sha3_256,
+    #[serde(with = "crate::hash_state::sha3")]
+    hasher: Sha3,
 }
 
+#[derive(Clone, Serialize, Deserialize)]
 pub struct DropCheck {
     /// Index before the first event of the file.
     start: u64,
@@ -57,7 +61,7 @@ impl DropCheck {
         if record <= index {
             return Err(missing(index, "the record it names does not come after it"));
         }
-        let new = || DroppedPayloads { first: index, last: index, count: 0, hasher: Sha3_256::new() };
+        let new = || DroppedPayloads { first: index, last: index, count: 0, hasher: Sha3::default() };
         let dropped = self.dropped.entry(record).or_insert_with(new);
         dropped.last = index;
         dropped.count = dropped.count.saturating_add(1);
@@ -97,7 +101,7 @@ impl DropCheck {
             let why = format!("event {index} covers events before this file; export from {first} on");
             return Err(missing(dropped.first, &why));
         }
-        let digest = Digest(dropped.hasher.finalize().into());
+        let digest = dropped.hasher.finish();
         if dropped.count != count || detail(DROP_DIGEST) != Some(digest.to_string().as_str()) {
             let detail =
                 format!("the payloads missing in {first} to {last} are not those that event {index} records");

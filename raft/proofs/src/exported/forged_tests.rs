@@ -18,7 +18,8 @@ use only1mcp_domain::time::TimestampMs;
 
 use super::format::{ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
 use super::tests::event;
-use super::verify::{VerifyOptions, verify};
+use super::tests::verify_in_steps;
+use super::{VerifyOptions, verify};
 use crate::text::hex;
 
 pub(super) const ORIGIN: Origin = Origin { cluster: Digest([7; 32]), epoch: 1 };
@@ -266,6 +267,8 @@ impl Case {
                     ..VerifyOptions::default()
                 };
                 let found = verify(Cursor::new(self.text.clone()), &asked);
+                let resumed = verify_in_steps(&self.text, &asked, 1);
+                assert_eq!(format!("{resumed:?}"), format!("{found:?}"), "{}", self.name);
                 return found.err().map(|fault| fault.code().to_owned()).unwrap_or_default();
             }
         };

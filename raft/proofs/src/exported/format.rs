@@ -3,7 +3,7 @@
 //! An event of another tenant is a placeholder: index, digest and hash, without `bytes` and `event`. `event` is a
 //! readable copy of `bytes`; the digest covers `bytes`.
 
-use only1mcp_domain::audit::{AuditEvent, ChainHead, EventActor};
+use only1mcp_domain::audit::{self, AuditEvent, ChainHead, ChainedEvent, EventActor};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -86,6 +86,30 @@ pub struct Expired {
     pub record: u64,
     /// The retention class. Only the exporting node vouches for it.
     pub class: String,
+}
+
+impl Line {
+    /// Builds the line of an event. One without bytes becomes a placeholder.
+    pub fn of(event: &ChainedEvent, expired: Option<Expired>, personal: Option<Value>) -> Self {
+        let bytes = Some(event.bytes.as_slice()).filter(|bytes| !bytes.is_empty());
+        Self {
+            index: event.index.0,
+            digest: event.digest.to_string(),
+            hash: event.hash.to_string(),
+            bytes: bytes.map(hex),
+            expired,
+            event: bytes.and_then(|bytes| audit::decode(bytes).ok()).as_ref().map(readable),
+            personal,
+        }
+    }
+
+    /// Appends the line and its line feed. Unlike a call of `serde_json`, this is compiled here, for speed.
+    #[inline(never)]
+    pub fn write(&self, out: &mut Vec<u8>) -> serde_json::Result<()> {
+        serde_json::to_writer(&mut *out, self)?;
+        out.push(b'\n');
+        Ok(())
+    }
 }
 
 impl Head {

@@ -1,17 +1,23 @@
 //! Exported audit files: one JSON line per record, verified without any server.
 //!
-//! `format.rs` defines the file, `read.rs` reads it, and `verify.rs` checks it with the help of `signed.rs`
-//! (signatures) and `expired.rs` (dropped payloads).
+//! `format.rs` defines the file. `read.rs` reads it, and `item.rs` checks each line by itself. `verify.rs` passes the
+//! lines in order to `checks.rs`, which uses `signed.rs` (signatures) and `expired.rs` (dropped payloads).
 
+mod checks;
+mod error;
 mod expired;
 mod format;
+mod item;
 mod read;
+mod report;
 mod signed;
 mod verify;
 
+pub use error::ExportError;
 pub use format::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer, readable};
-pub use read::{ExportReadError, Reader};
-pub use verify::{ExportError, Report, VerifyOptions, verify};
+pub use read::ExportReadError;
+pub use report::{Report, VerifyOptions};
+pub use verify::{Verification, verify};
 
 #[cfg(test)]
 mod epoch_tests;

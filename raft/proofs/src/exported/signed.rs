@@ -13,15 +13,17 @@ use only1mcp_domain::audit::{
     carries_proposer_signature,
 };
 use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, PublicKey, SYSTEM_TENANT};
+use serde::{Deserialize, Serialize};
 
 use super::format::{Header, Trailer};
-use super::verify::{ExportError, VerifyOptions};
+use super::{ExportError, VerifyOptions};
 use crate::text::unhex;
 
 /// Checks the signatures of single nodes: over events, and over the file.
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Signatures {
     /// The keys of nodes that are known at the current event.
-    known: BTreeMap<NodeId, PublicKey>,
+    known: BTreeMap<u64, [u8; 32]>,
     /// Whether the file, together with pinned keys, includes the key of every node that signs. True for files of all
     /// tenants or of `system` that start at the first event.
     includes_all_keys: bool,
@@ -34,7 +36,6 @@ pub struct Signatures {
     /// The last of `missing`, if they are critical events that a restore writes before its own event.
     before_restore: u64,
     has_signing_begun: bool,
-    start: Option<ChainHead>,
 }
 
 /// Whether every node computes the event for itself, when something expires. No command proposes it, so nobody signs it.
@@ -44,22 +45,21 @@ fn follows_from_time(event: &AuditEvent) -> bool {
 
 impl Signatures {
     pub fn new(keys: Option<&Pinned>, header: &Header) -> Self {
-        let known = keys.map(|keys| keys.signers.keys().collect()).unwrap_or_default();
+        let known =
+            keys.iter().flat_map(|keys| keys.signers.keys()).map(|(node, key)| (node.0, key.0)).collect();
         let has_pinned_keys = keys.is_some();
         let includes_all_keys =
             header.start.index == 0 && ["*", SYSTEM_TENANT].contains(&header.tenant.as_str());
-        let (signer, start) = (ExportSigner::default(), header.start.parse());
         Self {
             known,
             includes_all_keys,
             has_pinned_keys,
-            signer,
+            signer: ExportSigner::default(),
             checked: 0,
             unsigned: 0,
             missing: 0,
             before_restore: 0,
             has_signing_begun: false,
-            start,
         }
     }
 
@@ -71,7 +71,7 @@ impl Signatures {
     /// Errors: `EVENT_SIGNATURE_INVALID`, `EVENT_SIGNER_UNKNOWN`.
     pub fn event(&mut self, index: u64, event: &AuditEvent) -> Result<(), ExportError> {
         if let Some((node, key)) = announced_key(event) {
-            self.known.insert(node, key);
+            self.known.insert(node.0, key.0);
         }
         if event.signature.is_none() {
             self.count_unsigned(event);
@@ -82,7 +82,7 @@ impl Signatures {
         let Some(EventSignature { node, message, signature }) = EventSignature::of(event) else {
             return Err(wrong(format!("the signature of event {index} is malformed")).into());
         };
-        let Some(key) = self.known.get(&node) else {
+        let Some(key) = self.known.get(&node.0) else {
             // Other files may lack the event that announces a node's key, so a valid event can have an unknown signer.
             if !self.has_pinned_keys || !(self.includes_all_keys || event.action == DROP_ACTION) {
                 return Ok(());
@@ -93,7 +93,7 @@ impl Signatures {
             );
             return Err(ProofError::new("EVENT_SIGNER_UNKNOWN", detail).into());
         };
-        if !verifies(*key, &message, &signature) {
+        if !verifies(PublicKey(*key), &message, &signature) {
             return Err(wrong(format!("event {index} is not what node {node} proposed and signed")).into());
         }
         self.checked = self.checked.saturating_add(1);
@@ -141,11 +141,11 @@ impl Signatures {
         let statement = ExportStatement {
             origin: Origin { cluster, epoch: header.epoch },
             tenant: header.tenant.clone(),
-            start: self.start.unwrap_or_default(),
+            start: header.start.parse().unwrap_or_default(),
             end: AuditIndex(header.end_index),
             log_time_ms: header.log_time_ms,
         };
-        let known = self.known.get(&NodeId(signed.node)) == Some(&key);
+        let known = self.known.get(&signed.node) == Some(&key.0);
         if !known || !verifies(key, &self.signer.message(&statement), &signature) {
             let detail = format!("the file is not what node {} exported", signed.node);
             return Err(ProofError::new("EXPORT_SIGNATURE_INVALID", detail).into());
@@ -169,7 +169,17 @@ struct HeldCheckpoint {
     note: String,
     given: bool,
     checkpoint: Checkpoint,
-    found: Option<(Digest, Option<Digest>)>,
+    found: Option<Found>,
+}
+
+/// The chain's hash, and the tree's root if the file has a tree.
+type Found = ([u8; 32], Option<[u8; 32]>);
+
+/// What a [`CheckpointCheck`] has learned from the events so far.
+#[derive(Serialize, Deserialize)]
+pub struct CheckpointProgress {
+    found: Vec<Option<Found>>,
+    followed: Option<SignerHistory>,
 }
 
 /// The checkpoints that the file must agree with.
@@ -211,10 +221,21 @@ impl CheckpointCheck {
         }
     }
 
+    pub fn progress(&self) -> CheckpointProgress {
+        let found = self.held.iter().map(|held| held.found).collect();
+        CheckpointProgress { found, followed: self.followed.clone() }
+    }
+
+    /// Continues from the progress of a check of the same checkpoints.
+    pub fn restore(&mut self, progress: CheckpointProgress) {
+        self.held.iter_mut().zip(progress.found).for_each(|(held, found)| held.found = found);
+        self.followed = progress.followed;
+    }
+
     /// Records the chain's head and the tree at the current event, for the checkpoints of that size.
     pub fn record_head(&mut self, head: ChainHead, frontier: Option<&Frontier>) {
         for held in self.held.iter_mut().filter(|held| held.checkpoint.tree.size == head.index.0) {
-            held.found = Some((head.hash, frontier.map(Frontier::root)));
+            held.found = Some((head.hash.0, frontier.map(|frontier| frontier.root().0)));
         }
     }
 
@@ -237,7 +258,7 @@ impl CheckpointCheck {
             if tree.size > end {
                 return Err(ExportError::End(ChainError::Truncated { expected: tree.size, found: end }));
             }
-            if held.found != Some((chain, Some(tree.root))) {
+            if held.found != Some((chain.0, Some(tree.root.0))) {
                 return Err(ExportError::End(ChainError::Forked { index: tree.size }));
             }
             sizes.push(tree.size);

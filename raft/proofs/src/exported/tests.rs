@@ -9,7 +9,7 @@ use only1mcp_domain::ids::{NodeId, TenantId};
 use only1mcp_domain::time::TimestampMs;
 
 use super::format::{FORMAT, Head, Header, Line, readable};
-use super::verify::{Report, VerifyOptions, verify};
+use super::{ExportError, Report, Verification, VerifyOptions, verify};
 use crate::text::hex;
 
 pub fn event(number: u64) -> AuditEvent {
@@ -161,4 +161,53 @@ fn a_cut_line_and_a_wrong_start_are_refused() {
     let mut other = lines.clone();
     other[0] = other[0].replace(&"00".repeat(32), &"22".repeat(32));
     assert!(check(&other, &[]).unwrap_err().contains("starts from"));
+}
+
+/// Verifies a file with a new verification for each step, which resumes the one before.
+pub fn verify_in_steps(text: &str, asked: &VerifyOptions, events: u64) -> Result<Report, ExportError> {
+    let mut verification = Verification::open(Cursor::new(text), asked)?;
+    while verification.advance(events)? {
+        let saved = verification.save("1");
+        verification = Verification::open(Cursor::new(text), asked)?;
+        assert!(verification.resume(&saved, "1")?);
+    }
+    verification.finish()
+}
+
+#[test]
+fn a_file_of_several_chunks_is_checked_in_order() {
+    let (mut lines, heads) = lines(3_000);
+    let text = format!("\u{feff}{}\r\n", lines.join("\r\n"));
+    assert!(text.len() > 3 << 19, "{} bytes", text.len());
+    let report = verify_in_steps(&text, &VerifyOptions::default(), 1_700).unwrap();
+    assert_eq!((report.events, &report.end), (3_000, &heads[2_999]));
+    lines[2_900] = "no JSON".to_owned();
+    lines.swap(10, 2_800);
+    assert!(
+        check(&lines, &[]).unwrap_err().contains("line 11: event 2800 follows event 9: event 10 was moved")
+    );
+}
+
+#[test]
+fn a_saved_state_resumes_only_the_same_verification() {
+    let (lines, heads) = lines(6);
+    let (text, asked) = (lines.join("\n") + "\n", VerifyOptions::default());
+    let mut first = Verification::open(Cursor::new(&text), &asked).unwrap();
+    assert!(first.advance(4).unwrap());
+    let saved = first.save("1");
+    let resumed_at = |text: &str, asked: &VerifyOptions, saved: &str, version: &str| {
+        let mut verification = Verification::open(Cursor::new(text), asked).unwrap();
+        (verification.resume(saved, version).unwrap(), verification.index())
+    };
+    assert_eq!(resumed_at(&text, &asked, &saved, "1"), (true, 4));
+    let stricter = VerifyOptions { heads: vec![heads[1].clone()], ..VerifyOptions::default() };
+    for refused in [
+        resumed_at(&text, &asked, &saved, "2"),
+        resumed_at(&text, &stricter, &saved, "1"),
+        resumed_at(&text.replace("\"log_time_ms\":9", "\"log_time_ms\":8"), &asked, &saved, "1"),
+        resumed_at(&text, &asked, &saved.replace("\"events\":4", "\"events\":5"), "1"),
+        resumed_at(&text, &asked, "", "1"),
+    ] {
+        assert_eq!(refused, (false, 0));
+    }
 }

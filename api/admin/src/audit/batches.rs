@@ -1,0 +1,93 @@
+//! Reads a long range of the trail in batches, and processes them on several blocking threads.
+
+use std::num::NonZero;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, LazyLock};
+
+use futures_util::{Stream, StreamExt as _, stream};
+use only1mcp_domain::State;
+use only1mcp_domain::audit::ChainedEvent;
+use only1mcp_domain::ids::AuditIndex;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+
+use super::{read_error, retention};
+use crate::error::AdminError;
+use crate::ports::ClusterPort;
+
+/// Batches end at multiples of this, so that none spans two segments of the default size.
+const BATCH_EVENTS: u64 = 1_024;
+
+/// Half of the CPUs, so that calls keep the others, but at least two.
+static THREADS: LazyLock<usize> =
+    LazyLock::new(|| (std::thread::available_parallelism().map_or(1, NonZero::get) / 2).clamp(2, 8));
+/// Shared by all requests of the process. INVARIANT: P7
+static WORKERS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*THREADS));
+
+/// Returns the results of `work` for each batch of `range`, in order. `work` gets the newest state and the stored events
+/// of the batch, without the payloads that this state has dropped.
+pub(super) fn process<T: Send + 'static>(
+    cluster: Arc<dyn ClusterPort>,
+    range: RangeInclusive<u64>,
+    work: impl Fn(&State, Vec<ChainedEvent>) -> Result<T, AdminError> + Send + Sync + 'static,
+) -> impl Stream<Item = Result<T, AdminError>> + Send + Unpin + 'static {
+    let work = Arc::new(work);
+    // Each batch is a task, so that it frees its worker even while nobody takes results.
+    let tasks = split(range).map(move |batch| {
+        let (cluster, work) = (cluster.clone(), work.clone());
+        tokio::spawn(async move {
+            let _worker = WORKERS.acquire().await;
+            let runtime = Handle::current();
+            let blocking = tokio::task::spawn_blocking(move || {
+                // The port reads, decrypts and decompresses on the thread that polls it.
+                let mut events = runtime.block_on(read(&*cluster, batch))?;
+                let state = cluster.view().state;
+                retention::hide_dropped(&state, &mut events);
+                work(&state, events)
+            });
+            blocking.await
+        })
+    });
+    let failed = || Err(AdminError::Internal { detail: "a part of the audit trail was not processed" });
+    let results = stream::iter(tasks).buffered(2 * *THREADS);
+    results.map(move |joined| joined.and_then(|inner| inner).unwrap_or_else(|_| failed())).boxed()
+}
+
+fn split(range: RangeInclusive<u64>) -> impl Iterator<Item = RangeInclusive<u64>> + Send {
+    let (mut next, to) = range.into_inner();
+    std::iter::from_fn(move || {
+        let (first, last) = (next, next.next_multiple_of(BATCH_EVENTS).min(to));
+        next = last.saturating_add(1);
+        (first <= to).then_some(first..=last)
+    })
+}
+
+async fn read(
+    cluster: &dyn ClusterPort,
+    batch: RangeInclusive<u64>,
+) -> Result<Vec<ChainedEvent>, AdminError> {
+    let (mut next, last) = batch.into_inner();
+    let mut events = Vec::new();
+    while next <= last {
+        let limit = usize::try_from(last - next + 1).unwrap_or(usize::MAX);
+        let scanned = cluster.audit_scan(AuditIndex(next), AuditIndex(last), limit, false).await;
+        let scanned = scanned.map_err(|failure| read_error(failure, next, last))?;
+        let Some(newest) = scanned.last() else { break };
+        next = newest.index.0.max(next).saturating_add(1);
+        events.extend(scanned);
+    }
+    Ok(events)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn batches_cover_the_range_and_end_at_multiples() {
+        let of = |from, to| split(from..=to).collect::<Vec<_>>();
+        assert_eq!(of(1, 1_024), [1..=1_024]);
+        assert_eq!(of(1_024, 2_049), [1_024..=1_024, 1_025..=2_048, 2_049..=2_049]);
+        assert!(of(8, 7).is_empty());
+    }
+}
