@@ -83,12 +83,28 @@ groups:
           summary: 'The {{ $labels.kind }} of port {{ $labels.port }} of {{ $labels.instance }} ends within 14 days'
           runbook_url: deploy/manual/operations/runbooks.md#certificateends
       - alert: Only1mcpDiskFills
-        expr: only1mcp_disk_free_bytes < 2 * 2^30 or only1mcp_disk_low == 1
+        expr: >-
+          only1mcp_disk_free_bytes < 2 * 2^30 or only1mcp_disk_low == 1
+          or max without (bound) (only1mcp_capacity_used{bound="disk_bytes"} / only1mcp_capacity_limit) >= 0.8
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} runs out of disk space'
+          summary: >-
+            {{ $labels.instance }} runs out of disk space
+            {{- with printf "only1mcp_disk_left_seconds{instance=%q} / 86400 < Inf" $labels.instance | query }}
+            in {{ . | first | value | printf "%.1f" }} days{{ end }}
           runbook_url: deploy/manual/operations/runbooks.md#diskfills
+      - alert: Only1mcpLimitNear
+        expr: >-
+          max by (job, namespace, bound, tenant) (
+            only1mcp_capacity_used{bound!="disk_bytes"} / only1mcp_capacity_limit
+          ) >= 0.8
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.bound }}{{ with $labels.tenant }} of {{ . }}{{ end }} is at {{ $value | humanizePercentage }}
+          runbook_url: deploy/manual/operations/runbooks.md#limitnear
       - alert: Only1mcpDiskDamaged
         expr: only1mcp_scrub_faults_total > 0
         labels: { severity: critical }

@@ -17,8 +17,14 @@ pub(crate) fn sync_directory(directory: &Path) -> Result<(), StorageError> {
 
 /// Returns the free space for unprivileged processes on the file system that holds `path`. Units: bytes.
 pub fn free_bytes(path: &Path) -> Result<u64, StorageError> {
+    disk_space(path).map(|(_, free)| free)
+}
+
+/// Returns the used space of the file system that holds `path`, and its free space as [`free_bytes`] does. Units: bytes.
+pub fn disk_space(path: &Path) -> Result<(u64, u64), StorageError> {
     let stat = rustix::fs::statvfs(path).map_err(|e| StorageError::io("statvfs", path, e.into()))?;
-    Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
+    let bytes = |blocks: u64| blocks.saturating_mul(stat.f_frsize);
+    Ok((bytes(stat.f_blocks.saturating_sub(stat.f_bfree)), bytes(stat.f_bavail)))
 }
 
 pub(crate) fn read_if_exists(path: &Path) -> Result<Option<Vec<u8>>, StorageError> {

@@ -52,7 +52,7 @@ pub use error::StorageError;
 pub use file_journal::{FileJournal, JournalOptions};
 pub use file_raft_log::{FileRaftLog, RaftLogOptions};
 pub use file_segments::FileSegments;
-pub use files::free_bytes;
+pub use files::{disk_space, free_bytes};
 pub use journal::{Journal, JournalPosition};
 pub use mem_engine::MemEngine;
 pub use mem_journal::MemJournal;

@@ -24,6 +24,7 @@ use only1mcp_domain::model::{Permission, Provider, Sender, Upstream};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
+use only1mcp_proto::model::CapacityUsage;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -127,6 +128,8 @@ pub struct ClusterStatus {
     /// This node's observations of the members, in addition to their replicated records. The status of a member that is
     /// missing here is unknown.
     pub members: Vec<MemberObservation>,
+    /// The limits of the cluster and of tenants, as this node last measured them.
+    pub capacity: Vec<CapacityUsage>,
 }
 
 /// This node's observation of one member; unknown fields are `None`.
@@ -144,6 +147,8 @@ pub struct MemberObservation {
     pub timed: Option<bool>,
     /// Days until the first of the member's certificates expires; negative if one has expired.
     pub certificate_days_left: Option<i64>,
+    /// The member's own limits.
+    pub capacity: Vec<CapacityUsage>,
 }
 
 /// One member's answer to a recall.

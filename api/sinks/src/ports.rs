@@ -9,6 +9,7 @@ use futures_util::future::BoxFuture;
 use http::{Request, Response};
 use http_body_util::Full;
 use hyper::body::Incoming;
+use only1mcp_capacity::{Report, Usage};
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::ChainedEvent;
@@ -85,11 +86,16 @@ pub trait NodePort: Send + Sync + 'static {
 
     /// Queries the health of all members.
     fn members(&self) -> BoxFuture<'_, Vec<Member>>;
+
+    /// Returns this node's latest measurement of the limits.
+    fn capacity(&self) -> Arc<Report>;
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Member {
     pub node: NodeId,
     pub is_reachable: bool,
     pub certificate_days_left: Option<i64>,
+    /// The member's own limits.
+    pub capacity: Vec<Usage>,
 }

@@ -188,6 +188,58 @@ tests:
             exp_annotations:
               summary: 'b runs out of disk space'
               runbook_url: deploy/manual/operations/runbooks.md#diskfills
+  - name: DiskFills, at 80 %
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_capacity_used{instance="a", bound="disk_bytes"}', values: 79x9 }
+      - { series: 'only1mcp_capacity_limit{instance="a", bound="disk_bytes"}', values: 100x9 }
+      - { series: 'only1mcp_capacity_used{instance="b", bound="disk_bytes"}', values: 80x9 }
+      - { series: 'only1mcp_capacity_limit{instance="b", bound="disk_bytes"}', values: 100x9 }
+      - { series: 'only1mcp_capacity_used{instance="c", bound="disk_bytes"}', values: 90x9 }
+      - { series: 'only1mcp_capacity_limit{instance="c", bound="disk_bytes"}', values: 100x9 }
+      - { series: 'only1mcp_capacity_used{instance="a", bound="sessions"}', values: 99x9 }
+      - { series: 'only1mcp_capacity_limit{instance="a", bound="sessions"}', values: 100x9 }
+      - { series: 'only1mcp_disk_left_seconds{instance="b"}', values: 1080000x9 }
+      - { series: 'only1mcp_disk_left_seconds{instance="c"}', values: Inf Inf Inf Inf Inf Inf }
+    alert_rule_test:
+      - { alertname: Only1mcpDiskFills, eval_time: 4m }
+      - alertname: Only1mcpDiskFills
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b }
+            exp_annotations:
+              summary: 'b runs out of disk space in 12.5 days'
+              runbook_url: deploy/manual/operations/runbooks.md#diskfills
+          - exp_labels: { severity: warning, instance: c }
+            exp_annotations:
+              summary: 'c runs out of disk space'
+              runbook_url: deploy/manual/operations/runbooks.md#diskfills
+  - name: LimitNear
+    interval: 1m
+    input_series:
+      - { series: 'only1mcp_capacity_used{instance="a", bound="max_users", tenant="acme"}', values: 80x19 }
+      - { series: 'only1mcp_capacity_limit{instance="a", bound="max_users", tenant="acme"}', values: 100x19 }
+      - { series: 'only1mcp_capacity_used{instance="b", bound="max_users", tenant="acme"}', values: 80x19 }
+      - { series: 'only1mcp_capacity_limit{instance="b", bound="max_users", tenant="acme"}', values: 100x19 }
+      - { series: 'only1mcp_capacity_used{instance="a", bound="max_users", tenant="globex"}', values: 79x19 }
+      - { series: 'only1mcp_capacity_limit{instance="a", bound="max_users", tenant="globex"}', values: 100x19 }
+      - { series: 'only1mcp_capacity_used{instance="a", bound="sessions"}', values: 95x19 }
+      - { series: 'only1mcp_capacity_limit{instance="a", bound="sessions"}', values: 100x19 }
+      - { series: 'only1mcp_capacity_used{instance="a", bound="disk_bytes"}', values: 95x19 }
+      - { series: 'only1mcp_capacity_limit{instance="a", bound="disk_bytes"}', values: 100x19 }
+    alert_rule_test:
+      - { alertname: Only1mcpLimitNear, eval_time: 14m }
+      - alertname: Only1mcpLimitNear
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, bound: max_users, tenant: acme }
+            exp_annotations:
+              summary: 'max_users of acme is at 80%'
+              runbook_url: deploy/manual/operations/runbooks.md#limitnear
+          - exp_labels: { severity: warning, bound: sessions }
+            exp_annotations:
+              summary: 'sessions is at 95%'
+              runbook_url: deploy/manual/operations/runbooks.md#limitnear
   - name: DiskDamaged
     interval: 1m
     input_series:

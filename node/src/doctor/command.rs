@@ -19,7 +19,7 @@ use crate::print;
 /// Diagnose the running cluster, or the data directory of a stopped node.
 ///
 /// Without DIR, queries the cluster, even without a quorum, and prints findings and remedies for members, quorum,
-/// zones, versions, disks, clocks, certificates, keys, the audit trail, tenants, upstreams, sinks, webhooks and
+/// zones, versions, disks, limits, clocks, certificates, keys, the audit trail, tenants, upstreams, sinks, webhooks and
 /// backups. Connects like `ctl`, needs GlobalRead in the tenant `system`, and changes nothing. Exit codes: 0 healthy,
 /// 1 problems found, 2 the cluster or a member could not be examined.
 ///

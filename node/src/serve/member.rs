@@ -55,6 +55,7 @@ use crate::serve::ports::issuers::IssuerClient;
 use crate::serve::ports::sinks::SinksNode;
 use crate::serve::ports::wall_clock::WallClock;
 use crate::serve::proofs::{self, Checkpoints};
+use crate::serve::watch::capacity::{self, CapacityMonitor, LatestCapacity};
 use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
@@ -114,6 +115,7 @@ struct NodeVitals {
     engine: Arc<dyn Engine>,
     directory: std::path::PathBuf,
     certificates: Certificates,
+    capacity: LatestCapacity,
 }
 
 impl VitalsSource for NodeVitals {
@@ -126,6 +128,7 @@ impl VitalsSource for NodeVitals {
             disk_free_bytes: free_bytes(&self.directory).unwrap_or(0),
             decides_at: self.enforcer.get().map_or(0, |enforcer| *enforcer.applied().borrow()),
             certificate_days_left: self.certificates.days_left(),
+            capacity: capacity::to_wire(self.capacity.get().local()),
         }
     }
 }
@@ -180,6 +183,7 @@ pub struct Joined {
     threads: Threads,
     checkpoints: Arc<Checkpoints>,
     vitals: Arc<OnceLock<Arc<Enforcer>>>,
+    capacity: LatestCapacity,
     tasks: JoinSet<()>,
     ports_stop: CancellationToken,
 }
@@ -219,7 +223,7 @@ impl Joined {
         let personal = PersonalKeys::new(handle.clone(), (store, generations), tenants);
         let doorkeeper = Arc::new(MembershipService { handle: OnceLock::from(handle.clone()) });
         let forwarded = ForwardService::default();
-        let vitals = Arc::new(OnceLock::new());
+        let (vitals, capacity) = (Arc::new(OnceLock::new()), LatestCapacity::default());
         let handlers = Handlers {
             membership: Some(doorkeeper),
             forward: Some(Arc::new(forwarded.clone())),
@@ -228,6 +232,7 @@ impl Joined {
             generations: Some(Arc::new(GenerationService(Arc::new(OnceLock::from(personal.clone()))))),
             vitals: Some(Arc::new(NodeVitals {
                 enforcer: vitals.clone(),
+                capacity: capacity.clone(),
                 engine: engine.clone(),
                 directory: directory.root().to_owned(),
                 certificates: certificates.clone(),
@@ -251,6 +256,7 @@ impl Joined {
             threads: threads.clone(),
             checkpoints,
             vitals,
+            capacity,
             tasks,
             ports_stop,
         })
@@ -336,6 +342,7 @@ impl Joined {
             personal: self.personal.clone(),
             directory: config.data_dir.clone(),
             certificates: readiness.certificates().clone(),
+            capacity: self.capacity.clone(),
         });
         let proofs = Arc::new(proofs::Proofs(self.checkpoints.clone()));
         let node = SinksNode {
@@ -344,6 +351,7 @@ impl Joined {
             personal: self.personal.clone(),
             authorities: authorities.webhooks,
             aws: Default::default(),
+            capacity: self.capacity.clone(),
         };
         let runner =
             singleton_jobs::start(&self.handle, &enforcer, outside, node, &self.threads, &mut self.tasks);
@@ -358,6 +366,7 @@ impl Joined {
             checkpoints: self.checkpoints.clone(),
             directory: config.data_dir.clone(),
             followed: followed.clone(),
+            capacity: self.capacity.clone(),
             backup: LastBackup::read(&config.data_dir),
         };
         let scraped = metrics::router(sources.clone());
@@ -384,6 +393,16 @@ impl Joined {
         }
         let routes = metrics::beside_administration(routes, sources);
         serve_admin(config, routes, admin_keeper, &self.ports_stop, &mut self.tasks).await?;
+        let monitor = CapacityMonitor {
+            handle: self.handle.clone(),
+            gateway: gateway.clone(),
+            engine: self.engine.clone(),
+            directory: config.data_dir.clone(),
+            disk_low_bytes: config.disk_low_bytes,
+            sessions_max: config.http.sessions_max,
+            latest: self.capacity,
+        };
+        self.tasks.spawn(monitor.run());
         self.tasks.spawn(clock_watch::run(self.handle.clone(), enforcer.clone()));
         let mark = disk_watch::LowDiskThreshold { low: config.disk_low_bytes };
         let directory = config.data_dir.clone();

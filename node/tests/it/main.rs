@@ -14,6 +14,7 @@
 )]
 
 mod audit;
+mod audit_resume;
 mod backup;
 mod backup_copy;
 mod backup_tamper;
@@ -25,6 +26,7 @@ mod budget_recall;
 mod budget_refusals;
 mod budgets;
 mod call_digests;
+mod capacity;
 mod certificates;
 mod cluster;
 mod command_line;

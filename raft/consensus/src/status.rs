@@ -184,6 +184,7 @@ impl Status {
             election_ms_max: self.timing.election_ms_max,
             votes_withheld: self.votes_withheld,
             certificate_days_left: vitals.certificate_days_left,
+            capacity: vitals.capacity.clone(),
         }
     }
 }

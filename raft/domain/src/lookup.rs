@@ -139,6 +139,11 @@ impl Lookup {
         self.subject_of.get(&key)
     }
 
+    /// Returns the number of users that a tenant ever had, erased ones included.
+    pub fn subject_count(&self, tenant: &TenantId) -> usize {
+        self.subjects_in.get(tenant).copied().unwrap_or(0)
+    }
+
     /// Returns the tenant whose custom domain this is.
     pub fn domain(&self, domain: &str) -> Option<&TenantId> {
         self.domains.get(domain)

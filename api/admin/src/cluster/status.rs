@@ -44,6 +44,7 @@ pub(crate) async fn status(
             feature_level_max: seen.and_then(|member| member.feature_level_max),
             timed: seen.and_then(|member| member.timed),
             certificate_days_left: seen.and_then(|member| member.certificate_days_left),
+            capacity: seen.map(|member| member.capacity.clone()).unwrap_or_default(),
         }
     });
     let cluster = state.cluster.as_ref();
@@ -68,6 +69,7 @@ pub(crate) async fn status(
             part: observed.scrub.part.to_owned(),
         }),
         agreed_index: observed.agreed_index,
+        capacity: observed.capacity.clone(),
         epoch: cluster.map(|c| c.epoch).unwrap_or_default(),
     })
 }

@@ -11,6 +11,7 @@
 mod approvals;
 mod audit;
 mod audit_calls;
+mod audit_long;
 mod backup;
 mod budgets;
 mod costs;

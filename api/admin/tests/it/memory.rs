@@ -233,6 +233,7 @@ impl ClusterPort for Memory {
             scrub: Default::default(),
             agreed_index: 0,
             members: vec![me],
+            capacity: Vec::new(),
         };
         async move { status }.boxed()
     }

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use crate::memory::Memory;
 use crate::world::World;
 
-fn key() -> SigningKey {
+pub fn key() -> SigningKey {
     SigningKey::from_seed([3; 32])
 }
 

@@ -1,8 +1,9 @@
-//! Finds the budgets, sinks and nodes that exceed an alert's threshold.
+//! Finds the budgets, sinks, nodes and limits that exceed an alert's threshold.
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use only1mcp_domain::ids::{SYSTEM_TENANT, TenantId};
 use only1mcp_domain::ledger::{LimitId, limit_of_account};
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource};
 
@@ -88,6 +89,29 @@ pub(super) async fn beyond(
                     ],
                     value,
                 );
+            }
+        }
+        AlertSource::Capacity => {
+            // Limits of the cluster and of nodes belong to the operators' tenant.
+            let report = shared.node.capacity();
+            for usage in report.at_least(alert.threshold) {
+                let tenant = usage.tenant.as_ref().map_or(SYSTEM_TENANT, TenantId::as_str);
+                if selection.has_tenant(tenant) {
+                    add([tenant, &usage.bound, &usage.subject, &usage.to_string()], Some(usage.percent()));
+                }
+            }
+            let members =
+                if selection.has_tenant(SYSTEM_TENANT) { shared.node.members().await } else { Vec::new() };
+            for member in members {
+                let name = state.nodes.get(&member.node).map_or("", |node| &node.value.name);
+                for usage in member.capacity.iter().filter(|usage| usage.percent() >= alert.threshold.into())
+                {
+                    add([SYSTEM_TENANT, &usage.bound, name, &usage.to_string()], Some(usage.percent()));
+                }
+                // The instances of a member that reports nothing keep firing.
+                for usage in report.local().iter().filter(|_| member.capacity.is_empty()) {
+                    add([SYSTEM_TENANT, &usage.bound, name, ""], None);
+                }
             }
         }
         AlertSource::Events | AlertSource::FirstUse | AlertSource::Approval | AlertSource::BreakGlass => {}

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use only1mcp_capacity::WARNING_PERCENT;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Alert, AlertInstance, AlertSource, fill_template};
 
@@ -39,6 +40,13 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
         AlertSource::Certificate => {
             (30, 0, &["item"], "A certificate of the node {item} ends in {count} days", "Renew it.")
         }
+        AlertSource::Capacity => (
+            WARNING_PERCENT,
+            0,
+            &["item", "actor"],
+            "{count} % of a limit are used: {subject}",
+            "At {time}, {reason}.",
+        ),
         // The id comes first because ticket systems parse it; the requester's text comes last.
         AlertSource::Approval => (
             0,

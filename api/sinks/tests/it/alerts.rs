@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use only1mcp_capacity::Usage;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, RecordId, RoleId, TenantId};
-use only1mcp_domain::limits::{FEATURE_LEVEL_POLICY, INSTANCES_PER_ALERT_MAX};
+use only1mcp_domain::limits::INSTANCES_PER_ALERT_MAX;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AlertSource, ApprovalChange, ApprovalStep, ApprovalSubject, Approvers, Budget,
     TimeWindow, Weekdays,
@@ -38,8 +39,8 @@ fn of_words() -> Alert {
 impl Watched {
     fn by(alert: Alert) -> Self {
         let memory = Memory::with_two_nodes();
-        if alert.watch().is_of_approvals() {
-            memory.set_level(FEATURE_LEVEL_POLICY);
+        if alert.watch().since_level() > 0 {
+            memory.set_level(alert.watch().since_level());
         }
         memory.keep(alert.clone());
         memory.assign_job(alert.job(), 1);
@@ -153,8 +154,12 @@ async fn lost_node_has_not_renewed_its_certificate() {
         (Some(90), 0, ["resolve system node-2 30", "resolve system node-2 1"]),
     ] {
         for (watched, reported) in both.iter_mut().zip(reported) {
-            *watched.memory.members.lock().unwrap() =
-                vec![Member { node: NodeId(2), is_reachable: days.is_some(), certificate_days_left: days }];
+            *watched.memory.members.lock().unwrap() = vec![Member {
+                node: NodeId(2),
+                is_reachable: days.is_some(),
+                certificate_days_left: days,
+                capacity: Vec::new(),
+            }];
             assert_eq!(watched.after(ms).await, reported);
         }
     }
@@ -203,4 +208,43 @@ async fn each_break_glass_notifies_however_soon_it_ends() {
     assert_eq!(watched.after(0).await, "raise because long");
     assert_eq!(watched.after(MINUTE_MS - 1).await, "");
     assert_eq!(watched.after(1).await, "resolve because long");
+}
+
+#[tokio::test(start_paused = true)]
+async fn capacity_alert_fires_at_80_percent_of_its_own_tenant() {
+    let mut watched = Watched::by(Alert { tenant: tenant(), ..alert(AlertSource::Capacity) });
+    let memory = watched.memory.clone();
+    // A tenant may have 64 alerts.
+    let add = |tenant: TenantId, number: usize| {
+        let id = RecordId::new(format!("more-{number}")).unwrap();
+        memory.keep(Alert { enabled: false, ..Alert::new(tenant, id, AlertSource::Events) });
+    };
+    (0..60).for_each(|number| add(other_tenant(), number));
+    (0..50).for_each(|number| add(tenant(), number));
+    let full = vec![Usage::new("sessions", None, 9, 10)];
+    *memory.members.lock().unwrap() =
+        vec![Member { node: NodeId(2), is_reachable: true, certificate_days_left: None, capacity: full }];
+    assert_eq!(watched.after(0).await, "");
+    add(tenant(), 50);
+    assert_eq!(watched.after(0).await, "raise acme alert_records 81");
+}
+
+#[tokio::test(start_paused = true)]
+async fn capacity_alert_of_a_node_outlasts_its_silence() {
+    let mut watched = Watched::by(alert(AlertSource::Capacity));
+    for (sessions, expected) in [
+        (Some(79), ""),
+        (Some(80), "raise system sessions node-2 80"),
+        (None, ""),
+        (Some(10), "resolve system sessions node-2 80"),
+    ] {
+        let capacity = Vec::from_iter(sessions.map(|used| Usage::new("sessions", None, used, 100)));
+        *watched.memory.members.lock().unwrap() = vec![Member {
+            node: NodeId(2),
+            is_reachable: sessions.is_some(),
+            certificate_days_left: None,
+            capacity,
+        }];
+        assert_eq!(watched.after(0).await, expected);
+    }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use only1mcp_capacity::{DiskTrend, NodeFigures, Report, of_node, of_state};
 use only1mcp_cluster::{NoEncryption, PersonalPort, SinksPort as _};
 use only1mcp_domain::activity::{NoticeKind, Record};
 use only1mcp_domain::audit::merkle::Frontier;
@@ -168,5 +169,10 @@ impl NodePort for Memory {
 
     fn members(&self) -> BoxFuture<'_, Vec<Member>> {
         Box::pin(async { self.members.lock().unwrap().clone() })
+    }
+
+    fn capacity(&self) -> Arc<Report> {
+        let local = of_node(NodeFigures::default(), &mut DiskTrend::default(), 0);
+        Arc::new(Report::new(of_state(&only1mcp_sinks::ports::JobPort::state(self)), local))
     }
 }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use only1mcp_proto::admin as pb;
 
 use super::findings::Findings;
-use super::member_checks;
 use super::probe::Metrics;
+use super::{capacity, member_checks};
 
 /// A daily backup, and two hours to take it.
 const BACKUP_HOURS_MAX: f64 = 26.0;
@@ -40,6 +40,7 @@ pub(super) fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Find
     let has_quorum = quorum(status, members, &mut found);
     placement(members, &mut found);
     versions(status, members, &mut found);
+    capacity::check(status, &mut found);
     for member in members {
         member_checks::check(member, has_quorum, &mut found);
     }

@@ -6,6 +6,7 @@ use only1mcp_proto::admin as pb;
 use pb::watch_configuration_response::Kind;
 use serde_json::{Value, json};
 
+use super::capacity;
 use super::replace;
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
@@ -190,6 +191,7 @@ async fn status(session: &Session) -> anyhow::Result<()> {
                 "rounds": scrub.rounds, "bytes": scrub.bytes, "faults": scrub.faults, "part": scrub.part,
             })),
             "members": members,
+            "capacity": capacity::to_json(&answer.capacity),
         }));
     }
     let leader = answer.leader.map_or_else(|| "none known".to_owned(), |leader| format!("node {leader}"));
@@ -220,7 +222,9 @@ async fn status(session: &Session) -> anyhow::Result<()> {
         ("VERSION", "version"),
         ("LEVEL", "feature_level_max"),
     ];
-    session.printer.list(&columns, members)
+    session.printer.list(&columns, members)?;
+    capacity::warnings(&answer)
+        .try_for_each(|(owner, usage)| line(&format!("warning: {owner}: {}", usage.summary)))
 }
 
 fn member(member: &pb::MemberStatus) -> Value {
@@ -245,6 +249,7 @@ fn member(member: &pb::MemberStatus) -> Value {
         "version": member.version,
         "feature_level_max": member.feature_level_max,
         "timed": member.timed,
+        "capacity": capacity::to_json(&member.capacity),
         "peer_address": member.peer_address,
         "admin_address": member.admin_address,
         "http_address": member.http_address,

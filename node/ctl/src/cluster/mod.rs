@@ -1,5 +1,6 @@
 //! `ctl cluster`.
 
+mod capacity;
 mod checks;
 mod command;
 mod doctor;

@@ -13,7 +13,7 @@ const EXAMPLE: &str = "An alert is a record, which `ctl apply -f FILE` makes:
     - {id: refusals, filter: {kind: AccessDenied}, threshold: 20, window: 5m, sinks: [on-call]}
     - {id: waiting, watch: approval, sinks: [approvers]}
 
-It can watch: events, first_use, budget, sink_lag, node_lost, certificate, approval, break_glass";
+It can watch: events, first_use, budget, sink_lag, node_lost, certificate, approval, break_glass, capacity";
 
 #[derive(Subcommand, Debug)]
 #[command(after_help = EXAMPLE)]

@@ -3,6 +3,7 @@
 
 mod admin_port;
 mod by_name;
+mod capacity;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -34,6 +35,7 @@ use crate::serve::erasure::PersonalKeys;
 use crate::serve::http::readiness::{Readiness, clock_offset_ms};
 use crate::serve::ports::backup::LastBackup;
 use crate::serve::proofs::Checkpoints;
+use crate::serve::watch::capacity::LatestCapacity;
 use crate::serve::watch::follow_directory::DirectoryStatus;
 
 pub use admin_port::beside_administration;
@@ -52,6 +54,7 @@ pub struct Sources {
     pub directory: PathBuf,
     pub followed: Arc<DirectoryStatus>,
     pub backup: Arc<LastBackup>,
+    pub capacity: LatestCapacity,
 }
 
 impl fmt::Debug for Sources {
@@ -228,6 +231,7 @@ impl Collector for Sources {
         self.webhooks(&mut writer)?;
         self.sinks(&mut writer)?;
         self.certificates(&mut writer)?;
+        capacity::write(&self.capacity.get(), &mut writer)?;
         let help = "Records that differ from the directory that the leader follows";
         let differences = self.followed.differences.load(Ordering::Relaxed);
         writer.gauge("folder_differences", help, None, to_f64(differences))?;

@@ -34,6 +34,7 @@ use crate::serve::http::certificates::Certificates;
 use crate::serve::http::readiness::{Readiness, clock_offset_ms};
 use crate::serve::members::recall;
 use crate::serve::members::timing_change;
+use crate::serve::watch::capacity::{LatestCapacity, to_wire};
 use crate::serve::watch::disk_watch::is_allowed_when_disk_low;
 
 /// Pause between two status requests to the same node.
@@ -53,6 +54,7 @@ pub struct AdminCluster {
     /// The data directory, for its free disk space.
     pub directory: PathBuf,
     pub certificates: Certificates,
+    pub capacity: LatestCapacity,
 }
 
 impl AdminCluster {
@@ -78,6 +80,7 @@ impl AdminCluster {
         observation.feature_level_max = Some(self.handle.feature_level_max());
         observation.timed = Some(timing_change::replicated(&self.handle) == Some(self.handle.timing()));
         observation.certificate_days_left = self.certificates.days_left();
+        observation.capacity = to_wire(self.capacity.get().local());
     }
 }
 
@@ -291,6 +294,7 @@ impl ClusterPort for AdminCluster {
                         let timing = timing_change::reported(&status);
                         observation.timed = Some(timing_change::replicated(&self.handle) == Some(timing));
                         observation.certificate_days_left = status.certificate_days_left;
+                        observation.capacity = status.capacity;
                     } else {
                         observation.reachable = Some(false);
                     }
@@ -310,6 +314,7 @@ impl ClusterPort for AdminCluster {
                 scrub: self.handle.scrubbed(),
                 agreed_index: self.handle.agreed_index(),
                 members,
+                capacity: to_wire(self.capacity.get().listed()),
             }
         })
     }

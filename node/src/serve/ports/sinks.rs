@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use only1mcp_admin::ports::{ClusterPort, PersonalPort, ProofPort};
+use only1mcp_capacity::Report;
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::TenantId;
@@ -19,6 +20,7 @@ use rustls::pki_types::CertificateDer;
 use tokio::time::{Duration, Instant};
 
 use crate::host::HostClock;
+use crate::serve::watch::capacity::{LatestCapacity, from_wire};
 use crate::serve::watch::singleton_jobs::Outside;
 
 /// The timeout for connecting to a receiver, and for a member's response.
@@ -34,6 +36,7 @@ pub struct SinksNode {
     pub authorities: Vec<CertificateDer<'static>>,
     /// The node's AWS credentials, and until when they are reused.
     pub aws: tokio::sync::Mutex<Option<(Instant, Credentials)>>,
+    pub capacity: LatestCapacity,
 }
 
 impl NodePort for SinksNode {
@@ -101,8 +104,13 @@ impl NodePort for SinksNode {
                     node: seen.node,
                     is_reachable: seen.reachable != Some(false),
                     certificate_days_left: seen.certificate_days_left,
+                    capacity: seen.capacity.into_iter().map(from_wire).collect(),
                 })
                 .collect()
         })
+    }
+
+    fn capacity(&self) -> Arc<Report> {
+        self.capacity.get()
     }
 }

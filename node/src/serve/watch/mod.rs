@@ -1,5 +1,6 @@
 //! Background tasks: singleton jobs, and monitoring of the host.
 
+pub mod capacity;
 pub mod clock_watch;
 pub mod disk_watch;
 pub mod follow_directory;

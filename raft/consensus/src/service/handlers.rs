@@ -71,6 +71,8 @@ pub struct Vitals {
     pub decides_at: u64,
     /// Days until the first of the node's certificates expires; negative once one has.
     pub certificate_days_left: Option<i64>,
+    /// The node's own limits.
+    pub capacity: Vec<only1mcp_proto::model::CapacityUsage>,
 }
 
 pub trait VitalsSource: Send + Sync + 'static {

@@ -19,6 +19,7 @@ named! {
         Certificate = "certificate",
         Approval = "approval",
         BreakGlass = "break_glass",
+        Capacity = "capacity",
     }
 }
 
@@ -26,6 +27,20 @@ impl AlertSource {
     /// The fields that approvals have instead of event fields.
     pub const APPROVAL_FIELDS: [&str; 10] =
         ["tenant", "approval", "actor", "wanted", "item", "rule", "reason", "terms", "until", "link"];
+
+    /// The feature level from which alerts can watch it.
+    pub fn since_level(self) -> u32 {
+        match self {
+            Self::Events
+            | Self::FirstUse
+            | Self::Budget
+            | Self::SinkLag
+            | Self::NodeLost
+            | Self::Certificate => 0,
+            Self::Approval | Self::BreakGlass => limits::FEATURE_LEVEL_POLICY,
+            Self::Capacity => limits::FEATURE_LEVEL_GROWTH,
+        }
+    }
 
     /// Whether each of its alert instances is one approval.
     pub fn is_of_approvals(self) -> bool {
@@ -41,7 +56,7 @@ impl AlertSource {
 pub struct Alert {
     pub tenant: TenantId,
     pub id: RecordId,
-    /// `events`, `first_use`, `budget`, `sink_lag`, `node_lost`, `certificate`, `approval` or `break_glass`.
+    /// `events`, `first_use`, `budget`, `sink_lag`, `node_lost`, `certificate`, `approval`, `break_glass` or `capacity`.
     /// Empty: `events`.
     pub watch: String,
     pub enabled: bool,
@@ -53,7 +68,7 @@ pub struct Alert {
     pub filter: BTreeMap<String, String>,
     /// The fields that distinguish alert instances.
     pub group_by: Vec<String>,
-    /// A number of events, a budget's percent, or a certificate's days; 0: the default.
+    /// A number of events, the percent of a budget or limit, or a certificate's days; 0: the default.
     pub threshold: u32,
     pub window_ms: u64,
     /// Empty: `warning`.

@@ -64,6 +64,11 @@ pub struct PolicyHistory {
 }
 
 impl PolicyHistory {
+    /// Returns the bytes that the versions of a tenant take.
+    pub fn size_bytes(&self, tenant: &TenantId) -> usize {
+        self.bytes.get(tenant).copied().unwrap_or(0)
+    }
+
     /// Returns the versions of a tenant, oldest first.
     pub(crate) fn of_tenant<'p>(
         &'p self,

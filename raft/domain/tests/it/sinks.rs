@@ -91,3 +91,15 @@ fn notice_that_is_proposed_twice_or_under_an_old_fence_leaves_one_event() {
     assert_eq!((taken, world.events.len()), ([false, true, false], events + 1));
     world.assert_mirrored();
 }
+
+#[test]
+fn capacity_alerts_wait_for_their_level() {
+    let capacity = |threshold| put(Alert { watch: "capacity".into(), threshold, ..alert(0) });
+    let mut earlier = at_level(FEATURE_LEVEL_GROWTH - 1);
+    let unknown = earlier.refused(put(Alert { watch: "unknown".into(), ..alert(0) })).to_string();
+    assert!(!unknown.contains("capacity"), "{unknown}");
+    assert_eq!(earlier.refused(capacity(0)).to_string(), unknown.replace("unknown", "capacity"));
+    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    world.must(capacity(100));
+    assert!(world.refused(capacity(101)).to_string().contains("threshold"));
+}

@@ -22,7 +22,7 @@ const FAILING_MAX: usize = 200;
 type Label<'a> = (&'static str, &'a str);
 
 impl Writer<'_> {
-    fn series<'l, const N: usize>(
+    pub(super) fn series<'l, const N: usize>(
         &mut self,
         name: &str,
         help: &str,

@@ -59,6 +59,7 @@ impl Alert {
             AlertSource::Events => (THRESHOLD_MAX, 1),
             AlertSource::FirstUse => (0, 365),
             AlertSource::Budget | AlertSource::Certificate => (THRESHOLD_MAX, 0),
+            AlertSource::Capacity => (100, 0),
             AlertSource::SinkLag | AlertSource::NodeLost => (0, 1),
             AlertSource::Approval | AlertSource::BreakGlass => (0, 0),
         };
@@ -136,8 +137,7 @@ impl Kind for Alert {
     fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
         text("id", self.id.as_str(), ID_BYTES_MAX)?;
         ensure(!self.id.as_str().contains('/'), "id", "holds a slash")?;
-        let has_approvals = state.feature_level() >= limits::FEATURE_LEVEL_POLICY;
-        let known = AlertSource::ALL.iter().filter(|watch| has_approvals || !watch.is_of_approvals());
+        let known = AlertSource::ALL.iter().filter(|watch| watch.since_level() <= state.feature_level());
         one_of("watch", &self.watch, &known.map(|watch| watch.name()).collect::<Vec<_>>())?;
         ensure(
             old.is_none_or(|old| old.watch() == self.watch()),

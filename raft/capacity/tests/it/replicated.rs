@@ -1,0 +1,105 @@
+//! A limit is reported as full exactly when `apply` begins to refuse.
+
+use only1mcp_capacity::{Usage, of_state};
+use only1mcp_domain::Rejection;
+use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::ledger::{Account, AccountKey, LimitId};
+use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INTEROP};
+use only1mcp_domain::model::{ApiKey, ClusterSettings, Quota, ResourceQuotas, Tenant};
+use only1mcp_domain::time::TimestampMs;
+
+use crate::apply_world::*;
+
+fn at_level(feature_level: u32) -> World {
+    let mut world = World::with_acme();
+    let settings = ClusterSettings { feature_level, ..ClusterSettings::new("test") };
+    world.must(Command::SetSettings { settings, if_revision: None });
+    world
+}
+
+fn set_quotas(world: &mut World, change: impl FnOnce(&mut ResourceQuotas)) {
+    let mut tenant: Tenant = world.state.tenants[&tenant_id("acme")].value.clone();
+    change(&mut tenant.quotas);
+    world.must(Command::Record(RecordCommand::UpdateTenant { tenant: Box::new(tenant), if_revision: None }));
+}
+
+fn usage(world: &World, bound: &str) -> Option<Usage> {
+    let is_own = |usage: &Usage| usage.tenant.as_ref().is_none_or(|tenant| tenant.as_str() == "acme");
+    of_state(&world.state).into_iter().find(|usage| usage.bound == bound && is_own(usage))
+}
+
+/// Submits commands until a limit refuses one. Returns the usage at that point.
+fn fill(world: &mut World, bound: &str, command: impl Fn(String) -> Command) -> Usage {
+    let mut outcomes =
+        (0..300).map(|number| world.submit(&operator(), command(format!("n{number}"))).outcome);
+    let refusal = outcomes.find_map(Result::err);
+    let Some(Rejection::LimitReached { max, .. }) = refusal else { panic!("{bound}: {refusal:?}") };
+    let full = usage(world, bound).unwrap();
+    assert_eq!((full.used, full.limit), (max, max), "{bound}");
+    full
+}
+
+#[test]
+fn limits_are_full_when_apply_refuses() {
+    for level in [FEATURE_LEVEL_INTEROP, FEATURE_LEVEL_GROWTH] {
+        let world = &mut at_level(level);
+        set_quotas(world, |quotas| {
+            (quotas.max_users, quotas.max_backends) = (Quota::AtMost(10), Quota::AtMost(5))
+        });
+        assert_eq!(of_state(&world.state).iter().find(|usage| usage.is_warning()), None);
+        let record = Command::Record;
+        fill(world, "max_users", |id| record(RecordCommand::CreatePrincipal(principal("acme", &id))));
+        fill(world, "max_backends", |id| put_upstream(upstream("acme", &id)));
+        fill(world, "join_tokens", |id| Command::CreateJoinToken(token(&id)));
+        let keys = fill(world, "keys_per_principal", |id| {
+            record(RecordCommand::CreateApiKey(key("acme", "dev", &id)))
+        });
+        let grants = |id: String| record(RecordCommand::CreateGrant(grant("acme", &id, "bot", "viewer")));
+        assert_eq!(
+            (keys.subject.as_str(), fill(world, "grants_per_principal", grants).subject.as_str()),
+            ("dev", "bot")
+        );
+        assert_eq!(usage(world, "principal_records").unwrap().used, 10);
+        assert!(usage(world, "policy_history_bytes").unwrap().used > 0);
+    }
+}
+
+#[test]
+fn expired_keys_count_as_long_as_apply_counts_them() {
+    for (level, counted) in [(FEATURE_LEVEL_INTEROP, 2), (FEATURE_LEVEL_GROWTH, 1)] {
+        let mut world = at_level(level);
+        let expiring =
+            ApiKey { expires_at: Some(TimestampMs(world.now_ms + 60_000)), ..key("acme", "dev", "brief") };
+        world.must(Command::Record(RecordCommand::CreateApiKey(expiring)));
+        world.now_ms += 120_000;
+        world.tick();
+        assert_eq!(usage(&world, "keys_per_principal").unwrap().used, counted);
+    }
+}
+
+#[test]
+fn rate_quotas_count_the_current_period_and_the_last_minute() {
+    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    set_quotas(&mut world, |quotas| {
+        (quotas.max_requests_per_minute, quotas.max_tokens_per_day) =
+            (Quota::AtMost(100), Quota::AtMost(1_000));
+    });
+    let now = world.state.log_time.0;
+    for (limit, start, length, posted) in [
+        (LimitId::QuotaRequests, now - 120_000, 60_000, 99),
+        (LimitId::QuotaRequests, now - 60_000, 60_000, 85),
+        (LimitId::QuotaRequests, now, 60_000, 3),
+        (LimitId::QuotaTokens, now - 86_400_000, 86_400_000, 999),
+        (LimitId::QuotaTokens, now, 86_400_000, 500),
+    ] {
+        let key =
+            AccountKey { tenant: tenant_id("acme"), limit, subject: "".into(), start: TimestampMs(start) };
+        world
+            .state
+            .ledger
+            .accounts
+            .insert(key, Account { posted, ..Account::new(TimestampMs(start + length)) });
+    }
+    let percent = |bound| usage(&world, bound).unwrap().percent();
+    assert_eq!((percent("max_requests_per_minute"), percent("max_tokens_per_day")), (85, 50));
+}
