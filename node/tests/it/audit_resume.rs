@@ -14,7 +14,7 @@ async fn add_events(cluster: &Cluster, count: usize) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn extended_verification_and_export_resume() {
-    let cluster = Cluster::start_at(13_700, &[], &[]).await;
+    let cluster = Cluster::start_at(16_600, &[], &[]).await;
     let path = |name: &str| cluster.path(name).display().to_string();
     let [keys, note, state, file] = ["keys.json", "first.note", "verify.state", "trail.jsonl"].map(path);
     let number = |value: &Value, name: &str| value[name].as_u64().unwrap();
