@@ -50,7 +50,7 @@ pub(super) fn process<T: Send + 'static>(
     });
     let failed = || Err(AdminError::Internal { detail: "a part of the audit trail was not processed" });
     let results = stream::iter(tasks).buffered(2 * *THREADS);
-    results.map(move |joined| joined.and_then(|inner| inner).unwrap_or_else(|_| failed())).boxed()
+    results.map(move |joined| joined.flatten().unwrap_or_else(|_| failed())).boxed()
 }
 
 fn split(range: RangeInclusive<u64>) -> impl Iterator<Item = RangeInclusive<u64>> + Send {

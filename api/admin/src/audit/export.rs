@@ -118,9 +118,10 @@ async fn resume(
 ) -> Result<ExportPosition, AdminError> {
     let invalid =
         |problem: &str| AdminError::invalid("resume_token", format!("{problem}: export from the start"));
-    let mut members =
-        state.nodes.values().map(|record| &record.value).filter(|node| node.role != NodeRole::Removed);
-    let position = ExportPosition::from_token(token, |key| members.any(|node| node.signing_key == Some(key)));
+    let position = ExportPosition::from_token(token, |key| {
+        let mut nodes = state.nodes.values().map(|record| &record.value);
+        nodes.any(|node| node.role != NodeRole::Removed && node.signing_key == Some(key))
+    });
     let position = position.ok_or_else(|| invalid("is not signed by a current member"))?;
     if position.statement.tenant != tenant_name(trail) {
         return Err(invalid("is that of another tenant's export"));

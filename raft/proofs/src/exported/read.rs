@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::io::{BufRead, Read as _, Seek, SeekFrom};
 use std::num::NonZero;
+use std::ops::Range;
 use std::thread::{self, JoinHandle};
 
 use serde::{Deserialize, Serialize};
@@ -137,7 +138,7 @@ impl<R: BufRead + Seek> Reader<R> {
             return Ok(false);
         }
         self.parsing.push_back(thread::Builder::new().spawn(move || {
-            let line = |range| bytes.get(range).unwrap_or_default();
+            let line = |range: Range<usize>| bytes.get(range).unwrap_or_default();
             lines.into_iter().map(|(end, range)| (end, item::parse(line(range), end.line))).collect()
         })?);
         Ok(true)
