@@ -15,6 +15,7 @@
 
 mod archive;
 mod audit;
+mod audit_resume;
 mod backup;
 mod backup_copy;
 mod backup_tamper;
@@ -26,6 +27,7 @@ mod budget_recall;
 mod budget_refusals;
 mod budgets;
 mod call_digests;
+mod capacity;
 mod certificates;
 mod cluster;
 mod command_line;

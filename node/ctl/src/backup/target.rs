@@ -105,13 +105,17 @@ impl Target {
         self.place.free_bytes()
     }
 
-    /// Returns the addresses of segments that need not be sent again.
+    /// Returns the addresses of segments that need not be sent again. Segments of earlier backups are not opened, so
+    /// that a backup does not slow down with history.
     pub(super) fn present(&self, files: &[StoredFile]) -> anyhow::Result<BTreeSet<Digest>> {
-        if self.place.is_remote() {
-            return Ok(self.segments().addresses()?.into_iter().collect());
+        let mut present: BTreeSet<Digest> = self.segments().addresses()?.into_iter().collect();
+        let unconfirmed = self.place.unconfirmed_segments()?;
+        for file in files.iter().filter(|file| unconfirmed.contains(&file.address.to_string())) {
+            if !file.exists(self.segments()) {
+                present.remove(&file.address);
+            }
         }
-        let here = files.iter().filter(|file| file.exists(self.segments()));
-        Ok(here.map(|file| file.address).collect())
+        Ok(present)
     }
 
     /// Writes the manifest, which completes a backup. Everything that it names must be stored and synced. Errors: the
@@ -174,13 +178,10 @@ impl Target {
 
     /// Returns the files that an interrupted transfer left behind.
     pub fn leftovers(&self) -> anyhow::Result<Vec<String>> {
-        let (good, bad) = self.manifests()?;
-        let named: BTreeSet<String> = good
-            .iter()
-            .map(|found| found.manifest.name())
-            .chain(bad.into_iter().map(|(name, _)| name))
-            .map(|name| image_address(&name).to_string())
-            .collect();
+        // Manifests are not read: each one lists every segment, and an unreadable one keeps its image too.
+        let manifests = self.place.names(Part::Manifests)?;
+        let backups = manifests.iter().filter_map(|file| file.strip_suffix(EXTENSION));
+        let named: BTreeSet<String> = backups.map(|name| image_address(name).to_string()).collect();
         let images = self.place.names(Part::Images)?.into_iter().filter(|file| !named.contains(file));
         let parts = self.place.names(Part::Segments)?.into_iter().filter(|file| file.ends_with(".part"));
         let images = images.map(|file| format!("{}/{file}", Part::Images.name()));

@@ -31,6 +31,7 @@ mod cost_retention;
 mod credentials;
 mod fuzz_conditions;
 mod fuzz_kit;
+mod hash;
 mod interop;
 mod layering;
 mod ledger;
