@@ -48,6 +48,8 @@ use crate::recover::Recovered;
 const TICK: Duration = Duration::from_secs(1);
 /// How often the node reports up to when all its calls are settled.
 const SETTLED_INTERVAL: Duration = Duration::from_secs(10);
+/// A jump of log time after which that is reported at once, because accounts are forgotten only when it is.
+const SETTLED_JUMP_MS: u64 = 3_600_000;
 
 pub(crate) struct Batcher {
     parts: Parts,
@@ -63,6 +65,8 @@ pub(crate) struct Batcher {
     ticking: bool,
     /// When the node last reported up to when its calls are settled.
     settled_reported_at: Instant,
+    /// The log time of that report.
+    settled_log_time: TimestampMs,
     looked_ahead_at: Instant,
 }
 
@@ -77,6 +81,7 @@ pub(crate) async fn run(
 ) -> Result<(), String> {
     let now = Instant::now();
     let batcher = Batcher {
+        settled_log_time: parts.cluster.state().log_time,
         parts,
         metrics,
         local_allowances,
@@ -268,11 +273,12 @@ impl Batcher {
 
     /// Reports up to when all calls are settled, if there are limits that count them.
     fn report_settled(&mut self) {
-        if self.settled_reported_at.elapsed() < SETTLED_INTERVAL {
+        let state = self.parts.cluster.state();
+        let has_jumped = state.log_time.since_ms(self.settled_log_time) >= SETTLED_JUMP_MS;
+        if self.settled_reported_at.elapsed() < SETTLED_INTERVAL && !has_jumped {
             return;
         }
-        self.settled_reported_at = Instant::now();
-        let state = self.parts.cluster.state();
+        (self.settled_reported_at, self.settled_log_time) = (Instant::now(), state.log_time);
         if !state.ledger.accounts.is_empty() {
             self.queue(Item::unhurried(Record::SettledThrough(
                 self.local_allowances.settled_through(state.log_time),
