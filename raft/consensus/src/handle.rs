@@ -94,7 +94,8 @@ impl Handle {
         &self.shared.stability
     }
 
-    pub(crate) fn now_ms(&self) -> u64 {
+    /// Returns the time on this node's wall clock. Units: milliseconds since the Unix epoch.
+    pub fn now_ms(&self) -> u64 {
         self.shared.options.clock.now_ms()
     }
 

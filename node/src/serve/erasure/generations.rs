@@ -100,7 +100,7 @@ pub(super) fn is_first_generation_pending(state: &State) -> bool {
 }
 
 /// Does the next pending step. Returns false if there is none.
-async fn next_step(handle: &Handle, keys: &PersonalKeys) -> anyhow::Result<bool> {
+pub async fn next_step(handle: &Handle, keys: &PersonalKeys) -> anyhow::Result<bool> {
     let state = handle.state();
     if !is_sealing(&state) || !state.is_member(handle.node()) {
         return Ok(false);

@@ -15,7 +15,7 @@ mod store;
 
 use std::sync::Arc;
 
-pub use generations::first_generation;
+pub use generations::{first_generation, next_step};
 pub use keys::PersonalKeys;
 pub use peers::GenerationService;
 pub use store::{GenerationStore, keep_plain_generation, plain_generations};

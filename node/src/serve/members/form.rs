@@ -107,7 +107,7 @@ pub async fn form(
     let principal = PrincipalId::new(administrator)?;
     let key_hash_key = Secret32(HostEntropy.bytes());
     let (administrator_key, text) = new_key(&key_hash_key, &principal, "first administrator");
-    let now = TimestampMs(HostClock.now_ms());
+    let now = TimestampMs(handle.now_ms());
     let cluster_id = Digest(HostEntropy.bytes());
     let first = FormCluster {
         cluster_id,
@@ -130,7 +130,7 @@ pub async fn form(
         key_hash_key,
         session_key: Secret32(HostEntropy.bytes()),
     };
-    let entry = socket_entry(&principal, Command::FormCluster(first));
+    let entry = Entry { observed_at: now, ..socket_entry(&principal, Command::FormCluster(first)) };
     let committed = handle.form(entry, Instant::now() + PROPOSE_TIMEOUT).await?;
     committed.outcome.map_err(|rejection| anyhow::anyhow!("{rejection} ({})", rejection.code()))?;
     Ok((text, cluster_id))

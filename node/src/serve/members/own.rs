@@ -15,5 +15,6 @@ pub fn node_entry(node: NodeId, command: Command) -> Entry {
 
 /// Proposes a command on behalf of this node itself.
 pub async fn propose_own(handle: &Handle, command: Command, within: Duration) -> anyhow::Result<Committed> {
-    Ok(handle.propose(node_entry(handle.node(), command), Instant::now() + within).await?)
+    let entry = Entry::of_node(handle.node(), TimestampMs(handle.now_ms()), command);
+    Ok(handle.propose(entry, Instant::now() + within).await?)
 }

@@ -29,38 +29,40 @@ const PROPOSE_TIMEOUT: Duration = Duration::from_secs(10);
 pub async fn run(handle: Handle, enforcer: Arc<Enforcer>) {
     loop {
         sleep(CHECK_INTERVAL).await;
-        let state = handle.state();
-        let Some(job) = assigned_job(&state, handle.node()).filter(|job| is_time(&state, job)) else {
-            continue;
-        };
-        if enforcer.is_disk_low() {
-            continue;
+        if !enforcer.is_disk_low() {
+            run_if_due(&handle).await;
         }
-        let looked = drop_due_payloads(&handle, job.assigned_at).await;
-        let (attempts, last_error) = match &looked {
-            Ok(payloads) => {
-                tracing::info!(payloads, "retention: all payloads past their retention time were dropped");
-                (0, String::new())
-            }
-            Err(error) => {
-                tracing::warn!(code = "RETENTION_FAILED", %error, "retention: not all segments could be checked");
-                (job.attempts.saturating_add(1), shorten(error))
-            }
-        };
-        let progress = JobProgress {
-            job: JobId::Retention,
-            fence: job.assigned_at,
-            cursor: handle.state().chain.index,
-            attempts,
-            last_error,
-        };
-        match propose_own(&handle, Command::AdvanceJob(progress), PROPOSE_TIMEOUT).await {
-            Ok(committed) if committed.outcome.is_ok() => {}
-            Ok(committed) => {
-                tracing::info!(refused = ?committed.outcome, "retention: another node owns this job now")
-            }
-            Err(error) => tracing::info!(%error, "retention: the result is not in the log yet"),
+    }
+}
+
+/// Runs the job once, if this node owns it and it is due.
+pub async fn run_if_due(handle: &Handle) {
+    let state = handle.state();
+    let Some(job) = assigned_job(&state, handle.node()).filter(|job| is_time(&state, job)) else { return };
+    let looked = drop_due_payloads(handle, job.assigned_at).await;
+    let (attempts, last_error) = match &looked {
+        Ok(payloads) => {
+            tracing::info!(payloads, "retention: all payloads past their retention time were dropped");
+            (0, String::new())
         }
+        Err(error) => {
+            tracing::warn!(code = "RETENTION_FAILED", %error, "retention: not all segments could be checked");
+            (job.attempts.saturating_add(1), shorten(error))
+        }
+    };
+    let progress = JobProgress {
+        job: JobId::Retention,
+        fence: job.assigned_at,
+        cursor: handle.state().chain.index,
+        attempts,
+        last_error,
+    };
+    match propose_own(handle, Command::AdvanceJob(progress), PROPOSE_TIMEOUT).await {
+        Ok(committed) if committed.outcome.is_ok() => {}
+        Ok(committed) => {
+            tracing::info!(refused = ?committed.outcome, "retention: another node owns this job now")
+        }
+        Err(error) => tracing::info!(%error, "retention: the result is not in the log yet"),
     }
 }
 
