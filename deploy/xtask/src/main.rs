@@ -48,7 +48,7 @@ enum Task {
     Test(suite::TestArgs),
     /// Runs one benchmark in release mode, or lists them.
     Bench(bench::BenchArgs),
-    /// Runs the simulation's fuzzer with new seeds each time.
+    /// Runs the simulation's fuzzer with new seeds each time, or another long test.
     Soak(soak::SoakArgs),
     /// Finds or installs the programs that tests use as peers, and lists them.
     Peers,

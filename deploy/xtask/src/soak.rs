@@ -63,7 +63,11 @@ pub struct SoakArgs {
     /// each target for that many seconds.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = POLICY_SECONDS)]
     policy: Option<u64>,
-    /// Passed on to the fuzzer unchanged, for instance `--jobs N`.
+    /// Runs a simulated company for that many years, and fails on a refusal or on state that grows with time. Its
+    /// other flags, such as `--people N` and `--output json`, come last; `-- --help` lists them.
+    #[arg(long, conflicts_with_all = ["minutes", "faults", "mutants", "membership", "join", "policy"])]
+    years: Option<u64>,
+    /// Passed on to the fuzzer or the company unchanged, for instance `--jobs N`.
     #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
     args: Vec<String>,
 }
@@ -78,6 +82,9 @@ pub fn soak(args: &SoakArgs) -> Result<ExitCode> {
     }
     if let Some(seconds) = args.policy {
         return policy(seconds);
+    }
+    if let Some(years) = args.years {
+        return company(years, args);
     }
     if !args.faults {
         return fuzz(args);
@@ -107,6 +114,15 @@ fn policy(seconds: u64) -> Result<ExitCode> {
         .args(["test", "--workspace", "--test", "it", "--", "::fuzz_", "--show-output"])
         .env("ONLY1MCP_FUZZ_SECONDS", seconds.to_string())
         .env("ONLY1MCP_FUZZ_FROM", new_seed(10_000_000))
+        .status()?;
+    Ok(run::code_of(status))
+}
+
+fn company(years: u64, args: &SoakArgs) -> Result<ExitCode> {
+    let status = Cmd::new(workspace::cargo())
+        .args(["run", "--package", "only1mcp-company", "--bin", "soak", "--profile"])
+        .args([if args.debug { "dev" } else { "release" }, "--", "--years", &years.to_string()])
+        .args(&args.args)
         .status()?;
     Ok(run::code_of(status))
 }
@@ -161,4 +177,26 @@ fn write_result(summary: &Path, args: &SoakArgs, commit: &str, passed: bool) -> 
     std::fs::write(&path, result).with_context(|| format!("cannot write {}", path.display()))?;
     run::say(&format!("written to {}", path.display()));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Cli {
+        #[command(flatten)]
+        soak: SoakArgs,
+    }
+
+    #[test]
+    fn years_passes_other_flags_on_and_excludes_other_runs() {
+        let parse = |line: &str| Cli::try_parse_from(line.split(' ')).map(|cli| cli.soak);
+        let args = parse("soak --years 7 --people 50 --output json").unwrap();
+        assert_eq!((args.years, args.args.join(" ").as_str()), (Some(7), "--people 50 --output json"));
+        assert!(parse("soak --years 7 --faults").is_err());
+        assert_eq!(parse("soak --minutes 1 --jobs 2").unwrap().years, None);
+    }
 }

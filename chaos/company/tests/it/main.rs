@@ -1,0 +1,5 @@
+//! Short runs of the simulated company.
+
+#![allow(clippy::unwrap_used, clippy::indexing_slicing, reason = "tests may fail loudly")]
+
+mod soak;

@@ -1,0 +1,101 @@
+//! Benchmark of a long history: what ten times as many past calls cost in disk, memory, restart, join, queries,
+//! verification and backups.
+//!
+//! `cargo xtask bench history [--calls N,N]`. Each size gets a data directory that `only1mcp-company` fills through
+//! `apply`, at the same number of calls a day. The real binary then serves it, and is measured through `ctl`.
+
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::disallowed_types,
+    dead_code,
+    unused_imports,
+    reason = "a benchmark may fail loudly, measures real time, and shares more than it needs"
+)]
+
+#[path = "../common/mod.rs"]
+mod common;
+mod figures;
+mod measure;
+mod server;
+
+use std::path::PathBuf;
+
+use common::{Args, cpu, pick_ports, temp_dir};
+use figures::Figures;
+use only1mcp_company::{Site, Workload, fill};
+
+/// The smallest history has this many days, so that its monthly report covers as much as the others'.
+const MONTH_DAYS: usize = 30;
+const CALLS_PER_SESSION: usize = 25;
+
+fn main() {
+    let args = Args::parse(
+        "bench history: disk, memory, restart, join, queries, verification and backups by the length of the history",
+        &[
+            ("--calls", "N,N", "the numbers of past calls (1000000,10000000)"),
+            ("--people", "N", "the company's head count (5000)"),
+            ("--upstreams", "N", "its upstreams (500)"),
+            (
+                "--program",
+                "FILE",
+                "measure this build of only1mcp; it must support this build's feature level",
+            ),
+        ],
+    );
+    let quick = args.measured.as_secs() == 0;
+    let numbers = |flag: &str, usual: &str, small: &str| -> Vec<usize> {
+        let text = args.own.get(flag).map_or(if quick { small } else { usual }, String::as_str);
+        let number = |word: &str| word.parse().ok().filter(|number| *number > 0);
+        text.split(',').map(number).collect::<Option<_>>().unwrap_or_else(|| {
+            eprintln!("error: {flag} takes whole numbers above 0, not `{text}`");
+            std::process::exit(2)
+        })
+    };
+    let mut sizes = numbers("--calls", "1000000,10000000", "3000,30000");
+    sizes.sort_unstable();
+    let workload = Workload {
+        people: numbers("--people", "5000", "50")[0],
+        upstreams: numbers("--upstreams", "500", "20")[0],
+        sessions_per_day: sizes[0].div_ceil(MONTH_DAYS * CALLS_PER_SESSION),
+        calls_per_session: CALLS_PER_SESSION,
+    };
+    let program =
+        PathBuf::from(args.own.get("--program").map_or(env!("CARGO_BIN_EXE_only1mcp"), String::as_str));
+    let all: Vec<Figures> = sizes
+        .iter()
+        .map(|calls| run(&program, workload, (calls * MONTH_DAYS).div_ceil(sizes[0]) as u64))
+        .collect();
+    println!(
+        "{} people, {} upstreams, {} calls a day; one node, files in the page cache\n",
+        workload.people,
+        workload.upstreams,
+        workload.sessions_per_day * CALLS_PER_SESSION
+    );
+    figures::print(&all);
+}
+
+fn run(program: &std::path::Path, workload: Workload, days: u64) -> Figures {
+    let directory = temp_dir();
+    let site = Site::create(directory.path(), pick_ports(2 * Site::NODE_PORTS)).unwrap();
+    let (began, own_cpu) = (std::time::Instant::now(), || cpu(&[std::process::id()]));
+    let mut cpu_before = own_cpu();
+    let mut progress = |day: u64| {
+        if day == 0 {
+            cpu_before = own_cpu();
+        }
+        if day.is_multiple_of(10) {
+            eprintln!("[{:>5} s] filled {day} of {days} days", began.elapsed().as_secs());
+        }
+    };
+    let filled = fill(&site, workload, days, &mut progress).unwrap_or_else(|error| panic!("{error:#}"));
+    let mut figures = Figures::default();
+    figures.add("days", "", Ok(days as f64));
+    figures.add("calls", "", Ok(filled.calls as f64));
+    figures.add("events", "", Ok(filled.events as f64));
+    let cpu_us = (own_cpu() - cpu_before).as_secs_f64() * 1e6;
+    figures.add("fill: CPU time a call, µs", "no higher than before", Ok(cpu_us / filled.calls as f64));
+    measure::all(program, &site, &filled, &mut figures);
+    figures
+}

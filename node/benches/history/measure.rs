@@ -1,0 +1,128 @@
+//! The measurements on one filled data directory.
+
+use std::path::Path;
+use std::time::Instant;
+
+use only1mcp_company::{DAY_MS, Filled, HOUR_MS, RARE_PERSON, Site, TENANT};
+use only1mcp_keys::KeyFile;
+use serde_json::Value;
+
+use crate::MONTH_DAYS;
+use crate::common::{cpu, memory_mib};
+use crate::figures::Figures;
+use crate::server::Server;
+
+const FLAT: &str = "ratio at most 1.5";
+const MIB: f64 = 1_048_576.0;
+
+pub fn all(program: &Path, site: &Site, filled: &Filled, figures: &mut Figures) {
+    let start = |number| Server::start(program, site, number, &filled.operator_key);
+    // The first start catches up from the end of the history to now, and is not a usual restart.
+    let first = start(1).unwrap();
+    first.ctl("cluster status").unwrap();
+    drop(first);
+    disk(&site.root().join("node-1"), filled, figures);
+
+    let began = Instant::now();
+    let server = start(1).unwrap();
+    figures.add("restart, s", FLAT, Ok(began.elapsed().as_secs_f64()));
+    figures.add("  CPU time, s", "", Ok(cpu(&[server.pid()]).as_secs_f64()));
+    let memory = || memory_mib(server.pid()).ok_or_else(|| "the node ended".to_owned());
+    figures.add("memory after the restart, MiB", FLAT, memory());
+    reads(&server, filled, figures);
+    backups(&server, site, figures);
+    figures.add("memory after reads and backups, MiB", FLAT, memory());
+
+    site.add_node(2).unwrap();
+    let token = server.ctl("cluster join-token").unwrap();
+    let token_file = site.root().join("node-2.token");
+    std::fs::write(token_file, token["token"].as_str().unwrap()).unwrap();
+    let segments = server.metric("only1mcp_audit_segments").unwrap();
+    let began = Instant::now();
+    let joined = start(2);
+    let seconds = || began.elapsed().as_secs_f64();
+    figures.add("join until ready, s", FLAT, joined.as_ref().map(|_| seconds()).map_err(String::clone));
+    let has_all = |joiner: &Server<'_>| {
+        joiner.metric("only1mcp_audit_segments") >= Some(segments)
+            && joiner.metric("only1mcp_audit_segments_lacking") == Some(0.0)
+    };
+    let copied =
+        joined.and_then(|mut joiner| joiner.wait_until("it has all segments", has_all).map(|()| seconds()));
+    figures.add("join until all segments are copied, s", "", copied);
+}
+
+fn disk(directory: &Path, filled: &Filled, figures: &mut Figures) {
+    let (all, segments) = (bytes_in(directory), bytes_in(&directory.join("segments")));
+    figures.add("disk, bytes a call", "at most 500", Ok(all / filled.calls as f64));
+    figures.add("  in segments, bytes a call", "", Ok(segments / filled.calls as f64));
+    figures.add("  rows, log and journal, MiB", "", Ok((all - segments) / MIB));
+}
+
+fn reads(server: &Server<'_>, filled: &Filled, figures: &mut Figures) {
+    let month = format!("{}..{}", date(filled.end.0 - MONTH_DAYS as u64 * DAY_MS), date(filled.end.0));
+    let report = format!("cost report --tenant {TENANT} --by principal --period {month}");
+    let _ = timed(server, figures, ("monthly cost report, s", FLAT), &report);
+
+    let query = format!("audit query --tenant {TENANT}");
+    let rare = format!("{query} --principal {RARE_PERSON}");
+    let found = timed(server, figures, ("a rare person's events, s", "under 1"), &rare);
+    figures.add("  events found", "", found.map(|(events, _)| count(&events)));
+    let (from, to) = (time(filled.first_hour.0), time(filled.first_hour.0 + HOUR_MS));
+    let hour = format!("{query} --from {from} --to {to}");
+    let found = timed(server, figures, ("a page of the oldest hour, s", ""), &hour);
+    figures.add("  events found", "", found.map(|(events, _)| count(&events)));
+
+    let verified = timed(server, figures, ("verification, s", ""), "audit verify");
+    let rate = verified.map(|(_, seconds)| filled.events as f64 / seconds);
+    figures.add("  events a second", "at least 500000", rate);
+}
+
+fn backups(server: &Server<'_>, site: &Site, figures: &mut Figures) {
+    KeyFile::create(&site.root().join("backup.keys")).unwrap();
+    std::fs::write(site.root().join("backup-keys.yaml"), "keys: { file: backup.keys }").unwrap();
+    let (place, mut before) = (site.root().join("backups"), 0.0);
+    for name in ["first backup, s", "second backup, s"] {
+        let made = timed(server, figures, (name, ""), "backup create --to backups --keys backup-keys.yaml");
+        let after = bytes_in(&place);
+        figures.add("  written, MiB", "", made.map(|_| (after - before) / MIB));
+        before = after;
+    }
+    // The join needs as much space again.
+    let _ = std::fs::remove_dir_all(place);
+}
+
+/// Runs a `ctl` command, and adds its elapsed time and the node's CPU time. Returns its output and elapsed seconds.
+fn timed(
+    server: &Server<'_>,
+    figures: &mut Figures,
+    (name, goal): (&str, &'static str),
+    line: &str,
+) -> Result<(Value, f64), String> {
+    let (began, cpu_before) = (Instant::now(), cpu(&[server.pid()]));
+    let output = server.ctl(line);
+    let (seconds, worked) = (began.elapsed().as_secs_f64(), cpu(&[server.pid()]).saturating_sub(cpu_before));
+    let if_done = |value: f64| output.as_ref().map(|_| value).map_err(String::clone);
+    figures.add(name, goal, if_done(seconds));
+    figures.add("  the node's CPU time, s", "", if_done(worked.as_secs_f64()));
+    output.map(|output| (output, seconds))
+}
+
+fn count(events: &Value) -> f64 {
+    events.as_array().map_or(0, Vec::len) as f64
+}
+
+fn time(ms: u64) -> String {
+    jiff::Timestamp::from_millisecond(i64::try_from(ms).unwrap()).unwrap().to_string()
+}
+
+fn date(ms: u64) -> String {
+    time(ms).split('T').next().unwrap().to_owned()
+}
+
+/// Returns the disk space that the files in a directory take. Preallocated space counts, and holes do not.
+fn bytes_in(path: &Path) -> f64 {
+    use std::os::unix::fs::MetadataExt as _;
+    let Ok(metadata) = std::fs::symlink_metadata(path) else { return 0.0 };
+    let entries = std::fs::read_dir(path).into_iter().flatten().flatten();
+    metadata.blocks() as f64 * 512.0 + entries.map(|entry| bytes_in(&entry.path())).sum::<f64>()
+}

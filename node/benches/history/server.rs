@@ -1,0 +1,102 @@
+//! A process of `only1mcp serve`, and `ctl` commands against it.
+
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use only1mcp_company::Site;
+use only1mcp_node::config::NodeConfig;
+use serde_json::Value;
+
+use crate::common::Guard;
+
+/// The longest that a step may take.
+const STEP_SECONDS: u64 = 3_600;
+
+pub struct Server<'a> {
+    program: &'a Path,
+    site: &'a Site,
+    key: &'a str,
+    config: NodeConfig,
+    log: PathBuf,
+    process: Guard,
+}
+
+impl<'a> Server<'a> {
+    /// Starts a node of the site, and returns when it is ready.
+    pub fn start(program: &'a Path, site: &'a Site, number: u16, key: &'a str) -> Result<Self, String> {
+        let file = site.config_file(number);
+        let log = file.with_extension("log");
+        let output = std::fs::File::create(&log).unwrap();
+        let process = Guard::start(
+            Command::new(program)
+                .args(["serve", "--config"])
+                .arg(&file)
+                .stdin(Stdio::null())
+                .stdout(output.try_clone().unwrap())
+                .stderr(output),
+        );
+        let mut server = Self { program, site, key, config: NodeConfig::read(&file).unwrap(), log, process };
+        server.wait_until("it is ready", |server| server.get("/health/ready").is_some())?;
+        Ok(server)
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.process.pid()
+    }
+
+    pub fn wait_until(&mut self, what: &str, done: impl Fn(&Self) -> bool) -> Result<(), String> {
+        let began = Instant::now();
+        while !done(self) {
+            if self.process.ended() || began.elapsed().as_secs() > STEP_SECONDS {
+                let log = std::fs::read_to_string(&self.log).unwrap_or_default();
+                let last = log.lines().last().unwrap_or_default();
+                return Err(format!("{} ended or timed out before {what}: {last}", self.config.name));
+            }
+            std::thread::sleep(Duration::from_millis(25));
+        }
+        Ok(())
+    }
+
+    /// Returns the response from the HTTP port if its status is 200.
+    fn get(&self, path: &str) -> Option<String> {
+        let address = self.config.http_address();
+        let mut stream = TcpStream::connect(&address).ok()?;
+        stream.set_read_timeout(Some(Duration::from_secs(10))).ok()?;
+        let request =
+            format!("GET {path} HTTP/1.0\r\nhost: {address}\r\nauthorization: Bearer {}\r\n\r\n", self.key);
+        stream.write_all(request.as_bytes()).ok()?;
+        let mut response = String::new();
+        stream.read_to_string(&mut response).ok()?;
+        (response.split(' ').nth(1) == Some("200")).then_some(response)
+    }
+
+    /// Returns the value of a metric without labels.
+    pub fn metric(&self, name: &str) -> Option<f64> {
+        self.get("/metrics")?
+            .lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())
+    }
+
+    /// Runs a `ctl` command in the site's directory, and returns its JSON output.
+    pub fn ctl(&self, line: &str) -> Result<Value, String> {
+        let output = Command::new(self.program)
+            .arg("ctl")
+            .args(line.split(' '))
+            .args(["--output", "json", "--timeout", &format!("{STEP_SECONDS}s")])
+            .env("ONLY1MCP_ENDPOINT", format!("https://{}", self.config.admin_address()))
+            .env("ONLY1MCP_CA", self.site.ca_file())
+            .env("ONLY1MCP_KEY", self.key)
+            .current_dir(self.site.root())
+            .stdin(Stdio::null())
+            .output()
+            .unwrap();
+        let failure = |why: &dyn std::fmt::Display| format!("ctl {line}: {why}");
+        if !output.status.success() {
+            return Err(failure(&String::from_utf8_lossy(&output.stderr).trim()));
+        }
+        serde_json::from_slice(&output.stdout).map_err(|error| failure(&error))
+    }
+}
