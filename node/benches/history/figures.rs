@@ -1,6 +1,6 @@
 //! The figures of each size, and the table that compares them. Goals are printed and not judged.
 
-use crate::common::Table;
+use super::common::Table;
 
 struct Figure {
     name: String,
@@ -17,6 +17,10 @@ impl Figures {
     pub fn add(&mut self, name: &str, goal: &'static str, value: Result<f64, String>) {
         eprintln!("{name}: {}", value.as_ref().map_or_else(String::clone, |value| number(*value)));
         self.0.push(Figure { name: name.to_owned(), goal, value });
+    }
+
+    pub fn values(&self) -> impl Iterator<Item = (&str, &Result<f64, String>)> {
+        self.0.iter().map(|figure| (figure.name.as_str(), &figure.value))
     }
 }
 
@@ -41,7 +45,7 @@ pub fn print(sizes: &[Figures]) {
     }
     table.print();
     for (column, size) in columns.iter().zip(sizes) {
-        let mut failures: Vec<_> = size.0.iter().filter_map(|figure| figure.value.as_ref().err()).collect();
+        let mut failures: Vec<_> = size.values().filter_map(|(_, value)| value.as_ref().err()).collect();
         failures.dedup();
         failures.iter().for_each(|failure| println!("\n{column}: {failure}"));
     }

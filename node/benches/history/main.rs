@@ -22,12 +22,11 @@ mod server;
 
 use std::path::PathBuf;
 
-use common::{Args, cpu, pick_ports, temp_dir};
+use common::Args;
 use figures::Figures;
-use only1mcp_company::{Site, Workload, fill};
+use measure::{MONTH_DAYS, run};
+use only1mcp_company::Workload;
 
-/// The smallest history has this many days, so that its monthly report covers as much as the others'.
-const MONTH_DAYS: usize = 30;
 const CALLS_PER_SESSION: usize = 25;
 
 fn main() {
@@ -74,28 +73,4 @@ fn main() {
         workload.sessions_per_day * CALLS_PER_SESSION
     );
     figures::print(&all);
-}
-
-fn run(program: &std::path::Path, workload: Workload, days: u64) -> Figures {
-    let directory = temp_dir();
-    let site = Site::create(directory.path(), pick_ports(2 * Site::NODE_PORTS)).unwrap();
-    let (began, own_cpu) = (std::time::Instant::now(), || cpu(&[std::process::id()]));
-    let mut cpu_before = own_cpu();
-    let mut progress = |day: u64| {
-        if day == 0 {
-            cpu_before = own_cpu();
-        }
-        if day.is_multiple_of(10) {
-            eprintln!("[{:>5} s] filled {day} of {days} days", began.elapsed().as_secs());
-        }
-    };
-    let filled = fill(&site, workload, days, &mut progress).unwrap_or_else(|error| panic!("{error:#}"));
-    let mut figures = Figures::default();
-    figures.add("days", "", Ok(days as f64));
-    figures.add("calls", "", Ok(filled.calls as f64));
-    figures.add("events", "", Ok(filled.events as f64));
-    let cpu_us = (own_cpu() - cpu_before).as_secs_f64() * 1e6;
-    figures.add("fill: CPU time a call, µs", "no higher than before", Ok(cpu_us / filled.calls as f64));
-    measure::all(program, &site, &filled, &mut figures);
-    figures
 }

@@ -1,21 +1,47 @@
-//! The measurements on one filled data directory.
+//! Fills one data directory and measures the binary on it.
 
 use std::path::Path;
 use std::time::Instant;
 
-use only1mcp_company::{DAY_MS, Filled, HOUR_MS, RARE_PERSON, Site, TENANT};
+use only1mcp_company::{DAY_MS, Filled, HOUR_MS, RARE_PERSON, Site, TENANT, Workload, fill};
 use only1mcp_keys::KeyFile;
 use serde_json::Value;
 
-use crate::MONTH_DAYS;
-use crate::common::{cpu, memory_mib};
-use crate::figures::Figures;
-use crate::server::Server;
+use super::common::{cpu, memory_mib, pick_ports, temp_dir};
+use super::figures::Figures;
+use super::server::Server;
 
+/// The smallest history has this many days, so that its monthly report covers as much as the others'.
+pub const MONTH_DAYS: usize = 30;
 const FLAT: &str = "ratio at most 1.5";
 const MIB: f64 = 1_048_576.0;
 
-pub fn all(program: &Path, site: &Site, filled: &Filled, figures: &mut Figures) {
+/// Fills a directory with `days` of history, and measures `program` on it.
+pub fn run(program: &Path, workload: Workload, days: u64) -> Figures {
+    let directory = temp_dir();
+    let site = Site::create(directory.path(), pick_ports(2 * Site::NODE_PORTS)).unwrap();
+    let (began, own_cpu) = (Instant::now(), || cpu(&[std::process::id()]));
+    let mut cpu_before = own_cpu();
+    let mut progress = |day: u64| {
+        if day == 0 {
+            cpu_before = own_cpu();
+        }
+        if day.is_multiple_of(10) {
+            eprintln!("[{:>5} s] filled {day} of {days} days", began.elapsed().as_secs());
+        }
+    };
+    let filled = fill(&site, workload, days, &mut progress).unwrap_or_else(|error| panic!("{error:#}"));
+    let mut figures = Figures::default();
+    figures.add("days", "", Ok(days as f64));
+    figures.add("calls", "", Ok(filled.calls as f64));
+    figures.add("events", "", Ok(filled.events as f64));
+    let cpu_us = (own_cpu() - cpu_before).as_secs_f64() * 1e6;
+    figures.add("fill: CPU time a call, µs", "no higher than before", Ok(cpu_us / filled.calls as f64));
+    serve(program, &site, &filled, &mut figures);
+    figures
+}
+
+fn serve(program: &Path, site: &Site, filled: &Filled, figures: &mut Figures) {
     let start = |number| Server::start(program, site, number, &filled.operator_key);
     // The first start catches up from the end of the history to now, and is not a usual restart.
     let first = start(1).unwrap();

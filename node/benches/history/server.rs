@@ -10,7 +10,7 @@ use only1mcp_company::Site;
 use only1mcp_node::config::NodeConfig;
 use serde_json::Value;
 
-use crate::common::Guard;
+use super::common::Guard;
 
 /// The longest that a step may take.
 const STEP_SECONDS: u64 = 3_600;
