@@ -14,7 +14,8 @@ const FEATURES: [(&str, &str); 1] = [("decide", "bench-peers")];
 
 /// Benchmarks whose peer is in a package outside the workspace, because of its dependencies. It runs after the
 /// benchmark.
-const PEER_PACKAGES: [(&str, &str); 1] = [("purse", "node/enforcer/benches/beside/limitador/Cargo.toml")];
+const PEER_PACKAGES: [(&str, &str); 1] =
+    [("allowances", "node/enforcer/benches/beside/limitador/Cargo.toml")];
 
 #[derive(Args)]
 pub struct BenchArgs {
@@ -45,7 +46,7 @@ pub fn bench(args: &BenchArgs) -> Result<ExitCode> {
     }
     let mut command = Cmd::new(workspace::cargo())
         .args(["bench", "--package", &target.package, "--bench", &target.name])
-        .env("ONLY1MCP_PEERS", peers::folder()?);
+        .env("ONLY1MCP_PEERS", peers::directory()?);
     if let Some((_, feature)) = FEATURES.iter().find(|(bench, _)| target.name == *bench) {
         command = command.args(["--features", *feature]);
     }

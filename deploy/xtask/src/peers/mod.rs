@@ -1,4 +1,4 @@
-//! Finds the real programs that tests use as peers, or installs them into `.peers/` without root rights.
+//! Finds the real executables that tests use as peers, or installs them into `.peers/` without root rights.
 //!
 //! Tests start a peer by `$ONLY1MCP_PEERS/bin/NAME`. Its version is in `$ONLY1MCP_PEERS/peers.json`. If all peers are
 //! installed already, nothing is done.
@@ -37,15 +37,15 @@ pub struct Peer {
     pub origin: String,
 }
 
-/// The folder that holds the peers.
-pub fn folder() -> Result<PathBuf> {
+/// The directory that holds the peers.
+pub fn directory() -> Result<PathBuf> {
     Ok(workspace::root()?.join(".peers"))
 }
 
 /// Finds or installs every peer.
 /// Errors: the first peer that cannot be installed, with what to do about it.
 pub fn ensure() -> Result<Vec<Peer>> {
-    let kit = kit::Kit::open(folder()?)?;
+    let kit = kit::Kit::open(directory()?)?;
     let found = std::thread::scope(|scope| {
         let threads = [
             scope.spawn(|| node::ensure(&kit).context("peers on Node.js")),
@@ -80,9 +80,9 @@ pub fn ensure() -> Result<Vec<Peer>> {
     Ok(found)
 }
 
-/// Finds or installs the program that the named benchmark compares with, if there is one.
+/// Finds or installs the executable that the named benchmark compares with, if there is one.
 pub fn ensure_for_bench(bench: &str) -> Result<Option<Peer>> {
-    bench_peers::ensure(&kit::Kit::open(folder()?)?, bench)
+    bench_peers::ensure(&kit::Kit::open(directory()?)?, bench)
 }
 
 /// `cargo xtask peers`.
