@@ -24,6 +24,7 @@ use only1mcp_domain::model::{Permission, Provider, Sender, Upstream};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
+use only1mcp_index::{Probe, Span, Step};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -194,6 +195,9 @@ pub trait ClusterPort: Send + Sync + 'static {
         limit: usize,
         reverse: bool,
     ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>>;
+
+    /// Skips the events at the start of `left` that this node's indexes rule out for `probe`.
+    fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step;
 
     /// Finds the first segment at or after `from` from which retention would drop payloads now.
     /// Errors: as `audit_scan`.

@@ -4,6 +4,7 @@
 use only1mcp_domain::State;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, Expired, decode};
 use only1mcp_domain::ids::AuditIndex;
+use only1mcp_index::{Probe, Span};
 
 use crate::ports::JobPort;
 
@@ -28,17 +29,24 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
-    /// Reads towards `head`, until it has `items_max` events.
+    /// Reads towards `head`, until it has `items_max` events. `probe` must cover every event that `wants` accepts.
     pub(crate) async fn read(
         port: &dyn JobPort,
         (after, head): (u64, u64),
         items_max: usize,
+        probe: &Probe,
         wants: impl Fn(&AuditEvent) -> bool,
     ) -> Result<Self, String> {
         let (mut batch, mut bytes) = (Self { after, to: after, items: Vec::new() }, 0);
         let (end, state) = (head.min(after.saturating_add(SPAN_MAX)), port.state());
         while batch.to < end {
-            for sealed in page(port, batch.to, end).await? {
+            let step = port.seek(probe, Span { from: batch.to + 1, to: end }, false);
+            batch.to = if step.left.is_empty() { end } else { step.left.from - 1 };
+            if step.read.is_empty() {
+                tokio::task::yield_now().await;
+                continue;
+            }
+            for sealed in page(port, batch.to, step.read.to).await? {
                 batch.to = sealed.index.0;
                 if let Some(event) = payload(&state, &sealed)?.filter(&wants) {
                     bytes += sealed.bytes.len();
@@ -50,6 +58,11 @@ impl Batch {
             }
         }
         Ok(batch)
+    }
+
+    /// Reads towards `head`, up to the first event that has its payload.
+    pub(crate) async fn read_first(port: &dyn JobPort, range: (u64, u64)) -> Result<Self, String> {
+        Self::read(port, range, 1, &Probe::all(), |_| true).await
     }
 }
 
@@ -78,13 +91,16 @@ fn payload(state: &State, sealed: &ChainedEvent) -> Result<Option<AuditEvent>, S
 
 /// Returns the index of the last event before a log time, at most `head`. Log time never goes back.
 pub(crate) async fn last_before(port: &dyn JobPort, at_ms: u64, head: u64) -> Result<u64, String> {
-    let (mut low, mut high) = (0, head);
+    let step = port.seek(&Probe::all().during(0, at_ms), Span { from: 1, to: head }, true);
+    let (mut low, mut high) = (0, step.left.to);
+    // Where there are indexes, the event is in the range that they name, so no other segment is read.
+    let mut guess = (!step.read.is_empty()).then(|| step.read.from - 1);
     while low < high {
-        let middle = low + (high - low) / 2;
+        let middle = guess.take().unwrap_or(low + (high - low) / 2);
         let mut next = Batch { after: middle, to: middle, items: Vec::new() };
         // Dropped payloads have no time.
         while next.items.is_empty() && next.to < high {
-            next = Batch::read(port, (next.to, high), 1, |_| true).await?;
+            next = Batch::read_first(port, (next.to, high)).await?;
         }
         match next.items.first() {
             Some(item) if item.event.log_time.0 < at_ms => low = next.to,

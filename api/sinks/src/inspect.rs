@@ -51,10 +51,10 @@ pub(crate) async fn lag(link: &Connector) -> Result<Lag, String> {
     let (port, state) = (&*link.shared.port, link.shared.port.state());
     let head = state.chain.index.0;
     let cursor = state.singleton_jobs.get(&link.sink.job()).map_or(head, |job| job.cursor.0);
-    let mut batch = Batch::read(port, (cursor, head), 1, |event| link.wants(event)).await?;
+    let mut batch = link.read_wanted((cursor, head), 1).await?;
     if batch.items.is_empty() {
         // Events beyond one batch were not scanned and may match.
-        batch = Batch::read(port, (batch.to, head), 1, |_| true).await?;
+        batch = Batch::read_first(port, (batch.to, head)).await?;
     }
     let overdue_ms = |at| state.log_time.0.saturating_sub(link.gathered_ms(at));
     Ok(batch

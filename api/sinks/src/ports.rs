@@ -18,6 +18,7 @@ use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::{AuditIndex, NodeId, TenantId};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::time::{TimestampMs, Zones};
+use only1mcp_index::{Probe, Span, Step};
 use only1mcp_proofs::exported::ExportSigned;
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
@@ -40,6 +41,9 @@ pub trait JobPort: Send + Sync + 'static {
     /// Reads at most `limit` events from `from` on, as this node stores them.
     /// Errors: the reason, for this node's log.
     fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, String>;
+
+    /// Skips the events at the start of `left` that this node's indexes rule out for `probe`.
+    fn seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step;
 
     /// Proposes a command of this node.
     /// Errors: it is unknown whether the command was applied.

@@ -153,7 +153,10 @@ impl Worker {
             let (port, range) = (&*self.shared.port, (self.position.0, head.0));
             let read = match &self.target {
                 Target::Budgets(webhook) => {
-                    Batch::read(port, range, 1, |event| budget::wants(webhook, event)).await
+                    Batch::read(port, range, 1, &budget::probe(webhook), |event| {
+                        budget::wants(webhook, event)
+                    })
+                    .await
                 }
                 Target::Sink(link) => link.read(range, self.items_max).await,
             };

@@ -2,6 +2,7 @@
 //! promises.
 
 use only1mcp_domain::ids::AuditIndex;
+use only1mcp_index::{Probe, Span};
 
 use super::replacement::Replacement;
 use super::spending::{self, SPENDERS};
@@ -125,12 +126,24 @@ pub fn is_in_sync(world: &World) -> bool {
     applied.len() == world.members().count() && applied.windows(2).all(|pair| pair.first() == pair.last())
 }
 
-/// Waits until all nodes have found damaged segments by reading them, and fetched them again.
+/// Reads every index of a node, so that it rebuilds damaged ones. Returns whether all are usable.
+fn read_indexes(running: &RunningNode) -> bool {
+    let mut left = Span { from: 1, to: running.handle.state().chain.index.0 };
+    while !left.is_empty() {
+        let step = running.handle.audit_seek(&Probe::any_of([]), left, false);
+        left = if step.read.is_empty() { step.left } else { step.left.after(step.read.to, false) };
+    }
+    running.handle.audit_segments_unindexed() == 0
+}
+
+/// Waits until all nodes have found damaged segments and indexes by reading them, and have replaced them.
 fn repair_segments(world: &mut World) -> bool {
     if !locked(&world.shared.oracle).faults.contains_key(SEGMENT_ROT) {
         return true;
     }
-    let reads = |running: RunningNode| running.handle.audit_events(AuditIndex(1), EVENTS_MAX).is_ok();
+    let reads = |running: RunningNode| {
+        running.handle.audit_events(AuditIndex(1), EVENTS_MAX).is_ok() && read_indexes(&running)
+    };
     for _ in 0..SETTLE_MS / READ_EVERY_MS {
         if is_in_sync(world) && world.members().filter_map(|host| host.running()).all(reads) {
             return true;

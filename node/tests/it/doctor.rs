@@ -16,6 +16,7 @@ use only1mcp_domain::row::{RowKey, RowValue};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_node::doctor::{Part, Report, Verdict, examine};
 use only1mcp_proto::codec::encode_row;
+use only1mcp_storage::blob::{BlobKind, write_blob};
 use only1mcp_storage::{
     DataDirectory, Engine as _, FileJournal, FileRaftLog, FileSegments, Journal as _, JournalOptions,
     RaftLogOptions, SledEngine,
@@ -210,6 +211,17 @@ fn first_file(directory: &Path, suffix: &str) -> PathBuf {
     files.filter(|path| path.to_str().unwrap().ends_with(suffix)).min().unwrap()
 }
 
+/// Whether a file of the directory `segments` is a whole audit segment, and not a blob or a partial file.
+pub fn is_segment(path: &Path) -> bool {
+    let address = path.file_name().and_then(|name| Digest::parse_hex(name.to_str()?));
+    address.is_some_and(|address| BlobKind::of(&address).is_none())
+}
+
+fn first_segment(root: &Path) -> PathBuf {
+    let files = std::fs::read_dir(root.join("segments")).unwrap().map(|entry| entry.unwrap().path());
+    files.filter(|path| is_segment(path)).min().unwrap()
+}
+
 fn places(content: &[u8], text: &[u8]) -> Vec<usize> {
     let windows = content.windows(text.len()).enumerate();
     windows.filter(|(_, window)| *window == text).map(|(at, _)| at + 2).collect()
@@ -229,7 +241,7 @@ fn doctor_finds_a_flipped_bit_in_any_file() {
     let wal = first_file(&root.join("log/wal"), ".wal");
     let journal = first_file(&root.join("journal"), ".log");
     let db = root.join("state/rows-1/db");
-    let segment = first_file(&root.join("segments"), "");
+    let segment = first_segment(root);
     let in_db = places(&std::fs::read(&db).unwrap(), EMAIL.as_bytes());
     let in_wal = places(&std::fs::read(&wal).unwrap(), EMAIL.as_bytes());
     let in_journal = places(&std::fs::read(&journal).unwrap(), b"first record of the journal");
@@ -277,6 +289,14 @@ fn doctor_finds_a_flipped_bit_in_any_file() {
         assert!(!damage(&report, part).is_empty(), "{path}: {}", report.in_words());
         std::fs::rename(&away, root.join(path)).unwrap();
     }
+
+    // Blobs are not mistaken for unreferenced segments.
+    let files = FileSegments::open(root.join("segments")).unwrap();
+    for kind in [BlobKind::Costs, BlobKind::Index, BlobKind::Totals] {
+        write_blob(&files, &kind.address(&[1; 24]), b"blob").unwrap();
+    }
+    let report = examine_unchanged(root);
+    assert!(!report.in_words().contains("no row references it"), "{}", report.in_words());
 
     // An unreferenced segment is not damage. An edited row is, even with a correct checksum.
     std::fs::copy(&segment, root.join("segments").join("ab".repeat(32))).unwrap();
@@ -335,7 +355,7 @@ fn doctor_exit_code_shows_sound_damaged_or_in_use() {
     }
     std::fs::remove_file(&ring).unwrap();
 
-    let segment = first_file(&root.path().join("segments"), "");
+    let segment = first_segment(root.path());
     std::fs::write(&segment, b"nothing").unwrap();
     let damaged = doctor(&[path, "--output", "json"]);
     assert_eq!(damaged.status.code(), Some(1));

@@ -9,6 +9,7 @@ use tokio::time::{Duration, Instant, sleep};
 
 use crate::audit::assert_same_chain;
 use crate::cluster::{Cluster, PATIENCE, eventually};
+use crate::doctor::is_segment;
 use crate::joining::{is_voter, prepare, token};
 use crate::load::Load;
 
@@ -27,8 +28,7 @@ fn complete_segments(directory: &Path) -> BTreeMap<String, u64> {
     let Ok(files) = std::fs::read_dir(directory) else { return BTreeMap::new() };
     let named = files.flatten().filter_map(|file| {
         let name = file.file_name().into_string().unwrap();
-        // Shorter names are those of partial files.
-        (name.len() == 64).then_some((name, file.metadata().ok()?.ino()))
+        is_segment(&file.path()).then_some((name, file.metadata().ok()?.ino()))
     });
     named.collect()
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::audit::assert_same_chain;
 use crate::cluster::{Cluster, eventually, run};
+use crate::doctor::is_segment;
 use crate::joining::{is_voter, prepare};
 use crate::load::Load;
 
@@ -64,10 +65,11 @@ async fn extended_damaged_segment_is_refetched_and_damaged_log_stops_node() {
     let mut answers = load.end().await;
     let segments = cluster.path("node-3/segments");
     retention(&cluster).await;
-    eventually("segments are closed", async || files(&segments).len() > 3).await;
+    let closed = || Vec::from_iter(files(&segments).into_iter().filter(|path| is_segment(path)));
+    eventually("segments are closed", async || closed().len() > 3).await;
     cluster.signal(VICTIM, "TERM");
     cluster.wait_ended(VICTIM).await;
-    let damaged = files(&segments).swap_remove(1);
+    let damaged = closed().swap_remove(1);
     flip(&damaged, std::fs::metadata(&damaged).unwrap().len() as usize / 2);
     let (sound, output) = doctor(&cluster).await;
     let name = damaged.file_name().unwrap().to_str().unwrap();

@@ -157,6 +157,7 @@ impl Consensus {
             stability: MemberStability::default(),
             trail,
             tree,
+            indexes: Arc::default(),
             digests: Arc::default(),
             scrub: Arc::default(),
             tasks: Mutex::default(),

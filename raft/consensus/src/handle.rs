@@ -24,7 +24,7 @@ use crate::options::{Options, Timing};
 use crate::published::Published;
 use crate::scrub::ScrubState;
 use crate::suspension::SuspendDetector;
-use crate::trail::{Trail, TrailError, Tree};
+use crate::trail::{IndexState, Trail, TrailError, Tree};
 use crate::types::{Member, Raft};
 use crate::vote_gate::VoteGate;
 
@@ -48,6 +48,7 @@ pub(crate) struct Shared {
     pub stability: MemberStability,
     pub trail: Arc<Trail>,
     pub tree: Arc<Tree>,
+    pub indexes: Arc<IndexState>,
     pub digests: Arc<Digests>,
     pub scrub: Arc<ScrubState>,
     pub tasks: Mutex<JoinSet<()>>,
@@ -203,6 +204,10 @@ impl Handle {
 
     pub(crate) fn digests(&self) -> &Digests {
         &self.shared.digests
+    }
+
+    pub(crate) fn indexes(&self) -> Arc<IndexState> {
+        Arc::clone(&self.shared.indexes)
     }
 
     pub(crate) fn scrub_state(&self) -> &ScrubState {

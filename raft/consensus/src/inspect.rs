@@ -1,7 +1,10 @@
 //! Checks the rows and segments of a stopped node and reports what is wrong with them. Writes nothing.
 
+use std::collections::BTreeSet;
+
 use only1mcp_domain::audit::{ChainHead, Verifier};
 use only1mcp_domain::ids::{AuditIndex, Digest};
+use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{Engine, SegmentCheck, SegmentCopy, SegmentName, Segments};
 
 use crate::store::rows;
@@ -19,7 +22,7 @@ pub struct Inspected {
     /// The chain's head according to the state: the events have to end there.
     pub head: ChainHead,
     pub segments: Vec<SegmentName>,
-    /// Complete segment files that no row names.
+    /// Complete segment files that no row names. Blobs are not listed.
     pub unnamed: Vec<Digest>,
     /// The faults found, in the order of the chain.
     pub faults: Vec<InspectError>,
@@ -74,8 +77,9 @@ pub fn inspect(engine: &dyn Engine, files: &dyn Segments) -> Inspected {
     }
     match files.addresses() {
         Ok(addresses) => {
-            let named = |address: &Digest| out.segments.iter().any(|name| name.address == *address);
-            out.unnamed = addresses.into_iter().filter(|address| !named(address)).collect();
+            let named: BTreeSet<Digest> = out.segments.iter().map(|name| name.address).collect();
+            let segments = addresses.into_iter().filter(|address| BlobKind::of(address).is_none());
+            out.unnamed = segments.filter(|address| !named.contains(address)).collect();
         }
         Err(error) => out.faults.push(InspectError::Rows { detail: error.to_string() }),
     }

@@ -1,15 +1,17 @@
 //! Finds who made a call, and which item was called.
 //!
 //! The event that records a call's outcome names the node as its actor and the call's number as its resource. Only the
-//! call's admission, earlier in the trail, names the caller and the item. So the trail is read backwards until the
-//! admission is found. One page reads a bounded number of events for this; its page token continues the search.
+//! call's admission, earlier in the trail, names the caller and the item. So the trail is read backwards, as far as
+//! the indexes cannot rule it out, until the admission is found. One page reads a bounded number of events for this;
+//! its page token continues the search.
 
 use std::collections::BTreeMap;
 
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, Expired, RetentionClass};
 use only1mcp_domain::ids::CallId;
+use only1mcp_index::{Probe, Selector, Span};
 
-use super::scan;
+use super::{Candidates, scan_matching};
 use crate::audit_event::decode_event;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -48,8 +50,8 @@ pub(super) struct PausedSearch {
 /// The admissions read so far, and the remaining search budget.
 pub(super) struct AdmissionSearch {
     origins: BTreeMap<CallId, CallOrigin>,
-    /// Index of the first event that was read. Every event from it to the newest one filtered was read too.
-    first_read: u64,
+    /// The events around the last one filtered that were all read.
+    read: Span,
     /// Highest index of an admission whose payload was dropped.
     dropped_to: u64,
     /// Events that this page may still read backwards.
@@ -59,18 +61,28 @@ pub(super) struct AdmissionSearch {
 
 impl AdmissionSearch {
     pub(super) fn new(paused: Option<PausedSearch>) -> Self {
-        Self {
-            origins: BTreeMap::new(),
-            first_read: u64::MAX,
-            dropped_to: 0,
-            reads_left: READ_BACK_MAX,
-            paused,
-        }
+        Self { origins: BTreeMap::new(), read: Span::EMPTY, dropped_to: 0, reads_left: READ_BACK_MAX, paused }
     }
 
-    /// Remembers an event that was read. `event` is `None` if its payload was dropped or is unreadable.
+    /// Remembers an event that is filtered. `event` is `None` if its payload was dropped or is unreadable.
     pub(super) fn note(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent>) {
-        self.first_read = self.first_read.min(sealed.index.0);
+        if !self.extend_read(sealed.index.0) {
+            self.read = Span { from: sealed.index.0, to: sealed.index.0 };
+        }
+        self.remember(sealed, event);
+    }
+
+    /// Adds `index` to the events that were read. Returns false if that would leave a gap.
+    fn extend_read(&mut self, index: u64) -> bool {
+        let Span { from, to } = self.read;
+        let is_adjacent = from <= to && (from.saturating_sub(1)..=to.saturating_add(1)).contains(&index);
+        if is_adjacent {
+            self.read = Span { from: from.min(index), to: to.max(index) };
+        }
+        is_adjacent
+    }
+
+    fn remember(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent>) {
         let expired = Expired::parse(&sealed.bytes);
         if expired.is_some_and(|expired| expired.class == RetentionClass::of(EventKind::AccessGranted)) {
             self.dropped_to = self.dropped_to.max(sealed.index.0);
@@ -90,7 +102,8 @@ impl AdmissionSearch {
         call: CallId,
     ) -> Result<SearchResult, AdminError> {
         let paused = self.paused.take_if(|paused| paused.event == index);
-        let mut read_to = paused.map_or(self.first_read, |paused| paused.read_to);
+        let first_read = if self.read.contains(index) { self.read.from } else { index };
+        let mut read_to = paused.map_or(first_read, |paused| paused.read_to);
         loop {
             if let Some(origin) = self.origins.get(&call) {
                 return Ok(SearchResult::Found(origin.clone()));
@@ -101,16 +114,15 @@ impl AdmissionSearch {
             if self.reads_left == 0 {
                 return Ok(SearchResult::Unfinished(read_to));
             }
-            let events = scan(core, 1, read_to - 1, true).await?;
-            read_to = events.last().ok_or(AdminError::AuditUnreadable)?.index.0;
-            self.reads_left = self.reads_left.saturating_sub(events.len());
-            let first_read = self.first_read;
+            let probe = Probe::from(Selector::all_tenants().field("call", &call.to_string()));
+            let mut left = Span { from: 1, to: read_to - 1 };
+            let Candidates { events, skip_cost } =
+                scan_matching(core, &probe.with_dropped_admissions(), &mut left, true).await?;
+            read_to = events.last().map_or(left.to + 1, |event| event.index.0);
+            self.reads_left = self.reads_left.saturating_sub(events.len() + skip_cost);
             for sealed in &events {
-                self.note(sealed, decode_event(sealed).as_ref());
-            }
-            if paused.is_some() {
-                // An earlier page read the events in between, for this one call. Other calls' admissions may be there.
-                self.first_read = first_read;
+                self.extend_read(sealed.index.0);
+                self.remember(sealed, decode_event(sealed).as_ref());
             }
         }
     }
@@ -120,7 +132,7 @@ impl AdmissionSearch {
         (self.reads_left, self.paused) = (READ_BACK_MAX, paused);
         if self.origins.len() >= KEPT_MAX {
             self.origins.clear();
-            self.first_read = u64::MAX;
+            self.read = Span::EMPTY;
         }
     }
 }
@@ -137,14 +149,15 @@ mod tests {
             (CallId(id), CallOrigin { caller: String::new(), item: String::new() })
         };
         let origins = (1..KEPT_MAX).map(origin).collect();
-        let mut search = AdmissionSearch { origins, first_read: 7, ..AdmissionSearch::new(None) };
+        let read = Span { from: 7, to: 9 };
+        let mut search = AdmissionSearch { origins, read, ..AdmissionSearch::new(None) };
         search.start_page(None);
-        assert_eq!((search.origins.len(), search.first_read), (KEPT_MAX - 1, 7));
+        assert_eq!((search.origins.len(), search.read), (KEPT_MAX - 1, read));
         search.origins.extend([origin(0)]);
         search.start_page(None);
         assert_eq!(
-            (search.origins.len(), search.first_read),
-            (0, u64::MAX),
+            (search.origins.len(), search.read),
+            (0, Span::EMPTY),
             "dropped admissions are read again"
         );
     }

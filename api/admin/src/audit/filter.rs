@@ -3,6 +3,7 @@
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::{State, limits};
+use only1mcp_index::Probe;
 use only1mcp_proto::admin as pb;
 
 use super::Trail;
@@ -22,6 +23,8 @@ pub(super) enum Match {
 
 pub(super) struct Filter {
     pub(super) trail: Trail,
+    /// Covers every event that matches.
+    pub(super) probe: Probe,
     principal: String,
     kind: Option<EventKind>,
     outcome: Option<EventOutcome>,
@@ -57,17 +60,32 @@ impl Filter {
         }
         let mut fields = filter.fields.clone();
         fields.entry("email".to_owned()).and_modify(|pattern| *pattern = pattern.to_lowercase());
+        let conditions = FieldFilter::parse(&fields, &PERSONAL_FIELDS)
+            .map_err(|problem| AdminError::invalid("filter.fields", problem))?;
+        let trail = Trail::parse(call, &filter.tenant)?;
+        let to_ms = if filter.to_ms == 0 { u64::MAX } else { filter.to_ms };
+        let mut selector = trail.selector().fields(&fields).actor_and_item(
+            Some(filter.principal.as_str()).filter(|id| !id.is_empty()),
+            Some(filter.item.as_str()).filter(|item| !item.is_empty() && !item.ends_with('*')),
+            includes_call_outcomes(kind, outcome),
+        );
+        if let Some(kind) = kind {
+            selector = selector.field("kind", kind.name());
+        }
+        if let Some(outcome) = outcome {
+            selector = selector.field("outcome", outcome.name());
+        }
         Ok(Self {
-            fields: FieldFilter::parse(&fields, &PERSONAL_FIELDS)
-                .map_err(|problem| AdminError::invalid("filter.fields", problem))?,
+            probe: Probe::from(selector).during(filter.from_ms, to_ms),
+            fields: conditions,
             words: filter.text.split_whitespace().map(str::to_lowercase).collect(),
-            trail: Trail::parse(call, &filter.tenant)?,
+            trail,
             principal: filter.principal.clone(),
             kind,
             outcome,
             item: filter.item.clone(),
             from_ms: filter.from_ms,
-            to_ms: if filter.to_ms == 0 { u64::MAX } else { filter.to_ms },
+            to_ms,
         })
     }
 
@@ -86,8 +104,9 @@ impl Filter {
         if actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id)) {
             return Ok(Match::Yes);
         }
-        let call =
-            event.call.filter(|_| self.includes_call_outcomes() && event.kind != EventKind::AccessGranted);
+        let call = event.call.filter(|_| {
+            includes_call_outcomes(self.kind, self.outcome) && event.kind != EventKind::AccessGranted
+        });
         let Some(call) = call else { return Ok(Match::No) };
         Ok(match search.find(core, index, call).await? {
             SearchResult::Found(origin) if self.matches_actor_and_item(&origin.caller, &origin.item) => {
@@ -156,12 +175,12 @@ impl Filter {
         };
         item && (self.principal.is_empty() || actor == self.principal)
     }
+}
 
-    /// Whether outcomes of calls match by the call's principal and item. Without a kind or an outcome in the filter
-    /// they do not, so that a list of what a principal did holds each call once.
-    fn includes_call_outcomes(&self) -> bool {
-        self.outcome.is_some() || self.kind.is_some()
-    }
+/// Whether outcomes of calls match by the call's principal and item. Without a kind or an outcome in the filter they do
+/// not, so that a list of what a principal did holds each call once.
+fn includes_call_outcomes(kind: Option<EventKind>, outcome: Option<EventOutcome>) -> bool {
+    outcome.is_some() || kind.is_some()
 }
 
 fn kinds() -> String {

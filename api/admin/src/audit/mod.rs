@@ -14,6 +14,7 @@ pub(crate) mod watch;
 
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_index::{Probe, Selector, Span};
 
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -22,6 +23,8 @@ use crate::ports::AuditReadError;
 
 /// Events read from the trail at one time.
 const SCAN_ROWS: usize = 500;
+/// Reading an index takes about as long as examining this many events.
+const EVENTS_PER_INDEX: usize = 8;
 
 /// The part of the audit trail that a request is about.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -52,6 +55,13 @@ impl Trail {
             Self::Everyone => true,
         }
     }
+
+    fn selector(&self) -> Selector {
+        match self {
+            Self::Of(tenant) => Selector::tenants([tenant]),
+            Self::Everyone => Selector::all_tenants(),
+        }
+    }
 }
 
 /// Reads the events `from ..= to`, at most `SCAN_ROWS`, without a gap. The latest come first if `reverse`.
@@ -65,6 +75,32 @@ pub(crate) async fn scan(
     let mut events = scanned.map_err(|failure| read_error(failure, from, to))?;
     retention::hide_dropped(&core.ports.cluster.view().state, &mut events);
     Ok(events)
+}
+
+/// The result of [`scan_matching`].
+pub(crate) struct Candidates {
+    /// The first events of the range that is left, without a gap. There may be none although the range is not empty.
+    pub(crate) events: Vec<ChainedEvent>,
+    /// The work of skipping, to be charged to the reader's budget. Units: events.
+    pub(crate) skip_cost: usize,
+}
+
+/// Moves the start of `left` past events that cannot match `probe`, and reads the next ones as [`scan`] does.
+pub(crate) async fn scan_matching(
+    core: &Core,
+    probe: &Probe,
+    left: &mut Span,
+    reverse: bool,
+) -> Result<Candidates, AdminError> {
+    let step = core.ports.cluster.audit_seek(probe, *left, reverse);
+    *left = step.left;
+    let skip_cost = step.skipped * EVENTS_PER_INDEX;
+    if step.read.is_empty() {
+        tokio::task::yield_now().await;
+        return Ok(Candidates { events: Vec::new(), skip_cost });
+    }
+    let events = scan(core, step.read.from, step.read.to, reverse).await?;
+    if events.is_empty() { Err(AdminError::AuditUnreadable) } else { Ok(Candidates { events, skip_cost }) }
 }
 
 fn read_error(failure: AuditReadError, from: u64, to: u64) -> AdminError {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_index::Span;
 use only1mcp_proto::admin as pb;
 use tokio::sync::mpsc;
 use tonic::Status;
@@ -11,7 +12,7 @@ use tonic::Status;
 use super::admission_search::AdmissionSearch;
 use super::filter::{Filter, Match};
 use super::read_record::{filter_text, record_trail_read};
-use super::scan;
+use super::scan_matching;
 use crate::audit_event::{decode_event, full_record};
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -74,10 +75,9 @@ async fn follow(
         core.authorize(call, &view, &filter.trail.authority())?;
         let head = view.state.chain.index.0;
         while next <= head {
-            let events = scan(core, next, head, false).await?;
-            if events.is_empty() {
-                return Err(AdminError::AuditUnreadable);
-            }
+            let mut left = Span { from: next, to: head };
+            let events = scan_matching(core, &filter.probe, &mut left, false).await?.events;
+            next = if left.is_empty() { head + 1 } else { left.from };
             for sealed in &events {
                 next = sealed.index.0 + 1;
                 let event = decode_event(sealed);

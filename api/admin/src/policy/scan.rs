@@ -7,13 +7,14 @@ use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::{AuditEvent, ChainedEvent, EventKind, Expired, RetentionClass};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::state::State;
+use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_proto::admin as pb;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
 use super::shared::off_thread;
 use crate::audit::read_record::record_read;
-use crate::audit::scan;
+use crate::audit::scan_matching;
 use crate::audit_event::decode_event;
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
@@ -31,7 +32,7 @@ const FOLLOWERS_WITHIN: Duration = Duration::from_secs(1);
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
 
-/// Processes the events of a scan.
+/// Processes the admissions and refusals of a scan. It must ignore other events, of which it gets only some.
 pub(super) trait EventConsumer: Send + 'static {
     type Message: Send + 'static;
 
@@ -145,14 +146,15 @@ impl AuditScan {
             progress: pb::TrailProgress { events: 0, reached_ms: self.view.now.0 },
             unreadable: 0,
         };
+        let decisions = Selector::tenants([&self.tenant]).field("kind", "AccessGranted|AccessDenied");
+        let probe = Probe::from(decisions).during(place.from_ms, place.to_ms).with_dropped_admissions();
         let mut reported_at = Instant::now();
         while place.next > 0 {
             let (began, view) = (Instant::now(), self.core.ports.cluster.view());
             self.authorize(&view)?;
-            let events = scan(&self.core, 1, place.next, true).await?;
-            if events.is_empty() {
-                return Err(AdminError::AuditUnreadable);
-            }
+            let mut left = Span { from: 1, to: place.next };
+            let events = scan_matching(&self.core, &probe, &mut left, true).await?.events;
+            place.next = left.to;
             let step = off_thread(move || (place.pass(&view.state, &events, &mut reading), place, reading));
             let mut out;
             (out, place, reading) = step.await?;

@@ -22,11 +22,13 @@ pub struct Journal<'w> {
     world: &'w World,
     incarnation: Incarnation,
     sequence: u64,
+    /// The node's clock.
+    pub now_ms: u64,
 }
 
 impl<'w> Journal<'w> {
     pub fn open(world: &'w World) -> Self {
-        let mut journal = Self { world, incarnation: Incarnation(0), sequence: 0 };
+        let mut journal = Self { world, incarnation: Incarnation(0), sequence: 0, now_ms: NOW_MS };
         match journal.apply(Command::OpenIncarnation { node: NodeId(1) }) {
             Outcome::IncarnationOpened { incarnation, .. } => journal.incarnation = incarnation,
             other => panic!("{other:?}"),
@@ -49,7 +51,7 @@ impl<'w> Journal<'w> {
             actor,
             command_id: None,
             request_digest: Digest::default(),
-            observed_at: TimestampMs(NOW_MS),
+            observed_at: TimestampMs(self.now_ms),
             command,
             signature: None,
             origin: None,
@@ -111,7 +113,7 @@ pub fn admitted(call: u8, principal: &str, item: &str) -> Record {
     }))
 }
 
-fn ended(call: u8, outcome: CallOutcome) -> Record {
+pub fn ended(call: u8, outcome: CallOutcome) -> Record {
     Record::Completion(Completion {
         call: CallId([call; 16]),
         tenant: TenantId::new("acme").unwrap(),
@@ -200,6 +202,7 @@ async fn failed_calls_are_found_by_principal_and_item() {
 #[tokio::test]
 async fn read_back_max() {
     let world = World::new().await;
+    *world.memory.indexes.exists.lock().unwrap() = |_| false;
     let mut journal = Journal::open(&world);
     journal.post(vec![admitted(2, "developer", "files__read"), admitted(1, "developer", "files__read")]);
     journal.post_unrelated(READ_BACK_MAX - 1);

@@ -11,6 +11,7 @@
 mod approvals;
 mod audit;
 mod audit_calls;
+mod audit_index;
 mod backup;
 mod budgets;
 mod costs;
@@ -18,6 +19,7 @@ mod coverage;
 mod errors;
 mod keys;
 mod memory;
+mod memory_indexes;
 mod no_sinks;
 mod outside;
 mod pages;

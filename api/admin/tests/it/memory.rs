@@ -24,8 +24,11 @@ use only1mcp_domain::ledger::{LimitId, Period};
 use only1mcp_domain::model::{PeriodKind, Upstream};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
+use only1mcp_index::{Probe, Span, Step};
 use tokio::sync::watch;
 use tokio::time::Instant;
+
+use crate::memory_indexes::{IndexedTrail, MemoryIndexes};
 
 pub const NOW_MS: u64 = 1_800_000_000_000;
 
@@ -46,6 +49,7 @@ pub struct Memory {
     /// Simulates a full journal: readings cannot be recorded.
     pub records_full: AtomicBool,
     pub unauthenticated: AtomicU64,
+    pub indexes: MemoryIndexes,
     random: AtomicU64,
 }
 
@@ -70,6 +74,7 @@ impl Memory {
             audit_reads: Mutex::default(),
             records_full: AtomicBool::new(false),
             unauthenticated: AtomicU64::new(0),
+            indexes: MemoryIndexes::default(),
             random: AtomicU64::new(1),
         })
     }
@@ -184,8 +189,16 @@ impl ClusterPort for Memory {
     ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>> {
         let inner = self.inner.lock().unwrap();
         let within = inner.events.iter().filter(|event| event.index >= from && event.index <= to).cloned();
-        let events = if reverse { within.rev().take(limit).collect() } else { within.take(limit).collect() };
+        let events: Vec<_> =
+            if reverse { within.rev().take(limit).collect() } else { within.take(limit).collect() };
+        self.indexes.note_read(&events);
         async move { Ok(events) }.boxed()
+    }
+
+    fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {
+        let inner = self.inner.lock().unwrap();
+        let trail = IndexedTrail { indexes: &self.indexes, state: &inner.state, events: &inner.events };
+        only1mcp_index::seek(&trail, probe, left, reverse)
     }
 
     /// There are no sealed segments.

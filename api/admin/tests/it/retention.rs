@@ -77,7 +77,7 @@ async fn retention_days_are_set_by_class_and_shown() {
 }
 
 /// Returns the records of an export of all events.
-async fn exported(world: &World, key: &str, tenant: &str) -> Vec<pb::AuditRecord> {
+pub async fn exported(world: &World, key: &str, tenant: &str) -> Vec<pb::AuditRecord> {
     exported_range(world, key, tenant, (0, 0)).await.unwrap()
 }
 

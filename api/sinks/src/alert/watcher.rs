@@ -96,7 +96,11 @@ impl Watcher<'_> {
                 && self.selection.holds(|name| event.field(name))
                 && Notice::of(event).is_none()
         };
-        Batch::read(&*self.shared.port, range, EVENTS_MAX, wants).await
+        let mut selector = self.selection.selector();
+        if self.tracker.alert.watch() != AlertSource::Events {
+            selector = selector.field("kind", EventKind::AccessGranted.name()).field("resource_kind", "tool");
+        }
+        Batch::read(&*self.shared.port, range, EVENTS_MAX, &selector.into(), wants).await
     }
 
     /// Windows are not replicated, so they are rebuilt from the audit trail.
@@ -108,8 +112,7 @@ impl Watcher<'_> {
                 last_before(port, created_at_ms.saturating_sub(window_ms), port.state().chain.index.0)
                     .await?;
         } else if self.tracker.alert.watch() == AlertSource::Events && threshold > 1 {
-            let Some(last) =
-                Batch::read(port, (self.cursor - 1, self.cursor), 1, |_| true).await?.items.pop()
+            let Some(last) = Batch::read_first(port, (self.cursor - 1, self.cursor)).await?.items.pop()
             else {
                 return Ok(());
             };
@@ -138,7 +141,9 @@ impl Watcher<'_> {
             let wants = |event: &AuditEvent| {
                 approvals::is_step(event) && self.selection.has_tenant(event.tenant.as_str())
             };
-            let batch = Batch::read(&*self.shared.port, (self.position, head), EVENTS_MAX, wants).await?;
+            let steps = self.selection.tenant_selector().field("action", "approval.*").into();
+            let batch =
+                Batch::read(&*self.shared.port, (self.position, head), EVENTS_MAX, &steps, wants).await?;
             for item in &batch.items {
                 approvals::observe(
                     &mut self.tracker,

@@ -7,11 +7,17 @@ use only1mcp_domain::ledger::Level;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Measure, Webhook, WebhookEvent};
 use only1mcp_domain::money::PicoUsd;
+use only1mcp_index::{Probe, Selector};
 use serde_json::{Value, json};
 
 use crate::attempt::Outgoing;
 use crate::batch::Item;
 use crate::sign::signed;
+
+/// Covers every event that [`wants`] accepts.
+pub(crate) fn probe(webhook: &Webhook) -> Probe {
+    Selector::tenants([&webhook.tenant]).field("action", "budget.*").field("resource_kind", "account").into()
+}
 
 pub(crate) fn wants(webhook: &Webhook, event: &AuditEvent) -> bool {
     event.tenant == webhook.tenant && classify(event).is_some_and(|(kind, _)| webhook.events.contains(&kind))

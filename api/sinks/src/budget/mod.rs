@@ -4,6 +4,6 @@ mod message;
 mod request_slots;
 mod tenant_events;
 
-pub(crate) use message::{request, wants};
+pub(crate) use message::{probe, request, wants};
 pub(crate) use request_slots::RequestSlots;
 pub(crate) use tenant_events::TenantEvents;

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::audit::{AuditEvent, Severity};
 use only1mcp_domain::model::{AlertStep, Sink, SinkType};
+use only1mcp_index::{Probe, Selector};
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
@@ -75,7 +76,27 @@ impl Connector {
         if self.now_ms() < until_ms { what } else { String::new() }
     }
 
-    pub(crate) fn wants(&self, event: &AuditEvent) -> bool {
+    /// Reads the next events that the sink wants.
+    pub(crate) async fn read_wanted(&self, range: (u64, u64), items_max: usize) -> Result<Batch, String> {
+        Batch::read(&*self.shared.port, range, items_max, &self.probe(), |event| self.wants(event)).await
+    }
+
+    /// Covers every event that [`Connector::wants`] accepts.
+    fn probe(&self) -> Probe {
+        let named = Selector::tenants([&self.sink.tenant]).field("action", "alert.*");
+        let severity_min = Severity::parse(&self.sink.severity_min);
+        let severities = Severity::ALL.into_iter().filter(|severity| Some(*severity) >= severity_min);
+        let severities = severities.map(Severity::name).collect::<Vec<_>>().join("|");
+        let selected = self.selection.selector().field("severity", &severities);
+        match self.sink.form() {
+            "costs" => Probe::all(),
+            "export" => selected.into(),
+            "text" => named.into(),
+            _ => Probe::any_of([selected, named]),
+        }
+    }
+
+    fn wants(&self, event: &AuditEvent) -> bool {
         let is_named = || {
             event.tenant == self.sink.tenant
                 && Notice::of(event)
@@ -128,9 +149,7 @@ impl Connector {
 
     pub(crate) async fn read(&self, (after, head): (u64, u64), items_max: usize) -> Result<Batch, String> {
         let (port, is_daily) = (&*self.shared.port, self.sink.form() == "costs");
-        let mut batch =
-            Batch::read(port, (after, head), if is_daily { 1 } else { items_max }, |event| self.wants(event))
-                .await?;
+        let mut batch = self.read_wanted((after, head), if is_daily { 1 } else { items_max }).await?;
         let day_end_ms =
             batch.items.first().filter(|_| is_daily).map(|first| self.gathered_ms(first.event.log_time.0));
         if let Some(end_ms) = day_end_ms.filter(|end_ms| *end_ms <= port.state().log_time.0) {

@@ -23,12 +23,14 @@ use only1mcp_domain::secret;
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_gateway::Outbound;
+use only1mcp_index::{IndexBuilder, Indexes, Probe, Segment, SegmentIndex, Span, Step};
 use only1mcp_sinks::Runner;
 use only1mcp_sinks::ports::{HttpPort, JobPort};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 pub const NOW_MS: u64 = 1_800_000_000_000;
+const SEGMENT_EVENTS: u64 = 4;
 pub const KEY: Secret32 = Secret32([9; 32]);
 
 pub fn tenant() -> TenantId {
@@ -53,6 +55,9 @@ pub fn webhook_secret() -> String {
 
 pub struct Memory {
     inner: Mutex<(Arc<State>, Vec<ChainedEvent>)>,
+    /// The indexes of the segments, by their first event.
+    indexes: Mutex<BTreeMap<u64, Arc<SegmentIndex>>>,
+    pub events_read: AtomicU64,
     applied: watch::Sender<u64>,
     runners: Mutex<Vec<Runner>>,
     sequence: AtomicU64,
@@ -98,7 +103,19 @@ impl JobPort for Node {
 
     fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, String> {
         let inner = self.cluster.inner.lock().unwrap();
-        Ok(inner.1.iter().skip(usize::try_from(from.0).unwrap() - 1).take(limit).cloned().collect())
+        let events: Vec<_> =
+            inner.1.iter().skip(usize::try_from(from.0).unwrap() - 1).take(limit).cloned().collect();
+        self.cluster.events_read.fetch_add(events.len() as u64, Ordering::SeqCst);
+        Ok(events)
+    }
+
+    /// Only node 1 has indexes, so that tests cover reading with and without them.
+    fn seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {
+        if self.node == NodeId(1) {
+            only1mcp_index::seek(&*self.cluster, probe, left, reverse)
+        } else {
+            Step { left, read: left, skipped: 0 }
+        }
     }
 
     fn propose(&self, command: Command) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, String>> {
@@ -120,11 +137,32 @@ impl JobPort for Node {
     }
 }
 
+impl Indexes for Memory {
+    fn closed(&self) -> u64 {
+        self.state().chain.index.0 / SEGMENT_EVENTS * SEGMENT_EVENTS
+    }
+
+    fn segment(&self, index: u64) -> Option<Segment> {
+        let before =
+            index.checked_sub(1).filter(|_| index <= self.closed())? / SEGMENT_EVENTS * SEGMENT_EVENTS;
+        let span = Span { from: before + 1, to: before + SEGMENT_EVENTS };
+        let build = || {
+            let (mut builder, inner) = (IndexBuilder::new(span), self.inner.lock().unwrap());
+            inner.1[before as usize..span.to as usize].iter().for_each(|event| builder.add(&event.bytes));
+            Arc::new(builder.finish())
+        };
+        let index = self.indexes.lock().unwrap().entry(span.from).or_insert_with(build).clone();
+        Some(Segment { span, index: Some(index) })
+    }
+}
+
 impl Memory {
     /// A formed cluster with nodes 1 and 2, and the tenants `acme` and `globex`.
     pub fn new() -> Arc<Self> {
         let memory = Arc::new(Self {
             inner: Mutex::default(),
+            indexes: Mutex::default(),
+            events_read: AtomicU64::new(0),
             applied: watch::Sender::new(0),
             runners: Mutex::default(),
             sequence: AtomicU64::new(0),

@@ -1,6 +1,7 @@
 //! Sinks over many events and many days. The kinds of receivers are tested with real nodes, in `node/tests/it/peers/sinks`.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use only1mcp_domain::command::{Command, JobProgress};
 use only1mcp_domain::ids::{RecordId, TenantId};
@@ -75,6 +76,26 @@ async fn hundred_thousand_events_arrive_in_order_across_broken_connections_and_a
     }
     assert!(repeated > 0 && hashes.len() > 100_000);
     assert_eq!(hashes.pop(), Some(memory.state().chain.hash.to_string()));
+}
+
+#[tokio::test]
+async fn a_sink_skips_segments_without_its_events() {
+    let (memory, sink, listener) = start(SinkType::Datadog, |sink, at| Sink {
+        url: format!("http://{at}"),
+        secret: "key".into(),
+        from_start: true,
+        filter: [("item".to_owned(), "wanted".to_owned())].into(),
+        ..sink
+    })
+    .await;
+    memory.say(0..2_000);
+    memory.keep(Sink { id: RecordId::new("wanted").unwrap(), ..sink.clone() });
+    memory.say(0..2_000);
+    memory.assign_job(sink.job(), 1);
+    let sent: Vec<Value> = serde_json::from_str(&take(&listener, 202).await.1).unwrap();
+    assert_eq!(sent.len(), memory.events_of("wanted").len());
+    let read = memory.events_read.load(Ordering::SeqCst);
+    assert!(read < 20, "{read} events were read");
 }
 
 #[tokio::test]

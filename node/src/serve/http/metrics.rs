@@ -407,6 +407,12 @@ impl Sources {
             None,
             count_to_f64(lacking),
         )?;
+        writer.gauge(
+            "audit_segments_unindexed",
+            "Closed segments whose index this node still has to check or build",
+            None,
+            count_to_f64(self.handle.audit_segments_unindexed()),
+        )?;
         let dropped = "Payloads of audit events dropped on this node since it started";
         writer.counter("audit_payloads_dropped", dropped, self.handle.payloads_dropped())?;
         let age = "Age of the oldest audit event that no signed checkpoint covers; 0 where all are covered";

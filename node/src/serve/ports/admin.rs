@@ -23,6 +23,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, Health, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
+use only1mcp_index::{Probe, Span, Step};
 use only1mcp_proto::{codec, peer};
 use only1mcp_senders::{Mail, MailClient};
 use only1mcp_storage::free_bytes;
@@ -234,6 +235,10 @@ impl ClusterPort for AdminCluster {
             }
             Ok(events)
         })
+    }
+
+    fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {
+        self.handle.audit_seek(probe, left, reverse)
     }
 
     fn retention_due(&self, from: AuditIndex) -> BoxFuture<'_, Result<Option<RetentionDue>, AuditReadError>> {

@@ -16,6 +16,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::Outbound;
+use only1mcp_index::{Probe, Span, Step};
 use only1mcp_sinks::ports::{HttpPort, JobPort};
 use only1mcp_sinks::{Runner, plan, silence};
 use tokio::sync::broadcast::Receiver;
@@ -61,6 +62,10 @@ impl JobPort for Port {
 
     fn events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, String> {
         self.handle.audit_events(from, limit).map_err(|error| error.to_string())
+    }
+
+    fn seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {
+        self.handle.audit_seek(probe, left, reverse)
     }
 
     fn propose(&self, command: Command) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, String>> {

@@ -5,6 +5,7 @@
 //! `apply`, `close_segment.rs` writes its events as a segment, and `store.rs` writes its rows. `retention_due.rs`
 //! finds payloads past their retention, and `expire.rs` drops them. `fetch.rs` fetches missing segments from other
 //! members. `tree.rs` maintains the Merkle tree. `names.rs` encodes segment names in rows and snapshots.
+//! `index.rs` reads the indexes of segments, and `index_builder.rs` maintains them.
 //!
 //! A segment has a fixed number of events, so every node creates identical segments.
 
@@ -13,6 +14,8 @@ mod expire;
 #[cfg(test)]
 mod expire_tests;
 mod fetch;
+mod index;
+mod index_builder;
 mod manifest;
 mod names;
 mod retention_due;
@@ -20,6 +23,7 @@ mod store;
 mod tree;
 mod unstored;
 
+pub(crate) use index::IndexState;
 pub use manifest::{Trail, TrailError};
 pub use names::{segment_from_wire, segment_row, segment_to_wire, segments};
 pub use tree::{Tree, TreeError};
@@ -36,6 +40,7 @@ pub fn spawn_tasks(tasks: &mut JoinSet<()>, handle: &Handle) {
     tasks.spawn(tree::run(handle.downgrade()));
     tasks.spawn(expire::run(handle.downgrade()));
     tasks.spawn(fetch::run(handle.downgrade()));
+    tasks.spawn(index_builder::run(handle.downgrade()));
 }
 
 /// Checks a whole copy of a segment, and lets other tasks run in between.

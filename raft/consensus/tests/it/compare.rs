@@ -10,7 +10,7 @@ use only1mcp_proto::codec;
 use only1mcp_storage::{Engine as _, SegmentCopy, Segments as _};
 use tokio::time::Instant;
 
-use crate::world::{World, soon};
+use crate::world::{World, segment_addresses, soon};
 
 async fn until(what: &str, done: impl FnMut() -> bool) {
     until_or(what, done, String::new).await;
@@ -134,7 +134,7 @@ async fn the_scrubber_finds_damaged_segments_and_fetches_them() {
     until_or("the tree is whole", whole, || describe_trail(&handle)).await;
     let files = world.disks[&2].segments();
     let read = |address: &Digest| files.read(address, SegmentCopy::Whole, 0, usize::MAX).unwrap();
-    let good: Vec<_> = files.addresses().unwrap().into_iter().map(|a| (a, read(&a))).collect();
+    let good: Vec<_> = segment_addresses(&files).into_iter().map(|a| (a, read(&a))).collect();
     assert!(good.len() >= 2);
     for (address, content) in &good {
         let mut bad = content.clone();

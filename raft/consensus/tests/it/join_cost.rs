@@ -292,7 +292,7 @@ async fn join(world: &mut World, events: u64, how: &str) -> String {
     world.agree(&[1, 2]).await;
     let fetched: u64 = std::fs::read_dir(world.directories[&2].join("segments"))
         .unwrap()
-        .map(|file| file.unwrap().metadata().unwrap().len())
+        .filter_map(|file| Some(file.unwrap().metadata().ok()?.len()))
         .sum();
     format!(
         "| {events} {how} | {:.1} | {} KiB in {frames} frames | {:.0} | **{:.0}** | {worked} | {} | {busy} | {} in {} MiB, {:.1} s | {:.1} s |",

@@ -17,6 +17,7 @@ mod fixture_listed;
 mod fixture_policy;
 mod fixture_sinks;
 mod fixture_upstreams;
+mod indexes;
 mod join_cost;
 mod membership;
 mod peers;

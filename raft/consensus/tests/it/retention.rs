@@ -19,7 +19,7 @@ use only1mcp_storage::{Engine as _, LogPosition, RaftLog as _, SegmentCheck, Seg
 use tokio::time::Instant;
 
 use crate::fixture::principal;
-use crate::world::{World, name, soon};
+use crate::world::{World, name, segment_addresses, soon};
 
 const SEGMENT: usize = 5;
 const DAYS: u64 = 1_096;
@@ -40,7 +40,7 @@ async fn expired_cluster(nodes: u64) -> World {
     world
 }
 
-async fn cluster_with_segments(nodes: u64, snapshot_every: u64) -> World {
+pub async fn cluster_with_segments(nodes: u64, snapshot_every: u64) -> World {
     let mut world = World::new(nodes).await;
     world.segment_events = SEGMENT;
     world.snapshot_every = snapshot_every;
@@ -126,7 +126,7 @@ fn files(world: &World, id: u64) -> Vec<(Digest, Vec<u8>)> {
     let sound = |address: &Digest| {
         let _ = SegmentCheck::of_file(*address).run(&files).unwrap();
     };
-    files.addresses().unwrap().into_iter().inspect(sound).map(|address| (address, read(address))).collect()
+    segment_addresses(&files).into_iter().inspect(sound).map(|address| (address, read(address))).collect()
 }
 
 async fn tree(world: &World, id: u64, size: u64) -> TreeHead {
@@ -296,7 +296,8 @@ fn stored(world: &World, id: u64) -> Vec<Vec<u8>> {
     let whole = segments.addresses().unwrap().into_iter().map(read(SegmentCopy::Whole));
     let parts = segments.parts().unwrap().into_iter().map(read(SegmentCopy::Part));
     let files = whole.chain(parts);
-    all.extend(files.map(|(address, copy)| segments.read(&address, copy, 0, usize::MAX).unwrap()));
+    // A file may be finished or removed meanwhile.
+    all.extend(files.filter_map(|(address, copy)| segments.read(&address, copy, 0, usize::MAX).ok()));
     all
 }
 

@@ -10,6 +10,7 @@ use only1mcp_domain::ids::{AuditIndex, Digest, NodeId};
 use only1mcp_domain::limits::SEGMENT_CHUNK_BYTES_MAX;
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proto::peer;
+use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{
     Engine as _, MemDisk, MemOptions, RaftLog as _, SegmentCheck, SegmentCopy, Segments as _,
 };
@@ -17,7 +18,7 @@ use tokio::time::Instant;
 use tonic::Code;
 
 use crate::peers::channel;
-use crate::world::{World, name, soon};
+use crate::world::{World, name, segment_addresses, soon};
 
 const SEGMENT: usize = 5;
 
@@ -67,14 +68,14 @@ fn chain(world: &World, id: u64) -> Vec<ChainedEvent> {
 fn files(world: &World, id: u64) -> Vec<(Digest, Vec<u8>)> {
     let files = world.disks[&id].segments();
     let read = |address| files.read(&address, SegmentCopy::Whole, 0, usize::MAX).unwrap();
-    files.addresses().unwrap().into_iter().map(|address| (address, read(address))).collect()
+    segment_addresses(&files).into_iter().map(|address| (address, read(address))).collect()
 }
 
 /// Returns the segment files of node `id` in the order of the chain.
 fn in_order(world: &World, id: u64) -> Vec<Digest> {
     let disk = world.disks[&id].segments();
     let name = |address| SegmentCheck::of_file(address).run(&disk).unwrap();
-    let mut names: Vec<_> = disk.addresses().unwrap().into_iter().map(name).collect();
+    let mut names: Vec<_> = segment_addresses(&disk).into_iter().map(name).collect();
     names.sort_by_key(|name| name.first);
     names.into_iter().map(|name| name.address).collect()
 }
@@ -209,7 +210,7 @@ async fn a_damaged_part_is_refused_and_fetched_again() {
     assert_eq!(chain(&world, 2)[..all.len()], all);
     let came = files(&world, 2);
     assert!(sent.iter().all(|file| came.contains(file)), "byte for byte");
-    assert_eq!(receiver.parts().unwrap(), vec![]);
+    assert!(receiver.parts().unwrap().iter().all(|address| BlobKind::of(address).is_some()));
     // The sender checked its copies and found no damage.
     wait_for_segments(&world, 1).await;
     assert_eq!(files(&world, 1), files(&world, 2));
@@ -336,13 +337,10 @@ async fn segment_directories_are_equal_on_every_node() {
     let all = chain(&world, 1);
     assert_eq!(chain(&world, 2), all);
     let content = |id: u64| {
-        let files = std::fs::read_dir(directory(id).join("segments")).unwrap();
-        let mut files: Vec<_> = files
-            .map(|file| file.unwrap())
-            .map(|file| (file.file_name(), std::fs::read(file.path()).unwrap()))
-            .collect();
-        files.sort();
-        files
+        let directory = directory(id).join("segments");
+        let addresses = segment_addresses(&only1mcp_storage::FileSegments::existing(&directory));
+        let files = addresses.into_iter().map(|address| address.to_string());
+        files.map(|file| (file.clone(), std::fs::read(directory.join(file)).unwrap())).collect::<Vec<_>>()
     };
     let good = content(1);
     assert!(good.len() > 10);
@@ -360,7 +358,7 @@ async fn segment_directories_are_equal_on_every_node() {
     .await;
     let files = only1mcp_storage::FileSegments::open(directory(2).join("segments")).unwrap();
     for (file, bytes) in &good {
-        let address = Digest::parse_hex(file.to_str().unwrap()).unwrap();
+        let address = Digest::parse_hex(file).unwrap();
         SegmentCheck::of_file(address).run(&files).unwrap();
         assert!(std::fs::read(directory(2).join("segments").join(file)).unwrap() == *bytes);
     }
@@ -382,7 +380,10 @@ async fn a_node_writes_nothing_after_shutdown() {
     }
     world.kill(1).await;
     let then = files.addresses().unwrap();
-    assert!(then.len() < 200, "all was sealed before the node was shut down: the test needs more events");
+    assert!(
+        segment_addresses(&files).len() < 200,
+        "all was sealed before the node was shut down: the test needs more events"
+    );
     tokio::time::sleep(Duration::from_millis(300)).await;
     assert_eq!(files.addresses().unwrap().len(), then.len());
 }

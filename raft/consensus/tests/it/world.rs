@@ -21,7 +21,10 @@ use only1mcp_domain::ids::{ApiKeyId, CommandId, Digest, NodeId, PrincipalId, Ten
 use only1mcp_domain::model::{ApiKey, ClusterSettings, JoinToken, NodeRole, Principal, PrincipalKind};
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_storage::{FileRaftLog, FileSegments, MemDisk, MemOptions, RaftLogOptions, SledEngine};
+use only1mcp_storage::blob::BlobKind;
+use only1mcp_storage::{
+    FileRaftLog, FileSegments, MemDisk, MemOptions, RaftLogOptions, Segments, SledEngine,
+};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::oneshot;
@@ -198,6 +201,11 @@ pub struct World {
 
 pub fn name(id: u64) -> String {
     format!("n{id}")
+}
+
+/// Returns the addresses of the whole audit segments in a store, without its blobs.
+pub fn segment_addresses(files: &dyn Segments) -> Vec<Digest> {
+    files.addresses().unwrap().into_iter().filter(|address| BlobKind::of(address).is_none()).collect()
 }
 
 /// Holds a port without listening on it: only a listener that names it can use it, so that no other test is given it
