@@ -26,6 +26,7 @@ use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
 pub use only1mcp_totals::TotalsKey;
 use only1mcp_proto::model::CapacityUsage;
+use only1mcp_index::{Probe, Span, Step};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -200,6 +201,9 @@ pub trait ClusterPort: Send + Sync + 'static {
         limit: usize,
         reverse: bool,
     ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>>;
+
+    /// Skips the events at the start of `left` that this node's indexes rule out for `probe`.
+    fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step;
 
     /// Finds the first segment at or after `from` from which retention would drop payloads now.
     /// Errors: as `audit_scan`.

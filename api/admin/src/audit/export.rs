@@ -51,7 +51,7 @@ pub(crate) async fn export(
         to.saturating_sub(sent),
     )?;
     let frontier =
-        core.ports.proofs.frontier(start.index.0).map_err(|failure| super::read_error(failure, 1, to))?;
+        core.ports.proofs.frontier(start.index.0).await.map_err(|failure| super::read_error(failure, 1, to))?;
     let header = Header {
         frontier: frontier.peaks().iter().map(|hash| hash.0.to_vec().into()).collect(),
         cluster_id: origin.cluster.0.to_vec().into(),

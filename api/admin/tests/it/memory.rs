@@ -24,8 +24,11 @@ use only1mcp_domain::ledger::{LimitId, Period};
 use only1mcp_domain::model::{PeriodKind, Upstream};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
+use only1mcp_index::{Probe, Span, Step};
 use tokio::sync::watch;
 use tokio::time::Instant;
+
+use crate::memory_indexes::{IndexedTrail, MemoryIndexes};
 
 pub const NOW_MS: u64 = 1_800_000_000_000;
 
@@ -51,6 +54,7 @@ pub struct Memory {
     /// An entry that is applied during the next read of cost records.
     pub during_cost_scan: Mutex<Option<Entry>>,
     pub totals: Arc<crate::memory_totals::MemoryTotals>,
+    pub indexes: MemoryIndexes,
     random: AtomicU64,
 }
 
@@ -78,6 +82,7 @@ impl Memory {
             cost_failure: Mutex::default(),
             during_cost_scan: Mutex::default(),
             totals: Arc::default(),
+            indexes: MemoryIndexes::default(),
             random: AtomicU64::new(1),
         })
     }
@@ -192,8 +197,16 @@ impl ClusterPort for Memory {
     ) -> BoxFuture<'_, Result<Vec<ChainedEvent>, AuditReadError>> {
         let inner = self.inner.lock().unwrap();
         let within = inner.events.iter().filter(|event| event.index >= from && event.index <= to).cloned();
-        let events = if reverse { within.rev().take(limit).collect() } else { within.take(limit).collect() };
+        let events: Vec<_> =
+            if reverse { within.rev().take(limit).collect() } else { within.take(limit).collect() };
+        self.indexes.note_read(&events);
         async move { Ok(events) }.boxed()
+    }
+
+    fn audit_seek(&self, probe: &Probe, left: Span, reverse: bool) -> Step {
+        let inner = self.inner.lock().unwrap();
+        let trail = IndexedTrail { indexes: &self.indexes, state: &inner.state, events: &inner.events };
+        only1mcp_index::seek(&trail, probe, left, reverse)
     }
 
     /// There are no sealed segments.
