@@ -13,6 +13,8 @@ use only1mcp_storage::{SegmentCopy, SegmentName, StorageError, read_segment};
 use tokio::task::yield_now;
 use tokio::time::{Duration, Instant, sleep};
 
+use super::archive::download_index;
+use super::catalog::Location;
 use super::index::{IndexError, IndexState, index_address, read_index, read_index_of, span_of};
 use super::manifest::Trail;
 use crate::handle::WeakHandle;
@@ -49,7 +51,7 @@ pub async fn run(weak: WeakHandle) {
         let Some(handle) = weak.upgrade().filter(|handle| handle.stopped_because().is_none()) else { return };
         let (trail, indexes) = (handle.trail(), handle.indexes());
         drop(handle);
-        let result = maintenance.step(&trail, &indexes).await;
+        let result = maintenance.step(&weak, &trail, &indexes).await;
         drop(trail);
         match result {
             Ok(true) => yield_now().await,
@@ -69,7 +71,7 @@ pub async fn run(weak: WeakHandle) {
 
 impl Maintenance {
     /// Handles one segment. Returns false if none was due.
-    async fn step(&mut self, trail: &Trail, indexes: &IndexState) -> Result<bool, StorageError> {
+    async fn step(&mut self, weak: &WeakHandle, trail: &Trail, indexes: &IndexState) -> Result<bool, StorageError> {
         let (now, changes) = (Instant::now(), *trail.watch_lacking().borrow());
         if self.swept != Some(changes) && now >= self.sweep_at {
             let segments = u32::try_from(trail.counts().0).unwrap_or(u32::MAX);
@@ -87,7 +89,7 @@ impl Maintenance {
             self.scrub(trail, indexes);
             return Ok(false);
         };
-        if let Err(error) = repair(trail, first).await {
+        if let Err(error) = repair(weak, trail, first).await {
             indexes.backlog().queued.insert(first, Instant::now() + RETRY_PAUSE);
             return Err(error);
         }
@@ -121,7 +123,7 @@ fn next_due(trail: &Trail, indexes: &IndexState) -> Option<AuditIndex> {
     backlog.queued.iter().rfind(|(_, due)| **due <= now).map(|(first, _)| *first)
 }
 
-/// Compares the index files with the list of segments. Queues local segments without an index, and removes outdated
+/// Compares the index files with the list of segments. Queues local and archived segments without an index, and removes outdated
 /// indexes, which reveal something of the payloads that retention has dropped.
 async fn sweep(trail: &Trail, indexes: &IndexState) -> Result<(), StorageError> {
     let files = trail.files();
@@ -141,7 +143,7 @@ async fn sweep(trail: &Trail, indexes: &IndexState) -> Result<(), StorageError> 
         for name in &names {
             let address = index_address(name);
             parts.remove(&address);
-            if !unused.remove(&address) && trail.local_segment(name.first).is_some() {
+            if !unused.remove(&address) && location(trail, name).is_some_and(|at| at != Location::Lacking) {
                 indexes.backlog().queued.insert(name.first, Instant::now());
             }
         }
@@ -164,8 +166,12 @@ async fn sweep(trail: &Trail, indexes: &IndexState) -> Result<(), StorageError> 
     Ok(())
 }
 
-/// Builds the index of the segment that begins with `first`, unless it has a usable one.
-async fn repair(trail: &Trail, first: AuditIndex) -> Result<(), StorageError> {
+fn location(trail: &Trail, name: &SegmentName) -> Option<Location> {
+    trail.locate(name.first, &name.address).map(|(_, location)| location)
+}
+
+/// Builds or downloads the index of the segment that begins with `first`, unless it has a usable one.
+async fn repair(weak: &WeakHandle, trail: &Trail, first: AuditIndex) -> Result<(), StorageError> {
     let Some(name) = trail.name_at(first) else { return Ok(()) };
     let (files, address) = (trail.files(), index_address(&name));
     match read_index_of(files, &name) {
@@ -177,7 +183,10 @@ async fn repair(trail: &Trail, first: AuditIndex) -> Result<(), StorageError> {
     }
     let is_local = || trail.local_segment(name.first).is_some_and(|local| local.name == name);
     if !is_local() {
-        return Ok(());
+        return match weak.upgrade().filter(|_| location(trail, &name) == Some(Location::Archived)) {
+            Some(handle) => download_index(&handle, &name).await,
+            None => Ok(()),
+        };
     }
     let built = build(trail, &name).await;
     // The segment may have been rewritten or removed meanwhile. A sweep follows either.

@@ -94,7 +94,7 @@ async fn archived_events_and_costs_are_read_through_a_bounded_cache() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_node_downloads_nothing_and_can_prove_old_events() {
+async fn a_new_node_downloads_only_indexes_and_can_prove_old_events() {
     let mut cluster = Archived::start(2, 512, 700).await;
     cluster.age(AFTER_DAYS + 1).await;
     cluster.wait_until_archived(1).await;
@@ -109,7 +109,9 @@ async fn a_new_node_downloads_nothing_and_can_prove_old_events() {
     for handle in [&first, &second] {
         until("the tree covers the chain", || *handle.tree().size().borrow() >= size).await;
     }
-    assert_eq!(cluster.archive.content().downloads, downloads);
+    let indexes = || files_of_kind(&cluster.world, 2, Some(BlobKind::Index)).len();
+    until("every segment has its index", || indexes() == 5).await;
+    assert_eq!(cluster.archive.content().downloads, downloads + 4);
     assert_eq!(files_of_kind(&cluster.world, 2, None).len(), 1);
     assert_eq!(second.tree().at(size).unwrap(), first.tree().at(size).unwrap());
     let proof = second.prove(|tree| tree.inclusion(AuditIndex(5), size)).await.unwrap();

@@ -10,6 +10,7 @@ use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{FileKind, SegmentCopy, SegmentEntry, StorageError, StoredFile};
 use tokio::time::sleep;
 
+use super::index;
 use super::object::{ObjectError, Objects};
 use super::state::ArchiveOptions;
 use crate::handle::{Handle, WeakHandle};
@@ -77,6 +78,7 @@ async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadEr
         // Log time never decreases, so after the first young segment all are young.
         may_archive =
             may_archive && (entry.archived || newest_time(&trail, &entry)?.plus_ms(options.after_ms) <= now);
+        may_archive = may_archive && (entry.archived || index::upload(handle, &objects, &entry.name).await?);
         for kind in FileKind::ALL.into_iter().filter(|_| may_archive) {
             if let Some((file, Location::Local)) = trail.file_at(place, kind) {
                 archive_file(handle, &objects, file).await?;
