@@ -30,7 +30,7 @@ impl Site {
         ensure!(root.read_dir()?.next().is_none(), "{} is not empty", root.display());
         let outside = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         let site = Self { root: root.canonicalize()?, first_port, outside };
-        PkiDirectory::new(&site.pki()).save_authority(&Authority::create(validity()?)?, Overwrite::Refuse)?;
+        PkiDirectory::new(site.pki()).save_authority(&Authority::create(validity()?)?, Overwrite::Refuse)?;
         Ok(site)
     }
 
@@ -59,7 +59,7 @@ impl Site {
         let name = format!("node-{number}");
         let subject =
             NodeSubject { name: name.clone(), dns: Vec::new(), ips: vec![Ipv4Addr::LOCALHOST.into()] };
-        let issued = PkiDirectory::new(&self.pki()).authority()?.issue_node(&subject, validity()?)?;
+        let issued = PkiDirectory::new(self.pki()).authority()?.issue_node(&subject, validity()?)?;
         PkiDirectory::save_issued(&self.pki(), &name, &issued, Overwrite::Refuse)?;
         KeyFile::create(&self.root.join(format!("{name}.keys")))?;
 

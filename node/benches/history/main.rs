@@ -46,7 +46,7 @@ fn main() {
     let quick = args.measured.as_secs() == 0;
     let numbers = |flag: &str, usual: &str, small: &str| -> Vec<usize> {
         let text = args.own.get(flag).map_or(if quick { small } else { usual }, String::as_str);
-        let number = |word: &str| word.parse().ok().filter(|number| *number > 0);
+        let number = |word: &str| word.parse::<usize>().ok().filter(|number| *number > 0);
         text.split(',').map(number).collect::<Option<_>>().unwrap_or_else(|| {
             eprintln!("error: {flag} takes whole numbers above 0, not `{text}`");
             std::process::exit(2)

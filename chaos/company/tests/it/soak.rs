@@ -22,7 +22,8 @@ fn three_years_of_a_small_company() {
         "--years 3 --people 10 --upstreams 8 --calls 1 --every-days 20 --segment-events 128 --output json",
     );
     let report = report(&output);
-    assert_eq!((&report["days"], &report["replaced_nodes"]), (&1_095.into(), &3.into()));
+    assert_eq!(report["days"], 1_095);
+    assert_eq!(report["replaced_nodes"], 3);
     for count in ["calls", "segments", "backups", "erased_people", "key_generations", "retention_drops"] {
         assert!(report[count].as_u64().unwrap() > 1, "{count} in {report:#}");
     }
