@@ -29,6 +29,9 @@ fn three_years_of_a_small_company() {
     }
     assert!(report["tables"].as_array().unwrap().iter().any(|table| table["table"] == "Accounts"));
     assert!(String::from_utf8_lossy(&output.stderr).contains("of 1095"), "progress is shown");
+    let growing = report["tables"].as_array().unwrap().iter().filter(|table| table["grows"] == true);
+    let failures: Vec<&Value> = growing.chain(report["refusals"].as_array().unwrap()).collect();
+    assert!(failures.is_empty() && output.status.success(), "{:#}", serde_json::json!(failures));
 }
 
 #[test]
