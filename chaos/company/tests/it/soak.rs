@@ -22,12 +22,16 @@ fn three_years_of_a_small_company() {
         "--years 3 --people 10 --upstreams 8 --calls 1 --every-days 20 --segment-events 128 --output json",
     );
     let report = report(&output);
-    assert_eq!((&report["days"], &report["replaced_nodes"]), (&1_095.into(), &3.into()));
+    assert_eq!(report["days"], 1_095);
+    assert_eq!(report["replaced_nodes"], 3);
     for count in ["calls", "segments", "backups", "erased_people", "key_generations", "retention_drops"] {
         assert!(report[count].as_u64().unwrap() > 1, "{count} in {report:#}");
     }
     assert!(report["tables"].as_array().unwrap().iter().any(|table| table["table"] == "Accounts"));
     assert!(String::from_utf8_lossy(&output.stderr).contains("of 1095"), "progress is shown");
+    let growing = report["tables"].as_array().unwrap().iter().filter(|table| table["grows"] == true);
+    let failures: Vec<&Value> = growing.chain(report["refusals"].as_array().unwrap()).collect();
+    assert!(failures.is_empty() && output.status.success(), "{:#}", serde_json::json!(failures));
 }
 
 #[test]
