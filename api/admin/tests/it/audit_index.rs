@@ -57,7 +57,7 @@ fn in_tenant(tenant: &str, mut record: Record) -> Record {
 fn any_filter() -> impl Strategy<Value = pb::AuditFilter> {
     let call = (0..60u8).prop_map(|call| vec![("call", CallId([call; 16]).to_string())]);
     let fixed = select(vec![("actor", "viewer|admin"), ("kind", "!AccessGranted"), ("item", "mail__send")]);
-    let fields = prop_oneof![3 => Just(Vec::new()), 1 => call, 1 => fixed.prop_map(|(name, value)| vec![(name, value.into())])];
+    let fields = prop_oneof![3 => Just(Vec::new()), 1 => call, 1 => fixed.prop_map(|(name, value)| vec![(name, value.to_owned())])];
     let period = prop_oneof![2 => Just((0, 0)), 1 => (0..60u64, 1..30u64).prop_map(|(at, ms)| (NOW_MS + at, NOW_MS + at + ms))];
     let texts = [
         vec!["acme", "other", "*"],
@@ -114,7 +114,8 @@ proptest! {
             let world = world_with(&calls).await;
             for (filter, oldest_first, page_size) in &queries {
                 let mut results = Vec::new();
-                for exists in [|_| false, |_| true, |position| position % 2 == 0] as [fn(u64) -> bool; 3] {
+                let indexed: [fn(u64) -> bool; 3] = [|_| false, |_| true, |position| position % 2 == 0];
+                for exists in indexed {
                     *world.memory.indexes.exists.lock().unwrap() = exists;
                     results.push(query(&world, filter, *oldest_first, *page_size).await.0);
                 }

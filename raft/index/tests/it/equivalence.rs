@@ -93,7 +93,7 @@ proptest! {
     ) {
         let events = trail(&choices);
         let whole = Trail::of(&events, segment_events);
-        let index = Box::new(|position: u64| (whole.index)(position).filter(|_| missing >> (position % 64) & 1 == 0));
+        let index = Box::new(|position: u64| (whole.index)(position).filter(|_| (missing >> (position % 64)) & 1 == 0));
         let indexed = Trail { index, loads: 0.into(), ..whole };
         let conditions: BTreeMap<_, _> = conditions.into_iter().collect();
         let selector = Selector::tenants([tenant]).fields(&conditions).actor_and_item(caller, item, by_admission);
@@ -102,7 +102,7 @@ proptest! {
         let range = Span { from, to: (events.len() as u64).saturating_sub(shortened) };
         let read = indexed.read(&probe, range, reverse);
         prop_assert!(read.iter().all(|index| range.contains(*index)));
-        prop_assert!(read.is_sorted_by(|a, b| if reverse { a > b } else { a < b }));
+        prop_assert!(read.is_sorted_by(|a, b| if reverse { a > b } else { a < b }), "out of order");
 
         let filter = FieldFilter::parse(&conditions, &[]).unwrap();
         let decoded: Vec<_> = events.iter().map(|bytes| audit::decode(bytes).ok()).collect();

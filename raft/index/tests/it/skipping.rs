@@ -76,7 +76,9 @@ fn skipping_does_not_depend_on_events_of_other_tenants() {
         *event = admission("globex", "bob", "mail__send", call, event.log_time.0);
     }
     let call = call_id(9_100).to_string();
-    for (field, value) in [("actor", "bob"), ("item", "mail__send"), ("call", &call), ("tenant", "globex")] {
+    for (field, value) in
+        [("actor", "bob"), ("item", "mail__send"), ("call", call.as_str()), ("tenant", "globex")]
+    {
         assert_eq!(read(&events, acme().field(field, value)), [0; 0], "{field}");
         assert_ne!(read(&events, Selector::all_tenants().field(field, value)), [0; 0], "{field}");
     }
@@ -84,7 +86,7 @@ fn skipping_does_not_depend_on_events_of_other_tenants() {
 
 /// A trail whose segment at position `n` has two events, at the times `10 n` and `10 n + 5`.
 fn long_trail(segments: u64, has_index: impl Fn(u64) -> bool + 'static) -> Trail<'static> {
-    let index = Box::new(move |position| {
+    let index = Box::new(move |position: u64| {
         let events = [0, 5].map(|ms| admission("acme", "ann", "files__read", position, position * 10 + ms));
         has_index(position).then(|| Arc::new(index_of(position * 2 + 1, &encoded(&events))))
     });
@@ -93,7 +95,7 @@ fn long_trail(segments: u64, has_index: impl Fn(u64) -> bool + 'static) -> Trail
 
 #[test]
 fn an_old_period_is_found_by_binary_search() {
-    // The seventh of all segments that is the oldest has no index in the second case.
+    // In the second case the oldest segments are not indexed yet.
     for unindexed in [0, 17_000] {
         let trail = long_trail(122_000, move |position| position >= unindexed);
         let all = Span { from: unindexed * 2 + 1, to: trail.closed() + 100 };
