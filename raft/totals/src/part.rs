@@ -98,7 +98,7 @@ fn split(PicoUsd(amount): PicoUsd) -> (u64, i64) {
 }
 
 fn join(low: u64, high: i64) -> PicoUsd {
-    PicoUsd(i128::from(high) << 64 | i128::from(low))
+    PicoUsd((i128::from(high) << 64) | i128::from(low))
 }
 
 impl Row {

@@ -28,9 +28,9 @@ pub(super) fn checked_days(state: &State, days: RetentionDays) -> Result<Retenti
 /// Runs after every entry, and acts when a UTC day has begun since `time_before` or an operator has requested a run. So
 /// a new setting deletes nothing by itself, and a mistyped one can be changed until midnight.
 pub(super) fn expire_due(change: &mut Change<'_>, time_before: TimestampMs, is_applied: bool) {
-    let Retention { days, costs_expired_before: old, .. } = change.state.retention;
+    let Retention { days, costs_expired_before: old, wanted, .. } = change.state.retention;
     let is_new_day = days.costs_kept_from(time_before) < days.costs_kept_from(change.now());
-    let is_requested = is_applied && matches!(change.entry.command, Command::RunRetention);
+    let is_requested = is_applied && wanted && matches!(change.entry.command, Command::RunRetention);
     if !is_new_day && !is_requested {
         return;
     }
