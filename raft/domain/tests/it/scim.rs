@@ -170,7 +170,7 @@ fn deleted_user_does_not_count_until_enabled_again() {
     let (mut world, mut acme) = (with_eve(), tenant("acme"));
     acme.quotas.max_users = Quota::AtMost(4);
     world.must(put(acme));
-    tell(&mut world, "eve", Provisioned::UserGone).unwrap();
+    provision(&mut world, "eve", Provisioned::UserGone).unwrap();
     world.refused(put(principal("acme", "joiner")));
     set_level(&mut world, FEATURE_LEVEL_GROWTH);
     world.must(put(principal("acme", "joiner")));
@@ -179,7 +179,7 @@ fn deleted_user_does_not_count_until_enabled_again() {
     let enable = put(Principal { enabled: true, ..eve(&world).clone() });
     assert!(world.refused(enable.clone()).to_string().contains("quota"));
     for active in [true, false] {
-        assert!(tell(&mut world, "eve", user("eve", active)).unwrap_err().to_string().contains("quota"));
+        assert!(provision(&mut world, "eve", user("eve", active)).unwrap_err().to_string().contains("quota"));
     }
     world.must(crate::approvals::delete("principal", "joiner"));
     let mut erased = world.clone();
