@@ -1,20 +1,20 @@
-//! Tampering by somebody who can write to the folder of backups: an old state passed off as the newest, files that are
+//! Tampering by somebody who can write to the directory of backups: an old state passed off as the newest, files that are
 //! swapped, copied from elsewhere, truncated or edited, and an encrypted backup replaced by a plain one. `verify` and
-//! `restore` refuse each with a stable code. They cannot detect that the whole folder was replaced by an older copy of
+//! `restore` refuse each with a stable code. They cannot detect that the whole directory was replaced by an older copy of
 //! it.
 
 use std::path::{Path, PathBuf};
 
 use only1mcp_domain::audit::event_digest;
-use only1mcp_node::ctl::backup::{Manifest, Protection, Seal, Target};
+use only1mcp_node::ctl::backup::{Manifest, ManifestMac, Protection, Target};
 use serde_json::Value;
 
 use crate::backup_copy::{Node, config};
 use crate::cluster::run;
 
-/// Two backups in one encrypted folder, and further folders of backups to copy files from.
+/// Two backups in one encrypted directory, and further directories of backups to copy files from.
 struct World {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     config: String,
     old: Manifest,
     new: Manifest,
@@ -25,13 +25,13 @@ fn sha3(bytes: &[u8]) -> String {
     event_digest(bytes).to_string()
 }
 
-fn copy_folder(from: &Path, to: &Path) {
+fn copy_directory(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
         let target = to.join(entry.file_name());
         match entry.file_type().unwrap().is_dir() {
-            true => copy_folder(&entry.path(), &target),
+            true => copy_directory(&entry.path(), &target),
             false => drop(std::fs::copy(entry.path(), target).unwrap()),
         }
     }
@@ -92,13 +92,13 @@ fn strip(file: &Path) {
 
 impl World {
     async fn start() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let config = config(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let config = config(directory.path());
         let keys = Protection::load(Path::new(&config)).unwrap();
         let node = Node::start().await;
         node.events(9).await;
         let back_up = async |place: &str, protection: &Protection| {
-            node.back_up(&folder.path().join(place), protection).await.unwrap().manifest
+            node.back_up(&directory.path().join(place), protection).await.unwrap().manifest
         };
         let old = back_up("good", &keys).await;
         node.events(8).await;
@@ -106,20 +106,20 @@ impl World {
         back_up("other", &keys).await;
         back_up("clear", &Protection::Plaintext).await;
         node.handle.shutdown().await.unwrap();
-        Self { folder, config, old, new }
+        Self { directory, config, old, new }
     }
 
     fn place(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
-    /// Copies the intact folder of backups and tampers with the copy.
+    /// Copies the intact directory of backups and tampers with the copy.
     fn tampered(&self, tamper: impl FnOnce(&Self, &Path)) -> PathBuf {
         let place = self.place("bad");
         if place.exists() {
             std::fs::remove_dir_all(&place).unwrap();
         }
-        copy_folder(&self.place("good"), &place);
+        copy_directory(&self.place("good"), &place);
         tamper(self, &place);
         place
     }
@@ -182,7 +182,7 @@ async fn tampered_backups_are_refused_with_a_code() {
         ("no key ring any more", "NOT_ENCRYPTED", |_, p| std::fs::remove_file(p.join("key-ring")).unwrap()),
         ("a backup in the clear in its stead", "NOT_ENCRYPTED", |w, p| {
             std::fs::remove_dir_all(p).unwrap();
-            copy_folder(&w.place("clear"), p);
+            copy_directory(&w.place("clear"), p);
         }),
     ];
     for (what, code, tamper) in cases {
@@ -191,7 +191,7 @@ async fn tampered_backups_are_refused_with_a_code() {
         assert!(!valid && output.contains(code), "{what}: {output}");
         let (restored, output) = world.restore(&place, &[]).await;
         assert!(!restored && output.contains(code), "{what}: {output}");
-        assert!(!world.place("data").exists(), "{what}: a data folder was created");
+        assert!(!world.place("data").exists(), "{what}: a data directory was created");
     }
 }
 
@@ -208,7 +208,7 @@ async fn unsealed_manifest_is_used_only_when_named() {
         });
         let target = Target::existing(place.to_str().unwrap(), &keys).await.unwrap();
         assert_eq!(target.newest().unwrap(), world.new, "raised: {raised}");
-        assert_eq!(target.manifest(&world.old.name()).unwrap().seal, Seal::Missing);
+        assert_eq!(target.manifest(&world.old.name()).unwrap().seal, ManifestMac::Missing);
         let (valid, output) = world.verify(&place, &[]).await;
         assert_eq!((valid, output.contains("MANIFEST_UNSEALED")), (!raised, true), "{output}");
         let listed = run(&["ctl", "backup", "list", "--from", place.to_str().unwrap()]).await;

@@ -1,4 +1,4 @@
-//! Records as files: the specification's file applies as it stands, and a node follows a folder.
+//! Records as files: the specification's file applies as it stands, and a node follows a directory.
 
 use std::fs;
 
@@ -87,16 +87,17 @@ pub async fn records_are_exported_edited_and_deleted(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn followed_folder_applies_changes_and_tells_of_others() {
+async fn followed_directory_applies_changes_and_reports_drift() {
     let mut cluster = Cluster::start_with(127, &["--nodes", "1"]).await;
-    let folder = cluster.path("followed");
-    fs::create_dir(&folder).unwrap();
-    let write = |text: &str| fs::write(folder.join("notes.yaml"), text).unwrap();
+    let directory = cluster.path("followed");
+    fs::create_dir(&directory).unwrap();
+    let write = |text: &str| fs::write(directory.join("notes.yaml"), text).unwrap();
     write("notes: [{id: a, title: one}, {id: b, title: one}]");
     fs::write(cluster.path("follower.key"), cluster.key("admin")).unwrap();
     let config = cluster.path("node-1.yaml");
     let text = fs::read_to_string(&config).unwrap();
-    fs::write(&config, text + "\napply: {folder: followed, key_file: follower.key, prune: true}\n").unwrap();
+    fs::write(&config, text + "\napply: {directory: followed, key_file: follower.key, prune: true}\n")
+        .unwrap();
     cluster.signal(1, "TERM");
     cluster.wait_ended(1).await;
     cluster.restart(1).await;
@@ -105,14 +106,16 @@ async fn followed_folder_applies_changes_and_tells_of_others() {
         let notes = notes.as_array().unwrap().iter();
         notes.map(|note| note["record"]["title"].as_str().unwrap_or("").to_owned()).collect::<Vec<_>>()
     };
-    eventually("the folder is applied for the first time", async || titles(&cluster).await == ["one", "one"])
-        .await;
+    eventually("the directory is applied for the first time", async || {
+        titles(&cluster).await == ["one", "one"]
+    })
+    .await;
 
-    // What was changed by hand is told after a restart, and not undone.
+    // What was changed by hand is reported after a restart, and not undone.
     cluster.ctl(1, &["delete", "note", "a", "--tenant", "acme"]).await;
     assert_eq!(cluster.end(1).await, Some(0));
     cluster.restart(1).await;
-    eventually("the difference is told", async || {
+    eventually("the difference is reported", async || {
         cluster.metric(1, "only1mcp_folder_differences").await == 1.0
     })
     .await;
@@ -121,7 +124,8 @@ async fn followed_folder_applies_changes_and_tells_of_others() {
     write("notes: [{id: a, title: two}]");
     eventually("the change is applied", async || titles(&cluster).await == ["two"]).await;
     write("notes: [{id: a, titel: three}]");
-    eventually("the fault is told", async || cluster.metric(1, "only1mcp_folder_failed").await == 1.0).await;
+    eventually("the fault is reported", async || cluster.metric(1, "only1mcp_folder_failed").await == 1.0)
+        .await;
     assert!(cluster.log("node-1.log").contains("did you mean \\\"title\\\""), "the log names the word");
     assert_eq!(titles(&cluster).await, ["two"]);
 }

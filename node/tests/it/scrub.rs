@@ -12,8 +12,8 @@ use crate::load::Load;
 const SMALL_SEGMENTS: [(&str, &str); 1] = [("ONLY1MCP_TEST_SEGMENT_EVENTS", "8")];
 const VICTIM: usize = 3;
 
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+fn files(directory: &Path) -> Vec<PathBuf> {
+    let files = std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<PathBuf> = files.filter(|path| path.is_file()).collect();
     files.sort();
     files
@@ -28,8 +28,8 @@ fn flip(path: &Path, at: usize) {
 }
 
 async fn doctor(cluster: &Cluster) -> (bool, String) {
-    let (folder, config) = (cluster.path("node-3"), cluster.path("node-3.yaml"));
-    run(&["doctor", folder.to_str().unwrap(), "--config", config.to_str().unwrap()]).await
+    let (directory, config) = (cluster.path("node-3"), cluster.path("node-3.yaml"));
+    run(&["doctor", directory.to_str().unwrap(), "--config", config.to_str().unwrap()]).await
 }
 
 /// Sets how fast node 3 reads its files to find damage.
@@ -64,7 +64,7 @@ async fn extended_damaged_segment_is_refetched_and_damaged_log_stops_node() {
     let mut answers = load.end().await;
     let segments = cluster.path("node-3/segments");
     retention(&cluster).await;
-    eventually("segments are sealed", async || files(&segments).len() > 3).await;
+    eventually("segments are closed", async || files(&segments).len() > 3).await;
     cluster.signal(VICTIM, "TERM");
     cluster.wait_ended(VICTIM).await;
     let damaged = files(&segments).swap_remove(1);

@@ -23,12 +23,12 @@ pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_path_buf()
 }
 
-/// The sorted paths, within the repository, of all files below `folder` whose names end in `ending`.
-pub fn files(folder: &str, ending: &str) -> Vec<String> {
+/// The sorted paths, within the repository, of all files below `directory` whose names end in `ending`.
+pub fn files(directory: &str, ending: &str) -> Vec<String> {
     let mut found = Vec::new();
-    for entry in std::fs::read_dir(root().join(folder)).unwrap() {
+    for entry in std::fs::read_dir(root().join(directory)).unwrap() {
         let entry = entry.unwrap();
-        let name = format!("{folder}/{}", entry.file_name().into_string().unwrap());
+        let name = format!("{directory}/{}", entry.file_name().into_string().unwrap());
         if entry.file_type().unwrap().is_dir() {
             found.extend(files(&name, ending));
         } else if name.ends_with(ending) {
