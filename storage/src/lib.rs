@@ -2,7 +2,7 @@
 //! trail, and the data directory that holds them. For simulations there are versions of all four stores in memory,
 //! which keep only what was synced.
 //!
-//! Everything can be encrypted at rest: see `encryption/`.
+//! Everything can be encrypted at rest: see `encryption/`. Segments and blobs are compressed first: see `compression/`.
 //!
 //! This crate makes no decisions and contains none of Raft's rules. Start at the interfaces: `engine.rs`,
 //! `raft_log.rs`, `journal.rs`, `segments.rs`. Every store except segments closes itself at its first failure. Each
@@ -16,10 +16,12 @@ pub mod error;
 pub mod files;
 pub mod journal;
 pub mod memory;
+pub mod object;
 pub mod raft_log;
 pub mod segments;
 pub mod stores;
 
+mod compression;
 mod file_journal;
 mod file_raft_log;
 mod file_segments;
@@ -35,13 +37,16 @@ mod panic_safety;
 mod raft_log_codec;
 mod raft_log_groups;
 mod raft_log_scan;
-mod segment;
+mod segment_check;
 mod segment_format;
+mod segment_read;
+mod segment_write;
 mod sled_engine;
 mod sled_rows;
 mod sled_store;
 mod torn_write;
 
+pub use compression::CompressedSegments;
 pub use directory::DataDirectory;
 pub use encryption::{
     CiphertextHeader, EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, EncryptionKeys,
@@ -60,9 +65,9 @@ pub use mem_log::MemRaftLog;
 pub use mem_segments::MemSegments;
 pub use memory::{Fault, MemCopy, MemDisk, MemOptions};
 pub use raft_log::{Flushed, LogPosition, LogRecord, LogState, RaftLog, SavedVote};
-pub use segment::{
-    SegmentCheck, SegmentDraft, SegmentPlan, SegmentWriter, read_segment, segment_exists, segment_range,
-};
+pub use segment_check::SegmentCheck;
 pub use segment_format::SegmentName;
+pub use segment_read::{read_segment, segment_exists, segment_range};
+pub use segment_write::{SegmentDraft, SegmentPlan, SegmentWriter};
 pub use segments::{SegmentCopy, Segments};
 pub use sled_engine::SledEngine;

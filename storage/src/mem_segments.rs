@@ -7,7 +7,7 @@ use only1mcp_domain::ids::Digest;
 
 use crate::error::StorageError;
 use crate::memory::{Handle, SplitMix, flip_bit};
-use crate::segments::{SegmentCopy, Segments, missing_segment, wrong_offset};
+use crate::segments::{SegmentCopy, Segments, len64, missing_segment, wrong_offset};
 use crate::torn_write::SECTOR_BYTES;
 
 /// The segments on a [`MemDisk`](crate::MemDisk).
@@ -58,13 +58,9 @@ impl MemSegments {
     }
 }
 
-fn length_of(bytes: &[u8]) -> u64 {
-    u64::try_from(bytes.len()).unwrap_or(u64::MAX)
-}
-
 impl Segments for MemSegments {
     fn size(&self, address: &Digest, copy: SegmentCopy) -> Result<Option<u64>, StorageError> {
-        self.handle.read(|disk| Ok(disk.segments.get(address, copy).map(|bytes| length_of(bytes))))
+        self.handle.read(|disk| Ok(disk.segments.get(address, copy).map(|bytes| len64(bytes))))
     }
 
     fn read(
@@ -85,7 +81,7 @@ impl Segments for MemSegments {
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError> {
         self.handle.write(|disk| {
             disk.write_allowed()?;
-            let end = disk.segments.parts.get(address).map_or(0, |part| length_of(part));
+            let end = disk.segments.parts.get(address).map_or(0, |part| len64(part));
             if end != offset {
                 return Err(wrong_offset(address, end, offset));
             }

@@ -13,6 +13,7 @@
 //! The address is the SHA3-256 of the inner bytes. They depend on the events alone, so they are equal on every node.
 //! The table gives access to a record without reading those before it, and can be computed again from the records.
 
+use aws_lc_rs::digest::{Context, SHA3_256};
 use only1mcp_domain::audit::{ChainHead, ChainedEvent};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits::{ROW_BYTES_MAX, SEGMENT_EVENTS_MAX};
@@ -27,6 +28,7 @@ pub(crate) const HEADER_BYTES: usize = 68;
 pub(crate) const INNER_HEAD_BYTES: usize = 44;
 pub(crate) const RECORD_HEAD_BYTES: usize = 8;
 const BODY_HEAD_BYTES: usize = 72;
+pub(crate) const RECORD_BYTES_MAX: usize = RECORD_HEAD_BYTES + BODY_HEAD_BYTES + ROW_BYTES_MAX;
 pub(crate) const TABLE_ENTRY_BYTES: u64 = 8;
 pub(crate) const TABLE_CRC_BYTES: u64 = 4;
 /// The offset of the first record.
@@ -187,23 +189,69 @@ pub(crate) fn encode_record(event: &ChainedEvent, out: &mut Vec<u8>) -> Result<(
     Ok(())
 }
 
-/// Returns the length of the body that follows a record's head; `None` if it is invalid.
-pub(crate) fn body_bytes(head: &[u8]) -> Option<usize> {
-    let length = usize::try_from(u32::from_be_bytes(*head.first_chunk()?)).ok()?;
-    (BODY_HEAD_BYTES..=BODY_HEAD_BYTES.saturating_add(ROW_BYTES_MAX)).contains(&length).then_some(length)
+/// Returns the length of header and inner head if `bytes` are the beginning of a segment, and otherwise 0.
+pub(crate) fn head_bytes(bytes: &[u8]) -> usize {
+    if bytes.starts_with(&MAGIC) { HEADER_BYTES + INNER_HEAD_BYTES } else { 0 }
 }
 
-/// Decodes one whole record; `None` when its checksum does not match.
-pub(crate) fn decode_record(record: &[u8]) -> Option<ChainedEvent> {
-    let mut front = Front(record);
-    let length = usize::try_from(u32::from_be_bytes(front.take()?)).ok()?;
-    let crc = u32::from_be_bytes(front.take()?);
-    if front.0.len() != length || crc32fast::hash(front.0) != crc {
-        return None;
+/// A record whose checksum matches.
+pub(crate) struct Record<'a> {
+    /// The whole record.
+    pub stored: &'a [u8],
+    pub index: AuditIndex,
+    pub digest: Digest,
+    pub hash: Digest,
+    /// The event's canonical bytes, or the mark that replaces them.
+    pub bytes: &'a [u8],
+}
+
+impl<'a> Record<'a> {
+    /// Returns the length of the record that begins with `head`; `None` if it is invalid.
+    pub fn length(head: &[u8]) -> Option<usize> {
+        let body = usize::try_from(u32::from_be_bytes(*head.first_chunk()?)).ok()?;
+        body.checked_add(RECORD_HEAD_BYTES)
+            .filter(|length| body >= BODY_HEAD_BYTES && *length <= RECORD_BYTES_MAX)
     }
-    let index = AuditIndex(u64::from_be_bytes(front.take()?));
-    let [digest, hash] = [Digest(front.take()?), Digest(front.take()?)];
-    Some(ChainedEvent { index, bytes: front.0.to_vec(), digest, hash })
+
+    /// Parses the record at the front of `bytes`; `None` when it is truncated or its checksum does not match.
+    pub fn parse(bytes: &'a [u8]) -> Option<Self> {
+        let stored = bytes.get(..Self::length(bytes)?)?;
+        let mut front = Front(stored.get(4..)?);
+        if u32::from_be_bytes(front.take()?) != crc32fast::hash(front.0) {
+            return None;
+        }
+        let index = AuditIndex(u64::from_be_bytes(front.take()?));
+        let (digest, hash) = (Digest(front.take()?), Digest(front.take()?));
+        Some(Self { stored, index, digest, hash, bytes: front.0 })
+    }
+
+    /// Returns the chain's head after this record.
+    pub fn head(&self) -> ChainHead {
+        ChainHead { index: self.index, hash: self.hash }
+    }
+
+    pub fn to_event(&self) -> ChainedEvent {
+        ChainedEvent { index: self.index, bytes: self.bytes.to_vec(), digest: self.digest, hash: self.hash }
+    }
+}
+
+/// Computes a segment's address from its inner bytes.
+pub(crate) struct AddressHasher(Context);
+
+impl AddressHasher {
+    pub fn new(inner_head: &[u8]) -> Self {
+        let mut context = Context::new(&SHA3_256);
+        context.update(inner_head);
+        Self(context)
+    }
+
+    pub fn update(&mut self, record: &[u8]) {
+        self.0.update(record);
+    }
+
+    pub fn finish(self) -> Digest {
+        Digest(self.0.finish().as_ref().first_chunk().copied().unwrap_or_default())
+    }
 }
 
 pub(crate) fn encode_table(offsets: &[u64]) -> Vec<u8> {

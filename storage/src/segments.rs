@@ -22,6 +22,11 @@ pub trait Segments: Send + Sync + 'static {
     /// Returns the size of a copy; `None` when it does not exist. Units: bytes.
     fn size(&self, address: &Digest, copy: SegmentCopy) -> Result<Option<u64>, StorageError>;
 
+    /// Returns whether a whole copy exists, intact or not. Nothing of it is read.
+    fn exists(&self, address: &Digest) -> Result<bool, StorageError> {
+        Ok(self.size(address, SegmentCopy::Whole)?.is_some())
+    }
+
     /// Returns at most `length` bytes from `offset`; fewer only at the end.
     /// Errors: `Refused` when there is no such copy.
     fn read(
@@ -53,6 +58,17 @@ pub trait Segments: Send + Sync + 'static {
         Ok(0)
     }
 
+    /// Compresses the files that are begun from now on, if the store can. Versions below feature level 19 cannot read
+    /// them.
+    fn enable_compression(&self) {}
+
+    /// Compresses a whole copy if it is uncompressed and compression is enabled; durable on return. Returns the number
+    /// of bytes written, 0 if there was nothing to do. After an error or a crash, one of the two forms is intact.
+    fn compress(&self, address: &Digest) -> Result<u64, StorageError> {
+        let _ = address;
+        Ok(0)
+    }
+
     /// Returns the addresses of all parts, ascending. A part may become whole or be removed at any time, so a caller
     /// who needs both lists has to get the parts first.
     fn parts(&self) -> Result<Vec<Digest>, StorageError>;
@@ -67,6 +83,10 @@ pub trait Segments: Send + Sync + 'static {
 impl<S: Segments + ?Sized> Segments for std::sync::Arc<S> {
     fn size(&self, address: &Digest, copy: SegmentCopy) -> Result<Option<u64>, StorageError> {
         (**self).size(address, copy)
+    }
+
+    fn exists(&self, address: &Digest) -> Result<bool, StorageError> {
+        (**self).exists(address)
     }
 
     fn read(
@@ -99,6 +119,14 @@ impl<S: Segments + ?Sized> Segments for std::sync::Arc<S> {
         (**self).reencrypt(address)
     }
 
+    fn enable_compression(&self) {
+        (**self).enable_compression();
+    }
+
+    fn compress(&self, address: &Digest) -> Result<u64, StorageError> {
+        (**self).compress(address)
+    }
+
     fn parts(&self) -> Result<Vec<Digest>, StorageError> {
         (**self).parts()
     }
@@ -106,6 +134,10 @@ impl<S: Segments + ?Sized> Segments for std::sync::Arc<S> {
     fn sealed_under(&self, address: &Digest, copy: SegmentCopy) -> Result<BTreeSet<u32>, StorageError> {
         (**self).sealed_under(address, copy)
     }
+}
+
+pub(crate) fn len64(bytes: &[u8]) -> u64 {
+    u64::try_from(bytes.len()).unwrap_or(u64::MAX)
 }
 
 pub(crate) fn missing_segment(address: &Digest) -> StorageError {

@@ -4,9 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::{
-    DataDirectory, EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Encryptor, Engine,
-    FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, RaftLog, RaftLogOptions, RowGuard,
-    Segments, SledEngine, StorageError,
+    CompressedSegments, DataDirectory, EncryptedEngine, EncryptedJournal, EncryptedLog, Encryptor, Engine,
+    FileJournal, FileRaftLog, Journal, JournalOptions, RaftLog, RaftLogOptions, RowGuard, Segments,
+    SledEngine, StorageError,
 };
 
 /// The directory's keys; `None` if nothing is encrypted.
@@ -28,11 +28,8 @@ pub fn journal(directory: impl AsRef<Path>, keys: Keys<'_>) -> Result<Arc<dyn Jo
     })
 }
 
-pub fn segments(files: FileSegments, keys: Keys<'_>) -> Arc<dyn Segments> {
-    match keys {
-        Some(encryptor) => Arc::new(EncryptedSegments::new(files, encryptor.clone())),
-        None => Arc::new(files),
-    }
+pub fn segments(files: impl Segments, keys: Keys<'_>) -> Arc<dyn Segments> {
+    Arc::new(CompressedSegments::new(Arc::new(files), keys.cloned()))
 }
 
 fn guard(keys: Keys<'_>) -> RowGuard {

@@ -34,6 +34,8 @@ pub(crate) enum Kind {
     Row = 3,
     Frame = 4,
     Tally = 5,
+    CompressedFrame = 6,
+    Object = 7,
     File = 16,
 }
 

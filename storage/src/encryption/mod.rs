@@ -10,8 +10,8 @@
 //!   noticed ([`RowGuard`]).
 //! - The journal: every record ([`EncryptedJournal`]).
 //! - Segments of the audit trail, and snapshots that are being received, which are stored beside them
-//!   ([`EncryptedSegments`]). A segment's address is the hash of its plain bytes. It is the same on every node, while each
-//!   node's file differs.
+//!   ([`crate::CompressedSegments`], or [`EncryptedSegments`] for uncompressed files). A segment's address is the hash
+//!   of its plain bytes. It is the same on every node, while each node's file differs.
 //! - The node's signing key ([`Encryptor::encrypt_file`]).
 //!
 //! Not encrypted: `identity` and `node-id` (addresses and names of nodes, the cluster's name), `checkpoints` (hashes
@@ -40,6 +40,7 @@ mod segments;
 mod tally;
 
 pub use encryptor::{CiphertextHeader, Encryptor, SEALED_BYTES, SaltSource};
+pub(crate) use encryptor::{Kind, Stream, data_key_of};
 pub use journal::EncryptedJournal;
 pub use keys::{EncryptionKeys, Key32};
 pub use log::EncryptedLog;

@@ -247,6 +247,10 @@ impl<S: Segments> Segments for EncryptedSegments<S> {
         }
     }
 
+    fn exists(&self, address: &Digest) -> Result<bool, StorageError> {
+        self.inner.exists(address)
+    }
+
     fn read(
         &self,
         address: &Digest,

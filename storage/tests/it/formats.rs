@@ -10,13 +10,15 @@ use bytes::Bytes;
 use only1mcp_domain::audit::{ChainHead, Expired, RetentionClass};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::row::Table;
+use only1mcp_storage::blob::{BlobKind, read_blob, write_blob};
 use only1mcp_storage::{
     DataDirectory, EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Encryptor, Engine,
     FileJournal, FileRaftLog, FileSegments, Journal, JournalOptions, JournalPosition, LogPosition, LogRecord,
-    MemDisk, MemOptions, RaftLog, RaftLogOptions, RowGuard, SavedVote, SegmentDraft, SegmentWriter, Segments,
-    SledEngine, read_segment,
+    MemDisk, MemOptions, RaftLog, RaftLogOptions, RowGuard, SavedVote, SegmentCopy, SegmentDraft,
+    SegmentWriter, Segments, SledEngine, read_segment,
 };
 
+use crate::compressed::compressing;
 use crate::golden_file::{golden, hex, read_golden, unhex};
 use crate::support::{durably, encryptor, files, keys};
 
@@ -130,6 +132,35 @@ fn segments() {
     let files = open(stored.path(), encryptor(7));
     assert_eq!(files.addresses().unwrap(), [name.address]);
     assert_eq!(read_segment(&files, &name, AuditIndex(1), 9).unwrap(), events);
+    let files = compressing(FileSegments::open(stored.path()).unwrap(), Some(&encryptor(7)));
+    assert_eq!(read_segment(&*files, &name, AuditIndex(1), 9).unwrap(), events);
+    assert!(files.compress(&name.address).unwrap() > 0);
+    assert_eq!(read_segment(&*files, &name, AuditIndex(1), 9).unwrap(), events);
+}
+
+/// Another version of zstd may write other bytes, so the stored files are read and not compared.
+#[test]
+fn compressed_segments() {
+    let field = |tag: u8, value: &[u8]| [&[tag], &(value.len() as u32).to_be_bytes()[..], value].concat();
+    let mut head = ChainHead::default();
+    // Every instruction of the text stream occurs.
+    let event =
+        |n: u8| [vec![1], field(3, &[0xf5, n]), field(0x0a, &[n; 16]), field(0x10, b"0123456789abcdef")];
+    let events: Vec<_> = (1..=4).map(|number| head.append(event(number).concat())).collect();
+    let blob = BlobKind::Costs.address(&[1; 24]);
+    for (file, keys) in
+        [("compressed-plain.v1.txt", None), ("compressed-encrypted.v1.txt", Some(fixed_encryptor()))]
+    {
+        let directory = tempfile::tempdir().unwrap();
+        let open = |directory: &Path| compressing(FileSegments::open(directory).unwrap(), keys.as_ref());
+        let name = crate::segments::seal(&*open(directory.path()), ChainHead::default(), &events);
+        write_blob(&*open(directory.path()), &blob, &[7; 100]).unwrap();
+        let stored = directory_from(read_golden(file, directory_text(directory.path()).as_bytes()));
+        let files = open(stored.path());
+        crate::segments::check(&*files, name, ChainHead::default()).unwrap();
+        assert_eq!(read_segment(&*files, &name, AuditIndex(1), 9).unwrap(), events);
+        assert_eq!(read_blob(&*files, &blob, SegmentCopy::Whole).unwrap().unwrap(), [7; 100]);
+    }
 }
 
 /// Row keys that name persons are stored as pseudonyms.

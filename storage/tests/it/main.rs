@@ -10,6 +10,9 @@
 )]
 
 mod bounds;
+mod calls;
+mod compressed;
+mod damage_compressed;
 mod damage_journal;
 mod damage_log;
 mod damage_rows;
@@ -23,6 +26,7 @@ mod formats;
 mod golden_file;
 mod journal_suite;
 mod log_suite;
+mod object;
 mod reencrypted;
 mod segments;
 mod support;

@@ -9,6 +9,8 @@ use only1mcp_storage::{
     Segments, StorageError, read_segment, segment_exists,
 };
 
+use crate::compressed::{compressing, with_and_without_keys};
+
 /// Returns `count` events of different lengths after `head`.
 pub fn events(head: &mut ChainHead, count: usize) -> Vec<ChainedEvent> {
     (0..count).map(|n| head.append(vec![u8::try_from(n % 251).unwrap(); 1 + n % 97])).collect()
@@ -32,6 +34,14 @@ fn both(test: impl Fn(&dyn Segments)) {
     test(&MemDisk::new(MemOptions::default()).segments());
 }
 
+fn in_every_store(test: impl Fn(&dyn Segments)) {
+    both(&test);
+    with_and_without_keys(|keys| {
+        let directory = tempfile::tempdir().unwrap();
+        test(&*compressing(FileSegments::open(directory.path()).unwrap(), keys));
+    });
+}
+
 /// Writes a segment with 200 events after the first 30 of a chain.
 pub fn sample(files: &dyn Segments) -> (ChainHead, Vec<ChainedEvent>, SegmentName) {
     let mut head = ChainHead::default();
@@ -53,7 +63,7 @@ pub fn check(
 
 #[test]
 fn events_are_read_from_any_index() {
-    both(|files| {
+    in_every_store(|files| {
         let (before, sealed, name) = sample(files);
         assert_eq!(check(files, name, before).unwrap(), name);
         assert_eq!(SegmentCheck::of_file(name.address).run(files).unwrap(), name);
@@ -150,7 +160,7 @@ fn interrupted_copy_is_continued() {
     let source = MemDisk::new(MemOptions::default()).segments();
     let (before, sealed, name) = sample(&source);
     let whole = source.read(&name.address, SegmentCopy::Whole, 0, usize::MAX).unwrap();
-    both(|files| {
+    in_every_store(|files| {
         files.append(&name.address, 0, &whole[..1_000]).unwrap();
         assert_eq!(files.size(&name.address, SegmentCopy::Part).unwrap(), Some(1_000));
         assert!(matches!(files.append(&name.address, 999, b"x"), Err(StorageError::Refused { .. })));

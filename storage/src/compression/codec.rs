@@ -1,0 +1,138 @@
+//! Compresses bytes with Zstandard (RFC 8878). The result has one of two forms, with little-endian numbers:
+//!
+//! ```text
+//! 01 | zstd of the bytes
+//! 02 | text length u64 | binary length u64 | length of compressed text u64 | zstd of text | zstd of binary
+//! ```
+//!
+//! The second form is for bytes that contain audit records: see `streams.rs`.
+
+use super::split::split;
+use super::streams::Streams;
+use crate::error::StorageError;
+use crate::segments::len64;
+
+const PLAIN: u8 = 1;
+const RECORDS: u8 = 2;
+/// Higher levels take several times as long on audit events, and save less than 1%.
+const LEVEL: i32 = 2;
+
+pub(crate) fn compress(bytes: &[u8]) -> Result<Vec<u8>, StorageError> {
+    let failed = |error| StorageError::io("compress", "a frame", error);
+    let mut zstd = zstd::bulk::Compressor::new(LEVEL).map_err(failed)?;
+    let Some(Streams { text, binary }) = split(bytes) else {
+        return Ok([[PLAIN].as_slice(), &zstd.compress(bytes).map_err(failed)?].concat());
+    };
+    let first = zstd.compress(&text).map_err(failed)?;
+    let second = zstd.compress(&binary).map_err(failed)?;
+    let lengths = [&text, &binary, &first].map(|bytes| len64(bytes).to_le_bytes());
+    Ok([[RECORDS].as_slice(), lengths.as_flattened(), &first, &second].concat())
+}
+
+/// Returns `None` unless `compressed` holds exactly `length` bytes. Memory use is bounded by a multiple of `length`.
+pub(crate) fn decompress(compressed: &[u8], length: usize) -> Option<Vec<u8>> {
+    let mut zstd = zstd::bulk::Decompressor::new().ok()?;
+    let mut exactly = |bytes, length| zstd.decompress(bytes, length).ok().filter(|out| out.len() == length);
+    match compressed.split_first()? {
+        (&PLAIN, rest) => exactly(rest, length),
+        (&RECORDS, mut rest) => {
+            let mut number =
+                || usize::try_from(u64::from_le_bytes(*rest.split_off(..8)?.first_chunk()?)).ok();
+            let (text_bytes, binary_bytes, first_bytes) = (number()?, number()?, number()?);
+            // Escaping at most doubles the text.
+            if text_bytes > length.saturating_mul(2) || binary_bytes > length {
+                return None;
+            }
+            let (first, second) = rest.split_at_checked(first_bytes)?;
+            Streams { text: exactly(first, text_bytes)?, binary: exactly(second, binary_bytes)? }.join(length)
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use only1mcp_domain::audit::ChainHead;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::sample::Index;
+
+    use super::*;
+    use crate::segment_format::encode_record;
+
+    fn prefixed(value: Vec<u8>) -> Vec<u8> {
+        [u32::try_from(value.len()).unwrap().to_be_bytes().to_vec(), value].concat()
+    }
+
+    fn value() -> impl Strategy<Value = Vec<u8>> {
+        let from = |bytes: &'static [u8], length| vec(proptest::sample::select(bytes), length);
+        prop_oneof![
+            vec(any::<u8>(), 0..40),
+            from(b"0123456789abcdef", 0..600),
+            from(b"0189abefgA:`/", 0..40),
+            from(b"\xf5\0\x01\x04", 0..20),
+        ]
+    }
+
+    /// Bytes that are shaped more or less like a canonical event.
+    fn event() -> impl Strategy<Value = Vec<u8>> {
+        let parts = vec(value().prop_map(prefixed), 0..3).prop_map(|parts| parts.concat());
+        let field = (0..0x1c_u8, prop_oneof![value(), parts])
+            .prop_map(|(tag, value)| [vec![tag], prefixed(value)].concat());
+        let fields = (vec(field, 0..6), vec(any::<u8>(), 0..3))
+            .prop_map(|(fields, rest)| [vec![2], fields.concat(), rest].concat());
+        prop_oneof![4 => fields, 1 => value()]
+    }
+
+    /// Records, some of which break the chain.
+    fn records() -> impl Strategy<Value = Vec<u8>> {
+        vec((event(), 0..12_u8), 1..8).prop_map(|events| {
+            let (mut head, mut out) = (ChainHead::default(), Vec::new());
+            for (bytes, defect) in events {
+                let mut event = head.append(bytes);
+                match defect {
+                    0 => event.index.0 = u64::MAX,
+                    1 => event.hash.0[0] ^= 1,
+                    2 => event.digest.0[0] ^= 1,
+                    _ => {}
+                }
+                encode_record(&event, &mut out).unwrap();
+            }
+            out
+        })
+    }
+
+    proptest! {
+        #[test]
+        fn any_piece_of_any_records_is_restored(mut bytes in records(), [from, to, flip] in any::<[Index; 3]>()) {
+            let (from, to) = (from.index(bytes.len()) / 2, bytes.len() - to.index(bytes.len()) / 2);
+            let flip = flip.index(bytes.len());
+            for _ in 0..2 {
+                for piece in [&bytes[..], &bytes[from..to]] {
+                    let compressed = compress(piece).unwrap();
+                    prop_assert_eq!(decompress(&compressed, piece.len()), Some(piece.to_vec()));
+                    prop_assert_eq!(decompress(&compressed, piece.len() + 1), None);
+                    prop_assert_eq!(decompress(&compressed, piece.len() - 1), None);
+                }
+                bytes[flip] ^= 1;
+            }
+        }
+
+        #[test]
+        fn invalid_streams_never_give_another_length(text in value(), binary in value(), length in 0..300_usize) {
+            let joined = Streams { text, binary }.join(length);
+            prop_assert!(joined.is_none_or(|out| out.len() == length));
+        }
+    }
+
+    #[test]
+    fn a_record_of_escape_bytes_stays_within_the_bound_on_text() {
+        let mut bytes = vec![0xf5; 5_000];
+        encode_record(&ChainHead::default().append(vec![0xf5; 5_000]), &mut bytes).unwrap();
+        let mut compressed = compress(&bytes).unwrap();
+        assert_eq!(compressed[0], RECORDS);
+        assert_eq!(decompress(&compressed, bytes.len()), Some(bytes.clone()));
+        compressed[1..9].fill(0x7f);
+        assert_eq!(decompress(&compressed, bytes.len()), None, "nothing is allocated for a false length");
+    }
+}

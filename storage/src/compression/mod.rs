@@ -1,0 +1,19 @@
+//! Compression of segments and blobs, before encryption.
+//!
+//! [`CompressedSegments`] is transparent: addresses, offsets and sizes count the uncompressed bytes, so nothing that
+//! leaves a node depends on how the node stores a file.
+//!
+//! `segments.rs` chooses between the compressed and the uncompressed format of each file. `format.rs` describes the
+//! compressed one, `frames.rs` reads and writes it, and `cache.rs` keeps recent frames. `codec.rs` compresses the bytes
+//! of one frame. For audit records, it first separates text from random bytes (`split.rs`, `streams.rs`).
+
+mod cache;
+pub(crate) mod codec;
+mod format;
+mod frames;
+mod segments;
+mod split;
+mod streams;
+
+pub(crate) use format::FRAME_BYTES;
+pub use segments::CompressedSegments;
