@@ -8,8 +8,8 @@ use only1mcp_consensus::{Consensus, Handlers, Options, Seed, StartError, Stores}
 use only1mcp_domain::ids::NodeId;
 use only1mcp_enforcer::{Parts, Service, SystemZones};
 use only1mcp_storage::{
-    EncryptedEngine, EncryptedJournal, EncryptedLog, EncryptedSegments, Encryptor, Engine as _, Journal as _,
-    JournalPosition, MemEngine, RaftLog, StorageError,
+    EncryptedEngine, EncryptedJournal, EncryptedLog, Encryptor, Engine as _, Journal as _, JournalPosition,
+    MemEngine, RaftLog, StorageError, stores,
 };
 use turmoil::net::TcpListener;
 
@@ -132,7 +132,7 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     let stores = Stores {
         log: Arc::new(log),
         engine: Arc::new(engine),
-        segments: Arc::new(EncryptedSegments::new(host.disk.segments(), encryptor)),
+        segments: stores::segments(host.disk.segments(), Some(&encryptor)),
     };
     let connector = Arc::new(SimConnector { name: host.name.clone() });
     let consensus = loop {

@@ -214,6 +214,9 @@ fn empty_directory(path: &Path) -> anyhow::Result<DataDirectory> {
 /// Copies the segments that the image names, and reads each back.
 fn segments(target: &Target, checked: &CheckedBackup, stores: &Stores) -> anyhow::Result<()> {
     let files = &*stores.segments;
+    if checked.state.feature_level() >= only1mcp_domain::limits::FEATURE_LEVEL_GROWTH {
+        files.enable_compression();
+    }
     let mut before = Digest::default();
     for (done, name) in checked.segments.iter().enumerate() {
         copy_segment(target, name, stores).with_context(|| format!("segment {}", name.address))?;

@@ -132,6 +132,11 @@ async fn attempt(
     let ahead = image.state.last_applied > origin.log_index;
     ensure!(!ahead, "the image is of another index than its header says");
     target.images().finish(&image_address(&name))?;
+    // Below this level, an older version must be able to restore the backup. The image is never compressed, because
+    // its size would then depend on how closely a tenant's own records resemble the secrets in it.
+    if image.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH {
+        target.segments().enable_compression();
+    }
     take_segments(source, target, &names, sent, &mut progress, report).await?;
     target.put_manifest(&manifest)?;
     target.sweep()?;

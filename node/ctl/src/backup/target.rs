@@ -11,7 +11,7 @@ use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::KeyRing;
 use only1mcp_storage::{
-    EncryptedSegments, Encryptor, SegmentCopy, SegmentName, Segments, StorageError, segment_exists,
+    CompressedSegments, Encryptor, SegmentCopy, SegmentName, Segments, StorageError, segment_exists,
 };
 
 use super::manifest::{Manifest, StoredManifest};
@@ -49,13 +49,7 @@ impl std::fmt::Debug for Stores {
 
 impl Stores {
     fn open(place: &dyn Place, keys: Option<&Arc<Encryptor>>) -> Self {
-        let files = |part| -> Arc<dyn Segments> {
-            let files = place.files(part);
-            match keys {
-                Some(keys) => Arc::new(EncryptedSegments::new(files, keys.clone())),
-                None => files,
-            }
-        };
+        let files = |part| Arc::new(CompressedSegments::new(place.files(part), keys.cloned()));
         let seals = keys.map_or(Seals::None, |keys| Seals::Keys(keys.clone()));
         Self { segments: files(Part::Segments), images: files(Part::Images), seals }
     }

@@ -22,7 +22,7 @@ use super::rows;
 use crate::compare_states::DigestPoint;
 use crate::published::Published;
 use crate::snapshot::{SnapshotData, SnapshotPoint};
-use crate::trail::{Produced, Trail};
+use crate::trail::{Produced, Trail, enable_compression};
 use crate::types::{LogId, RaftEntry, RaftSnapshot, Reply, SnapshotMeta, StoredMembership, TypeConfig};
 use crate::{AppliedNote, BatchNote};
 
@@ -182,6 +182,8 @@ impl StateMachine {
         if level > self.level_max {
             return Err(io::Error::other(unsupported_level(level, self.level_max)));
         }
+        // Before the snapshot's segments are fetched.
+        enable_compression(&self.trail, &verified.state);
         let (trail, at) = (Arc::clone(&self.trail), meta.clone());
         let install = move || {
             trail.install(&at, &verified).map(|()| (verified.state.clone(), verified.segments.clone()))

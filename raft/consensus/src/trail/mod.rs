@@ -5,10 +5,12 @@
 //! `apply`, `close_segment.rs` writes its events as a segment, and `store.rs` writes its rows. `retention_due.rs`
 //! finds payloads past their retention, and `expire.rs` drops them. `fetch.rs` fetches missing segments from other
 //! members. `tree.rs` maintains the Merkle tree. `names.rs` encodes segment names in rows and snapshots.
+//! `compress.rs` enables compression and converts older files.
 //!
 //! A segment has a fixed number of events, so every node creates identical segments.
 
 mod close_segment;
+mod compress;
 mod expire;
 #[cfg(test)]
 mod expire_tests;
@@ -20,6 +22,7 @@ mod store;
 mod tree;
 mod unstored;
 
+pub use compress::enable_compression;
 pub use manifest::{Trail, TrailError};
 pub use names::{segment_from_wire, segment_row, segment_to_wire, segments};
 pub use tree::{Tree, TreeError};
@@ -32,6 +35,9 @@ use crate::handle::Handle;
 
 /// Starts the tasks that maintain the trail. They stop with the node.
 pub fn spawn_tasks(tasks: &mut JoinSet<()>, handle: &Handle) {
+    // Before any other task writes a file.
+    enable_compression(&handle.trail(), &handle.state());
+    tasks.spawn(compress::run(handle.downgrade()));
     tasks.spawn(close_segment::run(handle.downgrade()));
     tasks.spawn(tree::run(handle.downgrade()));
     tasks.spawn(expire::run(handle.downgrade()));

@@ -10,6 +10,7 @@
 
 mod cluster;
 mod compare;
+mod compression;
 mod faults;
 mod fixture;
 mod fixture_interop;

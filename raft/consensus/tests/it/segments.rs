@@ -19,7 +19,7 @@ use tonic::Code;
 use crate::peers::channel;
 use crate::world::{World, name, soon};
 
-const SEGMENT: usize = 5;
+pub const SEGMENT: usize = 5;
 
 async fn world(nodes: u64) -> World {
     let mut world = World::new(nodes).await;
@@ -31,14 +31,14 @@ async fn world(nodes: u64) -> World {
 }
 
 /// Proposes entries that add one audit event each.
-async fn events(world: &mut World, count: usize) {
+pub async fn events(world: &mut World, count: usize) {
     for _ in 0..count {
         let role = Command::SetNodeRole { node: NodeId(1), role: NodeRole::Voter };
         world.command(1, role, Via::Node(NodeId(1))).await;
     }
 }
 
-async fn until(what: &str, mut done: impl FnMut() -> bool) {
+pub async fn until(what: &str, mut done: impl FnMut() -> bool) {
     let deadline = soon();
     while !done() {
         assert!(Instant::now() < deadline, "timed out: {what}");
@@ -47,7 +47,7 @@ async fn until(what: &str, mut done: impl FnMut() -> bool) {
 }
 
 /// Waits until node `id` has closed or fetched all segments of its chain.
-async fn wait_for_segments(world: &World, id: u64) {
+pub async fn wait_for_segments(world: &World, id: u64) {
     let handle = world.handle(id);
     until("all segments are sealed and on this node", || {
         let full = usize::try_from(handle.state().chain.index.0).unwrap() / SEGMENT;
@@ -79,13 +79,13 @@ fn in_order(world: &World, id: u64) -> Vec<Digest> {
     names.into_iter().map(|name| name.address).collect()
 }
 
-async fn wait_for_purge(world: &World, id: u64) {
+pub async fn wait_for_purge(world: &World, id: u64) {
     let handle = world.handle(id);
     until("a purge", || handle.status().purged > 0).await;
 }
 
 /// Starts node `id` as a learner, after the log was purged.
-async fn start_learner(world: &mut World, id: u64) {
+pub async fn start_learner(world: &mut World, id: u64) {
     world.register(id).await;
     world.start(id).await;
     world.handle(1).add_learner(NodeId(id), soon()).await.unwrap();

@@ -186,6 +186,8 @@ pub struct World {
     pub locations: BTreeMap<u64, (&'static str, &'static str)>,
     /// The feature level the cluster is formed at.
     pub level: u32,
+    /// Whether segments on disks in memory are compressed from feature level 19 on.
+    pub can_compress: bool,
     /// Nodes that run an old version, which supports feature level 1 only.
     pub old_version: std::collections::BTreeSet<u64>,
     /// The time on the proposers' clocks. Units: milliseconds since the Unix epoch.
@@ -228,6 +230,7 @@ impl World {
             promised_ms: 0,
             locations: BTreeMap::new(),
             level: 2,
+            can_compress: false,
             old_version: Default::default(),
             now_ms: START_MS,
             background: Default::default(),
@@ -254,7 +257,11 @@ impl World {
         Stores {
             log: Arc::new(disk.log()),
             engine: self.engines.get(&id).cloned().unwrap_or_else(|| Arc::new(rows.engine())),
-            segments: Arc::new(disk.segments()),
+            segments: if self.can_compress {
+                only1mcp_storage::stores::segments(disk.segments(), None)
+            } else {
+                Arc::new(disk.segments())
+            },
         }
     }
 

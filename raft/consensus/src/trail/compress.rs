@@ -1,0 +1,82 @@
+//! Enables compression of segments and blobs once no member can be downgraded, and compresses the older files.
+//!
+//! Progress is not stored: each pass skips the files that are compressed already.
+
+use only1mcp_domain::{State, limits};
+use only1mcp_storage::StorageError;
+use tokio::time::{Duration, sleep};
+
+use super::manifest::Trail;
+use crate::handle::{Handle, WeakHandle};
+
+/// The rate at which compressed files are written.
+const BYTES_PER_MS: u64 = 8 << 10;
+/// A later pass finds the files that were being written during the first, failed, or were restored by an operator.
+const PASS_INTERVAL: Duration = Duration::from_secs(3_600);
+
+/// Enables compression if the feature level of `state` allows it. Returns whether it does.
+pub fn enable_compression(trail: &Trail, state: &State) -> bool {
+    let allowed = state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+    if allowed {
+        trail.files().enable_compression();
+    }
+    allowed
+}
+
+fn running(weak: &WeakHandle) -> Option<Handle> {
+    weak.upgrade().filter(|handle| handle.stopped_because().is_none())
+}
+
+/// Runs until Raft stops.
+pub async fn run(weak: WeakHandle) {
+    let Some(mut administered) = weak.upgrade().map(|handle| handle.administered()) else { return };
+    while !running(&weak).is_some_and(|handle| enable_compression(&handle.trail(), &handle.state())) {
+        if administered.changed().await.is_err() {
+            return;
+        }
+    }
+    let mut interval = PASS_INTERVAL;
+    loop {
+        match pass(&weak).await {
+            // Passes that find nothing become rare.
+            Ok(true) => interval = interval.saturating_mul(2),
+            Ok(false) => interval = PASS_INTERVAL,
+            Err(StorageError::Closed) => return,
+            Err(error) => warn(&error),
+        }
+        sleep(interval).await;
+    }
+}
+
+/// Returns whether every file was compressed before.
+async fn pass(weak: &WeakHandle) -> Result<bool, StorageError> {
+    let open = || {
+        let handle = running(weak).ok_or(StorageError::Closed)?;
+        Ok::<_, StorageError>((handle.trail(), handle.background().clone()))
+    };
+    let (trail, background) = open()?;
+    let (mut files, mut failed) = (0_u64, false);
+    for address in background.run(move || trail.files().addresses()).await? {
+        let (trail, background) = open()?;
+        let bytes = match background.run(move || trail.files().compress(&address)).await {
+            Ok(bytes) => bytes,
+            Err(StorageError::Closed) => return Err(StorageError::Closed),
+            Err(error) => {
+                if !std::mem::replace(&mut failed, true) {
+                    warn(&error);
+                }
+                0
+            }
+        };
+        files += u64::from(bytes > 0);
+        sleep(Duration::from_millis(1 + bytes / BYTES_PER_MS)).await;
+    }
+    if files > 0 {
+        tracing::info!(files, "compressed older audit segments");
+    }
+    Ok(files == 0 && !failed)
+}
+
+fn warn(error: &StorageError) {
+    tracing::warn!(code = "SEGMENT_NOT_COMPRESSED", %error, "an older segment could not be compressed; retrying later");
+}
