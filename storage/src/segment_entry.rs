@@ -6,7 +6,7 @@ use sha3::{Digest as _, Sha3_256};
 
 use crate::blob::{BLOB_OVERHEAD_BYTES, BlobKind, read_blob};
 use crate::error::StorageError;
-use crate::segment::SegmentCheck;
+use crate::segment_check::SegmentCheck;
 use crate::segment_format::SegmentName;
 use crate::segments::{SegmentCopy, Segments, missing_segment};
 
@@ -128,7 +128,7 @@ impl StoredFile {
     /// Whether the whole copy exists with the right size.
     pub fn exists(&self, files: &dyn Segments) -> bool {
         match self.segment_name() {
-            Some(name) => crate::segment::segment_exists(files, &name),
+            Some(name) => crate::segment_exists(files, &name),
             None => files.size(&self.address, SegmentCopy::Whole).is_ok_and(|size| size == Some(self.bytes)),
         }
     }

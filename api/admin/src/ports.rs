@@ -24,9 +24,9 @@ use only1mcp_domain::model::{Permission, Provider, Sender, Upstream};
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
-pub use only1mcp_totals::TotalsKey;
-use only1mcp_proto::model::CapacityUsage;
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_proto::model::CapacityUsage;
+pub use only1mcp_totals::TotalsKey;
 use tokio::sync::watch;
 use tokio::time::Instant;
 

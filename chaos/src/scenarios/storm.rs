@@ -140,8 +140,9 @@ fn repair_segments(world: &mut World) -> bool {
         return true;
     }
     let reads = |running: RunningNode| {
-        read_back::events(&running.handle).is_ok() && read_back::cost_records(&running.handle).is_ok()
-        && read_indexes(&running)
+        read_back::events(&running.handle).is_ok()
+            && read_back::cost_records(&running.handle).is_ok()
+            && read_indexes(&running)
     };
     for _ in 0..SETTLE_MS / READ_EVERY_MS {
         if is_in_sync(world) && world.members().filter_map(|host| host.running()).all(reads) {

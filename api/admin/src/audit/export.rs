@@ -50,8 +50,12 @@ pub(crate) async fn export(
         range_text(sent + 1, to),
         to.saturating_sub(sent),
     )?;
-    let frontier =
-        core.ports.proofs.frontier(start.index.0).await.map_err(|failure| super::read_error(failure, 1, to))?;
+    let frontier = core
+        .ports
+        .proofs
+        .frontier(start.index.0)
+        .await
+        .map_err(|failure| super::read_error(failure, 1, to))?;
     let header = Header {
         frontier: frontier.peaks().iter().map(|hash| hash.0.to_vec().into()).collect(),
         cluster_id: origin.cluster.0.to_vec().into(),

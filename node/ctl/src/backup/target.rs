@@ -10,7 +10,7 @@ use bytes::Bytes;
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::KeyRing;
-use only1mcp_storage::{EncryptedSegments, Encryptor, SegmentCopy, Segments, StorageError, StoredFile};
+use only1mcp_storage::{CompressedSegments, Encryptor, SegmentCopy, Segments, StorageError, StoredFile};
 
 use super::manifest::{Manifest, StoredManifest};
 use super::manifest_mac::{ManifestMac, Seals, UNSEALED};
@@ -47,13 +47,7 @@ impl std::fmt::Debug for Stores {
 
 impl Stores {
     fn open(place: &dyn Place, keys: Option<&Arc<Encryptor>>) -> Self {
-        let files = |part| -> Arc<dyn Segments> {
-            let files = place.files(part);
-            match keys {
-                Some(keys) => Arc::new(EncryptedSegments::new(files, keys.clone())),
-                None => files,
-            }
-        };
+        let files = |part| Arc::new(CompressedSegments::new(place.files(part), keys.cloned()));
         let seals = keys.map_or(Seals::None, |keys| Seals::Keys(keys.clone()));
         Self { segments: files(Part::Segments), images: files(Part::Images), seals }
     }

@@ -3,8 +3,8 @@
 
 mod admin_port;
 mod by_name;
-mod history;
 mod capacity;
+mod history;
 
 use std::fmt;
 use std::path::PathBuf;

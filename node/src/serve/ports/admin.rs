@@ -255,9 +255,7 @@ impl ClusterPort for AdminCluster {
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>> {
         let tenant = tenant.clone();
-        Box::pin(async move {
-            Ok(self.handle.cost_records(&tenant, from, to, limit).await?)
-        })
+        Box::pin(async move { Ok(self.handle.cost_records(&tenant, from, to, limit).await?) })
     }
 
     fn recall<'a>(

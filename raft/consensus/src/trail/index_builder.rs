@@ -71,7 +71,12 @@ pub async fn run(weak: WeakHandle) {
 
 impl Maintenance {
     /// Handles one segment. Returns false if none was due.
-    async fn step(&mut self, weak: &WeakHandle, trail: &Trail, indexes: &IndexState) -> Result<bool, StorageError> {
+    async fn step(
+        &mut self,
+        weak: &WeakHandle,
+        trail: &Trail,
+        indexes: &IndexState,
+    ) -> Result<bool, StorageError> {
         let (now, changes) = (Instant::now(), *trail.watch_lacking().borrow());
         if self.swept != Some(changes) && now >= self.sweep_at {
             let segments = u32::try_from(trail.counts().0).unwrap_or(u32::MAX);

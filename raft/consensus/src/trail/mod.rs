@@ -7,12 +7,14 @@
 //! finds payloads past their retention, and `expire.rs` drops them. `fetch.rs` fetches missing segments from other
 //! members. `tree.rs` maintains the Merkle tree. `names.rs` encodes segment names in rows and snapshots.
 //! `index.rs` reads the indexes of segments, and `index_builder.rs` maintains them.
+//! `compress.rs` enables compression and converts older files.
 //!
 //! A segment has a fixed number of events, so every node creates identical segments.
 
 mod archive;
 mod catalog;
 mod close_segment;
+mod compress;
 mod costs;
 mod error;
 mod events;
@@ -31,10 +33,11 @@ mod unstored;
 
 pub use archive::{ArchiveOptions, HistoryStatus};
 pub use catalog::Location;
+pub use compress::enable_compression;
 pub use costs::SnapshotCosts;
 pub use error::{ArchiveProblem, TrailError};
-pub use manifest::Trail;
 pub(crate) use index::IndexState;
+pub use manifest::Trail;
 pub use names::{segment_from_wire, segment_row, segment_to_wire, segments};
 pub use tree::{Tree, TreeError, stored_tiles, tile_rows};
 pub use unstored::Produced;
@@ -46,6 +49,9 @@ use crate::handle::Handle;
 
 /// Starts the tasks that maintain the trail. They stop with the node.
 pub fn spawn_tasks(tasks: &mut JoinSet<()>, handle: &Handle) {
+    // Before any other task writes a file.
+    enable_compression(&handle.trail(), &handle.state());
+    tasks.spawn(compress::run(handle.downgrade()));
     tasks.spawn(close_segment::run(handle.downgrade()));
     tasks.spawn(tree::run(handle.downgrade()));
     tasks.spawn(expire::run(handle.downgrade()));

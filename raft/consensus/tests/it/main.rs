@@ -11,6 +11,7 @@
 mod archive;
 mod cluster;
 mod compare;
+mod compression;
 mod cost_files;
 mod faults;
 mod fixture;

@@ -9,7 +9,11 @@ use crate::trail::ArchiveProblem;
 use crate::trail::index::index_address;
 
 /// Uploads the index of a segment, unless another member has. Returns false while this node has none.
-pub(super) async fn upload(handle: &Handle, objects: &Objects<'_>, name: &SegmentName) -> Result<bool, ObjectError> {
+pub(super) async fn upload(
+    handle: &Handle,
+    objects: &Objects<'_>,
+    name: &SegmentName,
+) -> Result<bool, ObjectError> {
     let address = index_address(name);
     let Ok(Some(index)) = read_blob(handle.trail().files(), &address, SegmentCopy::Whole) else {
         handle.indexes().enqueue(name);
