@@ -1,8 +1,8 @@
 //! What a node records about one closed segment: its name, its cost file, and which of the two are archived.
 
+use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::time::TimestampMs;
-use sha3::{Digest as _, Sha3_256};
 
 use crate::blob::{BLOB_OVERHEAD_BYTES, BlobKind, read_blob};
 use crate::error::StorageError;
@@ -36,7 +36,7 @@ impl CostFileName {
 }
 
 fn cost_file_address(payload: &[u8]) -> Digest {
-    BlobKind::Costs.address_for(&Digest(Sha3_256::digest(payload).into()))
+    BlobKind::Costs.address_for(&Sha3::digest(payload))
 }
 
 /// An archived file that retention has replaced. Backups may still refer to it, so it is deleted later.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use futures_util::future::join_all;
-use only1mcp_cluster::{Refused, Used};
+use only1mcp_cluster::{Refused, ReportedUsage};
 use only1mcp_domain::activity::{CallOutcome, ItemKind};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{CommandId, Digest, McpSessionId, UpstreamId};
@@ -54,7 +54,7 @@ struct Call {
     result_digest: Digest,
     result_bytes: u64,
     outcome: CallOutcome,
-    used: Used,
+    used: ReportedUsage,
 }
 
 impl Calls {
@@ -142,7 +142,7 @@ impl Calls {
             result_digest: Digest(random.random()),
             result_bytes,
             outcome: if random.random_ratio(1, 50) { CallOutcome::ToolError } else { CallOutcome::Success },
-            used: Used { amounts, model: None },
+            used: ReportedUsage { amounts, model: None },
         })
     }
 }

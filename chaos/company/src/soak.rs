@@ -32,6 +32,7 @@ const RETENTION: RetentionDays = RetentionDays {
     configuration: 365,
     security: 365,
     compliance: 365,
+    costs: 365,
 };
 
 fn count(max: usize) -> RangedU64ValueParser<usize> {

@@ -173,6 +173,6 @@ impl NodePort for Memory {
 
     fn capacity(&self) -> Arc<Report> {
         let local = of_node(NodeFigures::default(), &mut DiskTrend::default(), 0);
-        Arc::new(Report::new(of_state(&only1mcp_sinks::ports::JobPort::state(self)), local))
+        Arc::new(Report::new(of_state(&self.state()), local))
     }
 }
