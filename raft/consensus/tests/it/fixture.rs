@@ -9,17 +9,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use only1mcp_consensus::{Consensus, Stores};
+use only1mcp_consensus::{Consensus, Handle, Stores};
 use only1mcp_domain::Outcome;
 use only1mcp_domain::activity::{
     Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal,
 };
 use only1mcp_domain::audit::{ChainedEvent, Expired, RetentionClass, Verifier};
-use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite, Secret32, Via};
+use only1mcp_domain::command::{
+    Changes, Command, Entry, RecordChange, RecordCommand, RecordWrite, Secret32, Via,
+};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{
-    ApiKeyId, AuditIndex, BudgetId, CallId, DecisionId, Digest, GrantId, NodeId, PrincipalId, PublicKey,
-    RecordId, Revision, RoleId, RuleId, SourceId, SubjectKeyId, TenantId, UpstreamId, WebhookId,
+    ApiKeyId, AuditIndex, BudgetId, CallId, CommandId, DecisionId, Digest, GrantId, NodeId, PrincipalId,
+    PublicKey, RecordId, Revision, RoleId, RuleId, SourceId, SubjectKeyId, TenantId, UpstreamId, WebhookId,
 };
 use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, Charge, LimitId};
 use only1mcp_domain::limits;
@@ -31,9 +33,10 @@ use only1mcp_domain::model::{
     WrappedKey,
 };
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_storage::{Engine, FileRaftLog, FileSegments, RaftLogOptions, SledEngine};
+use only1mcp_storage::{Engine, FileRaftLog, FileSegments, RaftLogOptions, SledEngine, stores};
 
 use crate::retention;
+use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
@@ -105,6 +108,25 @@ async fn stored_data_of_earlier_versions_is_readable() {
     }
 }
 
+/// Raises the feature level to the newest, which moves the cost records out of the rows.
+async fn assert_cost_records_survive_the_upgrade(world: &mut World, handle: &Handle, version: &str) {
+    let acme = TenantId::new("acme").unwrap();
+    let records = async || read_costs(handle, &acme, TimestampMs(0), TimestampMs(u64::MAX)).await.unwrap();
+    let before = records().await;
+    assert_eq!(before.is_empty(), !handle.state().tenants.contains_key(&acme), "{version}");
+    let mut settings = handle.state().cluster.as_ref().unwrap().settings.value.clone();
+    settings.feature_level = limits::FEATURE_LEVEL_MAX;
+    let upgrade = world.entry(Command::SetSettings { settings, if_revision: None }, Via::ApiKey);
+    handle
+        .propose(Entry { command_id: Some(CommandId([0xee; 16])), ..upgrade }, soon())
+        .await
+        .unwrap()
+        .outcome
+        .unwrap();
+    retention::until("the cost records have moved", || handle.history().costs_in_rows == 0).await;
+    assert_eq!(records().await, before, "{version}");
+}
+
 async fn open_fixture(version: &str, with_rows: bool) {
     let fixture = directory_of(version);
     let expected = std::fs::read_to_string(fixture.join("state.txt")).unwrap();
@@ -121,9 +143,9 @@ async fn open_fixture(version: &str, with_rows: bool) {
     let stores = Stores {
         log: Arc::new(FileRaftLog::open(directory.path().join("log"), RaftLogOptions::default()).unwrap()),
         engine: Arc::new(engine),
-        segments: Arc::new(FileSegments::open(directory.path().join("segments")).unwrap()),
+        segments: stores::segments(FileSegments::open(directory.path().join("segments")).unwrap(), None),
     };
-    let world = World::new(1).await;
+    let mut world = World::new(1).await;
     let connector = Arc::new(PlainConnector { name: name(1) });
     let consensus = Consensus::start(world.options(1), stores, connector).await.unwrap();
     let handle = consensus.handle();
@@ -147,6 +169,7 @@ async fn open_fixture(version: &str, with_rows: bool) {
     // The node can go on from there.
     let read = handle.read_index(soon()).await.unwrap();
     assert!(read >= index);
+    assert_cost_records_survive_the_upgrade(&mut world, &handle, version).await;
     handle.shutdown().await.unwrap();
 }
 

@@ -23,7 +23,7 @@ use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{
-    FileRaftLog, FileSegments, MemDisk, MemOptions, RaftLogOptions, Segments, SledEngine,
+    FileRaftLog, FileSegments, MemDisk, MemOptions, RaftLogOptions, Segments, SledEngine, stores,
 };
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -259,7 +259,7 @@ impl World {
             return Stores {
                 log: Arc::new(FileRaftLog::open(directory.join("log"), RaftLogOptions::default()).unwrap()),
                 engine: Arc::new(rows),
-                segments: Arc::new(FileSegments::open(directory.join("segments")).unwrap()),
+                segments: stores::segments(FileSegments::open(directory.join("segments")).unwrap(), None),
             };
         }
         let disk = &self.disks[&id];
