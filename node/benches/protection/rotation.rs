@@ -16,7 +16,7 @@ const CALLERS: usize = 4;
 /// How long to send calls before the size of the trail is checked again.
 const FILL_STEP: Duration = Duration::from_secs(10);
 
-/// Fills the audit trail up to `mebibytes` in sealed segments, then changes the key.
+/// Fills the audit trail up to `mebibytes` in closed segments, then changes the key.
 pub async fn measure(directory: &Path, echo: SocketAddr, args: &Args, mebibytes: u64) {
     let directory = directory.join("rotation");
     std::fs::create_dir(&directory).unwrap();

@@ -96,8 +96,7 @@ async fn followed_directory_applies_changes_and_reports_drift() {
     fs::write(cluster.path("follower.key"), cluster.key("admin")).unwrap();
     let config = cluster.path("node-1.yaml");
     let text = fs::read_to_string(&config).unwrap();
-    fs::write(&config, text + "\napply: {directory: followed, key_file: follower.key, prune: true}\n")
-        .unwrap();
+    fs::write(&config, text + "\napply: {folder: followed, key_file: follower.key, prune: true}\n").unwrap();
     cluster.signal(1, "TERM");
     cluster.wait_ended(1).await;
     cluster.restart(1).await;

@@ -41,7 +41,7 @@ fn set_scrub_speed(cluster: &Cluster, bytes_per_second: u64) {
     std::fs::write(&config, serde_norway::to_string(&yaml).unwrap()).unwrap();
 }
 
-/// A run of retention checks every sealed segment and drops nothing, because all events are new.
+/// A run of retention checks every closed segment and drops nothing, because all events are new.
 async fn retention(cluster: &Cluster) {
     cluster.ctl(1, &["audit", "retention", "set", "authentication=30"]).await;
     let shown = cluster.ctl(2, &["audit", "retention", "show"]).await;

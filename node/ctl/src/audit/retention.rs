@@ -22,7 +22,7 @@ const ABOUT: &str = "Each event of the audit trail is of one class, by its kind:
   compliance      that the audit trail was read or exported
   default         admissions, refusals, roles, grants, keys, start and end of the system, backups
 
-Once all events of a sealed segment are older than the days of their class, every node drops their payloads. What stays for ever:
+Once all events of a closed segment are older than the days of their class, every node drops their payloads. What stays for ever:
 each event's index, digest and hash, so that receipts, proofs and checkpoints hold as before; what says who signs; and the records of
 what was dropped, signed by the node that proposed it. Payloads about a person under a legal hold (`ctl subject hold`) stay, too.
 Events that no segment holds yet (the newest 16,384 or fewer) are not touched.

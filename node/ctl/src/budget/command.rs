@@ -31,7 +31,7 @@ const SHOW_EXAMPLE: &str = "Examples:
 const DELETE_EXAMPLE: &str = "Example:
   only1mcp ctl budget delete github";
 const FORCE_CLOSE_EXAMPLE: &str = "Examples:
-  Count every allowance of node 3 as spent, after the node is lost for good:
+  Count every allowance of node 3 as spent, after the node is permanently lost:
     only1mcp ctl budget force-close --node 3
   The same for a single account, as `budget show` names it:
     only1mcp ctl budget force-close --node 3 --limit budget/github --of ann --period-start 2026-01-31T12:00:00Z";

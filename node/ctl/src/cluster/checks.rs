@@ -68,7 +68,7 @@ fn quorum(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Findi
         let detail =
             format!("no quorum: {there} of {all} voters answer, {needed} are needed; calls are refused");
         let advice =
-            "bring the voters back; only if they are lost for good: `only1mcp cluster recover --unsafe`";
+            "bring the voters back; only if they are permanently lost: `only1mcp cluster recover --unsafe`";
         found.wrong("NoQuorum", CLUSTER, detail, advice);
     } else if !is_led {
         let advice = "an election takes seconds: ask again, then check peer ports, clocks and disks";

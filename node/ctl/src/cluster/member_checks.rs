@@ -104,7 +104,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
         let advice = if member.metrics.is_ok() {
             "it runs: check the network between the peer ports, and their certificates".to_owned()
         } else if has_quorum {
-            format!("start it, or repair its network; if it is lost for good: `ctl cluster replace {id}`")
+            format!("start it, or repair its network; if it is permanently lost: `ctl cluster replace {id}`")
         } else {
             "start it on its own data directory, or repair its network".to_owned()
         };

@@ -19,7 +19,7 @@ use crate::record::{DeleteArgs, RecordArgs};
 use only1mcp_proofs::hex;
 
 const ERASE_EXAMPLE: &str = "The principal, its grants and its keys are removed, and with them the key that the person's names, addresses
-and user agents are sealed under: from then on every query and export shows them as erased. The audit trail stays as it is and verifies
+and user agents are encrypted under: from then on every query and export shows them as erased. The audit trail stays as it is and verifies
 as before. Ids do not count as personal data: the id stays in the records, and cannot be used again.
 
 A copy of the wrapped key, as in a backup, can still be opened by whoever has the key of the generation that wrapped it. That key is

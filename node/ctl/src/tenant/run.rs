@@ -174,7 +174,7 @@ impl Run<'_> {
         if let Some(own) = &own {
             self.dry_run_remote(own, with_contents(there.clone(), &contents)).await?;
         }
-        // People are sealed under the key of their region only if an earlier entry has made it.
+        // Personal data is encrypted under the key of their region only if an earlier entry has made it.
         let is_resident = !there.data_region.is_empty();
         let first: &[pb::Record] = if is_resident { &[] } else { &contents };
         interrupts.check()?;
