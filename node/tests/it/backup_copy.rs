@@ -221,12 +221,12 @@ async fn backup_does_not_read_earlier_backups() {
 
     let target = Target::create(directory.path().to_str().unwrap(), keys).await.unwrap();
     let before = bytes_read();
-    assert_eq!(copy(&node, &target, |_| {}).await.unwrap().segments_sent, 0);
+    assert_eq!(copy(&node, &target, false, |_| {}).await.unwrap().segments_sent, 0);
     let (read, stored) = (bytes_read() - before, first.segment_bytes_sent);
     assert!(read < stored / 10, "{read} bytes were read beside {stored} bytes of segments");
 
     files().next().unwrap().set_len(50).unwrap();
-    let repaired = copy(&node, &target, |_| {}).await.unwrap();
+    let repaired = copy(&node, &target, false, |_| {}).await.unwrap();
     assert_eq!(repaired.segments_sent, 1, "a file that was truncated after the last backup is sent again");
     assert!(check(&target, &repaired.manifest).is_ok());
 }
