@@ -40,7 +40,7 @@ use crate::spender::read_costs;
 use crate::world::{PlainConnector, START_MS, World, name, soon};
 
 /// If retention had dropped payloads, the fourth line of a fixture's `state.txt` is their number.
-const VERSIONS: [&str; 15] = [
+const VERSIONS: [&str; 16] = [
     "version-1",
     "version-2",
     "version-3",
@@ -56,6 +56,7 @@ const VERSIONS: [&str; 15] = [
     "version-13",
     "version-14",
     "version-15",
+    "version-16",
 ];
 
 fn directory_of(version: &str) -> PathBuf {
