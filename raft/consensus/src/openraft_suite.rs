@@ -114,12 +114,21 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, tempfile::TempDir> for OnF
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn openraft_suite_in_memory() {
-    Box::pin(Suite::test_all(InMemory)).await.unwrap();
+/// Unoptimized, the suite's one future keeps many state machines on the stack: more than a test thread has room for.
+fn run_with_large_stack<F: Future<Output = ()> + 'static>(suite: fn() -> F) {
+    let run = move || {
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
+        runtime.unwrap().block_on(suite());
+    };
+    std::thread::Builder::new().stack_size(16 << 20).spawn(run).unwrap().join().unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn openraft_suite_on_files() {
-    Box::pin(Suite::test_all(OnFiles)).await.unwrap();
+#[test]
+fn openraft_suite_in_memory() {
+    run_with_large_stack(|| async { Box::pin(Suite::test_all(InMemory)).await.unwrap() });
+}
+
+#[test]
+fn openraft_suite_on_files() {
+    run_with_large_stack(|| async { Box::pin(Suite::test_all(OnFiles)).await.unwrap() });
 }

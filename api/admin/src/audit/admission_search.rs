@@ -116,8 +116,9 @@ impl AdmissionSearch {
             }
             let probe = Probe::from(Selector::all_tenants().field("call", &call.to_string()));
             let mut left = Span { from: 1, to: read_to - 1 };
-            let Candidates { events, skip_cost } =
+            let Candidates { mut events, skip_cost } =
                 scan_matching(core, &probe.with_dropped_admissions(), &mut left, true).await?;
+            events.truncate(self.reads_left);
             read_to = events.last().map_or(left.to + 1, |event| event.index.0);
             self.reads_left = self.reads_left.saturating_sub(events.len() + skip_cost);
             for sealed in &events {

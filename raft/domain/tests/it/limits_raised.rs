@@ -53,7 +53,12 @@ fn long_list_max_bounds_lists_that_grow_with_the_organization() {
         },
         |n| {
             let shared = (0..n).map(|n| upstream_id(&n.to_string())).collect();
-            put(Tenant { shared_upstreams: Some(shared), ..tenant("new") })
+            put(Tenant {
+                shared_upstreams: Some(shared),
+                encryption_key_id: String::new(),
+                data_region: String::new(),
+                ..tenant("new")
+            })
         },
         |n| {
             let server = VirtualServer::of_upstream(tenant_id("acme"), RecordId::new("s").unwrap());

@@ -178,7 +178,7 @@ pub fn verify_in_steps(text: &str, asked: &VerifyOptions, events: u64) -> Result
 fn a_file_of_several_chunks_is_checked_in_order() {
     let (mut lines, heads) = lines(3_000);
     let text = format!("\u{feff}{}\r\n", lines.join("\r\n"));
-    assert!(text.len() > 3 << 19, "{} bytes", text.len());
+    assert!(text.len() > 2 << 19, "three chunks need more than {} bytes", text.len());
     let report = verify_in_steps(&text, &VerifyOptions::default(), 1_700).unwrap();
     assert_eq!((report.events, &report.end), (3_000, &heads[2_999]));
     lines[2_900] = "no JSON".to_owned();

@@ -10,7 +10,12 @@ use super::{check_or_write, table};
 use crate::pages::fields;
 use crate::pages::page::root;
 
-const SOURCES: [&str; 3] = ["node/src/config.rs", "node/src/config/cluster.rs", "storage/keys/src/config.rs"];
+const SOURCES: [&str; 4] = [
+    "node/src/config.rs",
+    "node/src/config/archive.rs",
+    "node/src/config/cluster.rs",
+    "storage/keys/src/config.rs",
+];
 
 /// Every section, with only its required fields. Deserializing it fills in the real defaults.
 const EVERY_SECTION: &str = "
@@ -28,6 +33,7 @@ join: { peers: [], token_file: x }
 form: {}
 timing: { heartbeat_ms: 1, election_ms_min: 1, election_ms_max: 1 }
 traces: { url: x }
+archive: { url: x }
 keys: { aws_kms: { key_id: x, region: x, fallback: [{ region: x }] } }
 ";
 
