@@ -220,6 +220,9 @@ pub trait ClusterPort: Send + Sync + 'static {
         limit: usize,
     ) -> BoxFuture<'_, Result<Vec<CostRecord>, AuditReadError>>;
 
+    /// Returns the log time of the newest cost record that has left this node's disk for the archive; 0 if none has.
+    fn costs_archived_until(&self) -> TimestampMs;
+
     /// Asks every member to return the allowances of the tenant's limits that no call holds, or only those of `limit`.
     fn recall<'a>(
         &'a self,

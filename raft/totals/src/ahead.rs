@@ -19,7 +19,8 @@ pub enum Lane {
 
 impl<S: Source> CostHistory<'_, S> {
     /// Builds the missing totals of the lane's next day, as far as it has ended. Returns whether there is more to do.
-    pub async fn build_ahead(&self, lane: Lane) -> Result<bool, S::Error> {
+    /// Days up to `archived_until` are left to the reports that need them, so that a new node downloads nothing.
+    pub async fn build_ahead(&self, lane: Lane, archived_until: TimestampMs) -> Result<bool, S::Error> {
         let recent = TimestampMs(round_down(self.now, DAY_MS).0.saturating_sub(RECENT_DAYS * DAY_MS));
         let (first, until) = match lane {
             Lane::Recent => (recent, round_down(self.now, HOUR_MS)),
@@ -28,7 +29,8 @@ impl<S: Source> CostHistory<'_, S> {
         // A cursor is stored as a part, so that it starts over when the version of the totals changes.
         let key = self.cursor_key(lane);
         let cursor = self.source.load(key).await?.and_then(Part::from_payload).map(|part| part.next().at);
-        let start = cursor.unwrap_or_default().max(first).max(self.expired_before);
+        let local = round_down(archived_until, DAY_MS).plus_ms(if archived_until.0 > 0 { DAY_MS } else { 0 });
+        let start = cursor.unwrap_or_default().max(first).max(self.expired_before).max(local);
         if start >= until {
             return Ok(false);
         }

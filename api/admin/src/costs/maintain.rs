@@ -17,6 +17,7 @@ const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 /// After each read the task pauses for this multiple of the time that the read took, up to `PAUSE_MAX`.
 const PAUSE_FACTOR: u32 = 4;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+const CHECKED_WITHIN_HOURS: u64 = 48;
 
 /// Runs as long as the node. Reports do not depend on it: they build the totals that they lack.
 pub async fn maintain_cost_totals(ports: Ports) {
@@ -45,7 +46,7 @@ fn target(ports: &Ports) -> (u64, TimestampMs) {
 /// Builds recent totals, and then older ones until the target changes. Tenants take turns, one day each.
 /// Errors: the first failure. The other tenants are still served.
 async fn run_round(ports: &Ports, began: (u64, TimestampMs)) -> Result<(), Failure> {
-    let mut result = remove_obsolete(ports).await.map_err(Failure::Store);
+    let mut result = remove_unusable(ports, began.0).await.map_err(Failure::Store);
     let source = PacedSource(PortSource { ports, deadline: None });
     for lane in [Lane::Recent, Lane::Older] {
         let mut pending: VecDeque<TenantId> = ports.cluster.view().state.tenants.keys().cloned().collect();
@@ -53,7 +54,7 @@ async fn run_round(ports: &Ports, began: (u64, TimestampMs)) -> Result<(), Failu
             pending.pop_front().filter(|_| lane == Lane::Recent || target(ports) == began)
         {
             let history = CostHistory::new(&source, &ports.cluster.view().state, &tenant);
-            match history.build_ahead(lane).await {
+            match history.build_ahead(lane, ports.cluster.costs_archived_until()).await {
                 Ok(true) => pending.push_back(tenant.clone()),
                 Ok(false) => {}
                 Err(error) => result = result.and(Err(error)),
@@ -63,12 +64,16 @@ async fn run_round(ports: &Ports, began: (u64, TimestampMs)) -> Result<(), Failu
     result
 }
 
-async fn remove_obsolete(ports: &Ports) -> Result<(), String> {
-    let mut keys = ports.totals.keys().await?;
+/// Removes obsolete totals, and checks a different part of the others each hour. Damaged ones must go even if no report
+/// reads them, because they keep old data keys in use.
+async fn remove_unusable(ports: &Ports, hour: u64) -> Result<(), String> {
+    let keys = ports.totals.keys().await?;
     let state = ports.cluster.view().state;
-    keys.retain(|key| is_obsolete(key, &state));
-    for key in keys {
-        ports.totals.remove(key).await?;
+    for (position, key) in (0..).zip(keys) {
+        let is_checked = position % CHECKED_WITHIN_HOURS == hour % CHECKED_WITHIN_HOURS;
+        if is_obsolete(&key, &state) || (is_checked && ports.totals.read(key).await.is_err()) {
+            ports.totals.remove(key).await?;
+        }
     }
     Ok(())
 }

@@ -214,6 +214,10 @@ impl ClusterPort for Memory {
         async move { Ok(None) }.boxed()
     }
 
+    fn costs_archived_until(&self) -> TimestampMs {
+        TimestampMs(0)
+    }
+
     fn cost_scan(
         &self,
         tenant: &TenantId,

@@ -27,6 +27,8 @@ const AGAIN: Duration = Duration::from_millis(500);
 const IMAGES: u32 = 5;
 /// Space that is left free on the disk with the backups.
 const MARGIN_BYTES: u64 = 16 << 20;
+/// A little more than typical segments shrink by, so that a backup that would fit is not refused.
+const COMPRESSION_RATIO: u64 = 4;
 
 /// The node that a backup comes from, and the state that it holds.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -140,10 +142,12 @@ async fn attempt(
     target.images().finish(&image_address(&name))?;
     // Below this level, an older version must be able to restore the backup. The image is never compressed, because
     // its size would then depend on how closely a tenant's own records resemble the secrets in it.
-    if image.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH {
+    let is_compressed = image.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH;
+    if is_compressed {
         target.segments().enable_compression();
     }
-    take_segments(source, target, &manifest.files(&entries), sent, &mut progress, report).await?;
+    take_segments(source, target, &manifest.files(&entries), is_compressed, sent, &mut progress, report)
+        .await?;
     target.put_manifest(&manifest)?;
     target.sweep()?;
     Ok(manifest)
@@ -205,6 +209,7 @@ async fn take_segments(
     source: &dyn Source,
     target: &Target,
     files: &[StoredFile],
+    is_compressed: bool,
     (segments, bytes): (&mut usize, &mut u64),
     progress: &mut Progress,
     report: &mut impl FnMut(Progress),
@@ -213,7 +218,8 @@ async fn take_segments(
     let lacking: Vec<&StoredFile> = files.iter().filter(|file| !present.contains(&file.address)).collect();
     progress.segments = lacking.len();
     progress.segment_bytes = lacking.iter().map(|file| file.bytes).sum();
-    let needed = progress.segment_bytes.saturating_add(MARGIN_BYTES);
+    let ratio = if is_compressed { COMPRESSION_RATIO } else { 1 };
+    let needed = (progress.segment_bytes / ratio).saturating_add(MARGIN_BYTES);
     if let Some(free) = target.free_bytes()? {
         ensure!(needed <= free, "the segments need {needed} bytes, {} has {free}", target.location());
     }

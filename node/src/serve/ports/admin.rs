@@ -258,6 +258,10 @@ impl ClusterPort for AdminCluster {
         Box::pin(async move { Ok(self.handle.cost_records(&tenant, from, to, limit).await?) })
     }
 
+    fn costs_archived_until(&self) -> TimestampMs {
+        self.handle.costs_archived_until()
+    }
+
     fn recall<'a>(
         &'a self,
         tenant: &'a TenantId,

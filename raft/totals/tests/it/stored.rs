@@ -73,6 +73,16 @@ fn building_ahead_continues_where_it_failed_and_reads_nothing_twice() {
 }
 
 #[test]
+fn building_ahead_leaves_archived_days_to_reports() {
+    let mut world = busy(APRIL, APRIL + 10 * DAY_MS - 1, HOUR_MS);
+    world.set_time(APRIL + 400 * DAY_MS);
+    world.archived_until = TimestampMs(APRIL + 7 * DAY_MS + HOUR_MS);
+    world.build_ahead(Lane::Older).unwrap();
+    assert_eq!(world.take_reads(), 2 * 24);
+    assert_eq!(world.report(&by_principal(APRIL, APRIL + 10 * DAY_MS)).unwrap().1, 240);
+}
+
+#[test]
 fn damaged_totals_and_other_versions_are_rebuilt() {
     let world = busy(APRIL, APRIL + DAY_MS, HOUR_MS);
     let query = by_principal(APRIL, APRIL + DAY_MS);

@@ -41,6 +41,7 @@ pub struct World {
     pub records_read: AtomicUsize,
     /// Reading fails once `records_read` has reached this.
     pub deadline: usize,
+    pub archived_until: TimestampMs,
 }
 
 impl Source for World {
@@ -78,7 +79,15 @@ impl World {
     pub fn new(records: Vec<CostRecord>, now: u64) -> Self {
         let bounds = Bounds { hour_records_min: 1, ..Bounds::default() };
         let (state, stored, records_read) = Default::default();
-        let mut world = Self { state, bounds, records, stored, records_read, deadline: usize::MAX };
+        let mut world = Self {
+            state,
+            bounds,
+            records,
+            stored,
+            records_read,
+            deadline: usize::MAX,
+            archived_until: TimestampMs(0),
+        };
         world.set_time(now);
         world
     }
@@ -104,7 +113,7 @@ impl World {
     pub fn build_ahead(&self, lane: Lane) -> Result<(), Failure> {
         let tenant = acme();
         let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
-        while history.build_ahead(lane).now_or_never().unwrap()? {}
+        while history.build_ahead(lane, self.archived_until).now_or_never().unwrap()? {}
         Ok(())
     }
 

@@ -48,14 +48,24 @@ pub(super) fn encode(records: Vec<CostRecord>) -> Vec<u8> {
     out
 }
 
-/// Decodes the records of one tenant, or with `None` those of all.
-pub(super) fn decode(payload: &[u8], tenant: Option<&TenantId>) -> Result<Vec<CostRecord>, String> {
-    let Some((&VERSION, mut sections)) = payload.split_first() else {
+/// A tenant's id, and its encoded records.
+type Section<'a> = (&'a [u8], &'a [u8]);
+
+pub(super) fn sections(payload: &[u8]) -> Result<Vec<Section<'_>>, String> {
+    let Some((&VERSION, mut rest)) = payload.split_first() else {
         return Err("its version is unknown".into());
     };
     let mut out = Vec::new();
-    while !sections.is_empty() {
-        let (owner, mut section) = (take_field(&mut sections)?, take_field(&mut sections)?);
+    while !rest.is_empty() {
+        out.push((take_field(&mut rest)?, take_field(&mut rest)?));
+    }
+    Ok(out)
+}
+
+/// Decodes the records of one tenant, or with `None` those of all.
+pub(super) fn decode(payload: &[u8], tenant: Option<&TenantId>) -> Result<Vec<CostRecord>, String> {
+    let mut out = Vec::new();
+    for (owner, mut section) in sections(payload)? {
         if tenant.is_some_and(|tenant| tenant.as_str().as_bytes() != owner) {
             continue;
         }

@@ -2,13 +2,14 @@
 //! segment's cost file, so that neither the rows nor snapshots grow with the number of calls.
 //!
 //! `file.rs` is the format, `read.rs` reads files and rows as one sequence, `mover.rs` writes and expires the files,
-//! `rows.rs` finds the rows, and `snapshot.rs` provides the records that a snapshot must carry.
+//! `rows.rs` finds the rows, `tenants.rs` lets readers skip files, and `snapshot.rs` provides the records that a snapshot must carry.
 
 mod file;
 mod mover;
 mod read;
 mod rows;
 mod snapshot;
+mod tenants;
 
 pub(super) use mover::{maintain, write_cost_file};
 pub(super) use read::CostState;

@@ -13,6 +13,7 @@ use only1mcp_storage::{FileKind, SegmentCopy, StorageError};
 use tokio::task::yield_now;
 
 use super::file;
+use super::tenants::TenantsOfFiles;
 use crate::handle::Handle;
 use crate::trail::{Trail, TrailError};
 
@@ -24,11 +25,16 @@ type Decoded = VecDeque<(Digest, TenantId, Arc<[CostRecord]>)>;
 #[derive(Default)]
 pub(in crate::trail) struct CostState {
     decoded: Mutex<Decoded>,
+    tenants: Mutex<TenantsOfFiles>,
     /// The number of snapshots that are reading cost rows. No row is deleted meanwhile.
     pub(super) snapshots: AtomicUsize,
 }
 
 impl CostState {
+    fn tenants(&self) -> MutexGuard<'_, TenantsOfFiles> {
+        self.tenants.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn decoded(&self) -> MutexGuard<'_, Decoded> {
         self.decoded.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -38,6 +44,15 @@ impl CostState {
 type Page = (Vec<CostRecord>, bool);
 
 impl Handle {
+    /// Returns the log time of the newest cost record that is archived; 0 if none is.
+    pub fn costs_archived_until(&self) -> TimestampMs {
+        let trail = self.trail();
+        let catalog = trail.read();
+        let archived =
+            catalog.entries().iter().rev().find_map(|entry| entry.costs.filter(|costs| costs.archived));
+        archived.map(|costs| costs.newest).unwrap_or_default()
+    }
+
     /// Returns the tenant's first `limit` cost records from `from` on that were posted before `to`.
     /// Errors: `TrailError`. An error is never hidden by returning fewer records.
     pub async fn cost_records(
@@ -100,7 +115,9 @@ impl Trail {
         });
         let records = match cached {
             Some(records) => records,
-            None if costs.bytes == 0 => return Ok((Vec::new(), true)),
+            None if costs.bytes == 0 || !self.costs.tenants().may_contain(&costs.address, tenant) => {
+                return Ok((Vec::new(), true));
+            }
             None => {
                 let records: Arc<[CostRecord]> = self.read_cost_file(place, Some(tenant))?.into();
                 let mut decoded = self.costs.decoded();
@@ -125,6 +142,9 @@ impl Trail {
             |detail| StorageError::Corrupt { what: format!("cost file {}", stored.address), detail };
         let records = read_blob(self.files(), &stored.address, SegmentCopy::Whole).and_then(|payload| {
             let payload = payload.ok_or_else(|| corrupt("it does not exist".into()))?;
+            let sections = file::sections(&payload).map_err(corrupt)?;
+            let tenants: Vec<&[u8]> = sections.iter().map(|(tenant, _)| *tenant).collect();
+            self.costs.tenants().insert(stored.address, &tenants);
             file::decode(&payload, tenant).map_err(corrupt)
         });
         records.map_err(|error| self.read_failed(&stored, error))
