@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use crate::cluster::{BINARY, Cluster};
+use crate::cluster::{BINARY, Cluster, eventually};
+use crate::proofs::signers_with_key;
 
 /// Events come from applying records, one each.
 async fn add_events(cluster: &Cluster, count: usize) {
@@ -20,8 +21,14 @@ async fn extended_verification_and_export_resume() {
     let number = |value: &Value, name: &str| value[name].as_u64().unwrap();
     let refusal =
         async |node, args: &[&str]| cluster.try_ctl(node, &cluster.root_key(), args).await.unwrap_err();
-    cluster.ctl(1, &["audit", "keys", "--file", &keys]).await;
-    cluster.ctl(1, &["audit", "checkpoint", "--size-min", "1", "--file", &note]).await;
+    eventually("every voter has a signing key", async || {
+        let saved = cluster.try_ctl(1, &cluster.root_key(), &["audit", "keys", "--file", &keys]).await;
+        saved.is_ok() && signers_with_key(&std::fs::read_to_string(&keys).unwrap()) == 3
+    })
+    .await;
+    // An earlier checkpoint may be from when the first node was the only voter.
+    let head = number(&cluster.ctl(1, &["audit", "verify"]).await, "to_index").to_string();
+    cluster.ctl(1, &["audit", "checkpoint", "--size-min", &head, "--file", &note]).await;
     let size: u64 = std::fs::read_to_string(&note).unwrap().lines().nth(1).unwrap().parse().unwrap();
     add_events(&cluster, 3_000).await;
 

@@ -114,7 +114,7 @@ async fn retention(cluster: &Cluster, keys: &str, receipt: &str) {
 }
 
 /// The number of signers with a key in a file of `audit keys`.
-fn signers_with_key(pinned: &str) -> usize {
+pub fn signers_with_key(pinned: &str) -> usize {
     let file: Value = serde_json::from_str(pinned).unwrap_or_default();
     let signers = file["signers"].as_array().cloned().unwrap_or_default();
     signers.iter().filter(|signer| signer["key"].is_string()).count()
