@@ -54,7 +54,7 @@ impl Company {
     ) -> Result<Self> {
         let environment =
             Environment { clock: Clock::at(start), network: Network::default(), segment_events };
-        let mut cluster = Cluster::form(site, environment).await?;
+        let mut cluster = Box::pin(Cluster::form(site, environment)).await?;
         let (operator, tenant, url) = (cluster.operator.clone(), TenantId::new(TENANT)?, site.outside_url()?);
         // The quota leaves room for 2 % more people than the company ever has.
         let users_max = workload.people + workload.people / 50 + SERVICE_ACCOUNTS + 1;

@@ -20,7 +20,7 @@ impl Cluster {
     /// Errors: any step is refused, or the new node's state differs from the old one's.
     pub async fn replace_node(&mut self, site: &Site) -> Result<()> {
         let old_id = self.node.handle.node();
-        let new = self.join(site.add_node(u16::try_from(old_id.0 + 1)?)?).await?;
+        let new = Box::pin(self.join(site.add_node(u16::try_from(old_id.0 + 1)?)?)).await?;
         let (new_id, service) = (new.handle.node(), new.serve().await?);
         self.node.handle.promote(new_id, deadline()).await?;
         new.propose_own(Command::SetNodeRole { node: new_id, role: NodeRole::Voter }).await?;

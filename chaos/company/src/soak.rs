@@ -88,7 +88,8 @@ async fn run(options: &Options, site: &Site, progress: &dyn Fn(&str)) -> Result<
     let Options { people, upstreams, calls, .. } = *options;
     progress(&format!("setting up {people} people and {upstreams} upstreams"));
     let workload = Workload { people, upstreams, sessions_per_day: people, calls_per_session: calls };
-    let company = Company::found(site, workload, START, options.segment_events).await.context("setup")?;
+    let company =
+        Box::pin(Company::found(site, workload, START, options.segment_events)).await.context("setup")?;
     let retention = Command::SetRetention { days: RETENTION, if_revision: None };
     company.cluster.send(&company.cluster.operator, retention).await??;
 
@@ -138,7 +139,7 @@ impl Run<'_> {
         }
         // In the middle of each year, so that backups before and after it are compared.
         if due(1, YEAR_DAYS, &(days.start + YEAR_DAYS / 2..days.end + YEAR_DAYS / 2)) > 0 {
-            cluster.replace_node(self.site).await.context("node replacement")?;
+            Box::pin(cluster.replace_node(self.site)).await.context("node replacement")?;
             self.replaced_nodes += 1;
         }
         Ok(())
