@@ -87,6 +87,8 @@ fn disk(directory: &Path, filled: &Filled, figures: &mut Figures) {
 fn reads(server: &Server<'_>, filled: &Filled, figures: &mut Figures) {
     let month = format!("{}..{}", date(filled.end.0 - MONTH_DAYS as u64 * DAY_MS), date(filled.end.0));
     let report = format!("cost report --tenant {TENANT} --by principal --period {month}");
+    // The fill builds no totals. A node that has been running has them already.
+    let _ = timed(server, figures, ("monthly cost report that builds its totals, s", FLAT), &report);
     let _ = timed(server, figures, ("monthly cost report, s", FLAT), &report);
 
     let query = format!("audit query --tenant {TENANT}");
