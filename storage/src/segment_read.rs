@@ -3,15 +3,14 @@
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 
-use crate::compression::FRAME_BYTES;
 use crate::error::StorageError;
 use crate::segment_format::{
     FIRST_RECORD, HEADER_BYTES, Header, RECORD_HEAD_BYTES, Record, SegmentName, TABLE_ENTRY_BYTES, corrupt,
 };
 use crate::segments::{SegmentCopy, Segments, len64};
 
-/// The approximate number of bytes read or written at once.
-pub(crate) const STEP_BYTES: usize = FRAME_BYTES;
+/// The approximate number of bytes read at once.
+pub(crate) const STEP_BYTES: usize = 256 << 10;
 
 /// Reads a segment's records in order.
 pub(crate) struct Records {

@@ -1,16 +1,16 @@
-//! Writes one closed segment to any [`Segments`] store. Only its table and a few records are held in memory.
+//! Writes one closed segment to any [`Segments`] store. Only its table and one frame are held in memory.
 
 use only1mcp_domain::audit::{ChainHead, ChainedEvent, Verifier};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits::SEGMENT_EVENTS_MAX;
 
+use crate::compression::FRAME_BYTES;
 use crate::error::StorageError;
 use crate::segment_check::check_event;
 use crate::segment_format::{
     AddressHasher, FIRST_RECORD, HEADER_BYTES, Header, SegmentName, corrupt, encode_record, encode_table,
     inner_head,
 };
-use crate::segment_read::STEP_BYTES;
 use crate::segments::{SegmentCopy, Segments, len64};
 
 /// The first pass over the events of a segment, which computes its name. The second pass, [`SegmentWriter`], writes
@@ -137,7 +137,6 @@ impl<'a> SegmentWriter<'a> {
     pub fn begin(files: &'a dyn Segments, plan: SegmentPlan) -> Result<Self, StorageError> {
         files.remove(&plan.name.address, SegmentCopy::Part)?;
         let mut buffer = plan.header.encode();
-        buffer.reserve(2 * STEP_BYTES);
         buffer.extend_from_slice(&inner_head(plan.header.first, plan.header.events, plan.before));
         Ok(Self { files, plan, buffer, written: 0, steps: Vec::new() })
     }
@@ -146,7 +145,7 @@ impl<'a> SegmentWriter<'a> {
         let before = self.buffer.len();
         encode_record(event, &mut self.buffer)?;
         // The record that does not fit begins the next step, so that compressed frames hold whole records.
-        if self.buffer.len() > STEP_BYTES { self.flush(before) } else { Ok(()) }
+        if self.buffer.len() > FRAME_BYTES { self.flush(before) } else { Ok(()) }
     }
 
     /// Writes the first `length` bytes of the buffer.

@@ -10,7 +10,7 @@ use only1mcp_domain::command::{AdoptKeys, Command, EpochCause, Restored, Secret3
 use only1mcp_domain::ids::Digest;
 use only1mcp_domain::limits;
 use only1mcp_keys::{RecoveryKey, generation_check};
-use only1mcp_storage::{DataDirectory, Key32, SegmentCopy, Segments as _, StoredFile};
+use only1mcp_storage::{DataDirectory, Key32, PartWriter, SegmentCopy, StoredFile};
 use serde_json::json;
 
 use super::{single_node, stores};
@@ -236,13 +236,12 @@ fn segments(target: &Target, checked: &CheckedBackup, stores: &Stores) -> anyhow
 }
 
 fn copy_segment(target: &Target, name: &StoredFile, stores: &Stores) -> anyhow::Result<()> {
-    let mut at = 0;
-    while at < name.bytes {
+    let mut part = PartWriter::open(&*stores.segments, name.address)?;
+    while part.position() < name.bytes {
         let length = limits::SEGMENT_CHUNK_BYTES_MAX;
-        let chunk = target.segments().read(&name.address, SegmentCopy::Whole, at, length)?;
+        let chunk = target.segments().read(&name.address, SegmentCopy::Whole, part.position(), length)?;
         ensure!(!chunk.is_empty(), "it is truncated");
-        stores.segments.append(&name.address, at, &chunk)?;
-        at = at.saturating_add(u64::try_from(chunk.len())?);
+        part.push(&chunk)?;
     }
-    Ok(())
+    Ok(part.flush()?)
 }

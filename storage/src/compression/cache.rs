@@ -8,8 +8,12 @@ use std::sync::Arc;
 
 use only1mcp_domain::ids::Digest;
 
+use super::format::FRAME_BYTES;
+
 /// A reader of a segment uses three frames at a time: header, table and records.
 const FRAMES_MAX: usize = 24;
+/// The most uncompressed bytes of all frames.
+const BYTES_MAX: usize = 8 * FRAME_BYTES;
 
 struct Entry {
     address: Digest,
@@ -33,10 +37,12 @@ impl FrameCache {
     }
 
     pub fn insert(&mut self, address: Digest, offset: u64, stored: Vec<u8>, bytes: Arc<Vec<u8>>) {
-        if self.0.len() >= FRAMES_MAX {
+        self.0.push_back(Entry { address, offset, stored, bytes });
+        while self.0.len() > FRAMES_MAX
+            || self.0.iter().map(|entry| entry.bytes.len()).sum::<usize>() > BYTES_MAX
+        {
             self.0.pop_front();
         }
-        self.0.push_back(Entry { address, offset, stored, bytes });
     }
 
     pub fn forget(&mut self, address: &Digest) {
@@ -58,5 +64,15 @@ mod tests {
         cache.insert(address, max, vec![1], Arc::default());
         let missing: Vec<u64> = (0..=max).filter(|at| cache.get(&address, *at, &[1]).is_none()).collect();
         assert_eq!(missing, [1]);
+    }
+
+    #[test]
+    fn the_bytes_of_all_frames_are_bounded() {
+        let (mut cache, address) = (FrameCache::default(), Digest::default());
+        cache.insert(address, 0, vec![1], Arc::new(vec![0; BYTES_MAX - 1]));
+        cache.insert(address, 1, vec![1], Arc::new(vec![0]));
+        assert_eq!(cache.0.len(), 2);
+        cache.insert(address, 2, vec![1], Arc::new(vec![0]));
+        assert!(cache.get(&address, 0, &[1]).is_none());
     }
 }

@@ -20,7 +20,7 @@ const LEVEL: i32 = 2;
 pub(crate) fn compress(bytes: &[u8]) -> Result<Vec<u8>, StorageError> {
     let failed = |error| StorageError::io("compress", "a frame", error);
     let mut zstd = zstd::bulk::Compressor::new(LEVEL).map_err(failed)?;
-    let Some(Streams { text, binary }) = split(bytes) else {
+    let Some(Streams { text, binary, .. }) = split(bytes) else {
         return Ok([[PLAIN].as_slice(), &zstd.compress(bytes).map_err(failed)?].concat());
     };
     let first = zstd.compress(&text).map_err(failed)?;
@@ -44,7 +44,7 @@ pub(crate) fn decompress(compressed: &[u8], length: usize) -> Option<Vec<u8>> {
                 return None;
             }
             let (first, second) = rest.split_at_checked(first_bytes)?;
-            Streams { text: exactly(first, text_bytes)?, binary: exactly(second, binary_bytes)? }.join(length)
+            Streams::new(exactly(first, text_bytes)?, exactly(second, binary_bytes)?).join(length)
         }
         _ => None,
     }
@@ -120,9 +120,21 @@ mod tests {
 
         #[test]
         fn invalid_streams_never_give_another_length(text in value(), binary in value(), length in 0..300_usize) {
-            let joined = Streams { text, binary }.join(length);
+            let joined = Streams::new(text, binary).join(length);
             prop_assert!(joined.is_none_or(|out| out.len() == length));
         }
+    }
+
+    #[test]
+    fn repeated_random_values_are_stored_once() {
+        let value = ChainHead::default().append(Vec::new()).hash;
+        let field = |tag: u8, value: &[u8]| [vec![tag], prefixed(value.to_vec())].concat();
+        let event = [vec![2], field(0x0a, &value.0), field(0x10, value.to_string().as_bytes())].concat();
+        let (mut head, mut bytes) = (ChainHead::default(), Vec::new());
+        (0..3).for_each(|_| encode_record(&head.append(event.clone()), &mut bytes).unwrap());
+        // The first record's index and hash, three digests, and the value.
+        assert_eq!(split(&bytes).unwrap().binary.len(), 8 + 32 + 3 * 32 + 32);
+        assert_eq!(decompress(&compress(&bytes).unwrap(), bytes.len()), Some(bytes));
     }
 
     #[test]

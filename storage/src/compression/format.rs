@@ -19,8 +19,9 @@ use only1mcp_domain::ids::Digest;
 use crate::error::StorageError;
 use crate::segment_format::corrupt;
 
-/// The maximum uncompressed length of a frame. To read one byte, its whole frame is decompressed. Units: bytes.
-pub(crate) const FRAME_BYTES: usize = 256 << 10;
+/// The maximum uncompressed length of a frame: about a thousand calls. Calls of one session repeat its ids and encrypted
+/// personal data, which is stored once per frame. To read one byte, its whole frame is decompressed. Units: bytes.
+pub(crate) const FRAME_BYTES: usize = 2 << 20;
 pub(super) const HEADER_BYTES: usize = 16;
 pub(super) const HEAD_BYTES: usize = 12;
 pub(super) const TABLE_OFFSET: u64 = u64::MAX;

@@ -19,8 +19,7 @@ const PART_HEAD_BYTES: usize = 4;
 /// Returns `None` if `bytes` contain no whole record.
 pub(super) fn split(bytes: &[u8]) -> Option<Streams> {
     let mut at = first_record(bytes)?;
-    let streams =
-        Streams { text: Vec::with_capacity(bytes.len()), binary: Vec::with_capacity(bytes.len() / 2) };
+    let streams = Streams::new(Vec::with_capacity(bytes.len()), Vec::with_capacity(bytes.len() / 2));
     let mut splitter = Splitter { bytes, done: 0, streams };
     splitter.text_until(at);
     let mut previous = None;

@@ -11,9 +11,14 @@
 //! | `03` | the head of a record, with index, digest and hash from the binary stream |
 //! | `04` | the head of the next record of the chain, with its digest from the binary stream |
 //! | `05` | nothing: the record ends, and no other follows directly |
+//! | `06 n o`, `07 n o` | as `01` and `02`, but the bytes at the offset `o` (u32, little-endian) of the binary stream |
+//!
+//! Repeats are found here, because fast levels of Zstandard miss most of them among random bytes.
 //!
 //! A record's length and checksum are computed when it ends. Digests are stored although they could be computed too:
 //! that would hash every event on every read.
+
+use std::collections::HashMap;
 
 use only1mcp_domain::audit::{ChainHead, link};
 use only1mcp_domain::ids::{AuditIndex, Digest};
@@ -27,6 +32,8 @@ const HEX: u8 = 2;
 const FIRST_RECORD: u8 = 3;
 const NEXT_RECORD: u8 = 4;
 const END_RECORD: u8 = 5;
+const REPEATED_BINARY: u8 = 6;
+const REPEATED_HEX: u8 = 7;
 /// The most binary bytes that one instruction restores.
 const RUN_BYTES_MAX: usize = u8::MAX as usize;
 
@@ -34,6 +41,8 @@ const RUN_BYTES_MAX: usize = u8::MAX as usize;
 pub(super) struct Streams {
     pub text: Vec<u8>,
     pub binary: Vec<u8>,
+    /// The offsets of the runs in `binary`, by their first bytes. Shorter runs are not worth an offset.
+    runs: HashMap<[u8; 16], u32>,
 }
 
 fn next_head(previous: ChainHead, digest: Digest) -> ChainHead {
@@ -50,6 +59,10 @@ fn digit(value: u8) -> u8 {
 }
 
 impl Streams {
+    pub fn new(text: Vec<u8>, binary: Vec<u8>) -> Self {
+        Self { text, binary, runs: HashMap::new() }
+    }
+
     pub fn push_text(&mut self, mut bytes: &[u8]) {
         while let Some((before, after)) =
             memchr::memchr(ESCAPE, bytes).and_then(|at| bytes.split_at_checked(at + 1))
@@ -63,16 +76,34 @@ impl Streams {
 
     pub fn push_binary(&mut self, bytes: &[u8]) {
         for run in bytes.chunks(RUN_BYTES_MAX) {
-            self.text.extend_from_slice(&[ESCAPE, BINARY, u8::try_from(run.len()).unwrap_or(u8::MAX)]);
+            let start = self.binary.len();
             self.binary.extend_from_slice(run);
+            self.end_run(start, BINARY, REPEATED_BINARY);
         }
     }
 
     /// Adds pairs of lowercase hexadecimal digits.
     pub fn push_hex(&mut self, pairs: &[[u8; 2]]) {
         for run in pairs.chunks(RUN_BYTES_MAX) {
-            self.text.extend_from_slice(&[ESCAPE, HEX, u8::try_from(run.len()).unwrap_or(u8::MAX)]);
+            let start = self.binary.len();
             self.binary.extend(run.iter().map(|[high, low]| (digit_value(*high) << 4) | digit_value(*low)));
+            self.end_run(start, HEX, REPEATED_HEX);
+        }
+    }
+
+    /// Adds the instruction for the binary bytes from `start` on, and removes them again if they repeat an earlier run.
+    fn end_run(&mut self, start: usize, code: u8, repeated_code: u8) {
+        let (earlier, run) = self.binary.split_at_checked(start).unwrap_or_default();
+        let count = u8::try_from(run.len()).unwrap_or(u8::MAX);
+        let first = run.first_chunk().zip(u32::try_from(start).ok());
+        let offset = first.map(|(key, start)| *self.runs.entry(*key).or_insert(start));
+        match offset.filter(|offset| run_at(earlier, *offset, count) == Some(run)) {
+            Some(offset) => {
+                self.text.extend_from_slice(&[ESCAPE, repeated_code, count]);
+                self.text.extend_from_slice(&offset.to_le_bytes());
+                self.binary.truncate(start);
+            }
+            None => self.text.extend_from_slice(&[ESCAPE, code, count]),
         }
     }
 
@@ -105,10 +136,13 @@ impl Streams {
             let [_, code] = take::<2>(&mut text)?;
             match code {
                 LITERAL => out.push(ESCAPE),
-                BINARY | HEX => {
+                BINARY | HEX | REPEATED_BINARY | REPEATED_HEX => {
                     let [count] = take::<1>(&mut text)?;
-                    let run = binary.split_off(..usize::from(count))?;
-                    if code == BINARY {
+                    let run = match code {
+                        BINARY | HEX => binary.split_off(..usize::from(count))?,
+                        _ => run_at(&self.binary, u32::from_le_bytes(take(&mut text)?), count)?,
+                    };
+                    if matches!(code, BINARY | REPEATED_BINARY) {
                         out.extend_from_slice(run);
                     } else {
                         push_digits(&mut out, run);
@@ -140,6 +174,10 @@ impl Streams {
         out.extend_from_slice(text);
         (open.is_none() && binary.is_empty() && out.len() == length).then_some(out)
     }
+}
+
+fn run_at(binary: &[u8], offset: u32, count: u8) -> Option<&[u8]> {
+    binary.get(usize::try_from(offset).ok()?..)?.get(..usize::from(count))
 }
 
 fn take<const N: usize>(bytes: &mut &[u8]) -> Option<[u8; N]> {

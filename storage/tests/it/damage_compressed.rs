@@ -106,6 +106,9 @@ fn crash_never_changes_what_an_encrypted_part_returns() {
     }
 }
 
+/// A length that takes two compressed frames.
+const TWO_FRAMES: usize = (2 << 20) + 40_000;
+
 /// Interrupts `rewrite` at each of its writes in turn, by a failure and then a crash.
 fn interrupt_everywhere(prepare: impl Fn(&MemDisk), open: impl Fn(&MemDisk) -> std::sync::Arc<dyn Segments>) {
     let rewrite = |files: &dyn Segments| files.compress(&ADDRESS).and_then(|_| files.reencrypt(&ADDRESS));
@@ -119,9 +122,15 @@ fn interrupt_everywhere(prepare: impl Fn(&MemDisk), open: impl Fn(&MemDisk) -> s
             disk.heal();
             disk.crash(writes);
             let files = open(&disk);
-            assert!(read_all(&*files, &ADDRESS, Whole).unwrap() == content(300_000), "after {writes} writes");
+            assert!(
+                read_all(&*files, &ADDRESS, Whole).unwrap() == content(TWO_FRAMES),
+                "after {writes} writes"
+            );
             rewrite(&*files).unwrap();
-            assert!(read_all(&*files, &ADDRESS, Whole).unwrap() == content(300_000), "after {writes} writes");
+            assert!(
+                read_all(&*files, &ADDRESS, Whole).unwrap() == content(TWO_FRAMES),
+                "after {writes} writes"
+            );
             assert!(disk.segment_bytes(&ADDRESS) != before && files.parts().unwrap().is_empty());
             if finished {
                 assert!(writes >= 5, "header, two frames, table and rename were each interrupted");
@@ -132,7 +141,7 @@ fn interrupt_everywhere(prepare: impl Fn(&MemDisk), open: impl Fn(&MemDisk) -> s
 }
 
 fn write(files: &dyn Segments) {
-    files.append(&ADDRESS, 0, &content(300_000)).unwrap();
+    files.append(&ADDRESS, 0, &content(TWO_FRAMES)).unwrap();
     files.finish(&ADDRESS).unwrap();
 }
 

@@ -50,7 +50,13 @@ fn object_opens_only_unchanged_and_with_its_key_and_address() {
 #[test]
 fn stored_objects_stay_readable() {
     let segment = segment(&events(&mut ChainHead::default(), 3));
-    for (file, bytes) in [("object-segment.v1.hex", &segment[..]), ("object-blob.v1.hex", &[7; 100][..])] {
+    // The events of a call repeat its id.
+    let with_repeats = self::segment(&calls(2));
+    for (file, bytes) in [
+        ("object-segment.v1.hex", &segment[..]),
+        ("object-blob.v1.hex", &[7; 100][..]),
+        ("object-calls.v1.hex", &with_repeats[..]),
+    ] {
         let stored = read_golden(file, &pack(&key(1), &ADDRESS, bytes).unwrap());
         assert_eq!(unpack(&key(1), &ADDRESS, &stored).unwrap(), bytes);
     }

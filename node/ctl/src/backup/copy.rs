@@ -12,7 +12,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::{Image, ImageCheck};
 use only1mcp_storage::{
-    CostFileName, FileKind, SegmentCopy, SegmentEntry, SegmentName, StorageError, StoredFile,
+    CostFileName, FileKind, PartWriter, SegmentCopy, SegmentEntry, SegmentName, StorageError, StoredFile,
 };
 use tokio::time::{Duration, sleep};
 
@@ -28,7 +28,7 @@ const IMAGES: u32 = 5;
 /// Space that is left free on the disk with the backups.
 const MARGIN_BYTES: u64 = 16 << 20;
 /// A little more than typical segments shrink by, so that a backup that would fit is not refused.
-const COMPRESSION_RATIO: u64 = 4;
+const COMPRESSION_RATIO: u64 = 5;
 
 /// The node that a backup comes from, and the state that it holds.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -296,18 +296,25 @@ async fn take_pieces(
     report: &mut impl FnMut(Progress),
 ) -> anyhow::Result<u64> {
     let mut pieces = source.segment(file, from).await?;
-    let mut at = from;
-    while let Some(piece) = pieces.next().await {
-        let piece = piece?;
-        let end = at.saturating_add(u64::try_from(piece.len()).unwrap_or(u64::MAX));
-        if piece.is_empty() || end > file.bytes {
-            bail!("{end} bytes arrived instead of {}", file.bytes);
+    let mut part = PartWriter::open(target.segments(), file.address)?;
+    let received = async {
+        while let Some(piece) = pieces.next().await {
+            let piece = piece?;
+            let bytes = u64::try_from(piece.len()).unwrap_or(u64::MAX);
+            let end = part.position().saturating_add(bytes);
+            if piece.is_empty() || end > file.bytes {
+                bail!("{end} bytes arrived instead of {}", file.bytes);
+            }
+            part.push(&piece)?;
+            progress.segment_bytes_done = progress.segment_bytes_done.saturating_add(bytes);
+            report(*progress);
         }
-        target.segments().append(&file.address, at, &piece)?;
-        progress.segment_bytes_done = progress.segment_bytes_done.saturating_add(end.saturating_sub(at));
-        report(*progress);
-        at = end;
+        Ok(())
     }
+    .await;
+    part.flush()?;
+    received?;
+    let at = part.position();
     ensure!(at == file.bytes, "the segment was cut off");
     Ok(at.saturating_sub(from))
 }

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use only1mcp_consensus::Handle;
 use only1mcp_domain::State;
+use only1mcp_domain::activity::Caller;
 use only1mcp_domain::command::Entry;
 use only1mcp_domain::ids::{Digest, PrincipalId, SubjectKeyId, TenantId};
 use only1mcp_domain::limits;
@@ -22,12 +23,13 @@ use only1mcp_storage::Key32;
 use super::encryptable::Encryptable;
 use super::generations::is_first_generation_pending;
 use super::residents::Residents;
+use super::session_contexts::SessionContexts;
 use super::store::GenerationStore;
 use crate::serve::encryption::rotate::Rotation;
 
 /// The maximum number of personal keys kept unwrapped. When there are more, all are dropped and unwrapped again on
 /// demand.
-const KNOWN_MAX: usize = 4_096;
+const KNOWN_MAX: usize = 131_072;
 
 /// Field names in the encrypted data of a principal whose data stays in a region. Each attribute is one `ATTRIBUTE`
 /// field followed by one `VALUE` field.
@@ -68,10 +70,10 @@ fn no_generation_yet() -> KeyError {
 }
 
 /// Encrypts an address and a user agent under a person's key.
-fn context((id, key): (SubjectKeyId, Key32), ip: Option<IpAddr>, user_agent: &str) -> Option<EncryptedSlot> {
+fn context((id, key): &(SubjectKeyId, Key32), ip: Option<IpAddr>, user_agent: &str) -> Option<EncryptedSlot> {
     let ip = ip.map(|ip| ip.to_string()).unwrap_or_default();
     let fields = [("ip_address", ip.as_str()), ("user_agent", user_agent)];
-    seal_slot((id, &key), SlotPart::Context, &fields)
+    seal_slot((*id, key), SlotPart::Context, &fields)
         .inspect_err(|error| tracing::error!(%error, "cannot encrypt an address; omitting it"))
         .ok()
 }
@@ -82,6 +84,7 @@ pub struct PersonalKeys {
     generations: RwLock<BTreeMap<u32, Key32>>,
     subject_keys: Mutex<BTreeMap<SubjectKeyId, Key32>>,
     residents: Residents,
+    contexts: SessionContexts,
 }
 
 impl PersonalKeys {
@@ -93,7 +96,14 @@ impl PersonalKeys {
     ) -> Arc<Self> {
         let generations = RwLock::new(generations);
         let residents = Residents::new(tenants, region);
-        Arc::new(Self { handle, store, generations, subject_keys: Mutex::default(), residents })
+        Arc::new(Self {
+            handle,
+            store,
+            generations,
+            subject_keys: Mutex::default(),
+            residents,
+            contexts: SessionContexts::default(),
+        })
     }
 
     pub(super) fn residents(&self) -> &Residents {
@@ -250,14 +260,14 @@ impl PersonalKeys {
         Ok(wrap_subject((generation, by), person, (old.id, &inner))?)
     }
 
-    pub(super) fn context(
-        &self,
-        state: &State,
-        person: (&TenantId, &PrincipalId),
-        ip: Option<IpAddr>,
-        user_agent: &str,
-    ) -> Option<EncryptedSlot> {
-        context(self.of(state, person.0, person.1)?, ip, user_agent)
+    pub(super) fn context(&self, state: &State, caller: &Caller) -> Option<EncryptedSlot> {
+        let Caller { tenant, principal, session, ip, user_agent, .. } = caller;
+        let key = self.of(state, tenant, principal)?;
+        let encrypt = || context(&key, *ip, user_agent);
+        match session {
+            Some(session) => self.contexts.reuse_or(*session, (&key.1, *ip, user_agent), encrypt),
+            None => encrypt(),
+        }
     }
 
     /// Encrypts the personal data in an administrative entry.
@@ -298,7 +308,7 @@ impl PersonalKeys {
             confidential.slot = Some(seal_slot((id, &key), SlotPart::Secrets, &[("text", &text)])?);
         }
         if actor.ip.is_some() || !actor.user_agent.is_empty() {
-            actor.personal = own.and_then(|own| context(own, actor.ip, &actor.user_agent));
+            actor.personal = own.and_then(|own| context(&own, actor.ip, &actor.user_agent));
             actor.ip = None;
             actor.user_agent.clear();
         }

@@ -4,6 +4,7 @@
 //! `keys.rs` holds the keys and encrypts, `store.rs` persists generation keys, `generations.rs` creates and destroys
 //! generations, `peers.rs` sends their keys to members that lack them, `port.rs` decrypts personal data for
 //! administration, and `residents.rs` holds the keys of tenants whose data stays in this node's region.
+//! `session_contexts.rs` encrypts a session's address once.
 
 mod encryptable;
 mod generations;
@@ -11,6 +12,7 @@ mod keys;
 mod peers;
 mod port;
 mod residents;
+mod session_contexts;
 mod store;
 
 use std::sync::Arc;

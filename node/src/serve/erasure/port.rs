@@ -42,8 +42,7 @@ impl PersonalPort for PersonalKeys {
         if !seals || (caller.ip.is_none() && caller.user_agent.is_empty()) {
             return;
         }
-        caller.personal =
-            self.context(&state, (&caller.tenant, &caller.principal), caller.ip, &caller.user_agent);
+        caller.personal = self.context(&state, caller);
         caller.ip = None;
         caller.user_agent.clear();
     }

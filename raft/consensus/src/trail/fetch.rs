@@ -3,7 +3,7 @@
 
 use only1mcp_domain::limits;
 use only1mcp_proto::peer;
-use only1mcp_storage::{SegmentCopy, StorageError, StoredFile};
+use only1mcp_storage::{PartWriter, SegmentCopy, StorageError, StoredFile};
 use tokio::time::{Duration, sleep, timeout};
 
 use super::manifest::Trail;
@@ -133,28 +133,10 @@ async fn fetch(
     look_first: bool,
 ) -> Result<(), FetchError> {
     let files = trail.files();
-    loop {
-        let have = files.size(&lacking.address, SegmentCopy::Part)?.unwrap_or(0);
-        if have >= lacking.bytes {
-            break;
-        }
-        let request = peer::FetchSegmentRequest {
-            from: handle.node().0,
-            first: lacking.first.0,
-            address: bytes::Bytes::copy_from_slice(&lacking.address.0),
-            offset: have,
-            look_first: look_first && have == 0,
-        };
-        let mut client = handle.links().client(target, Lane::Snapshot);
-        let answer = timeout(CHUNK_TIMEOUT, client.fetch_segment(request)).await;
-        handle.links().report(target, Lane::Snapshot, answer.is_err());
-        let chunk = answer.map_err(|_| FetchError::Late)??.into_inner().chunk;
-        let left = usize::try_from(lacking.bytes.saturating_sub(have)).unwrap_or(usize::MAX);
-        if chunk.is_empty() || chunk.len() > left.min(limits::SEGMENT_CHUNK_BYTES_MAX) {
-            return Err(FetchError::Protocol(format!("{} bytes", chunk.len())));
-        }
-        files.append(&lacking.address, have, &chunk)?;
-    }
+    let mut part = PartWriter::open(files, lacking.address)?;
+    let received = receive(handle, lacking, target, look_first, &mut part).await;
+    part.flush()?;
+    received?;
     if let Err(error) = super::check_file(files, lacking, SegmentCopy::Part).await {
         files.remove(&lacking.address, SegmentCopy::Part)?;
         return Err(match error {
@@ -166,5 +148,34 @@ async fn fetch(
     // INVARIANT: P6 (read back before the log may go)
     super::check_file(files, lacking, SegmentCopy::Whole).await?;
     tracing::info!(segment = %lacking.address, from = %target.name, "a segment of the audit trail was fetched");
+    Ok(())
+}
+
+async fn receive(
+    handle: &Handle,
+    lacking: &StoredFile,
+    target: &PeerTarget,
+    look_first: bool,
+    part: &mut PartWriter<'_>,
+) -> Result<(), FetchError> {
+    while part.position() < lacking.bytes {
+        let offset = part.position();
+        let request = peer::FetchSegmentRequest {
+            from: handle.node().0,
+            first: lacking.first.0,
+            address: bytes::Bytes::copy_from_slice(&lacking.address.0),
+            offset,
+            look_first: look_first && offset == 0,
+        };
+        let mut client = handle.links().client(target, Lane::Snapshot);
+        let answer = timeout(CHUNK_TIMEOUT, client.fetch_segment(request)).await;
+        handle.links().report(target, Lane::Snapshot, answer.is_err());
+        let chunk = answer.map_err(|_| FetchError::Late)??.into_inner().chunk;
+        let left = usize::try_from(lacking.bytes.saturating_sub(offset)).unwrap_or(usize::MAX);
+        if chunk.is_empty() || chunk.len() > left.min(limits::SEGMENT_CHUNK_BYTES_MAX) {
+            return Err(FetchError::Protocol(format!("{} bytes", chunk.len())));
+        }
+        part.push(&chunk)?;
+    }
     Ok(())
 }
