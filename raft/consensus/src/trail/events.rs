@@ -55,6 +55,13 @@ impl Trail {
         Ok(out)
     }
 
+    /// Lowers `limit` so that a read at `from` ends with its segment. A read that needs more archived segments than the
+    /// cache holds would never succeed.
+    pub(super) fn within_segment(&self, from: AuditIndex, limit: usize) -> usize {
+        let left = self.name_at(from).map(|name| name.last.0.saturating_sub(from.0).saturating_add(1));
+        left.and_then(|left| usize::try_from(left).ok()).map_or(limit, |left| left.min(limit))
+    }
+
     /// Returns events from one source: a segment, the rows or memory.
     fn read_events(&self, from: AuditIndex, limit: usize) -> Result<Vec<ChainedEvent>, TrailError> {
         self.ensure_not_installing(from)?;

@@ -71,7 +71,7 @@ struct Tiles {
     /// Leaves of the tile that is not complete yet.
     open: Complete,
     /// The leaves of the tiles that were last completed or needed for a proof, with their numbers. Checkpoints are
-    /// signed from these.
+    /// signed from these. A tile is incomplete while a proof waits for one of its archived segments.
     recent: VecDeque<(u64, Complete)>,
 }
 
@@ -153,7 +153,7 @@ impl Tree {
         if self.adopt_tiles(next)? {
             return Ok(true);
         }
-        let (events, _) = self.trail.shared_events(next, EVENTS_PER_READ)?;
+        let (events, _) = self.trail.shared_events(next, self.trail.within_segment(next, EVENTS_PER_READ))?;
         let mut kept = self.kept();
         for event in events.iter().flat_map(|events| events.iter()) {
             if event.index.0 != kept.size().saturating_add(1) {
@@ -279,20 +279,20 @@ impl Nodes for NodeReader<'_> {
             return self.kept.open.get(level, within).ok_or_else(missing);
         }
         if self.kept.recent.iter().all(|(cached, _)| *cached != tile) {
-            let first = AuditIndex(tile.saturating_mul(TILE).saturating_add(1));
-            let mut leaves = Complete::default();
-            for event in self.trail.events(first, usize::try_from(TILE).unwrap_or(usize::MAX))? {
-                leaves.push(merkle::leaf(event.index, event.digest));
-            }
-            self.kept.remember(tile, leaves);
+            self.kept.remember(tile, Complete::default());
         }
-        let node = self
-            .kept
-            .recent
-            .iter()
-            .find(|(cached, _)| *cached == tile)
-            .and_then(|(_, leaves)| leaves.get(level, within));
-        node.ok_or_else(missing)
+        let found = self.kept.recent.iter_mut().find(|(cached, _)| *cached == tile);
+        let (_, leaves) = found.ok_or_else(missing)?;
+        while leaves.len() < TILE {
+            let next = AuditIndex(tile.saturating_mul(TILE).saturating_add(leaves.len()).saturating_add(1));
+            let left = usize::try_from(TILE.saturating_sub(leaves.len())).unwrap_or(usize::MAX);
+            let events = self.trail.events(next, self.trail.within_segment(next, left))?;
+            if events.is_empty() {
+                break;
+            }
+            events.iter().for_each(|event| leaves.push(merkle::leaf(event.index, event.digest)));
+        }
+        leaves.get(level, within).ok_or_else(missing)
     }
 }
 

@@ -120,6 +120,25 @@ async fn a_new_node_downloads_only_indexes_and_can_prove_old_events() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_tree_and_proofs_can_read_more_segments_than_the_cache_holds() {
+    let mut cluster = Archived::start(1, 32, 450).await;
+    let size = cluster.world.agree(&[1]).await.chain.index.0;
+    assert!(size > 1_024 + 256, "a complete tile, and an open one of many segments: {size}");
+    let tree = cluster.world.handle(1).tree();
+    until("the tree covers the chain", || *tree.size().borrow() >= size).await;
+    let expected = tree.inclusion(AuditIndex(5), size).unwrap();
+    drop(tree);
+    cluster.age(AFTER_DAYS + 1).await;
+    cluster.wait_until_archived(1).await;
+
+    cluster.world.kill(1).await;
+    cluster.world.start(1).await;
+    let handle = cluster.world.handle(1);
+    until("the tree covers the chain again", || *handle.tree().size().borrow() >= size).await;
+    assert_eq!(handle.prove(|tree| tree.inclusion(AuditIndex(5), size)).await.unwrap(), expected);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failing_archive_keeps_files_on_disk_and_fails_reads_clearly() {
     let mut cluster = Archived::start(1, 8, 10).await;
     let (handle, archive) = (cluster.world.handle(1), cluster.archive.clone());
