@@ -302,8 +302,8 @@ async fn recover(node: &NodeArgs, private: &Path) -> anyhow::Result<()> {
     print::progress("the data keys were rewrapped; the node can be started");
     if ring.generations() != generations {
         print::progress(
-            "persons' names and addresses are readable here once another member has given this node the key of the \
-             current generation; where none has it, `restore --key-table` a backup",
+            "personal data becomes readable once another member sends this node the current generation's key; \
+             if no member has it, restore a backup with `restore --key-table`",
         );
     }
     Ok(())

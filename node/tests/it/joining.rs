@@ -71,7 +71,7 @@ async fn extended_leader_hands_over_when_it_shuts_down() {
     let log = cluster.log(&format!("node-{leader}.log"));
     assert!(log.contains("shutting down") && !log.contains("not handed over"), "{log}");
     // `dev` logs how its child processes ended.
-    let ended = format!("node {leader} ended (exit status: 0)");
+    let ended = format!("node {leader} exited (exit status: 0)");
     eventually("dev logs that the node ended successfully", async || cluster.log("dev.log").contains(&ended))
         .await;
     assert_ne!(cluster.leader().await, leader);
