@@ -14,6 +14,15 @@ fn segment(events: usize, people: u64, tools: u64) -> Vec<Vec<u8>> {
     encoded(&(50..).flat_map(call).take(events).collect::<Vec<_>>())
 }
 
+/// Stored indexes outlive the build that wrote them. With other fingerprints, a query would miss events.
+#[test]
+fn version_1_is_frozen() {
+    let bytes = index_of(1, &segment(10, 2, 2)).encode();
+    let hex: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    let golden: String = include_str!("golden/index.v1.hex").split_whitespace().collect();
+    assert_eq!(hex.concat(), golden, "a change to the format needs a new version");
+}
+
 #[test]
 fn other_bytes_are_refused() {
     let bytes = index_of(1, &segment(10, 2, 2)).encode();
