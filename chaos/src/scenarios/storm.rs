@@ -139,18 +139,29 @@ fn repair_segments(world: &mut World) -> bool {
     if !locked(&world.shared.oracle).faults.contains_key(SEGMENT_ROT) && !world.shared.shape.archives {
         return true;
     }
-    let reads = |running: RunningNode| {
-        read_back::events(&running.handle).is_ok()
-            && read_back::cost_records(&running.handle).is_ok()
-            && read_indexes(&running)
+    let read = |running: RunningNode| {
+        let node = running.handle.node();
+        let history =
+            read_back::events(&running.handle).and_then(|_| read_back::cost_records(&running.handle));
+        match history {
+            Err(error) => Some(format!("node {node}: {error}")),
+            Ok(_) => (!read_indexes(&running)).then(|| format!("node {node} lacks an index")),
+        }
     };
+    let mut problem = None;
     for _ in 0..SETTLE_MS / READ_EVERY_MS {
-        if is_in_sync(world) && world.members().filter_map(|host| host.running()).all(reads) {
-            return true;
+        if is_in_sync(world) {
+            problem = world.members().filter_map(|host| host.running()).find_map(read);
+            if problem.is_none() {
+                return true;
+            }
         }
         if !world.steps(READ_EVERY_MS) {
             return false;
         }
+    }
+    if let Some(problem) = problem {
+        world.shared.trace.line("--", problem);
     }
     false
 }

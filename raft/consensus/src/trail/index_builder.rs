@@ -95,7 +95,11 @@ impl Maintenance {
             return Ok(false);
         };
         if let Err(error) = repair(weak, trail, first).await {
-            indexes.backlog().queued.insert(first, Instant::now() + RETRY_PAUSE);
+            // An outage of the archive is not this segment's fault, so it keeps its turn.
+            let location = trail.name_at(first).and_then(|name| location(trail, &name));
+            if location != Some(Location::Archived) {
+                indexes.backlog().queued.insert(first, Instant::now() + RETRY_PAUSE);
+            }
             return Err(error);
         }
         indexes.backlog().queued.remove(&first);
