@@ -159,7 +159,7 @@ impl<'a> SegmentWriter<'a> {
     }
 
     /// Makes the part a whole segment, durably, and reads it back. That shows that the file holds what was added; whether
-    /// that is what the first pass saw, [`SegmentCheck`] shows. INVARIANT: P6
+    /// that is what the first pass saw, `SegmentCheck` shows. INVARIANT: P6
     /// Errors: `Corrupt` if the file holds anything else. It is removed then.
     pub fn finish(mut self) -> Result<SegmentName, StorageError> {
         let address = self.plan.name.address;

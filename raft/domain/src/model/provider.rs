@@ -38,7 +38,7 @@ pub struct Provider {
     pub idle_ms: u64,
     /// The name of a [`Protocol`]; empty: `oidc`. This field and those after it need feature level 11.
     pub r#type: String,
-    /// The name of a [`Preset`]; may be empty.
+    /// The name of a `Preset`; may be empty.
     pub preset: String,
     /// What the provider calls `subject`, `email`, `name` and `groups`. Other names become attributes of the user.
     pub attribute_mapping: BTreeMap<String, String>,
