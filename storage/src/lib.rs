@@ -45,6 +45,8 @@ mod segment_format;
 mod segment_read;
 mod segment_write;
 mod sled_engine;
+mod sled_fragmentation;
+mod sled_generations;
 mod sled_rows;
 mod sled_store;
 mod torn_write;

@@ -1,8 +1,4 @@
-//! [`Engine`] over sled, and the choice of the current database in a state directory.
-//!
-//! A state directory holds the file `current` and the database that it names, `rows-<generation>/`.
-//! [`Engine::replace_all`] fills a new generation and then names it in `current`. So a crash leaves either the old
-//! content or the new one, whole. Other generations are leftovers, and are removed at open.
+//! [`Engine`] over sled. Replacing all rows and defragmenting both write a new database: see `sled_generations.rs`.
 //!
 //! Iteration in sled is not a snapshot: a scan may show part of a concurrent write. There is only one writer, so a
 //! caller that needs a consistent view scans before the next write.
@@ -14,14 +10,15 @@ use std::sync::{Arc, Mutex, RwLock};
 use crate::encryption::RowGuard;
 use crate::engine::{Engine, Row, Rows};
 use crate::error::StorageError;
-use crate::files::{CheckedFile, sync_directory};
 use crate::panic_safety::lock;
-use crate::sled_rows::{TALLY_KEY, Tally, check_row, checked_rows, open_value, stored_key, stored_value};
+use crate::segments::len64;
+use crate::sled_fragmentation::Fragmentation;
+use crate::sled_generations::{
+    Current, FILL_BATCH_ROWS, create_empty, create_filled, generations, refuse_unnamed_rows,
+    remove_directory, remove_generations, rows_directory,
+};
+use crate::sled_rows::{TALLY_KEY, Tally, checked_rows, open_value, rows_end, stored_key, stored_value};
 use crate::sled_store::Store;
-
-const CURRENT: CheckedFile = CheckedFile { kind: "state", version: 1 };
-/// The number of rows per sled batch while all rows are replaced.
-const REPLACE_BATCH_ROWS: usize = 256;
 
 /// A row store in sled databases.
 pub struct SledEngine {
@@ -45,13 +42,7 @@ const FAILED: u8 = 2;
 struct WriterState {
     current: Current,
     tally: Tally,
-}
-
-/// The content of the file `current`.
-#[derive(Clone, Copy)]
-struct Current {
-    generation: u64,
-    complete: bool,
+    fragmentation: Fragmentation,
 }
 
 impl SledEngine {
@@ -83,7 +74,7 @@ impl SledEngine {
             }
         };
         remove_generations(&directory, Some(current.generation))?;
-        let writer = Mutex::new(WriterState { current, tally });
+        let writer = Mutex::new(WriterState { current, tally, fragmentation: Fragmentation::unknown() });
         let closed = AtomicU8::new(OPEN);
         Ok(Self { directory, store: RwLock::new(Arc::new(store)), writer, closed, guard })
     }
@@ -123,45 +114,60 @@ impl SledEngine {
         result
     }
 
-    fn replace(
+    /// Creates the next generation with `rows`.
+    fn fill_next(
         &self,
-        writer: &mut WriterState,
-        rows: Box<dyn Iterator<Item = Result<Row, StorageError>> + Send + '_>,
-    ) -> Result<(), StorageError> {
-        let next = Current { generation: writer.current.generation.saturating_add(1), complete: true };
-        let store = create_empty(&self.directory, next.generation, &self.guard)?;
-        let mut tally = Tally::default();
-        let mut batch = sled::Batch::default();
-        let mut batched = 0;
-        let mut last: Option<Vec<u8>> = None;
-        for row in rows {
-            let (key, value) = row?;
-            check_row(&key, &value)?;
-            let stored_key = stored_key(&key);
-            // A key above all earlier ones is new. Any other may replace a row, which is then removed from the tally.
-            if last.as_ref().is_some_and(|l| *l >= key) {
-                store.apply(std::mem::take(&mut batch))?;
-                batched = 0;
-                if let Some(old) = store.get(&stored_key)? {
-                    tally.remove(&self.guard, (&stored_key, &old));
-                }
-            }
-            let stored = stored_value(&stored_key, &value);
-            tally.add(&self.guard, (&stored_key, &stored));
-            batch.insert(stored_key, stored);
-            batched += 1;
-            if batched == REPLACE_BATCH_ROWS {
-                store.apply(std::mem::take(&mut batch))?;
-                batched = 0;
-            }
-            last = last.max(Some(key));
+        writer: &WriterState,
+        rows: impl Iterator<Item = Result<Row, StorageError>>,
+    ) -> Result<(Store, Tally), StorageError> {
+        create_filled(&self.directory, writer.current.generation.saturating_add(1), &self.guard, rows)
+    }
+
+    /// Returns all rows in order. The caller must keep writers out.
+    fn all_rows(&self) -> impl Iterator<Item = Result<Row, StorageError>> {
+        let mut from = Some(stored_key(b""));
+        let pages = std::iter::from_fn(move || {
+            let start = from.take()?;
+            let page = self.run(|store| store.scan(start, rows_end(), FILL_BATCH_ROWS, false));
+            let last = page.as_ref().ok().and_then(|rows| rows.last());
+            from = last.map(|(key, _)| [stored_key(key).as_slice(), &[0]].concat());
+            Some(page.map_or_else(|error| vec![Err(error)], |rows| rows.into_iter().map(Ok).collect()))
+        });
+        pages.flatten()
+    }
+
+    /// Copies the rows to a new generation if the file has too much dead space. If the copy cannot be written, for
+    /// example because the disk has no room for it, the current generation stays in use.
+    fn defragment_if_due(&self, writer: &mut WriterState) -> Result<(), StorageError> {
+        let bytes_before = self.size_bytes();
+        if !writer.fragmentation.take_if_due(writer.tally.bytes, bytes_before) {
+            return Ok(());
         }
-        batch.insert(TALLY_KEY, tally.encode(&self.guard)?);
-        store.apply(batch)?;
-        store.sync(tally)?;
+        match self.fill_next(writer, self.all_rows()) {
+            Ok((store, tally)) if tally.same_rows(writer.tally) => {
+                self.close_on_failure(self.switch(writer, (store, tally)))?;
+                tracing::info!(bytes_before, bytes_after = self.size_bytes(), "defragmented the database");
+                Ok(())
+            }
+            Ok(_) => {
+                let lost = StorageError::corrupt(&self.directory, "rows were lost or are outdated");
+                self.close_on_failure(Err(lost))
+            }
+            Err(error) if self.is_closed() => Err(error),
+            Err(error) => {
+                let removed = remove_generations(&self.directory, Some(writer.current.generation)).is_ok();
+                tracing::warn!(%error, removed, "the database could not be defragmented; it stays in use");
+                Ok(())
+            }
+        }
+    }
+
+    /// Makes the next generation current, and removes the one before.
+    fn switch(&self, writer: &mut WriterState, (store, tally): (Store, Tally)) -> Result<(), StorageError> {
+        let next = Current { generation: writer.current.generation.saturating_add(1), complete: true };
         // INVARIANT: P6
         next.write(&self.directory)?;
-        *writer = WriterState { current: next, tally };
+        (writer.current, writer.tally) = (next, tally);
         let old = {
             let mut current = self.store.write().map_err(|_| StorageError::Closed)?;
             std::mem::replace(&mut *current, Arc::new(store))
@@ -189,11 +195,13 @@ impl Engine for SledEngine {
                 if let Some(old) = store.get(&key)? {
                     open_value(&key, &old)?;
                     tally.remove(&self.guard, (&key, &old));
+                    writer.fragmentation.record_change(len64(&old));
                 }
                 match value {
                     Some(value) => {
                         let stored = stored_value(&key, value);
                         tally.add(&self.guard, (&key, &stored));
+                        writer.fragmentation.record_change(len64(&stored));
                         batch.insert(key, stored);
                     }
                     None => batch.remove(key),
@@ -203,7 +211,8 @@ impl Engine for SledEngine {
             store.apply(batch)?;
             writer.tally = tally;
             if durable { store.sync(tally) } else { Ok(()) }
-        })
+        })?;
+        if durable { self.defragment_if_due(&mut writer) } else { Ok(()) }
     }
 
     fn sync(&self) -> Result<(), StorageError> {
@@ -236,7 +245,8 @@ impl Engine for SledEngine {
             return Err(StorageError::Closed);
         }
         // INVARIANT: P6: damaged rows are replaced with all others.
-        self.close_on_failure(self.replace(&mut writer, rows))?;
+        let filled = self.fill_next(&writer, rows);
+        self.close_on_failure(filled.and_then(|filled| self.switch(&mut writer, filled)))?;
         // The engine stays closed if a concurrent reader met a disk failure meanwhile.
         let damaged = self.closed.compare_exchange(DAMAGED, OPEN, Ordering::AcqRel, Ordering::Acquire);
         if damaged == Err(FAILED) { Err(StorageError::Closed) } else { Ok(()) }
@@ -259,80 +269,6 @@ impl Engine for SledEngine {
 
     fn size_bytes(&self) -> u64 {
         self.store().map_or(0, |s| s.size_bytes())
-    }
-}
-
-impl Current {
-    fn read(directory: &Path) -> Result<Option<Self>, StorageError> {
-        let path = directory.join("current");
-        let Some(content) = CURRENT.read(&path)? else { return Ok(None) };
-        let text = std::str::from_utf8(&content).unwrap_or_default().trim_end();
-        let parsed = text.split_once(' ').and_then(|(generation, complete)| {
-            let complete = match complete {
-                "complete" => true,
-                "incomplete" => false,
-                _ => return None,
-            };
-            Some(Self { generation: generation.parse().ok()?, complete })
-        });
-        parsed.map(Some).ok_or_else(|| StorageError::corrupt(&path, "cannot be read"))
-    }
-
-    fn write(self, directory: &Path) -> Result<(), StorageError> {
-        let word = if self.complete { "complete" } else { "incomplete" };
-        CURRENT.write(&directory.join("current"), format!("{} {word}\n", self.generation).as_bytes())
-    }
-}
-
-fn rows_directory(directory: &Path, generation: u64) -> PathBuf {
-    directory.join(format!("rows-{generation}"))
-}
-
-/// Creates an empty database, in place of anything that an interrupted attempt left there.
-fn create_empty(directory: &Path, generation: u64, guard: &RowGuard) -> Result<Store, StorageError> {
-    let path = rows_directory(directory, generation);
-    remove_directory(&path)?;
-    let store = Store::create(&path, guard)?;
-    sync_directory(directory)?;
-    Ok(store)
-}
-
-/// Refuses a directory that holds rows but no `current`. That file is written before the first row, so it was lost.
-fn refuse_unnamed_rows(directory: &Path, guard: &RowGuard) -> Result<(), StorageError> {
-    let unnamed = generations(directory)?;
-    let path = rows_directory(directory, 1);
-    let unfinished_start = match unnamed.as_slice() {
-        [] => true,
-        [1] => !Store::holds_rows(&path, guard)?,
-        _ => false,
-    };
-    if unfinished_start {
-        return Ok(());
-    }
-    Err(StorageError::corrupt(directory.join("current"), "missing, but there are rows"))
-}
-
-fn generations(directory: &Path) -> Result<Vec<u64>, StorageError> {
-    let failed = |e| StorageError::io("list", directory, e);
-    let mut out = Vec::new();
-    for entry in std::fs::read_dir(directory).map_err(failed)? {
-        let name = entry.map_err(failed)?.file_name();
-        out.extend(name.to_str().and_then(|n| n.strip_prefix("rows-")).and_then(|n| n.parse::<u64>().ok()));
-    }
-    Ok(out)
-}
-
-fn remove_generations(directory: &Path, keep: Option<u64>) -> Result<(), StorageError> {
-    for generation in generations(directory)?.into_iter().filter(|g| Some(*g) != keep) {
-        remove_directory(&rows_directory(directory, generation))?;
-    }
-    Ok(())
-}
-
-fn remove_directory(path: &Path) -> Result<(), StorageError> {
-    match std::fs::remove_dir_all(path) {
-        Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(StorageError::io("remove", path, e)),
-        _ => Ok(()),
     }
 }
 

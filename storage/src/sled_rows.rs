@@ -13,6 +13,7 @@ use only1mcp_domain::limits::ROW_KEY_BYTES_MAX;
 use crate::encryption::{RowGuard, STORED_ROW_BYTES_MAX};
 use crate::engine::Rows;
 use crate::error::StorageError;
+use crate::segments::len64;
 
 /// The first byte of a row's key in the tree.
 const ROW: u8 = b'r';
@@ -97,6 +98,8 @@ pub(crate) fn check_row(key: &[u8], value: &[u8]) -> Result<(), StorageError> {
 pub(crate) struct Tally {
     rows: u64,
     sum: u64,
+    /// The size of all keys and values. It is not stored, but counted at open.
+    pub bytes: u64,
     /// The number of the batch that wrote this tally.
     pub batch: u64,
 }
@@ -104,11 +107,13 @@ pub(crate) struct Tally {
 impl Tally {
     pub fn add(&mut self, guard: &RowGuard, (key, stored): (&[u8], &[u8])) {
         self.rows = self.rows.wrapping_add(1);
+        self.bytes = self.bytes.wrapping_add(len64(key) + len64(stored));
         self.sum = self.sum.wrapping_add(fingerprint(guard, key, stored));
     }
 
     pub fn remove(&mut self, guard: &RowGuard, (key, stored): (&[u8], &[u8])) {
         self.rows = self.rows.wrapping_sub(1);
+        self.bytes = self.bytes.wrapping_sub(len64(key) + len64(stored));
         self.sum = self.sum.wrapping_sub(fingerprint(guard, key, stored));
     }
 
@@ -131,7 +136,7 @@ impl Tally {
         let (sum, rest) = rest.split_first_chunk::<8>().ok_or_else(short)?;
         let (batch, _) = rest.split_first_chunk::<8>().ok_or_else(short)?;
         let [rows, sum, batch] = [rows, sum, batch].map(|b| u64::from_le_bytes(*b));
-        Ok(Self { rows, sum, batch })
+        Ok(Self { rows, sum, bytes: 0, batch })
     }
 }
 
@@ -175,7 +180,7 @@ mod tests {
         let mut down = Tally::default();
         rows.iter().rev().for_each(|r| down.add(&guard, (b"", r)));
         assert_eq!(up, down);
-        assert_eq!(Tally::decode(&guard, &up.encode(&guard).unwrap()).unwrap(), up);
+        assert_eq!(Tally::decode(&guard, &up.encode(&guard).unwrap()).unwrap(), Tally { bytes: 0, ..up });
         rows.iter().for_each(|r| up.remove(&guard, (b"", r)));
         assert_eq!(up, Tally::default());
     }

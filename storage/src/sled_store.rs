@@ -4,6 +4,7 @@
 //! - `flush_async` deadlocks, so it is not used, and the timer that would call `flush` is off.
 //! - Values above a quarter of a segment go to separate files that are never synced. A leaf holds up to about 20 rows
 //!   (it splits by number, not by size). So segments are 8 MiB, and 20 of the largest rows stay below a quarter.
+//! - That timer also collects sled's garbage. Without it the file keeps growing, so the engine defragments it.
 //! - It panics on some damage. Every call catches panics and returns `Corrupt`.
 //! - It takes damage anywhere in its file for the unfinished end of its log, and silently returns to the state before
 //!   that place. So after each sync the number of the last synced batch is written to a separate file, `synced`. A
@@ -62,8 +63,9 @@ impl Store {
             return Err(StorageError::corrupt(directory, "the file `db` is missing"));
         }
         let store = Self::open_unchecked(directory, guard)?;
-        let tally = store.read_tally()?;
+        let mut tally = store.read_tally()?;
         let found = store.count()?;
+        tally.bytes = found.bytes;
         if !found.same_rows(tally) {
             let detail = format!("rows were lost or are outdated: {found:?} found, {tally:?} written");
             return Err(StorageError::corrupt(directory, detail));

@@ -16,6 +16,7 @@ mod damage_compressed;
 mod damage_journal;
 mod damage_log;
 mod damage_rows;
+mod defragment;
 mod directory;
 mod encrypted_suites;
 mod encrypted_tamper;
