@@ -11,6 +11,8 @@ use only1mcp_node::host::HostClock;
 use only1mcp_node::pki::{self, Authority, NodeSubject, Overwrite, PkiDirectory, Validity};
 
 const CERTIFICATE_DAYS: u32 = 365;
+/// Holds the first port of the nodes and the port of the upstreams, which the cluster's state names.
+const PORTS_FILE: &str = "ports.json";
 
 /// The directory of one cluster.
 pub struct Site {
@@ -29,9 +31,18 @@ impl Site {
         std::fs::create_dir_all(root).with_context(|| format!("cannot create {}", root.display()))?;
         ensure!(root.read_dir()?.next().is_none(), "{} is not empty", root.display());
         let outside = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let ports = [first_port, outside.local_addr()?.port()];
+        std::fs::write(root.join(PORTS_FILE), serde_json::to_vec(&ports)?)?;
         let site = Self { root: root.canonicalize()?, first_port, outside };
         PkiDirectory::new(site.pki()).save_authority(&Authority::create(validity()?)?, Overwrite::Refuse)?;
         Ok(site)
+    }
+
+    /// Opens a directory that [`Site::create`] made, or a copy of one. Errors: the upstreams' port is in use.
+    pub fn open(root: &Path) -> Result<Self> {
+        let [first_port, outside]: [u16; 2] = serde_json::from_slice(&std::fs::read(root.join(PORTS_FILE))?)?;
+        let outside = TcpListener::bind((Ipv4Addr::LOCALHOST, outside))?;
+        Ok(Self { root: root.canonicalize()?, first_port, outside })
     }
 
     pub fn root(&self) -> &Path {

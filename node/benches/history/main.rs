@@ -17,10 +17,11 @@
 #[path = "../common/mod.rs"]
 mod common;
 mod figures;
+mod filled;
 mod measure;
 mod server;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use common::Args;
 use figures::Figures;
@@ -36,6 +37,7 @@ fn main() {
             ("--calls", "N,N", "the numbers of past calls (1000000,10000000)"),
             ("--people", "N", "the company's head count (5000)"),
             ("--upstreams", "N", "its upstreams (500)"),
+            ("--cache", "DIR", "keep the filled data directories there, and reuse them in later runs"),
             (
                 "--program",
                 "FILE",
@@ -62,9 +64,10 @@ fn main() {
     };
     let program =
         PathBuf::from(args.own.get("--program").map_or(env!("CARGO_BIN_EXE_only1mcp"), String::as_str));
+    let cache = args.own.get("--cache").map(Path::new);
     let all: Vec<Figures> = sizes
         .iter()
-        .map(|calls| run(&program, workload, (calls * MONTH_DAYS).div_ceil(sizes[0]) as u64))
+        .map(|calls| run(&program, cache, workload, (calls * MONTH_DAYS).div_ceil(sizes[0]) as u64))
         .collect();
     println!(
         "{} people, {} upstreams, {} calls a day; one node, files in the page cache\n",

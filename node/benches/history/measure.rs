@@ -1,14 +1,16 @@
 //! Fills one data directory and measures the binary on it.
 
 use std::path::Path;
+use std::process::Command;
 use std::time::Instant;
 
-use only1mcp_company::{DAY_MS, Filled, HOUR_MS, RARE_PERSON, Site, TENANT, Workload, fill};
+use only1mcp_company::{DAY_MS, Filled, HOUR_MS, RARE_PERSON, Site, TENANT, Workload};
 use only1mcp_keys::KeyFile;
 use serde_json::Value;
 
-use super::common::{cpu, memory_mib, pick_ports, temp_dir};
+use super::common::{cpu, memory_mib, temp_dir};
 use super::figures::Figures;
+use super::filled::History;
 use super::server::Server;
 
 /// The smallest history has this many days, so that its monthly report covers as much as the others'.
@@ -17,31 +19,21 @@ const FLAT: &str = "ratio at most 1.5";
 const MIB: f64 = 1_048_576.0;
 
 /// Fills a directory with `days` of history, and measures `program` on it.
-pub fn run(program: &Path, workload: Workload, days: u64) -> Figures {
+pub fn run(program: &Path, cache: Option<&Path>, workload: Workload, days: u64) -> Figures {
     let directory = temp_dir();
-    let site = Site::create(directory.path(), pick_ports(2 * Site::NODE_PORTS)).unwrap();
-    let (began, own_cpu) = (Instant::now(), || cpu(&[std::process::id()]));
-    let mut cpu_before = own_cpu();
-    let mut progress = |day: u64| {
-        if day == 0 {
-            cpu_before = own_cpu();
-        }
-        if day.is_multiple_of(10) {
-            eprintln!("[{:>5} s] filled {day} of {days} days", began.elapsed().as_secs());
-        }
-    };
-    let filled = fill(&site, workload, days, &mut progress).unwrap_or_else(|error| panic!("{error:#}"));
+    let History { site, filled, cpu_seconds } = History::prepare(directory.path(), cache, workload, days);
     let mut figures = Figures::default();
     figures.add("days", "", Ok(days as f64));
     figures.add("calls", "", Ok(filled.calls as f64));
     figures.add("events", "", Ok(filled.events as f64));
-    let cpu_us = (own_cpu() - cpu_before).as_secs_f64() * 1e6;
-    figures.add("fill: CPU time a call, µs", "no higher than before", Ok(cpu_us / filled.calls as f64));
+    figures.add("fill: CPU time a call, µs", "", Ok(cpu_seconds * 1e6 / filled.calls as f64));
     serve(program, &site, &filled, &mut figures);
     figures
 }
 
 fn serve(program: &Path, site: &Site, filled: &Filled, figures: &mut Figures) {
+    // So that the measurements do not wait for the fill's writes.
+    assert!(Command::new("sync").status().unwrap().success());
     let start = |number| Server::start(program, site, number, &filled.operator_key);
     // The first start catches up from the end of the history to now, and is not a usual restart.
     let first = start(1).unwrap();
@@ -81,7 +73,9 @@ fn disk(directory: &Path, filled: &Filled, figures: &mut Figures) {
     let (all, segments) = (bytes_in(directory), bytes_in(&directory.join("segments")));
     figures.add("disk, bytes a call", "at most 500", Ok(all / filled.calls as f64));
     figures.add("  in segments, bytes a call", "", Ok(segments / filled.calls as f64));
-    figures.add("  rows, log and journal, MiB", "", Ok((all - segments) / MIB));
+    let rows = bytes_in(&directory.join("state"));
+    figures.add("  rows, MiB", "", Ok(rows / MIB));
+    figures.add("  log, journal and other files, MiB", "", Ok((all - segments - rows) / MIB));
 }
 
 fn reads(server: &Server<'_>, filled: &Filled, figures: &mut Figures) {
@@ -115,6 +109,12 @@ fn backups(server: &Server<'_>, site: &Site, figures: &mut Figures) {
         figures.add("  written, MiB", "", made.map(|_| (after - before) / MIB));
         before = after;
     }
+    // For comparison with the first backup.
+    let (began, mut copy) = (Instant::now(), Command::new("sh"));
+    copy.args(["-c", "cp -R backups copy && sync -f copy"]).current_dir(site.root());
+    let copied = copy.status().unwrap().success().then(|| began.elapsed().as_secs_f64());
+    figures.add("`cp` and `sync` of both backups, s", "", copied.ok_or_else(|| "cp failed".to_owned()));
+    let _ = std::fs::remove_dir_all(site.root().join("copy"));
     // The join needs as much space again.
     let _ = std::fs::remove_dir_all(place);
 }
