@@ -10,8 +10,11 @@ use crate::segment_format::{
     AddressHasher, FIRST_RECORD, HEADER_BYTES, Header, INNER_HEAD_BYTES, SegmentName, corrupt, encode_table,
     parse_inner_head,
 };
-use crate::segment_read::{Records, STEP_BYTES, check_name, read_header};
+use crate::segment_read::{Records, check_name, read_header};
 use crate::segments::{SegmentCopy, Segments};
+
+/// The approximate number of bytes that one step checks.
+const STEP_BYTES: usize = 256 << 10;
 
 /// Checks that the event is the next of the chain and matches its digest. Where the payload was dropped, only the
 /// event's place in the chain can be checked. Returns whether that is so.
@@ -113,7 +116,7 @@ impl SegmentCheck {
         let hasher = AddressHasher::new(&head);
         let head = ChainHead { index: AuditIndex(first.saturating_sub(1)), hash: before };
         Ok(Reading {
-            records: Records::new(self.address, self.copy, FIRST_RECORD, header.records_end()),
+            records: Records::new(self.address, self.copy, FIRST_RECORD..header.records_end(), STEP_BYTES),
             header,
             hasher,
             verifier: Verifier::after(head),

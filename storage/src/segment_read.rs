@@ -1,16 +1,16 @@
 //! Reads events from one closed segment on any [`Segments`] store.
 
+use std::ops::Range;
+
 use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 
+use crate::compression::FRAME_BYTES;
 use crate::error::StorageError;
 use crate::segment_format::{
     FIRST_RECORD, HEADER_BYTES, Header, RECORD_HEAD_BYTES, Record, SegmentName, TABLE_ENTRY_BYTES, corrupt,
 };
 use crate::segments::{SegmentCopy, Segments, len64};
-
-/// The approximate number of bytes read at once.
-pub(crate) const STEP_BYTES: usize = 256 << 10;
 
 /// Reads a segment's records in order.
 pub(crate) struct Records {
@@ -19,13 +19,15 @@ pub(crate) struct Records {
     /// The offset of the next byte to read.
     offset: u64,
     end: u64,
+    /// The number of bytes that are read at once.
+    step_bytes: usize,
     buffer: Vec<u8>,
     taken: usize,
 }
 
 impl Records {
-    pub fn new(address: Digest, copy: SegmentCopy, from: u64, end: u64) -> Self {
-        Self { address, copy, offset: from, end, buffer: Vec::new(), taken: 0 }
+    pub fn new(address: Digest, copy: SegmentCopy, range: Range<u64>, step_bytes: usize) -> Self {
+        Self { address, copy, offset: range.start, end: range.end, step_bytes, buffer: Vec::new(), taken: 0 }
     }
 
     /// Returns the offset of the next record.
@@ -40,7 +42,7 @@ impl Records {
             self.buffer.drain(..self.taken);
             self.taken = 0;
             let left = usize::try_from(self.end.saturating_sub(self.offset)).unwrap_or(usize::MAX);
-            let length = left.min(STEP_BYTES.max(wanted));
+            let length = left.min(self.step_bytes.max(wanted));
             let read = files.read(&self.address, self.copy, self.offset, length)?;
             if read.is_empty() {
                 return Err(corrupt(&self.address, "a record is truncated"));
@@ -139,7 +141,7 @@ pub fn read_segment(
     if begin < FIRST_RECORD || begin >= end || end > header.records_end() {
         return Err(corrupt(&name.address, "its table does not match its records"));
     }
-    let mut records = Records::new(name.address, SegmentCopy::Whole, begin, end);
+    let mut records = Records::new(name.address, SegmentCopy::Whole, begin..end, FRAME_BYTES);
     let mut out = Vec::with_capacity(count.min(1_024));
     while out.len() < count {
         let Some(record) = records.next(files)? else { break };

@@ -15,9 +15,6 @@ use super::{read_error, retention};
 use crate::error::AdminError;
 use crate::ports::ClusterPort;
 
-/// Batches end at multiples of this, so that none spans two segments of the default size.
-const BATCH_EVENTS: u64 = 1_024;
-
 /// Half of the CPUs, so that calls keep the others, but at least two.
 static THREADS: LazyLock<usize> =
     LazyLock::new(|| (std::thread::available_parallelism().map_or(1, NonZero::get) / 2).clamp(2, 8));
@@ -25,15 +22,17 @@ static THREADS: LazyLock<usize> =
 static WORKERS: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*THREADS));
 
 /// Returns the results of `work` for each batch of `range`, in order. `work` gets the newest state and the stored events
-/// of the batch, without the payloads that this state has dropped.
+/// of the batch, without the payloads that this state has dropped. Batches end at multiples of `batch_events`, which
+/// should divide the size of a segment.
 pub(super) fn process<T: Send + 'static>(
     cluster: Arc<dyn ClusterPort>,
     range: RangeInclusive<u64>,
+    batch_events: u64,
     work: impl Fn(&State, Vec<ChainedEvent>) -> Result<T, AdminError> + Send + Sync + 'static,
 ) -> impl Stream<Item = Result<T, AdminError>> + Send + Unpin + 'static {
     let work = Arc::new(work);
     // Each batch is a task, so that it frees its worker even while nobody takes results.
-    let tasks = split(range).map(move |batch| {
+    let tasks = split(range, batch_events).map(move |batch| {
         let (cluster, work) = (cluster.clone(), work.clone());
         tokio::spawn(async move {
             let _worker = WORKERS.acquire().await;
@@ -53,10 +52,10 @@ pub(super) fn process<T: Send + 'static>(
     results.map(move |joined| joined.flatten().unwrap_or_else(|_| failed())).boxed()
 }
 
-fn split(range: RangeInclusive<u64>) -> impl Iterator<Item = RangeInclusive<u64>> + Send {
+fn split(range: RangeInclusive<u64>, batch_events: u64) -> impl Iterator<Item = RangeInclusive<u64>> + Send {
     let (mut next, to) = range.into_inner();
     std::iter::from_fn(move || {
-        let (first, last) = (next, next.next_multiple_of(BATCH_EVENTS).min(to));
+        let (first, last) = (next, next.next_multiple_of(batch_events).min(to));
         next = last.saturating_add(1);
         (first <= to).then_some(first..=last)
     })
@@ -85,7 +84,7 @@ mod tests {
 
     #[test]
     fn batches_cover_the_range_and_end_at_multiples() {
-        let of = |from, to| split(from..=to).collect::<Vec<_>>();
+        let of = |from, to| split(from..=to, 1_024).collect::<Vec<_>>();
         assert_eq!(of(1, 1_024), [1..=1_024]);
         assert_eq!(of(1_024, 2_049), [1_024..=1_024, 1_025..=2_048, 2_049..=2_049]);
         assert!(of(8, 7).is_empty());

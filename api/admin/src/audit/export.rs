@@ -26,6 +26,8 @@ use crate::long_read::{ResponseSender, ResponseStream};
 
 /// Messages that are buffered until the caller takes them.
 const BUFFERED: usize = 64;
+/// An interrupted export can be resumed after each batch.
+const BATCH_EVENTS: u64 = 1_024;
 
 pub(crate) async fn export(
     core: Arc<Core>,
@@ -157,7 +159,8 @@ async fn send(
         });
         records.collect::<Result<Vec<_>, AdminError>>()
     };
-    let mut batches = batches::process(core.ports.cluster.clone(), position.sent.index.0 + 1..=to, convert);
+    let unsent = position.sent.index.0 + 1..=to;
+    let mut batches = batches::process(core.ports.cluster.clone(), unsent, BATCH_EVENTS, convert);
     while let Some(records) = batches.next().await {
         core.authorize(call, &core.ports.cluster.view(), &trail.authority())?;
         let records = records?;

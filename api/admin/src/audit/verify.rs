@@ -15,6 +15,9 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
+/// More than a compressed frame holds, so that two workers seldom decompress the same one.
+const BATCH_EVENTS: u64 = 8_192;
+
 pub(crate) async fn verify(
     core: &Core,
     call: &AdminCall,
@@ -30,7 +33,7 @@ pub(crate) async fn verify(
     }
     let (mut verified, mut fault) = (head_before(core, from).await?, None);
     let check = |state: &State, events| Ok(check_batch(state, events));
-    let mut batches = batches::process(core.ports.cluster.clone(), from..=to, check);
+    let mut batches = batches::process(core.ports.cluster.clone(), from..=to, BATCH_EVENTS, check);
     while fault.is_none()
         && let Some(batch) = batches.next().await
     {

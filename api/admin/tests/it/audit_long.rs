@@ -48,27 +48,33 @@ fn by_node(world: &World, command: Command) {
 }
 
 async fn long_trail() -> World {
+    trail_of(EVENTS).await
+}
+
+async fn trail_of(events: u64) -> World {
     let world = World::new().await;
     let settings = ClusterSettings { feature_level: 3, ..ClusterSettings::new("test") };
     apply(&world, Via::ClientCertificate, Command::SetSettings { settings, if_revision: None });
     by_node(&world, Command::SetSigningKey { node: NodeId(1), key: key().public() });
-    for _ in world.memory.state().chain.index.0..EVENTS {
+    for _ in world.memory.state().chain.index.0..events {
         by_node(&world, Command::SetNodeRole { node: NodeId(1), role: NodeRole::Voter });
     }
-    assert_eq!(world.memory.state().chain.index.0, EVENTS);
+    assert_eq!(world.memory.state().chain.index.0, events);
     world
 }
 
 #[tokio::test]
 async fn verification_finds_the_first_edit_in_any_batch() {
-    let world = long_trail().await;
+    const BATCH: u64 = 8_192;
+    const LAST: u64 = BATCH + 100;
+    let world = trail_of(LAST).await;
     let verify = async |from_index| {
         let request = pb::VerifyAuditRequest { from_index, to_index: 0 };
         let answer = world.audit(&world.root_key).verify_audit(request).await.unwrap().into_inner();
         (answer.valid, answer.fault_index, answer.events)
     };
-    assert_eq!((verify(0).await, verify(1_024).await), ((true, 0, EVENTS), (true, 0, EVENTS - 1_023)));
-    for index in [EVENTS, 1_026, 1_025, 1_024, 1] {
+    assert_eq!((verify(0).await, verify(BATCH).await), ((true, 0, LAST), (true, 0, 101)));
+    for index in [LAST, BATCH + 2, BATCH + 1, BATCH, 1] {
         world.memory.tamper(index as usize - 1);
         assert_eq!(verify(0).await, (false, index, index - 1));
     }
