@@ -76,5 +76,5 @@ pub use segment_entry::{CostFileName, FileKind, RetiredFile, SegmentEntry, Store
 pub use segment_format::SegmentName;
 pub use segment_read::{read_segment, segment_exists, segment_range};
 pub use segment_write::{SegmentDraft, SegmentPlan, SegmentWriter};
-pub use segments::{SegmentCopy, Segments};
+pub use segments::{CompressedFrame, SegmentCopy, Segments};
 pub use sled_engine::SledEngine;

@@ -4,7 +4,7 @@ use only1mcp_domain::ids::Digest;
 
 use crate::compression::FRAME_BYTES;
 use crate::error::StorageError;
-use crate::segments::{SegmentCopy, Segments, len64};
+use crate::segments::{CompressedFrame, SegmentCopy, Segments, len64};
 
 /// Appends to a part. Call [`PartWriter::flush`] at the end, and also after a failed transfer, to resume from there.
 pub struct PartWriter<'a> {
@@ -31,6 +31,13 @@ impl<'a> PartWriter<'a> {
             self.flush()?;
         }
         self.buffer.extend_from_slice(chunk);
+        Ok(())
+    }
+
+    pub fn push_frame(&mut self, frame: &CompressedFrame) -> Result<(), StorageError> {
+        self.flush()?;
+        self.files.append_frame(&self.address, self.written, frame)?;
+        self.written = self.written.saturating_add(u64::from(frame.uncompressed_bytes));
         Ok(())
     }
 

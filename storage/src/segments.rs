@@ -3,9 +3,12 @@
 
 use std::collections::BTreeSet;
 
+use bytes::Bytes;
 use only1mcp_domain::ids::Digest;
 
+use crate::compression::{FRAME_BYTES, codec};
 use crate::error::{StorageError, data_keys_unavailable};
+use crate::segment_format::corrupt;
 
 /// One of the two files that an address may have.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -14,6 +17,22 @@ pub enum SegmentCopy {
     Whole,
     /// Being written or fetched.
     Part,
+}
+
+/// One frame of a compressed file, decrypted but not decompressed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct CompressedFrame {
+    pub payload: Bytes,
+    pub uncompressed_bytes: u32,
+}
+
+impl CompressedFrame {
+    /// Errors: `Corrupt`, with `address` as the file that the frame belongs to.
+    pub(crate) fn decompress(&self, address: &Digest) -> Result<Vec<u8>, StorageError> {
+        let length = usize::try_from(self.uncompressed_bytes).ok().filter(|length| *length <= FRAME_BYTES);
+        let bytes = length.and_then(|length| codec::decompress(&self.payload, length));
+        bytes.ok_or_else(|| corrupt(address, "a frame cannot be decompressed"))
+    }
 }
 
 /// A store of segments. Unlike the other stores it does not close itself after a failure: a segment that cannot be read
@@ -41,6 +60,23 @@ pub trait Segments: Send + Sync + 'static {
     /// after [`Segments::finish`]: a crash may shorten the part.
     /// Errors: `Refused` when the part has another length.
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError>;
+
+    /// Returns the frame of the whole copy that begins at `offset`, after authenticating it. `None` if the copy is not
+    /// compressed, or no frame begins there.
+    fn read_frame(&self, address: &Digest, offset: u64) -> Result<Option<CompressedFrame>, StorageError> {
+        let _ = (address, offset);
+        Ok(None)
+    }
+
+    /// Like [`Segments::append`] with the bytes of `frame`. A compressed part takes the frame as it is, unchecked.
+    fn append_frame(
+        &self,
+        address: &Digest,
+        offset: u64,
+        frame: &CompressedFrame,
+    ) -> Result<(), StorageError> {
+        self.append(address, offset, &frame.decompress(address)?)
+    }
 
     /// Makes the part the whole copy, which replaces an existing one; durable on return.
     fn finish(&self, address: &Digest) -> Result<(), StorageError>;
@@ -101,6 +137,19 @@ impl<S: Segments + ?Sized> Segments for std::sync::Arc<S> {
 
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError> {
         (**self).append(address, offset, bytes)
+    }
+
+    fn read_frame(&self, address: &Digest, offset: u64) -> Result<Option<CompressedFrame>, StorageError> {
+        (**self).read_frame(address, offset)
+    }
+
+    fn append_frame(
+        &self,
+        address: &Digest,
+        offset: u64,
+        frame: &CompressedFrame,
+    ) -> Result<(), StorageError> {
+        (**self).append_frame(address, offset, frame)
     }
 
     fn finish(&self, address: &Digest) -> Result<(), StorageError> {

@@ -48,7 +48,7 @@ mod webhooks;
 mod wire;
 mod write;
 
-pub use backup::{BackupImage, BackupPort};
+pub use backup::{BackupImage, BackupPort, ChunkRead};
 pub use costs::maintain::maintain_cost_totals;
 pub use routes::routes;
 pub use rpc::SERVICES;

@@ -13,11 +13,13 @@ use futures_util::future::BoxFuture;
 use only1mcp_consensus::{Consensus, Handle, Options, Stores, Timing};
 use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::ids::{Digest, NodeId};
-use only1mcp_domain::model::NodeRole;
+use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
+use only1mcp_domain::model::{ClusterSettings, NodeRole};
 use only1mcp_node::ctl::backup::{
-    BackupDefect, CopySummary, Origin, Protection, Replaced, Source, Target, check, copy,
+    BackupDefect, CopySummary, Origin, Protection, Replaced, SegmentChunk, SegmentChunks, Source, Target,
+    check, copy,
 };
-use only1mcp_storage::{FileRaftLog, FileSegments, RaftLogOptions, SledEngine, StoredFile};
+use only1mcp_storage::{FileRaftLog, FileSegments, RaftLogOptions, SledEngine, StoredFile, stores};
 use tokio::time::Instant;
 
 use crate::cluster::run;
@@ -37,6 +39,8 @@ pub struct Node {
     images: AtomicUsize,
     /// How many of the next requested segments count as replaced.
     replaced: AtomicUsize,
+    /// How many more compressed frames are sent. After the last, the connection breaks and plain bytes follow.
+    frames: Arc<AtomicUsize>,
 }
 
 fn soon() -> Instant {
@@ -54,14 +58,14 @@ impl Node {
                 FileRaftLog::open(directory.path().join("log"), RaftLogOptions::default()).unwrap(),
             ),
             engine: Arc::new(SledEngine::open(directory.path().join("state")).unwrap()),
-            segments: Arc::new(FileSegments::open(directory.path().join("segments")).unwrap()),
+            segments: stores::segments(FileSegments::open(directory.path().join("segments")).unwrap(), None),
         };
         let consensus = Consensus::start(options, stores, Arc::new(NoPeers)).await.unwrap();
         let handle = consensus.handle();
         handle.form(entry(form(), Via::LocalSocket), soon()).await.unwrap().outcome.unwrap();
         let left = Arc::new(AtomicUsize::new(usize::MAX));
-        let (sent, images, replaced) = Default::default();
-        Self { handle, _directory: directory, left, sent, images, replaced }
+        let (sent, images, replaced, frames) = Default::default();
+        Self { handle, _directory: directory, left, sent, images, replaced, frames }
     }
 
     /// Adds `count` events and waits until every full segment is sealed.
@@ -112,11 +116,22 @@ impl Source for Node {
         &'a self,
         name: &'a StoredFile,
         offset: u64,
-    ) -> BoxFuture<'a, anyhow::Result<futures_util::stream::BoxStream<'static, anyhow::Result<Bytes>>>> {
+    ) -> BoxFuture<'a, anyhow::Result<SegmentChunks>> {
         Box::pin(async move {
             let take = |left: usize| left.checked_sub(1);
             if self.replaced.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok() {
                 return Err(Replaced { first: name.first }.into());
+            }
+            if self.frames.load(Ordering::SeqCst) > 0 {
+                let (mut frames, mut at) = (Vec::new(), offset);
+                while at < name.bytes
+                    && self.frames.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok()
+                {
+                    let frame = self.handle.segment_frame(name.first, name.address, at).await?.unwrap();
+                    at += u64::from(frame.uncompressed_bytes);
+                    frames.push(Ok(SegmentChunk::Compressed(frame)));
+                }
+                return Ok(futures_util::stream::iter(frames).boxed());
             }
             let chunk = self.handle.segment_chunk(name.first, name.address, offset).await?.unwrap();
             let pieces: Vec<Bytes> = chunk.chunks(PIECE).map(Bytes::copy_from_slice).collect();
@@ -127,7 +142,7 @@ impl Source for Node {
                 }
                 left.fetch_sub(1, Ordering::SeqCst);
                 sent.fetch_add(piece.len() as u64, Ordering::SeqCst);
-                Ok(piece)
+                Ok(SegmentChunk::Plain(piece))
             });
             Ok(pieces.boxed())
         })
@@ -172,6 +187,28 @@ async fn interrupted_backup_resumes_where_it_stopped() {
     assert!(listed && listed_now.as_array().unwrap().len() == 2, "one backup for each log index: {output}");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn compressed_frames_are_copied_and_can_be_continued_with_plain_bytes() {
+    let node = Node::start().await;
+    let settings = node.handle.state().cluster.as_ref().unwrap().settings.value.clone();
+    let settings = ClusterSettings { feature_level: FEATURE_LEVEL_GROWTH, ..settings };
+    let mut raise = entry(Command::SetSettings { settings, if_revision: None }, Via::ClientCertificate);
+    raise.command_id = None;
+    node.handle.propose(raise, soon()).await.unwrap().outcome.unwrap();
+    node.events(21).await;
+    for (frames, sends_plain_bytes) in [(usize::MAX, false), (1, true)] {
+        let directory = tempfile::tempdir().unwrap();
+        let keys = &Protection::load(Path::new(&config(directory.path()))).unwrap();
+        node.frames.store(frames, Ordering::SeqCst);
+        let copied = node.back_up(directory.path(), keys).await.unwrap();
+        assert_eq!(node.sent.load(Ordering::SeqCst) > 0, sends_plain_bytes);
+        let all: u64 = copied.manifest.segments.iter().map(|segment| segment.bytes).sum();
+        assert!(all > 0 && copied.segment_bytes_sent == all);
+        let target = Target::existing(directory.path().to_str().unwrap(), keys).await.unwrap();
+        assert_eq!(check(&target, &copied.manifest).err(), None);
+    }
+}
+
 /// Retention replaces a segment after the backup's image was taken.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replaced_segment_restarts_the_backup() {
@@ -195,7 +232,6 @@ async fn replaced_segment_restarts_the_backup() {
     node.handle.shutdown().await.unwrap();
 }
 
-/// Writes the configuration of a node with an encrypted data directory beside the backups. Returns its path.
 /// The bytes that this thread has read from files so far.
 #[cfg(target_os = "linux")]
 fn bytes_read() -> u64 {
@@ -231,6 +267,7 @@ async fn backup_does_not_read_earlier_backups() {
     assert!(check(&target, &repaired.manifest).is_ok());
 }
 
+/// Writes the configuration of a node with an encrypted data directory beside the backups. Returns its path.
 pub fn config(directory: &Path) -> String {
     let file = directory.join("node.yaml");
     let keys = directory.join("node.keys");

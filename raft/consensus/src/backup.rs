@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use only1mcp_cluster::ReadError;
 use only1mcp_domain::ids::{AuditIndex, Digest};
+use only1mcp_storage::CompressedFrame;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::time::{Duration, Instant, sleep_until};
 
@@ -62,5 +63,17 @@ impl Handle {
     ) -> Result<Option<Bytes>, TrailError> {
         let trail = self.trail();
         self.with_archive(|| trail.chunk(first, &address, offset)).await
+    }
+
+    /// Like [`Handle::segment_chunk`], without decompressing. `None` also if no compressed frame begins at `offset`.
+    pub async fn segment_frame(
+        &self,
+        first: AuditIndex,
+        address: Digest,
+        offset: u64,
+    ) -> Result<Option<CompressedFrame>, TrailError> {
+        let trail = self.trail();
+        let read = || trail.read_file(first, &address, |_| trail.files().read_frame(&address, offset));
+        Ok(self.with_archive(read).await?.flatten())
     }
 }

@@ -1,7 +1,7 @@
 //! Compression of segments and blobs, before encryption.
 //!
-//! [`CompressedSegments`] is transparent: addresses, offsets and sizes count the uncompressed bytes, so nothing that
-//! leaves a node depends on how the node stores a file.
+//! [`CompressedSegments`] is transparent: addresses, offsets and sizes count the uncompressed bytes, so peers and
+//! proofs do not depend on how a node stores a file. Only backups copy compressed frames.
 //!
 //! `segments.rs` chooses between the compressed and the uncompressed format of each file. `format.rs` describes the
 //! compressed one, `frames.rs` reads and writes it, and `cache.rs` keeps recent frames. `codec.rs` compresses the bytes

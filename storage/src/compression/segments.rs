@@ -16,7 +16,7 @@ use crate::encryption::{EncryptedSegments, Encryptor};
 use crate::error::StorageError;
 use crate::panic_safety::lock;
 use crate::segment_format::corrupt;
-use crate::segments::{SegmentCopy, Segments, missing_segment, wrong_offset};
+use crate::segments::{CompressedFrame, SegmentCopy, Segments, missing_segment, wrong_offset};
 
 const LOCKS: usize = 64;
 /// The maximum number of whole files whose tables are cached.
@@ -110,6 +110,38 @@ impl CompressedSegments {
             Stored::Missing if self.is_enabled() => self.frames.begin(address).map(Some),
             Stored::Missing | Stored::Uncompressed | Stored::Damaged(_) => Ok(None),
         }
+    }
+
+    /// Opens the part, which must end at `offset`, and lets `append` write to it. `append` gets `None` for an
+    /// uncompressed part.
+    fn append_with(
+        &self,
+        address: &Digest,
+        offset: u64,
+        append: impl FnOnce(Option<&mut Part>) -> Result<(), StorageError>,
+    ) -> Result<(), StorageError> {
+        let mut parts = self.lock(address)?;
+        // After an error it is unknown how much was written, so the part is not put back.
+        let mut open = match parts.remove(address) {
+            Some(open) => open,
+            None => self.open_part(address, offset)?,
+        };
+        let mut result = Ok(());
+        match &mut open {
+            None => append(None)?,
+            Some(part) if part.table.size != offset => {
+                result = Err(wrong_offset(address, part.table.size, offset));
+            }
+            Some(part) => {
+                let before = part.table.stored_end;
+                append(Some(part))?;
+                if let Some(encryptor) = &self.frames.encryptor {
+                    encryptor.count(usize::try_from(part.table.stored_end - before).unwrap_or(usize::MAX));
+                }
+            }
+        }
+        parts.insert(*address, open);
+        result
     }
 
     fn cache_table(
@@ -219,28 +251,41 @@ impl Segments for CompressedSegments {
     }
 
     fn append(&self, address: &Digest, offset: u64, bytes: &[u8]) -> Result<(), StorageError> {
-        let mut parts = self.lock(address)?;
-        // After an error it is unknown how much was written, so the part is not put back.
-        let mut open = match parts.remove(address) {
-            Some(open) => open,
-            None => self.open_part(address, offset)?,
+        self.append_with(address, offset, |part| match part {
+            Some(part) => self.frames.append(part, bytes),
+            None => self.uncompressed.append(address, offset, bytes),
+        })
+    }
+
+    fn read_frame(&self, address: &Digest, offset: u64) -> Result<Option<CompressedFrame>, StorageError> {
+        let _parts = self.lock(address)?;
+        let table = match self.inspect(address, SegmentCopy::Whole)? {
+            Stored::Missing => return Err(missing_segment(address)),
+            Stored::Uncompressed => return Ok(None),
+            Stored::Compressed(table) => table,
+            Stored::Damaged(error) => return Err(error),
         };
-        let mut result = Ok(());
-        match &mut open {
-            None => self.uncompressed.append(address, offset, bytes)?,
-            Some(part) if part.table.size != offset => {
-                result = Err(wrong_offset(address, part.table.size, offset));
-            }
-            Some(part) => {
-                let before = part.table.stored_end;
-                self.frames.append(part, bytes)?;
-                if let Some(encryptor) = &self.frames.encryptor {
-                    encryptor.count(usize::try_from(part.table.stored_end - before).unwrap_or(usize::MAX));
-                }
-            }
+        let Some(frame) = table.frame_at(offset).filter(|frame| frame.offset == offset) else {
+            return Ok(None);
+        };
+        let payload = self.frames.read_payload(address, frame)?.into();
+        Ok(Some(CompressedFrame { payload, uncompressed_bytes: frame.head.uncompressed }))
+    }
+
+    fn append_frame(
+        &self,
+        address: &Digest,
+        offset: u64,
+        frame: &CompressedFrame,
+    ) -> Result<(), StorageError> {
+        let length = usize::try_from(frame.uncompressed_bytes).unwrap_or(usize::MAX);
+        if !(1..=FRAME_BYTES).contains(&length) {
+            return Err(corrupt(address, format!("a frame cannot have {length} bytes")));
         }
-        parts.insert(*address, open);
-        result
+        self.append_with(address, offset, |part| match part {
+            Some(part) => self.frames.append_payload(part, length, &frame.payload),
+            None => self.uncompressed.append(address, offset, &frame.decompress(address)?),
+        })
     }
 
     fn finish(&self, address: &Digest) -> Result<(), StorageError> {

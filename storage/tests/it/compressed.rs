@@ -8,8 +8,8 @@ use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_storage::SegmentCopy::{Part, Whole};
 use only1mcp_storage::blob::{BlobKind, read_blob, write_blob};
 use only1mcp_storage::{
-    EncryptedSegments, Encryptor, Key32, MemDisk, MemOptions, MemSegments, SegmentCopy, Segments,
-    StorageError, read_segment, segment_exists, stores,
+    CompressedFrame, EncryptedSegments, Encryptor, Key32, MemDisk, MemOptions, MemSegments, SegmentCopy,
+    Segments, StorageError, read_segment, segment_exists, stores,
 };
 
 use crate::calls::calls;
@@ -73,6 +73,48 @@ fn events_of_a_call_take_at_most_430_bytes() {
     files.finish(&name.address).unwrap();
     assert!(disk.segment_bytes(&name.address).unwrap().len() <= 430_000);
     assert!(read_all(&*files, &name.address, Whole).unwrap() == bytes);
+}
+
+#[test]
+fn frames_are_copied_to_a_store_with_other_keys_or_without_compression() {
+    with_and_without_keys(|keys| {
+        let from = compressing(disk().segments(), keys);
+        let name = seal(&*from, ChainHead::default(), &calls(20));
+        for to in
+            [compressing(disk().segments(), Some(&encryptor(8))), stores::segments(disk().segments(), None)]
+        {
+            let mut offset = 0;
+            while let Some(frame) = from.read_frame(&name.address, offset).unwrap() {
+                to.append_frame(&name.address, offset, &frame).unwrap();
+                offset += u64::from(frame.uncompressed_bytes);
+            }
+            to.finish(&name.address).unwrap();
+            assert_eq!(check(&*to, name, ChainHead::default()).unwrap(), name);
+        }
+        assert_eq!(from.read_frame(&name.address, 1).unwrap(), None, "no frame begins there");
+        let plain = stores::segments(disk().segments(), keys);
+        assert_eq!(
+            plain.read_frame(&seal(&*plain, ChainHead::default(), &calls(1)).address, 0).unwrap(),
+            None
+        );
+    });
+}
+
+#[test]
+fn frame_stands_for_one_byte_to_two_mebibytes() {
+    let files = compressing(disk().segments(), None);
+    let append = |offset, uncompressed_bytes| {
+        files.append_frame(&ADDRESS, offset, &CompressedFrame { payload: vec![1].into(), uncompressed_bytes })
+    };
+    for length in [0, (2 << 20) + 1] {
+        assert!(matches!(append(0, length), Err(StorageError::Corrupt { .. })));
+    }
+    append(0, 1).unwrap();
+    append(1, 2 << 20).unwrap();
+    assert!(
+        matches!(read_all(&*files, &ADDRESS, Part), Err(StorageError::Corrupt { .. })),
+        "they are not zstd"
+    );
 }
 
 #[test]

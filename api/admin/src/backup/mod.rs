@@ -4,4 +4,4 @@ pub(crate) mod image;
 mod port;
 pub(crate) mod segment;
 
-pub use port::{BackupImage, BackupPort};
+pub use port::{BackupImage, BackupPort, ChunkRead};

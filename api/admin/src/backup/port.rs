@@ -4,6 +4,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
 use only1mcp_domain::ids::{AuditIndex, Digest};
+use only1mcp_proto::admin::ReadSegmentResponse;
 use tokio::time::Instant;
 
 use crate::ports::{AuditReadError, ReadError};
@@ -15,17 +16,23 @@ pub struct BackupImage {
     pub frames: BoxStream<'static, Result<Bytes, String>>,
 }
 
+/// Which chunk of a file to read.
+#[derive(Clone, Copy, Debug)]
+pub struct ChunkRead {
+    /// The first event of the file's segment.
+    pub first: AuditIndex,
+    pub address: Digest,
+    /// Counts uncompressed bytes.
+    pub offset: u64,
+    pub accept_compressed: bool,
+}
+
 /// Reads this node's state and its audit segments.
 pub trait BackupPort: Send + Sync + 'static {
     /// Makes an image of a state that has applied everything up to `log_index_min`.
     fn image(&self, log_index_min: u64, deadline: Instant) -> BoxFuture<'_, Result<BackupImage, ReadError>>;
 
-    /// Reads at most `limits::SEGMENT_CHUNK_BYTES_MAX` bytes, from `offset` on, of the segment that begins with
-    /// `first`. Returns no bytes at the end of the segment, and `None` if this node has no such segment.
-    fn segment(
-        &self,
-        first: AuditIndex,
-        address: Digest,
-        offset: u64,
-    ) -> BoxFuture<'_, Result<Option<Bytes>, AuditReadError>>;
+    /// Reads one chunk of a segment or cost file. Returns an empty one at the end of the file, and `None` if this node
+    /// has no such file.
+    fn segment(&self, read: ChunkRead) -> BoxFuture<'_, Result<Option<ReadSegmentResponse>, AuditReadError>>;
 }

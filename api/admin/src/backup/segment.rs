@@ -8,6 +8,7 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 
 use super::image::check_authority;
+use super::port::ChunkRead;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -46,26 +47,30 @@ pub(crate) async fn read(
         return Err(AdminError::Overloaded);
     }
     Ok(long_read.stream(BUFFERED, |outlet| async move {
-        let mut offset = message.offset;
+        let mut next = ChunkRead {
+            first,
+            address,
+            offset: message.offset,
+            accept_compressed: message.accept_compressed,
+        };
         loop {
             check_authority(&core, &call)?;
-            let chunk = read_chunk(&core, first, address, offset).await?;
-            if chunk.is_empty() {
+            let response = read_chunk(&core, next).await?;
+            let length = match response.uncompressed_bytes {
+                0 => u64::try_from(response.chunk.len()).unwrap_or(u64::MAX),
+                uncompressed => u64::from(uncompressed),
+            };
+            if length == 0 {
                 return Ok(());
             }
-            offset = offset.saturating_add(u64::try_from(chunk.len()).unwrap_or(u64::MAX));
-            outlet.send(pb::ReadSegmentResponse { chunk }).await?;
+            next.offset = next.offset.saturating_add(length);
+            outlet.send(response).await?;
         }
     }))
 }
 
-async fn read_chunk(
-    core: &Core,
-    first: AuditIndex,
-    address: Digest,
-    offset: u64,
-) -> Result<bytes::Bytes, AdminError> {
-    let found = core.ports.backup.segment(first, address, offset).await;
+async fn read_chunk(core: &Core, read: ChunkRead) -> Result<pb::ReadSegmentResponse, AdminError> {
+    let (first, found) = (read.first, core.ports.backup.segment(read).await);
     let found = found.map_err(|failure| match failure {
         AuditReadError::Fetching { code, detail } => AdminError::AuditFetching { code, detail },
         AuditReadError::Unreadable(error) => {

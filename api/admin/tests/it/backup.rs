@@ -37,7 +37,12 @@ async fn image_holds_the_state_and_its_own_event() {
 async fn segment_comes_in_chunks_and_reading_is_recorded() {
     let world = World::new().await;
     let mut client = BackupsClient::new(world.api(Some(&world.root_key)));
-    let request = |offset| pb::ReadSegmentRequest { first: 1, address: vec![1; 32].into(), offset };
+    let request = |offset| pb::ReadSegmentRequest {
+        first: 1,
+        address: vec![1; 32].into(),
+        offset,
+        accept_compressed: true,
+    };
     for (offset, chunks) in [(0, vec![400, 400, 200]), (900, vec![100]), (1_000, vec![])] {
         let mut parts = client.read_segment(request(offset)).await.unwrap().into_inner();
         let mut found = Vec::new();

@@ -427,13 +427,12 @@ impl BackupPort for Memory {
     /// There is one segment, which begins with event 1 and has a thousand bytes `0x5e`.
     fn segment(
         &self,
-        first: AuditIndex,
-        address: Digest,
-        offset: u64,
-    ) -> BoxFuture<'_, Result<Option<bytes::Bytes>, AuditReadError>> {
+        only1mcp_admin::ChunkRead { first, address, offset, .. }: only1mcp_admin::ChunkRead,
+    ) -> BoxFuture<'_, Result<Option<only1mcp_proto::admin::ReadSegmentResponse>, AuditReadError>> {
         let exists = (first, address) == (AuditIndex(1), Digest([1; 32]));
         let left = 1_000_usize.saturating_sub(usize::try_from(offset).unwrap());
         let chunk = bytes::Bytes::from(vec![0x5e; left.min(400)]);
-        async move { Ok(exists.then_some(chunk)) }.boxed()
+        let response = only1mcp_proto::admin::ReadSegmentResponse { chunk, uncompressed_bytes: 0 };
+        async move { Ok(exists.then_some(response)) }.boxed()
     }
 }

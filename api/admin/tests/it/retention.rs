@@ -162,7 +162,7 @@ async fn dropped_payloads_are_hidden_and_the_chain_verifies() {
     }
     assert!(exported_range(&world, &root, "*", (last.0, record)).await.is_ok());
     // A backup asks for the segment as it was before the drop.
-    let before = pb::ReadSegmentRequest { first: 1, address: vec![9; 32].into(), offset: 0 };
+    let before = pb::ReadSegmentRequest { first: 1, address: vec![9; 32].into(), ..Default::default() };
     let mut backups = BackupsClient::new(world.api(Some(&root)));
     let mut parts = backups.read_segment(before).await.unwrap().into_inner();
     let replaced = parts.message().await.unwrap_err();

@@ -68,7 +68,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Subjects/RenewErasure" => pb::RenewErasureRequest::default(),
         "Subjects/ReadKeyTable" => pb::ReadKeyTableRequest::default(),
         "Backups/CreateBackup" => pb::CreateBackupRequest::default(),
-        "Backups/ReadSegment" => pb::ReadSegmentRequest { first: 1, address: vec![1; 32].into(), offset: 0 },
+        "Backups/ReadSegment" => pb::ReadSegmentRequest { first: 1, address: vec![1; 32].into(), ..Default::default() },
         "Tenants/CreateTenant" => pb::CreateTenantRequest {
             tenant: Some(m::Tenant { id: "new".into(), name: "New".into(), ..Default::default() }),
             ..Default::default()

@@ -1,7 +1,7 @@
 //! Makes a backup: first the image, which is checked as it arrives, then the segments that the target lacks, and last
 //! the manifest.
 
-use anyhow::{Context as _, bail, ensure};
+use anyhow::{Context as _, ensure};
 use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
@@ -11,17 +11,14 @@ use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits;
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::{Image, ImageCheck};
-use only1mcp_storage::{
-    CostFileName, FileKind, PartWriter, SegmentCopy, SegmentEntry, SegmentName, StorageError, StoredFile,
-};
+use only1mcp_storage::{CostFileName, FileKind, SegmentCopy, SegmentEntry, SegmentName, StoredFile};
 use tokio::time::{Duration, sleep};
 
 use super::manifest::{self, FORMAT, ImageFile, Manifest, SegmentFile};
 use super::target::{Target, image_address};
+use super::transfer::{SegmentChunks, take_segment};
 
-/// The number of attempts for one segment that may fail in a row without any progress.
-const ATTEMPTS: u32 = 5;
-const AGAIN: Duration = Duration::from_millis(500);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// The most images that are taken for one backup. A new one is needed if payloads are dropped from a segment before it
 /// was sent.
 const IMAGES: u32 = 5;
@@ -59,7 +56,11 @@ pub trait Source: Send + Sync {
     fn image(&self) -> BoxFuture<'_, anyhow::Result<(Origin, Chunks)>>;
 
     /// Reads a segment or its cost file from `offset` on. Errors: `Replaced`, instead of the pieces or as one of them.
-    fn segment<'a>(&'a self, file: &'a StoredFile, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>>;
+    fn segment<'a>(
+        &'a self,
+        file: &'a StoredFile,
+        offset: u64,
+    ) -> BoxFuture<'a, anyhow::Result<SegmentChunks>>;
 }
 
 /// The progress of a backup.
@@ -98,7 +99,7 @@ pub async fn copy(
             }
             Err(error) if images < IMAGES && error.is::<Replaced>() => {
                 images += 1;
-                sleep(AGAIN).await;
+                sleep(RETRY_PAUSE).await;
             }
             Err(error) => return Err(error),
         }
@@ -233,88 +234,4 @@ async fn take_segments(
         report(*progress);
     }
     Ok(())
-}
-
-/// Continues a segment where an earlier attempt stopped. Returns the number of bytes that were sent this time.
-async fn take_segment(
-    source: &dyn Source,
-    target: &Target,
-    file: &StoredFile,
-    progress: &mut Progress,
-    report: &mut impl FnMut(Progress),
-) -> anyhow::Result<u64> {
-    let files = target.segments();
-    let mut attempts = 0;
-    let mut sent: u64 = 0;
-    let mut restarted = false;
-    loop {
-        let have = files.size(&file.address, SegmentCopy::Part)?.unwrap_or(0);
-        if have < file.bytes {
-            match take_pieces(source, target, file, have, progress, report).await {
-                Ok(bytes) => sent = sent.saturating_add(bytes),
-                Err(error) if error.is::<Replaced>() => {
-                    // The rest of this segment does not exist any more.
-                    files.remove(&file.address, SegmentCopy::Part)?;
-                    return Err(error);
-                }
-                Err(error) => {
-                    let now = files.size(&file.address, SegmentCopy::Part)?.unwrap_or(0);
-                    sent = sent.saturating_add(now.saturating_sub(have));
-                    attempts = if now > have { 0 } else { attempts + 1 };
-                    if attempts >= ATTEMPTS {
-                        return Err(error.context(format!("segment {} was not sent", file.address)));
-                    }
-                    sleep(AGAIN).await;
-                }
-            }
-            continue;
-        }
-        match file.check(files, SegmentCopy::Part) {
-            Ok(()) => {
-                files.finish(&file.address)?;
-                return Ok(sent);
-            }
-            // Parts from several attempts may not fit together: fetch the whole segment once more.
-            Err(StorageError::Corrupt { .. } | StorageError::Version { .. }) if !restarted => {
-                files.remove(&file.address, SegmentCopy::Part)?;
-                restarted = true;
-            }
-            Err(error) => {
-                files.remove(&file.address, SegmentCopy::Part)?;
-                return Err(error).context(format!("segment {} arrived damaged", file.address));
-            }
-        }
-    }
-}
-
-async fn take_pieces(
-    source: &dyn Source,
-    target: &Target,
-    file: &StoredFile,
-    from: u64,
-    progress: &mut Progress,
-    report: &mut impl FnMut(Progress),
-) -> anyhow::Result<u64> {
-    let mut pieces = source.segment(file, from).await?;
-    let mut part = PartWriter::open(target.segments(), file.address)?;
-    let received = async {
-        while let Some(piece) = pieces.next().await {
-            let piece = piece?;
-            let bytes = u64::try_from(piece.len()).unwrap_or(u64::MAX);
-            let end = part.position().saturating_add(bytes);
-            if piece.is_empty() || end > file.bytes {
-                bail!("{end} bytes arrived instead of {}", file.bytes);
-            }
-            part.push(&piece)?;
-            progress.segment_bytes_done = progress.segment_bytes_done.saturating_add(bytes);
-            report(*progress);
-        }
-        Ok(())
-    }
-    .await;
-    part.flush()?;
-    received?;
-    let at = part.position();
-    ensure!(at == file.bytes, "the segment was cut off");
-    Ok(at.saturating_sub(from))
 }

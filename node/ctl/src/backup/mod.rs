@@ -23,6 +23,7 @@ mod node_source;
 mod place;
 mod protection;
 mod target;
+mod transfer;
 
 pub use check::{BackupDefect, CheckedBackup, check};
 pub(crate) use command::{Command, run};
@@ -32,3 +33,4 @@ pub use manifest::{FORMAT, ImageFile, Manifest, SegmentFile, StoredManifest};
 pub use manifest_mac::{ManifestMac, ManifestMacError, UNSEALED};
 pub use protection::{Protection, key_uses};
 pub use target::{Frames, Target};
+pub use transfer::{SegmentChunk, SegmentChunks};

@@ -7,10 +7,11 @@ use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use only1mcp_domain::ids::Digest;
 use only1mcp_proto::admin as pb;
-use only1mcp_storage::StoredFile;
+use only1mcp_storage::{CompressedFrame, StoredFile};
 use tonic::Request;
 
 use super::copy::{Chunks, Origin, Replaced, Source};
+use super::transfer::{SegmentChunk, SegmentChunks};
 use crate::audit::without_deadline;
 use crate::client::session::{Connection, Session};
 use crate::client::write::WriteArgs;
@@ -119,18 +120,29 @@ impl Source for NodeSource {
         })
     }
 
-    fn segment<'a>(&'a self, name: &'a StoredFile, offset: u64) -> BoxFuture<'a, anyhow::Result<Chunks>> {
+    fn segment<'a>(
+        &'a self,
+        name: &'a StoredFile,
+        offset: u64,
+    ) -> BoxFuture<'a, anyhow::Result<SegmentChunks>> {
         Box::pin(async move {
-            let address = Bytes::copy_from_slice(&name.address.0);
-            let mut request = Request::new(pb::ReadSegmentRequest { first: name.first.0, address, offset });
+            let (first, address) = (name.first.0, Bytes::copy_from_slice(&name.address.0));
+            let mut request =
+                Request::new(pb::ReadSegmentRequest { first, address, offset, accept_compressed: true });
             without_deadline(&mut request);
             let answer = self.session.backups().read_segment(request).await;
-            let chunks = answer.map_err(|status| failed(status, name))?.into_inner();
+            let responses = answer.map_err(|status| failed(status, name))?.into_inner();
             let name = *name;
-            let pieces: Chunks = Box::pin(
-                chunks.map(move |part| part.map(|part| part.chunk).map_err(|status| failed(status, &name))),
-            );
-            Ok(pieces)
+            Ok(responses
+                .map(move |response| response.map(chunk_of).map_err(|status| failed(status, &name)))
+                .boxed())
         })
+    }
+}
+
+fn chunk_of(pb::ReadSegmentResponse { chunk, uncompressed_bytes }: pb::ReadSegmentResponse) -> SegmentChunk {
+    match uncompressed_bytes {
+        0 => SegmentChunk::Plain(chunk),
+        _ => SegmentChunk::Compressed(CompressedFrame { payload: chunk, uncompressed_bytes }),
     }
 }

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::future::BoxFuture;
 use futures_util::stream::try_unfold;
 use only1mcp_admin::ports::{AuditReadError, ReadError};
-use only1mcp_admin::{BackupImage, BackupPort};
+use only1mcp_admin::{BackupImage, BackupPort, ChunkRead};
 use only1mcp_consensus::Handle;
-use only1mcp_domain::ids::{AuditIndex, Digest};
+use only1mcp_proto::admin::ReadSegmentResponse;
+use only1mcp_storage::CompressedFrame;
 use tokio::time::Instant;
 
 use crate::host::HostClock;
@@ -63,12 +63,15 @@ impl BackupPort for NodeBackup {
         })
     }
 
-    fn segment(
-        &self,
-        first: AuditIndex,
-        address: Digest,
-        offset: u64,
-    ) -> BoxFuture<'_, Result<Option<Bytes>, AuditReadError>> {
-        Box::pin(async move { Ok(self.0.segment_chunk(first, address, offset).await?) })
+    fn segment(&self, read: ChunkRead) -> BoxFuture<'_, Result<Option<ReadSegmentResponse>, AuditReadError>> {
+        let ChunkRead { first, address, offset, accept_compressed } = read;
+        Box::pin(async move {
+            if accept_compressed && let Some(frame) = self.0.segment_frame(first, address, offset).await? {
+                let CompressedFrame { payload: chunk, uncompressed_bytes } = frame;
+                return Ok(Some(ReadSegmentResponse { chunk, uncompressed_bytes }));
+            }
+            let chunk = self.0.segment_chunk(first, address, offset).await?;
+            Ok(chunk.map(|chunk| ReadSegmentResponse { chunk, uncompressed_bytes: 0 }))
+        })
     }
 }

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits;
 use only1mcp_proto::peer;
-use only1mcp_storage::{SegmentCopy, StorageError};
+use only1mcp_storage::{SegmentCopy, StorageError, StoredFile};
 use tonic::Status;
 
 use crate::trail::{self, Trail, TrailError};
@@ -38,18 +38,28 @@ impl Trail {
         address: &Digest,
         offset: u64,
     ) -> Result<Option<Bytes>, TrailError> {
+        self.read_file(first, address, |file| {
+            let chunk =
+                self.files().read(address, SegmentCopy::Whole, offset, limits::SEGMENT_CHUNK_BYTES_MAX)?;
+            if chunk.is_empty() && offset < file.bytes {
+                let (what, detail) = (format!("segment {address}"), "the file is truncated".into());
+                return Err(StorageError::Corrupt { what, detail });
+            }
+            Ok(chunk.into())
+        })
+    }
+
+    /// Runs `read` on a file that is on this node's disk. `None` if the file is not, or no longer, in the list.
+    pub(crate) fn read_file<T>(
+        &self,
+        first: AuditIndex,
+        address: &Digest,
+        read: impl FnOnce(&StoredFile) -> Result<T, StorageError>,
+    ) -> Result<Option<T>, TrailError> {
         let Some((file, location)) = self.locate(first, address) else { return Ok(None) };
         self.ensure_readable(&file, location)?;
-        let read =
-            match self.files().read(address, SegmentCopy::Whole, offset, limits::SEGMENT_CHUNK_BYTES_MAX) {
-                Ok(chunk) if chunk.is_empty() && offset < file.bytes => Err(StorageError::Corrupt {
-                    what: format!("segment {address}"),
-                    detail: "the file is truncated".into(),
-                }),
-                read => read,
-            };
-        match read {
-            Ok(chunk) => Ok(Some(chunk.into())),
+        match read(&file) {
+            Ok(value) => Ok(Some(value)),
             Err(_) if self.locate(first, address).is_none() => Ok(None),
             Err(error) => Err(self.read_failed(&file, error)),
         }
