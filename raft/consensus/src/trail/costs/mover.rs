@@ -13,7 +13,7 @@ use only1mcp_storage::blob::write_blob;
 use only1mcp_storage::{CostFileName, FileKind, Rows, SegmentCopy, SegmentEntry, SegmentName};
 
 use super::file;
-use super::rows::{key_of, records_until};
+use super::rows::{key_of, records_between};
 use crate::trail::{Trail, TrailError};
 
 /// Rows deleted in one step.
@@ -34,10 +34,10 @@ pub(in crate::trail) fn write_cost_file(
     if trail.read().costs_moved_until().0 != moved {
         return Ok(None);
     }
-    let mut records =
-        records_until(name.last, usize::MAX, |from, to, limit| trail.cost_rows(from, to, limit))?;
+    let records = records_between((moved, newest_before), name.last, usize::MAX, |from, to, limit| {
+        trail.cost_rows(from, to, limit)
+    })?;
     drop(storing);
-    records.retain(|record| record.audit_index >= name.first);
     let times = || records.iter().map(|record| record.log_time);
     let (Some(oldest), Some(newest)) = (times().min(), times().max()) else {
         return Ok(Some(CostFileName::empty(newest_before)));
@@ -74,7 +74,9 @@ fn delete_moved_rows(trail: &Trail) -> Result<bool, TrailError> {
     if trail.costs.snapshots.load(Ordering::SeqCst) > 0 {
         return Ok(false);
     }
-    let found = records_until(moved, ROWS_PER_DELETE, |from, to, limit| trail.stored_costs(from, to, limit))?;
+    let found = records_between(Default::default(), moved, ROWS_PER_DELETE, |from, to, limit| {
+        trail.stored_costs(from, to, limit)
+    })?;
     if found.is_empty() {
         trail.write().cost_rows_deleted = true;
         return Ok(false);

@@ -75,9 +75,11 @@ impl Trail {
     }
 }
 
-/// Returns the first `limit` records of events up to `last`, in key order. `scan` reads a range of keys. A tenant's
-/// records are ordered by event, so its later ones are skipped without being read.
-pub(super) fn records_until(
+/// Returns the first `limit` records of events after `moved` and up to `last`, in key order. `moved_at` is the time of
+/// the last record up to `moved`, and `scan` reads a range of keys. A tenant's records are ordered by event, so its
+/// earlier and later ones are skipped without being read.
+pub(super) fn records_between(
+    (moved, moved_at): (AuditIndex, TimestampMs),
     last: AuditIndex,
     limit: usize,
     scan: impl Fn(&RowKey, &RowKey, usize) -> Result<Vec<CostRecord>, LoadError>,
@@ -91,11 +93,60 @@ pub(super) fn records_until(
             let tenant_end =
                 RowKey::cost(&newest.tenant, TimestampMs(u64::MAX), AuditIndex(u64::MAX), u32::MAX);
             (key_after(tenant_end), PAGE_MIN)
+        } else if newest.audit_index <= moved {
+            let unmoved = RowKey::cost(&newest.tenant, moved_at, AuditIndex(moved.0.saturating_add(1)), 0);
+            (unmoved.max(key_after(key_of(newest))), PAGE_MIN)
         } else {
             (key_after(key_of(newest)), page.saturating_mul(2).min(PAGE_MAX))
         };
-        out.extend(records.into_iter().filter(|record| record.audit_index <= last));
+        out.extend(
+            records.into_iter().filter(|record| record.audit_index > moved && record.audit_index <= last),
+        );
     }
     out.truncate(limit);
     Ok(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use only1mcp_domain::cost::CostKind;
+    use only1mcp_domain::ids::{NodeId, TenantId};
+
+    use super::*;
+
+    /// Odd and even events belong to different tenants.
+    fn record(index: u64) -> CostRecord {
+        CostRecord {
+            tenant: TenantId::new(if index.is_multiple_of(2) { "acme" } else { "globex" }).unwrap(),
+            log_time: TimestampMs(index / 10),
+            audit_index: AuditIndex(index),
+            part: 0,
+            kind: CostKind::Call,
+            node: NodeId(1),
+            call: None,
+            observed_at: TimestampMs(0),
+            cost: None,
+            charges: Vec::new(),
+            corrects: None,
+        }
+    }
+
+    #[test]
+    fn rows_that_have_moved_are_skipped_without_being_read() {
+        let rows: BTreeMap<RowKey, CostRecord> =
+            (1..=2_000).map(record).map(|record| (key_of(&record), record)).collect();
+        let read = Cell::new(0_usize);
+        let scan = |from: &RowKey, to: &RowKey, limit: usize| -> Result<Vec<CostRecord>, LoadError> {
+            let page: Vec<CostRecord> =
+                rows.range(from.clone()..to.clone()).take(limit).map(|(_, record)| record.clone()).collect();
+            read.set(read.get() + page.len());
+            Ok(page)
+        };
+        let moved = (AuditIndex(1_005), TimestampMs(100));
+        let found = records_between(moved, AuditIndex(1_011), usize::MAX, scan).unwrap();
+        assert_eq!(found, [1_006, 1_008, 1_010, 1_007, 1_009, 1_011].map(record));
+        assert!(read.get() <= 4 * PAGE_MIN, "{} rows were read", read.get());
+    }
 }
