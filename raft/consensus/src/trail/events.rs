@@ -2,10 +2,12 @@
 
 use std::sync::atomic::Ordering;
 
-use only1mcp_domain::audit::ChainedEvent;
+use only1mcp_domain::State;
+use only1mcp_domain::audit::{self, ChainedEvent};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::row::{RowKey, Table};
-use only1mcp_storage::{FileKind, Rows, StorageError, StoredFile, read_segment};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_storage::{FileKind, Rows, SegmentName, StorageError, StoredFile, read_segment};
 
 use super::catalog::Location;
 use super::error::TrailError;
@@ -53,6 +55,16 @@ impl Trail {
             out.extend(read);
         }
         Ok(out)
+    }
+
+    /// Returns the log time of a segment's last event. After a drop, the event may have lost it, but the state has it.
+    pub(super) fn newest_time(&self, state: &State, name: &SegmentName) -> Result<TimestampMs, TrailError> {
+        if let Some(dropped) = state.drops_of(name.first).next_back() {
+            return Ok(dropped.drop.newest);
+        }
+        let last = self.events(name.last, 1)?;
+        let event = last.first().and_then(|event| audit::decode(&event.bytes).ok());
+        Ok(event.map(|event| event.log_time).unwrap_or_default())
     }
 
     /// Lowers `limit` so that a read at `from` ends with its segment. A read that needs more archived segments than the

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_domain::State;
 use only1mcp_domain::audit::{
     self, AuditEvent, ChainHead, ChainedEvent, DropRule, EventActor, EventKind, EventOutcome, EventResource,
     RetentionClass, Severity,
@@ -141,4 +142,14 @@ async fn partly_fetched_old_files_are_removed() {
     // The current file is not removed.
     remove_if_replaced(&world.trail, &file(world.new));
     world.assert_dropped();
+}
+
+#[tokio::test]
+async fn a_segment_keeps_its_age_when_its_payloads_are_dropped() {
+    let (world, mut state) = (world().await, State::default());
+    assert_eq!(world.trail.newest_time(&state, &world.old.name).unwrap(), TimestampMs(EVENTS));
+    state.dropped.insert((world.new.first, 1), Arc::clone(&world.drops[0]));
+    assert!(PayloadDropper::default().apply_drops(&world.trail, world.drops.iter()).await.unwrap());
+    world.assert_dropped();
+    assert_eq!(world.trail.newest_time(&state, &world.new).unwrap(), TimestampMs(EVENTS));
 }

@@ -3,9 +3,7 @@
 //! A file is checked, uploaded, read back, recorded as archived, and only then removed. After a crash at any point the
 //! next round repeats the steps that are left.
 
-use only1mcp_domain::audit;
 use only1mcp_domain::limits::FEATURE_LEVEL_GROWTH;
-use only1mcp_domain::time::TimestampMs;
 use only1mcp_storage::blob::BlobKind;
 use only1mcp_storage::{FileKind, SegmentCopy, SegmentEntry, StorageError, StoredFile};
 use tokio::time::sleep;
@@ -76,8 +74,9 @@ async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadEr
             continue;
         }
         // Log time never decreases, so after the first young segment all are young.
-        may_archive =
-            may_archive && (entry.archived || newest_time(&trail, &entry)?.plus_ms(options.after_ms) <= now);
+        may_archive = may_archive
+            && (entry.archived
+                || trail.newest_time(&handle.state(), &entry.name)?.plus_ms(options.after_ms) <= now);
         may_archive = may_archive && (entry.archived || index::upload(handle, &objects, &entry.name).await?);
         for kind in FileKind::ALL.into_iter().filter(|_| may_archive) {
             if let Some((file, Location::Local)) = trail.file_at(place, kind) {
@@ -97,13 +96,6 @@ async fn round(handle: &Handle, options: &ArchiveOptions) -> Result<(), UploadEr
         }
     }
     Ok(())
-}
-
-/// Returns the log time of the segment's last event; 0 if retention has dropped its payload.
-fn newest_time(trail: &Trail, entry: &SegmentEntry) -> Result<TimestampMs, TrailError> {
-    let last = trail.events(entry.name.last, 1)?;
-    let event = last.first().and_then(|event| audit::decode(&event.bytes).ok());
-    Ok(event.map(|event| event.log_time).unwrap_or_default())
 }
 
 // INVARIANT: P6
