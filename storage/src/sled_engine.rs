@@ -10,9 +10,10 @@ use std::sync::{Arc, Mutex, RwLock};
 use crate::encryption::RowGuard;
 use crate::engine::{Engine, Row, Rows};
 use crate::error::StorageError;
+use crate::files::free_bytes;
 use crate::panic_safety::lock;
 use crate::segments::len64;
-use crate::sled_fragmentation::Fragmentation;
+use crate::sled_fragmentation::{Fragmentation, has_room_for_copy};
 use crate::sled_generations::{
     Current, FILL_BATCH_ROWS, create_empty, create_filled, generations, refuse_unnamed_rows,
     remove_directory, remove_generations, rows_directory,
@@ -136,11 +137,15 @@ impl SledEngine {
         pages.flatten()
     }
 
-    /// Copies the rows to a new generation if the file has too much dead space. If the copy cannot be written, for
-    /// example because the disk has no room for it, the current generation stays in use.
+    /// Copies the rows to a new generation if the file has too much dead space. If the disk has no room for the copy,
+    /// or writing it fails, the current generation stays in use.
     fn defragment_if_due(&self, writer: &mut WriterState) -> Result<(), StorageError> {
         let bytes_before = self.size_bytes();
         if !writer.fragmentation.take_if_due(writer.tally.bytes, bytes_before) {
+            return Ok(());
+        }
+        if free_bytes(&self.directory).is_ok_and(|free| !has_room_for_copy(writer.tally.bytes, free)) {
+            tracing::warn!(bytes_before, "the disk has too little free space to defragment the database");
             return Ok(());
         }
         match self.fill_next(writer, self.all_rows()) {

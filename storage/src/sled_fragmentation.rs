@@ -4,6 +4,13 @@
 const FILE_BYTES_MIN: u64 = 96 << 20;
 /// The largest size of the file, as a multiple of its rows' size. A new copy already takes about three times their size.
 const OVERHEAD_MAX: u64 = 5;
+/// The space that a new copy may take, as a multiple of its rows' size.
+const COPY_OVERHEAD_MAX: u64 = 4;
+
+/// Returns whether a disk has room for a copy of the rows. Trying without it could make the Raft log's writes fail.
+pub(crate) fn has_room_for_copy(row_bytes: u64, free_bytes: u64) -> bool {
+    free_bytes >= row_bytes.saturating_mul(COPY_OVERHEAD_MAX).saturating_add(FILE_BYTES_MIN)
+}
 
 pub(crate) struct Fragmentation {
     /// The size of the rows that were written or deleted since the last attempt.
@@ -43,6 +50,12 @@ mod tests {
         let is_due = |rows, file| Fragmentation::unknown().take_if_due(rows, file);
         assert!(!is_due(0, 96 * MIB) && is_due(0, 96 * MIB + 1));
         assert!(!is_due(100 * MIB, 500 * MIB) && is_due(100 * MIB, 500 * MIB + 1));
+    }
+
+    #[test]
+    fn a_copy_needs_room_for_four_times_its_rows_and_a_reserve() {
+        assert!(has_room_for_copy(100 * MIB, 496 * MIB));
+        assert!(!has_room_for_copy(100 * MIB, 496 * MIB - 1));
     }
 
     #[test]
