@@ -211,3 +211,14 @@ fn a_saved_state_resumes_only_the_same_verification() {
         assert_eq!(refused, (false, 0));
     }
 }
+
+#[test]
+fn a_file_that_starts_at_the_highest_index_is_read_to_its_end() {
+    let (lines, _) = lines(1);
+    let header = lines[0].replace("\"index\":0", &format!("\"index\":{}", u64::MAX));
+    let (text, asked) = (format!("{header}\n"), VerifyOptions::default());
+    let mut verification = Verification::open(Cursor::new(&text), &asked).unwrap();
+    assert_eq!(verification.index(), u64::MAX);
+    assert!(!verification.advance(1).unwrap());
+    assert!(verification.finish().is_err());
+}

@@ -56,14 +56,15 @@ impl<'v> Verification<'v> {
     /// Checks up to `events` more events. Returns false at the end of the file.
     /// Errors: as [`verify`]. The verification cannot continue after one.
     pub fn advance(&mut self, events: u64) -> Result<bool, ExportError> {
-        let until = self.index().saturating_add(events);
-        while self.index() < until || self.trailer.is_some() {
+        let mut left = events;
+        while left > 0 || self.trailer.is_some() {
             match self.reader.next_item()? {
                 None => return Ok(false),
                 Some(_) if self.trailer.is_some() => return Err(ExportReadError::AfterTheEnd.into()),
                 Some(Item::Trailer(trailer)) => self.trailer = Some(trailer),
-                Some(Item::Record(record)) if record.index == self.index().saturating_add(1) => {
+                Some(Item::Record(record)) if Some(record.index) == self.index().checked_add(1) => {
                     self.checks.take(record, &self.asked.heads)?;
+                    left = left.saturating_sub(1);
                 }
                 Some(Item::Record(record)) => return Err(self.out_of_place(&record)),
             }
