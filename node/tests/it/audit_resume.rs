@@ -38,6 +38,16 @@ async fn extended_verification_and_export_resume() {
     cluster.ctl(1, &["audit", "verify", "--state", &state, "--to-index", "2500"]).await;
     assert_eq!(number(&cluster.ctl(1, &["audit", "verify", "--state", &state]).await, "from_index"), 2_501);
     assert!(refusal(2, &["audit", "verify", "--state", &state]).await.contains("NODE_CHANGED"));
+    // A checkpoint is checked even if a saved state exists.
+    let (forked, text) = (path("forked.note"), std::fs::read_to_string(&note).unwrap());
+    let other_chain = format!("chain {}", "ab".repeat(32));
+    std::fs::write(&forked, text.replace(text.lines().nth(3).unwrap(), &other_chain)).unwrap();
+    assert!(
+        refusal(1, &["audit", "verify", "--state", &state, "--since", &forked])
+            .await
+            .contains("is not valid")
+    );
+    cluster.ctl(1, &["audit", "verify", "--state", &state, "--since", &note]).await;
     for (index, expected) in [(7, "forked"), (9_000_000, "9000000 was promised")] {
         let other = format!(r#"{{"node":1,"verified":{{"index":{index},"hash":"{}"}}}}"#, "ab".repeat(32));
         std::fs::write(&state, other).unwrap();

@@ -58,12 +58,22 @@ struct Walk<'w> {
 
 pub(super) async fn run(session: &Session, args: VerifyArgs) -> anyhow::Result<()> {
     let mut walk = Walk { session, state_file: args.state.as_deref(), node: None };
-    let start = match (walk.load()?, &args.since) {
-        (None, Some(path)) => Some(checkpoint_head(path).with_context(|| path.display().to_string())?),
-        (saved, _) => saved,
+    let checkpoint = match &args.since {
+        Some(path) => Some(checkpoint_head(path).with_context(|| path.display().to_string())?),
+        None => None,
+    };
+    // A saved state decides where the walk starts, but the chain must still contain the checkpoint.
+    let (start, checkpoint) = match walk.load()? {
+        Some(saved) => (Some(saved), checkpoint),
+        None => (checkpoint, None),
     };
     let request = pb::GetAuditHeadRequest { consistency: None };
     let head = session.audit().get_audit_head(request).await?.into_inner().index;
+    if let Some(checkpoint) = checkpoint.filter(|checkpoint| checkpoint.index > 0)
+        && let Some(failure) = walk.check_start(&checkpoint, head).await?
+    {
+        return report(session, &failure);
+    }
     let mut from = args.from_index;
     if let Some(start) = start.filter(|start| start.index > 0) {
         let (index, to) = (start.index, args.to_index);
