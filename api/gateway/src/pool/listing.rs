@@ -95,6 +95,15 @@ impl UpstreamPool {
         slot: &Arc<Slot>,
         session: Option<&Arc<Session>>,
     ) -> Option<Arc<Listed>> {
+        let upstream = &slot.state.upstream;
+        let leased = session.and_then(|session| session.leases.slot(&upstream.id));
+        if leased.is_some_and(|shared| shared.is_connected()) {
+            // The first call starts the session's process, which may take longer than a list is waited for.
+            let connecting = Box::pin(self.connect(slot, session));
+            if matches!(timeout(ms(upstream.call_timeout_ms), connecting).await, Ok(Err(_))) {
+                return None;
+            }
+        }
         let listing = self.listing(slot, session, ListKind::Tools);
         timeout_at(listing.began + ms(self.config.list_ms_max), listing.result.wait())
             .await

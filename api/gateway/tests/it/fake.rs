@@ -50,6 +50,7 @@ pub struct Fake {
     pub metering: Mutex<Option<Metering>>,
     /// The masks of every item.
     pub masks: Mutex<Vec<Arc<Mask>>>,
+    pub asks_for_hints: Mutex<bool>,
     pub admitted: Mutex<Vec<CallRequest>>,
     pub paced: Mutex<Vec<(TenantId, u64)>>,
     /// Messages of at least this many bytes wait for bandwidth for ever.
@@ -86,6 +87,7 @@ impl Fake {
             closed: Mutex::default(),
             metering: Mutex::default(),
             masks: Mutex::default(),
+            asks_for_hints: Mutex::default(),
             admitted: Mutex::default(),
             paced: Mutex::default(),
             held_back_from: AtomicU64::new(u64::MAX),
@@ -342,7 +344,7 @@ impl CallPolicy for Fake {
     }
 
     fn asks_for_hints(&self, _: &CallerInfo) -> bool {
-        false
+        *self.asks_for_hints.lock().unwrap()
     }
 
     fn refuse<'a>(

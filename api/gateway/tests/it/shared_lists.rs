@@ -288,3 +288,20 @@ async fn the_first_call_waits_for_the_listening_stream_up_to_listen_ms_max() {
         world.shutdown().await;
     }
 }
+
+/// Without annotations, a role's condition on them fails.
+#[tokio::test]
+async fn a_first_call_that_connects_slowly_is_decided_with_annotations() {
+    let server = numbering().await;
+    let world = World::with(1, vec![http("up", server.addr)], |config| {
+        (config.list_ms_max, config.listen_ms_max) = (1_000, 1_500);
+    })
+    .await;
+    *world.fake.asks_for_hints.lock().unwrap() = true;
+    let ann = world.ann().await;
+    assert_eq!(tool(&ann).await, "up__1");
+    server.holds_stream.send_replace(true);
+    ann.call(1, "up__1", json!({})).await;
+    assert!(world.fake.admitted.lock().unwrap()[0].hints.is_some());
+    world.shutdown().await;
+}
