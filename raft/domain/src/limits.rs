@@ -233,7 +233,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 19;
+pub const FEATURE_LEVEL_MAX: u32 = 20;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -298,6 +298,8 @@ pub const FEATURE_LEVEL_INTEROP: u32 = 18;
 /// The level from which cost records are stored in segments and can expire, segments can be archived, and expired
 /// records do not count against limits.
 pub const FEATURE_LEVEL_GROWTH: u32 = 19;
+/// The level from which superseded prices and discounts are deleted only to make room.
+pub const FEATURE_LEVEL_KEPT_PRICES: u32 = 20;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

@@ -1,11 +1,13 @@
-//! Adds to the fixture what feature level 19 introduced: swept records, and lists beyond their earlier bound.
+//! Adds to the fixture what feature levels 19 and 20 introduced: swept and kept records, and lists beyond their earlier bound.
+
+use std::sync::Arc;
 
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
-use only1mcp_domain::ids::{RecordId, RuleId, TenantId};
+use only1mcp_domain::ids::{DiscountId, RecordId, RuleId, TenantId};
 use only1mcp_domain::limits::EARLIER_LONG_LIST_MAX;
 use only1mcp_domain::model::{AnyRecord, DenyRule, VirtualServer};
 use only1mcp_domain::money::Exact;
-use only1mcp_domain::price::{Currency, ExchangeRate};
+use only1mcp_domain::price::{CommitmentDiscount, Currency, Discount, DiscountKind, ExchangeRate};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::world::World;
@@ -22,8 +24,22 @@ pub async fn add(world: &mut World) {
         items: (0..=EARLIER_LONG_LIST_MAX).map(|number| format!("files__{number}")).collect(),
         ..VirtualServer::of_upstream(tenant, RecordId::new("wide").unwrap())
     };
-    let records: [AnyRecord; 5] =
-        [rate(1).into(), rate(2).into(), rate(3).into(), expired.into(), server.into()];
+    let discount = |ms: u64| {
+        let kind = DiscountKind::Commitment(CommitmentDiscount { factor: Exact::ONE });
+        let id = DiscountId::new(format!("from-{ms}")).unwrap();
+        Arc::new(Discount { id, tenant: TenantId::system(), kind, valid_from: TimestampMs(ms), version: 0 })
+            .into()
+    };
+    let records: [AnyRecord; 8] = [
+        rate(1).into(),
+        rate(2).into(),
+        rate(3).into(),
+        expired.into(),
+        server.into(),
+        discount(1),
+        discount(2),
+        discount(3),
+    ];
     let put = |record| RecordChange {
         write: RecordWrite::Put { record: Box::new(record), if_revision: None },
         signature: None,
@@ -32,4 +48,5 @@ pub async fn add(world: &mut World) {
     world.command(1, Command::Change(changes), Via::ApiKey).await;
     let after = world.handle(1).state();
     assert_eq!((after.rates.len(), after.denies.len()), (state.rates.len() + 2, state.denies.len()));
+    assert_eq!(after.discounts.len(), state.discounts.len() + 3);
 }

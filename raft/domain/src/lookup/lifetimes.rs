@@ -14,7 +14,13 @@ pub(crate) enum Lifetime {
     Until(TimestampMs),
     /// Later records of its kind, tenant and subject replace it. It ends when the second of them becomes valid, so that
     /// deleting a mistaken record always restores its predecessor.
-    UntilSuperseded { subject: String, valid_from: TimestampMs },
+    UntilSuperseded {
+        subject: String,
+        valid_from: TimestampMs,
+        /// Whether it stays after its end, until its room is needed. A file may describe such a record without its
+        /// start. Applying that file after a sweep would create the record again, as the newest of its series.
+        is_kept: bool,
+    },
 }
 
 /// The kind, tenant and subject of records that replace one another.
@@ -24,29 +30,37 @@ type Series = (String, TenantId, String);
 pub(crate) struct Lifetimes {
     /// Records by their end. Of a series, only the oldest record is listed.
     by_end: OrdSet<(TimestampMs, RecordName)>,
+    /// The same for records that are kept after their end.
+    kept_by_end: OrdSet<(TimestampMs, RecordName)>,
     /// The names of the records of each series, by the time from which they are valid.
     series: OrdSet<(Series, TimestampMs, String)>,
 }
 
 impl Lifetimes {
-    /// Returns the record that ends first, and when.
-    pub(crate) fn first(&self) -> Option<&(TimestampMs, RecordName)> {
-        self.by_end.get_min()
+    /// Returns the record that ends first, and when. Those that are kept after their end count only `with_kept`.
+    pub(crate) fn first(&self, with_kept: bool) -> Option<&(TimestampMs, RecordName)> {
+        self.by_end.get_min().into_iter().chain(self.kept_by_end.get_min().filter(|_| with_kept)).min()
+    }
+
+    /// Returns the records that are kept after their end, and when they end, ascending.
+    pub(crate) fn kept(&self) -> impl Iterator<Item = &(TimestampMs, RecordName)> {
+        self.kept_by_end.iter()
     }
 
     /// Adds a record if `is_stored`, and otherwise removes it.
     pub(crate) fn update(&mut self, record: RecordName, lifetime: Lifetime, is_stored: bool) {
         match lifetime {
             Lifetime::Until(end) => set_member(&mut self.by_end, (end, record), is_stored),
-            Lifetime::UntilSuperseded { subject, valid_from } => {
+            Lifetime::UntilSuperseded { subject, valid_from, is_kept } => {
                 let series = (record.kind, record.tenant, subject);
-                if let Some(oldest) = self.oldest_superseded(&series) {
-                    self.by_end.remove(&oldest);
-                }
+                let before = self.oldest_superseded(&series);
                 set_member(&mut self.series, (series.clone(), valid_from, record.name), is_stored);
-                if let Some(oldest) = self.oldest_superseded(&series) {
-                    self.by_end.insert(oldest);
+                let after = self.oldest_superseded(&series);
+                let by_end = if is_kept { &mut self.kept_by_end } else { &mut self.by_end };
+                if let Some(oldest) = before {
+                    by_end.remove(&oldest);
                 }
+                by_end.extend(after);
             }
         }
     }
@@ -55,7 +69,7 @@ impl Lifetimes {
     pub(crate) fn end_of(&self, record: RecordName, lifetime: Lifetime) -> Option<TimestampMs> {
         match lifetime {
             Lifetime::Until(end) => Some(end),
-            Lifetime::UntilSuperseded { subject, valid_from } => {
+            Lifetime::UntilSuperseded { subject, valid_from, .. } => {
                 self.superseded_at(&(record.kind, record.tenant, subject), valid_from)
             }
         }

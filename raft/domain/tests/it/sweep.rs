@@ -140,24 +140,69 @@ fn grants_per_principal_max() {
     world.assert_mirrored();
 }
 
+fn rate_from(_id: &str, valid_from: TimestampMs) -> AnyRecord {
+    let currency = Currency::parse("EUR").unwrap();
+    ExchangeRate { currency, usd_per_unit: Exact::ONE, valid_from, version: 0 }.into()
+}
+
+fn price_from(id: &str, valid_from: TimestampMs) -> AnyRecord {
+    Arc::new(PriceEntry { valid_from, ..price("acme", id, "a__*", Meter::Call, "1") }).into()
+}
+
+fn discount_from(id: &str, valid_from: TimestampMs) -> AnyRecord {
+    let kind = DiscountKind::Commitment(CommitmentDiscount { factor: Exact::ONE });
+    let id = DiscountId::new(id).unwrap();
+    Arc::new(Discount { id, tenant: tenant_id("acme"), kind, valid_from, version: 0 }).into()
+}
+
+type Series = fn(&str, TimestampMs) -> AnyRecord;
+
+/// A file may hold a price without its start. If that price were swept, applying the file would make it the newest.
+#[test]
+fn superseded_prices_and_discounts_are_kept_but_exchange_rates_are_not() {
+    for (make, is_kept) in [(price_from as Series, true), (discount_from, true), (rate_from, false)] {
+        let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
+        let all = [0, 1, 2].map(|ms| make(&format!("v{ms}"), TimestampMs(START_MS + ms)));
+        all.iter().for_each(|record| drop(world.must(put(record.clone()))));
+        pass_ms(&mut world, 9 * ENDED_RECORD_AGE_MS);
+        world.must(put(make("new", TimestampMs(world.now_ms))));
+        assert_eq!(has(&world, &all[0]), is_kept);
+        world.assert_mirrored();
+    }
+}
+
+#[test]
+fn superseded_discounts_make_room_from_half_of_the_limit_on() {
+    let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
+    let add = |world: &mut World, number: usize| {
+        pass_ms(world, 1);
+        put(discount_from(&format!("d{number}"), TimestampMs(world.now_ms)))
+    };
+    for number in 0..DISCOUNTS_PER_TENANT_MAX {
+        let command = add(&mut world, number);
+        world.must(command);
+        assert_eq!(world.state.discounts.len(), number + 1, "none has been superseded for 30 days");
+    }
+    let command = add(&mut world, 100);
+    world.refused(command.clone());
+    pass_ms(&mut world, ENDED_RECORD_AGE_MS);
+    world.must(command);
+    assert_eq!(world.state.discounts.len(), DISCOUNTS_PER_TENANT_MAX);
+    assert!(!has(&world, &discount_from("d0", END)) && has(&world, &discount_from("d1", END)));
+
+    let mut world = at_level(FEATURE_LEVEL_KEPT_PRICES);
+    for number in 0..2 * DISCOUNTS_PER_TENANT_MAX {
+        let command = add(&mut world, number);
+        world.must(command);
+        pass_ms(&mut world, ENDED_RECORD_AGE_MS);
+        assert_eq!(world.state.discounts.len(), (number + 1).min(DISCOUNTS_PER_TENANT_MAX / 2));
+    }
+    world.assert_mirrored();
+}
+
 #[test]
 fn superseded_records_are_swept_but_the_last_predecessor_stays() {
-    type Series = fn(&str, TimestampMs) -> AnyRecord;
-    let kinds: [Series; 3] = [
-        |_, valid_from| {
-            let currency = Currency::parse("EUR").unwrap();
-            ExchangeRate { currency, usd_per_unit: Exact::ONE, valid_from, version: 0 }.into()
-        },
-        |id, valid_from| {
-            Arc::new(PriceEntry { valid_from, ..price("acme", id, "a__*", Meter::Call, "1") }).into()
-        },
-        |id, valid_from| {
-            let kind = DiscountKind::Commitment(CommitmentDiscount { factor: Exact::ONE });
-            let id = DiscountId::new(id).unwrap();
-            Arc::new(Discount { id, tenant: tenant_id("acme"), kind, valid_from, version: 0 }).into()
-        },
-    ];
-    for make in kinds {
+    for make in [rate_from as Series, price_from, discount_from] {
         let mut world = at_level(FEATURE_LEVEL_GROWTH);
         let other: AnyRecord = Arc::new(price("acme", "other", "b__*", Meter::Call, "1")).into();
         world.must(put(other.clone()));

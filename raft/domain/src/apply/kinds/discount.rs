@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
+use crate::apply::records::{CountBound, Kind, LINE_BYTES, displaced_by, sum, sweep_one, texts};
 use crate::apply::validate::Check;
 use crate::ids::{DiscountId, TenantId};
+use crate::limits::DISCOUNTS_PER_TENANT_MAX;
 use crate::lookup::{Lifetime, of_tenant};
 use crate::model::Permission;
 use crate::outcome::Rejection;
@@ -61,12 +62,16 @@ impl Kind for Arc<Discount> {
     fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
         self.validate()?;
         let others = of_tenant(&state.discounts, &self.tenant).map(Arc::as_ref);
-        let others = others.filter(|other| other.id != self.id);
+        let displaced = displaced_by(state, self, DISCOUNTS_PER_TENANT_MAX).map(|(_, id)| id);
+        let others = others.filter(|other| other.id != self.id && Some(&other.id) != displaced.as_ref());
         let all: Vec<&Discount> = others.chain([&**self]).collect();
         Ok(check_discounts(&all)?)
     }
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+        if let Some(key) = displaced_by(change.state, self, DISCOUNTS_PER_TENANT_MAX) {
+            sweep_one::<Self>(change, &key);
+        }
         Ok(Arc::new(Discount { version: change.log_index, ..Discount::clone(self) }))
     }
 
@@ -76,7 +81,11 @@ impl Kind for Arc<Discount> {
             DiscountKind::Volume(_) => "volume",
             DiscountKind::Commitment(_) => "commitment",
         };
-        Some(Lifetime::UntilSuperseded { subject: subject.to_owned(), valid_from: self.valid_from })
+        Some(Lifetime::UntilSuperseded {
+            subject: subject.to_owned(),
+            valid_from: self.valid_from,
+            is_kept: true,
+        })
     }
 
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {

@@ -109,7 +109,11 @@ impl Kind for ExchangeRate {
     }
 
     fn lifetime(&self) -> Option<Lifetime> {
-        Some(Lifetime::UntilSuperseded { subject: self.currency.to_string(), valid_from: self.valid_from })
+        Some(Lifetime::UntilSuperseded {
+            subject: self.currency.to_string(),
+            valid_from: self.valid_from,
+            is_kept: false,
+        })
     }
 
     fn announce(change: &mut Change<'_>, _tenant: &TenantId) {

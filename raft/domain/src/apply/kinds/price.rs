@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::apply::change::Change;
 use crate::apply::json::Object;
-use crate::apply::records::{CountBound, Kind, LINE_BYTES, sum, texts};
+use crate::apply::records::{CountBound, Kind, LINE_BYTES, displaced_by, sum, sweep_one, texts};
 use crate::apply::validate::{Check, invalid};
 use crate::ids::{PriceId, TenantId};
 use crate::limits;
@@ -97,11 +97,19 @@ impl Kind for Arc<PriceEntry> {
     }
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
+        let count_max = limits::prices_per_tenant_max(change.state.feature_level());
+        if let Some(key) = displaced_by(change.state, self, count_max) {
+            sweep_one::<Self>(change, &key);
+        }
         Ok(Arc::new(PriceEntry { version: change.log_index, ..PriceEntry::clone(self) }))
     }
 
     fn lifetime(&self) -> Option<Lifetime> {
-        Some(Lifetime::UntilSuperseded { subject: series_name(&self.subject), valid_from: self.valid_from })
+        Some(Lifetime::UntilSuperseded {
+            subject: series_name(&self.subject),
+            valid_from: self.valid_from,
+            is_kept: true,
+        })
     }
 
     fn announce(change: &mut Change<'_>, tenant: &TenantId) {

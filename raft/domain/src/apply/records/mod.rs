@@ -23,7 +23,7 @@ pub use read::NamedRecords;
 pub(in crate::apply) use size::{
     LINE_BYTES, TEXT_OVERHEAD_BYTES, constraints_bytes, fits_row, networks_bytes, sum, texts,
 };
-pub(in crate::apply) use sweep::{sweep_due, sweep_one};
+pub(in crate::apply) use sweep::{displaced_by, sweep_due, sweep_one};
 pub(in crate::apply) use table::{EachKind, KindVisitor, RecordVisitor, kinds, rows};
 pub use usage::RecordUsage;
 pub(in crate::apply) use write::{WriteConditions, WriteMode, check, check_capacity, put};
