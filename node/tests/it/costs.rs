@@ -4,7 +4,7 @@
 use only1mcp_domain::money::PicoUsd;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, eventually};
+use crate::cluster::{BINARY, Cluster, eventually};
 
 const TENANT: [&str; 2] = ["--tenant", "acme"];
 
@@ -69,6 +69,46 @@ async fn prices_reports_and_exports_agree() {
     priced(&cluster).await;
     reports_exports_and_budgets_match_the_charges(&cluster).await;
     invalid_prices_are_refused_with_the_reason(&cluster).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_interrupted_export_resumes() {
+    const CALLS: usize = 700;
+    let cluster = Cluster::start_at(16_800, &[], &[]).await;
+    priced(&cluster).await;
+    let mut client = cluster.client(1, &cluster.key("admin")).await;
+    for _ in 0..CALLS {
+        assert_eq!(client.call("demo__echo", json!({"text": "x"})).await.refusal(), None);
+    }
+    let file = cluster.path("costs.jsonl").display().to_string();
+    let export = ["cost", "export", "--tenant", "acme", "--period", "this-year", "--file", &file, "--resume"];
+    eventually("every call has a record", async || cluster.ctl(1, &export).await["records"] == CALLS).await;
+    let (summary, complete) = (cluster.ctl(1, &export).await, std::fs::read_to_string(&file).unwrap());
+    std::fs::remove_file(&file).unwrap();
+
+    // A limit on the size of files interrupts the export, as a full disk would.
+    let limited =
+        format!("trap '' XFSZ; ulimit -f {}; exec \"$0\" ctl \"$@\"", complete.len() * 9 / 10 / 512);
+    let interrupted = std::process::Command::new("sh")
+        .args(["-c", &limited, BINARY])
+        .args(export)
+        .env("ONLY1MCP_ENDPOINT", format!("https://127.0.0.1:{}", cluster.http_port(1) + 2))
+        .env("ONLY1MCP_CA", cluster.path("pki/ca.pem"))
+        .env("ONLY1MCP_KEY", cluster.root_key())
+        .output()
+        .unwrap();
+    assert!(String::from_utf8_lossy(&interrupted.stderr).contains("--resume"), "{interrupted:?}");
+    let other_zone = [&export[..], &["--zone", "Asia/Tokyo"]].concat();
+    let refused = cluster.try_ctl(2, &cluster.root_key(), &other_zone).await.unwrap_err();
+    assert!(refused.contains("CANNOT_RESUME"), "{refused}");
+
+    // The mark shows that the lines before the interruption are not written again.
+    let partial = cluster.path("costs.partial");
+    let marked = |text: &str| text.replacen('{', "#", 1);
+    std::fs::write(&partial, marked(&String::from_utf8_lossy(&std::fs::read(&partial).unwrap()))).unwrap();
+    assert_eq!(cluster.ctl(2, &export).await, summary);
+    assert!(std::fs::read_to_string(&file).unwrap() == marked(&complete));
+    assert!(!cluster.path("costs.partial.state").exists());
 }
 
 async fn reports_exports_and_budgets_match_the_charges(cluster: &Cluster) {

@@ -4,7 +4,7 @@ mod check;
 mod command;
 mod export;
 mod export_file;
-mod progress;
+pub(crate) mod progress;
 mod prove;
 mod retention;
 mod story;

@@ -8,7 +8,7 @@ use tempfile::NamedTempFile;
 use tokio::time::{Duration, Instant};
 
 /// How much work an interruption can cost.
-const SAVE_INTERVAL: Duration = Duration::from_secs(2);
+pub(crate) const SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct Progress {
     activity: &'static str,
@@ -66,7 +66,7 @@ fn describe((after, end): (u64, u64), index: u64, elapsed: Duration) -> String {
 }
 
 /// Reads a state file; `None` if it does not exist.
-pub(super) fn read_state(path: &Path) -> anyhow::Result<Option<String>> {
+pub(crate) fn read_state(path: &Path) -> anyhow::Result<Option<String>> {
     match std::fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         read => {
@@ -77,7 +77,7 @@ pub(super) fn read_state(path: &Path) -> anyhow::Result<Option<String>> {
 }
 
 /// Replaces a state file atomically. Only its owner can read and write it.
-pub(super) fn write_state(path: &Path, state: &str) -> anyhow::Result<()> {
+pub(crate) fn write_state(path: &Path, state: &str) -> anyhow::Result<()> {
     let write = || -> anyhow::Result<()> {
         let mut file = NamedTempFile::new_in(std::path::absolute(path)?.parent().context("it is no file")?)?;
         file.write_all(state.as_bytes())?;
@@ -89,7 +89,7 @@ pub(super) fn write_state(path: &Path, state: &str) -> anyhow::Result<()> {
 }
 
 /// Removes a state file if it exists.
-pub(super) fn remove_state(path: &Path) -> anyhow::Result<()> {
+pub(crate) fn remove_state(path: &Path) -> anyhow::Result<()> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
         removed => removed.with_context(|| format!("cannot remove {}", path.display())),
@@ -97,7 +97,7 @@ pub(super) fn remove_state(path: &Path) -> anyhow::Result<()> {
 }
 
 /// The error for a state file that does not fit this run.
-pub(super) fn cannot_resume(path: &Path, why: &str) -> anyhow::Error {
+pub(crate) fn cannot_resume(path: &Path, why: &str) -> anyhow::Error {
     anyhow::anyhow!("cannot resume from {}: {why}; delete it to start over (CANNOT_RESUME)", path.display())
 }
 

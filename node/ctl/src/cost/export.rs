@@ -1,16 +1,17 @@
 //! `ctl cost export`: writes every cost record of a period.
 
-use std::io::{BufWriter, IsTerminal as _, Write};
+use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use anyhow::{Context as _, anyhow, bail};
+use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::Args;
-use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::money::{PicoUsd, PicoUsdError};
 use only1mcp_proto::admin as pb;
-use pb::export_costs_response::{Footer, Header, Part};
+use pb::export_costs_response::{Header, Part};
 use serde_json::json;
 
+use super::export_file::{ExportFile, Position};
 use super::period::{TimeRange, range, zone};
 use super::record_line::{write_csv, write_csv_header, write_json};
 use super::report::warn_of_expired;
@@ -42,6 +43,9 @@ pub(crate) struct ExportArgs {
     /// File to write; standard output by default.
     #[arg(long)]
     file: Option<PathBuf>,
+    /// Continue an interrupted export to the same file, if there is one.
+    #[arg(long, requires = "file")]
+    resume: bool,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
@@ -52,90 +56,140 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
     let TimeRange { from_ms, to_ms } =
         range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
-    let request = pb::ExportCostsRequest { tenant: args.tenant, from_ms, to_ms };
-    let progress = AtomicU64::new(0);
-    let activity = || format!("exported {} records", count(progress.load(Ordering::Relaxed)));
-    let Some(file) = args.file else {
-        let mut out = BufWriter::with_capacity(BUFFER_BYTES, std::io::stdout());
-        let writing = write(session, request, &mut out, &progress);
+    let start = Position { from_ms, to_ms, records: 0, cost: 0 };
+    let export = Export { session, tenant: &args.tenant, progress: AtomicU64::new(0) };
+    let Some(path) = &args.file else { return export.to_stdout(start).await };
+
+    let format = if session.printer.is_csv() { "csv" } else { "json" };
+    let name = path.file_name().unwrap_or_default().display().to_string();
+    let arguments =
+        vec![name, args.tenant.clone(), args.period.clone(), args.zone.clone(), format.to_owned()];
+    let resumed = if args.resume { ExportFile::resume(path, &arguments)? } else { None };
+    let mut file = resumed.map_or_else(|| ExportFile::create(path, arguments, start), Ok)?;
+    let exported = match export.to_file(&mut file).await {
+        Ok(exported) => exported,
+        Err(error) => {
+            if file.save().unwrap_or(false) {
+                eprintln!("the export is incomplete; to continue it, run the same command with --resume");
+            }
+            return Err(error);
+        }
+    };
+    let (records, cost) = (exported.end.records, PicoUsd(exported.end.cost).to_string());
+    let summary = json!({
+        "file": path.display().to_string(),
+        "records": records,
+        "cost_usd": cost,
+        "expired_before": (exported.expired_before_ms > 0).then(|| time_text(exported.expired_before_ms)),
+    });
+    session.printer.done(&format!("{records} records, {cost} USD, in {}", path.display()), &summary)
+}
+
+struct Export<'a> {
+    session: &'a Session,
+    tenant: &'a str,
+    /// The number of records so far.
+    progress: AtomicU64,
+}
+
+/// An export whose records match its footer.
+struct Exported {
+    /// The lines that are not written yet.
+    last_lines: Vec<u8>,
+    end: Position,
+    expired_before_ms: u64,
+}
+
+impl Export<'_> {
+    fn activity(&self) -> String {
+        format!("exported {} records", count(self.progress.load(Ordering::Relaxed)))
+    }
+
+    async fn to_stdout(&self, start: Position) -> anyhow::Result<()> {
+        let reading = self.read(start, |lines, _| Ok(std::io::stdout().write_all(lines)?));
         // On a terminal the records themselves show the progress.
-        let written = if std::io::stdout().is_terminal() {
-            writing.await
+        let exported = if std::io::stdout().is_terminal() {
+            reading.await
         } else {
-            showing_progress(activity, writing).await
+            showing_progress(|| self.activity(), reading).await
         };
-        let written = written.and_then(|_| Ok(out.flush()?));
+        let written = exported.and_then(|exported| Ok(std::io::stdout().write_all(&exported.last_lines)?));
         // A reader that closed the pipe early is not an error.
-        return match written {
+        match written {
             Err(error) if is_broken_pipe(&error) => Ok(()),
             other => other,
+        }
+    }
+
+    async fn to_file(&self, file: &mut ExportFile) -> anyhow::Result<Exported> {
+        let reading = self.read(file.position(), |lines, position| file.append(lines, position));
+        let exported = showing_progress(|| self.activity(), reading).await?;
+        file.finish(&exported.last_lines)?;
+        Ok(exported)
+    }
+
+    /// Reads the records from `start` on, and passes their lines to `write`, with the position after them.
+    /// Errors: the stream broke off, or its records do not match its footer.
+    async fn read(
+        &self,
+        start: Position,
+        mut write: impl FnMut(&[u8], Position) -> anyhow::Result<()> + Send,
+    ) -> anyhow::Result<Exported> {
+        let Position { from_ms, to_ms, .. } = start;
+        let mut request =
+            tonic::Request::new(pb::ExportCostsRequest { tenant: self.tenant.to_owned(), from_ms, to_ms });
+        audit::without_deadline(&mut request);
+        let mut parts = self.session.costs().export_costs(request).await?.into_inner();
+        let Some(Part::Header(Header { expired_before_ms, .. })) =
+            parts.message().await?.and_then(|part| part.part)
+        else {
+            bail!("the export begins without a header");
         };
-    };
-    let partial = file.with_extension("partial");
-    let created = std::fs::File::create(&partial);
-    let created = created.with_context(|| format!("cannot write {}", partial.display()))?;
-    let mut out = BufWriter::with_capacity(BUFFER_BYTES, created);
-    let (header, footer) = showing_progress(activity, write(session, request, &mut out, &progress)).await?;
-    out.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
-    std::fs::rename(&partial, &file).with_context(|| format!("cannot write {}", file.display()))?;
-    let summary = json!({
-        "file": file.display().to_string(),
-        "records": footer.records,
-        "cost_usd": footer.cost,
-        "expired_before": (header.expired_before_ms > 0).then(|| time_text(header.expired_before_ms)),
-    });
-    let sentence = format!("{} records, {} USD, in {}", footer.records, footer.cost, file.display());
-    session.printer.done(&sentence, &summary)
+        ensure!(
+            start.records == 0 || expired_before_ms == 0,
+            "records that the file lacks have expired meanwhile; export again without --resume (CANNOT_RESUME)"
+        );
+        warn_of_expired(expired_before_ms);
+        let (csv, mut lines) = (self.session.printer.is_csv(), Vec::with_capacity(2 * BUFFER_BYTES));
+        if csv && start.records == 0 {
+            write_csv_header(&mut lines)?;
+        }
+        let (mut end, mut sum) = (start, PicoUsd::ZERO);
+        while let Some(part) = parts.message().await? {
+            match part.part.context("the server's answer is incomplete")? {
+                Part::Header(_) => bail!("the export has a second header"),
+                Part::Record(record) => {
+                    // An export can continue only between two times.
+                    if std::mem::replace(&mut end.from_ms, record.at_ms) < record.at_ms
+                        && lines.len() >= BUFFER_BYTES
+                    {
+                        write(&lines, end)?;
+                        lines.clear();
+                    }
+                    sum =
+                        sum.checked_add(PicoUsd::parse(&record.cost)?).map_err(|_| PicoUsdError::TooLarge)?;
+                    end.cost = start.cost.checked_add(sum.0).ok_or(PicoUsdError::TooLarge)?;
+                    end.records += 1;
+                    self.progress.store(end.records, Ordering::Relaxed);
+                    if csv {
+                        write_csv(&mut lines, &record)?;
+                    } else {
+                        write_json(&mut lines, &record)?;
+                    }
+                }
+                Part::Footer(footer) => {
+                    let announced = (footer.records, footer.cost);
+                    let found = (end.records - start.records, sum.to_string());
+                    ensure!(announced == found, "the export holds {found:?} and should hold {announced:?}");
+                    return Ok(Exported { last_lines: lines, end, expired_before_ms });
+                }
+            }
+        }
+        bail!("the export broke off after {} records", end.records)
+    }
 }
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
     let io = error.downcast_ref::<std::io::Error>();
     io.is_some_and(|error| error.kind() == std::io::ErrorKind::BrokenPipe)
-}
-
-/// Writes the records of the stream, and counts them in `progress`.
-/// Errors: the stream broke off, or its records do not match its footer.
-async fn write(
-    session: &Session,
-    request: pb::ExportCostsRequest,
-    out: &mut (impl Write + Send),
-    progress: &AtomicU64,
-) -> anyhow::Result<(Header, Footer)> {
-    let mut request = tonic::Request::new(request);
-    audit::without_deadline(&mut request);
-    let mut parts = session.costs().export_costs(request).await?.into_inner();
-    let Some(Part::Header(header)) = parts.message().await?.and_then(|part| part.part) else {
-        bail!("the export begins without a header");
-    };
-    warn_of_expired(header.expired_before_ms);
-    let csv = session.printer.is_csv();
-    if csv {
-        write_csv_header(out)?;
-    }
-    let (mut records, mut sum) = (0_u64, PicoUsd::ZERO);
-    while let Some(part) = parts.message().await? {
-        match part.part.context("the server's answer is incomplete")? {
-            Part::Header(_) => bail!("the export has a second header"),
-            Part::Record(record) => {
-                records += 1;
-                progress.store(records, Ordering::Relaxed);
-                sum = PicoUsd::parse(&record.cost).and_then(|cost| {
-                    sum.checked_add(cost).map_err(|_| only1mcp_domain::money::PicoUsdError::TooLarge)
-                })?;
-                if csv {
-                    write_csv(out, &record)?;
-                } else {
-                    write_json(out, &record)?;
-                }
-            }
-            Part::Footer(footer) => {
-                let (announced, found) = ((footer.records, footer.cost.clone()), (records, sum.to_string()));
-                if announced != found {
-                    bail!("the export holds {found:?} and should hold {announced:?}");
-                }
-                return Ok((header, footer));
-            }
-        }
-    }
-    bail!("the export broke off after {records} records")
 }

@@ -2,6 +2,7 @@
 
 mod command;
 mod export;
+mod export_file;
 mod money;
 mod period;
 mod record_line;
