@@ -91,7 +91,7 @@ pub trait NodePort: Send + Sync + 'static {
     /// Queries the health of all members.
     fn members(&self) -> BoxFuture<'_, Vec<Member>>;
 
-    /// Returns this node's latest measurement of the limits.
+    /// Returns this node's latest measurement of the limits. It is empty before the first.
     fn capacity(&self) -> Arc<Report>;
 }
 

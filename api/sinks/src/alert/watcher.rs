@@ -166,8 +166,12 @@ impl Watcher<'_> {
     async fn look(&mut self, head: u64, now: TimestampMs) -> Result<(), String> {
         let watch = self.tracker.alert.watch();
         if !watch.reads_events() && !watch.is_of_approvals() {
-            let measurements = measurements::beyond(self.shared, &self.tracker.alert, &self.selection).await;
-            self.tracker.measure(measurements, now.0);
+            // Until this node has measured its limits, instances would resolve and then fire again.
+            if watch != AlertSource::Capacity || !self.shared.node.capacity().local().is_empty() {
+                let measurements =
+                    measurements::beyond(self.shared, &self.tracker.alert, &self.selection).await;
+                self.tracker.measure(measurements, now.0);
+            }
             self.position = head;
         }
         while self.position < head {

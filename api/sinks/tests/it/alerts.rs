@@ -227,6 +227,8 @@ async fn capacity_alert_fires_at_80_percent_of_its_own_tenant() {
     assert_eq!(watched.after(0).await, "");
     add(tenant(), 50);
     assert_eq!(watched.after(0).await, "raise acme alert_records 81");
+    *memory.is_unmeasured.lock().unwrap() = true;
+    assert_eq!(watched.after(0).await, "", "a node that has just started resolves nothing");
 }
 
 #[tokio::test(start_paused = true)]

@@ -64,6 +64,8 @@ pub struct Memory {
     /// The time of all clocks.
     clock_ms: AtomicU64,
     pub members: Mutex<Vec<only1mcp_sinks::ports::Member>>,
+    /// Whether the node has yet to measure its limits, as after a start.
+    pub is_unmeasured: Mutex<bool>,
 }
 
 /// The gateway's HTTP client, as the product uses it.
@@ -168,6 +170,7 @@ impl Memory {
             sequence: AtomicU64::new(0),
             clock_ms: AtomicU64::new(NOW_MS),
             members: Mutex::default(),
+            is_unmeasured: Mutex::default(),
         });
         memory.submit(1, form()).unwrap();
         // Adds the second node and the tenants as rows, instead of through their commands.

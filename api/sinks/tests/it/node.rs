@@ -172,6 +172,9 @@ impl NodePort for Memory {
     }
 
     fn capacity(&self) -> Arc<Report> {
+        if *self.is_unmeasured.lock().unwrap() {
+            return Arc::default();
+        }
         let local = of_node(NodeFigures::default(), &mut DiskTrend::default(), 0);
         Arc::new(Report::new(of_state(&self.state()), local))
     }
