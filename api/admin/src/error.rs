@@ -95,7 +95,7 @@ pub enum AdminError {
         "{feature} needs feature level {level}: once every node has this version, run `ctl cluster upgrade finish`"
     )]
     FeatureLevelLow { feature: &'static str, level: u32 },
-    #[error("the period holds more records than one report can read: ask for a shorter one")]
+    #[error("the period has more policy changes than one query can cover: ask for a shorter one")]
     PeriodTooLong,
     #[error("the policy of that time is not known: {detail}")]
     PastNotKept { detail: String },

@@ -5,8 +5,8 @@
 //! snapshot from another node is kept on disk, up to `limits::SNAPSHOT_BYTES_MAX`, and replaces the rows only once it
 //! is checked: see `received_snapshot.rs`.
 //!
-//! A longer history does not make a snapshot larger: the segments themselves are fetched afterwards, and only those
-//! that are missing.
+//! History adds only the names of its segments, about 200 bytes for 8,000 calls. The segments themselves are fetched
+//! afterwards, and only those that are missing.
 
 use std::sync::Arc;
 
