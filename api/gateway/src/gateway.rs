@@ -135,6 +135,11 @@ impl Gateway {
         self.shared.metrics.snapshot(self.store.sessions.len(), self.store.flights.count())
     }
 
+    /// Returns the most sessions that one principal has on this node.
+    pub fn most_sessions_of_a_principal(&self) -> usize {
+        self.store.sessions.most_of_one_owner()
+    }
+
     /// Passes new sessions and calls on to other nodes, or refuses them if there are none. Running ones continue.
     pub fn drain(&self) {
         self.shared.lifecycle.drain();

@@ -404,6 +404,7 @@ impl Joined {
             directory: config.data_dir.clone(),
             disk_low_bytes: config.disk_low_bytes,
             sessions_max: config.http.sessions_max,
+            sessions_per_principal_max: config.http.sessions_per_principal_max,
             latest: self.capacity,
         };
         self.tasks.spawn(monitor.run());

@@ -26,6 +26,13 @@ async fn nearly_used_quota_is_reported() {
     }
     assert_eq!(cluster.metric(1, r#"only1mcp_capacity_used{bound="max_users",tenant="small"}"#).await, 8.0);
     assert_eq!(cluster.metric(2, r#"only1mcp_capacity_limit{bound="sessions",tenant=""}"#).await, 10_000.0);
+    let _session = cluster.client(2, &cluster.key("admin")).await;
+    let per_principal = async |figure: &str| {
+        let name = format!(r#"only1mcp_capacity_{figure}{{bound="sessions_per_principal",tenant=""}}"#);
+        cluster.metric(2, &name).await
+    };
+    eventually("the session is counted", async || per_principal("used").await == 1.0).await;
+    assert_eq!(per_principal("limit").await, 256.0);
     assert_eq!(cluster.metric(1, "only1mcp_disk_left_seconds").await, f64::INFINITY);
 
     let (endpoint, key) = (format!("https://127.0.0.1:{}", cluster.http_port(1) + 2), cluster.root_key());

@@ -22,6 +22,9 @@ pub struct NodeFigures {
     pub disk_low_bytes: u64,
     pub sessions: u64,
     pub sessions_max: u64,
+    /// The most sessions that one principal has.
+    pub sessions_per_principal: u64,
+    pub sessions_per_principal_max: u64,
     /// The size of the row store. A snapshot holds the same rows, and is smaller.
     pub rows_bytes: u64,
 }
@@ -33,8 +36,14 @@ pub fn of_node(figures: NodeFigures, trend: &mut DiskTrend, now_ms: u64) -> Vec<
         Usage { full_in_ms: trend.observe(now_ms, used, limit), ..Usage::new(DISK, None, used, limit) }
     });
     let sessions = Usage::new("sessions", None, figures.sessions, figures.sessions_max);
+    let per_principal = Usage::new(
+        "sessions_per_principal",
+        None,
+        figures.sessions_per_principal,
+        figures.sessions_per_principal_max,
+    );
     let snapshot = Usage::new("snapshot_bytes", None, figures.rows_bytes, limits::SNAPSHOT_BYTES_MAX);
-    disk.into_iter().chain([sessions, snapshot]).collect()
+    disk.into_iter().chain([sessions, per_principal, snapshot]).collect()
 }
 
 /// Hourly samples of the used disk space, as (time, bytes), the oldest first.

@@ -95,6 +95,11 @@ impl Sessions {
         self.lock().sessions.len()
     }
 
+    /// Returns the most sessions that one principal has.
+    pub(crate) fn most_of_one_owner(&self) -> usize {
+        self.lock().per_owner.values().copied().max().unwrap_or(0)
+    }
+
     fn lock(&self) -> MutexGuard<'_, SessionTable> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

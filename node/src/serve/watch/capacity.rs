@@ -34,6 +34,7 @@ pub struct CapacityMonitor {
     pub directory: PathBuf,
     pub disk_low_bytes: u64,
     pub sessions_max: usize,
+    pub sessions_per_principal_max: usize,
     pub latest: LatestCapacity,
 }
 
@@ -51,6 +52,8 @@ impl CapacityMonitor {
                 disk_low_bytes: self.disk_low_bytes,
                 sessions: self.gateway.metrics().sessions_open,
                 sessions_max: self.sessions_max as u64,
+                sessions_per_principal: self.gateway.most_sessions_of_a_principal() as u64,
+                sessions_per_principal_max: self.sessions_per_principal_max as u64,
                 rows_bytes: self.engine.size_bytes(),
             };
             let now_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
