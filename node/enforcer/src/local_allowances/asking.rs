@@ -3,7 +3,7 @@
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Record;
 use only1mcp_domain::ids::{CallId, TenantId};
-use only1mcp_domain::ledger::{Ask, AskPart, Waiter, limit_of_account};
+use only1mcp_domain::ledger::{AccountKey, Ask, AskPart, Waiter, limit_of_account};
 use only1mcp_domain::limits;
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant};
@@ -12,6 +12,9 @@ use super::table::{AllowanceTable, Need, StateAt, Waiting, tenant_of};
 
 /// How often the request for one call is repeated after another call took what was lent for it.
 pub(super) const ATTEMPTS_MAX: u32 = 16;
+/// The first requests for a call name only what it lacks, because a request in the cluster's queue stops all calls on its
+/// accounts, on every node. Later ones name all its accounts, so that it cannot keep losing one while it gets another.
+const NARROW_ATTEMPTS: u32 = 3;
 /// A slice that lasted less than this doubles the size of the next. One that lasted more than ten times this halves it.
 const HORIZON: Duration = Duration::from_secs(1);
 /// The first slice of an account is this many times what a call needs.
@@ -83,18 +86,20 @@ impl AllowanceTable {
         AskPart { account: need.account.clone(), end: need.end, need: need.amount, want: slice.want }
     }
 
-    /// Asks for what a waiting call lacks: first for slices, and then for the whole call in the cluster's queue.
+    /// Asks for what a waiting call lacks: first for slices, and then in the cluster's queue. Updates its claims.
     pub(super) fn ask_for(&mut self, now: StateAt<'_>, waiting: &mut Waiting) -> Option<Record> {
         let state = now.state;
         let waits = |waiter: &Waiter| waiter.call == waiting.call;
         if self.direct.contains_key(&waiting.call) || state.ledger.waiters.values().any(waits) {
             return None;
         }
-        if waiting.needs.iter().any(|need| self.asked.contains(&need.account)) {
-            return None;
-        }
         let is_short = |need: &&Need| self.free(state, &need.account) < need.amount;
         let short: Vec<Need> = waiting.needs.iter().filter(is_short).cloned().collect();
+        let is_narrow = waiting.attempts < NARROW_ATTEMPTS;
+        waiting.claimed = accounts_of(if is_narrow { &short } else { &waiting.needs });
+        if waiting.claimed.iter().any(|account| self.asked.contains(account)) {
+            return None;
+        }
         if !waiting.sliced {
             waiting.sliced = true;
             let parts = short.iter().map(|need| self.ask_part(now.at, need)).collect();
@@ -112,6 +117,11 @@ impl AllowanceTable {
             want: need.amount,
         };
         self.direct.insert(waiting.call, tenant.clone());
+        if is_narrow {
+            let asked = most_scarce(state, short);
+            waiting.claimed = accounts_of(&asked);
+            return ask(waiting.call, true, waiting.until_log, asked.iter().map(part).collect());
+        }
         // If only permits are lacking, only they are requested: the other nodes need not return what they have of the
         // call's other accounts, and the call keeps its own. That cannot make two calls wait for each other, because a
         // call that lacks anything else asks for everything.
@@ -132,6 +142,18 @@ impl AllowanceTable {
         let asked_of_tenant = self.direct.values().filter(|asked| *asked == tenant).count();
         may_ask(self.direct.len() + all, asked_of_tenant + of_tenant)
     }
+}
+
+fn accounts_of(needs: &[Need]) -> Vec<AccountKey> {
+    needs.iter().map(|need| need.account.clone()).collect()
+}
+
+/// Returns the needs that the cluster cannot meet at once, or all of `short` if there are none. Permits come last: every
+/// call of the tenant needs one, and they are free again sooner.
+fn most_scarce(state: &State, short: Vec<Need>) -> Vec<Need> {
+    let is_scarce = |need: &&Need| !need.account.limit.counts_permits() && need.exceeds_pool(state);
+    let scarce: Vec<Need> = short.iter().filter(is_scarce).cloned().collect();
+    if scarce.is_empty() { short } else { scarce }
 }
 
 /// INVARIANT: P7

@@ -97,7 +97,16 @@ impl LocalAllowances {
         (until, until_log): (Instant, TimestampMs),
     ) -> (Answer, Vec<Record>) {
         let (answer, receiver) = oneshot::channel();
-        let waiting = Waiting { call, until, until_log, needs, answer, sliced: false, attempts: 0 };
+        let waiting = Waiting {
+            call,
+            until,
+            until_log,
+            needs,
+            answer,
+            sliced: false,
+            attempts: 0,
+            claimed: Vec::new(),
+        };
         let records = self.decide(newest, |table, now, turn| table.hold(now, waiting, turn));
         (receiver, records)
     }

@@ -24,6 +24,14 @@ pub(crate) struct Need {
     pub(crate) amount: i128,
 }
 
+impl Need {
+    /// Whether the part of the limit that is neither spent nor lent is too small.
+    pub(super) fn exceeds_pool(&self, state: &State) -> bool {
+        let found = state.ledger.accounts.get(&self.account).zip(limit_of_account(state, &self.account));
+        found.is_some_and(|(account, limit)| account.available(limit.amount) < self.amount)
+    }
+}
+
 /// Why nothing can be held for a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Shortage {
@@ -100,6 +108,8 @@ pub(super) struct Waiting {
     /// Whether a slice was requested for this call.
     pub(super) sliced: bool,
     pub(super) attempts: u32,
+    /// The accounts that later calls may not use while this one waits.
+    pub(super) claimed: Vec<AccountKey>,
 }
 
 pub(super) struct AllowanceTable {
@@ -294,7 +304,8 @@ impl AllowanceTable {
         self.uncommitted(state, account).saturating_sub(excess(state, account)).max(0)
     }
 
-    /// Serves the waiting calls in their order. A call that has to wait blocks its accounts for later ones.
+    /// Serves the waiting calls in their order. A call that has to wait blocks the accounts that it asks for, so that
+    /// smaller calls cannot starve it. Calls that share only its other accounts pass.
     pub(super) fn serve_queue(&mut self, now: StateAt<'_>, turn: &mut Decisions) {
         let state = now.state;
         let mut blocked: BTreeSet<AccountKey> = BTreeSet::new();
@@ -319,8 +330,11 @@ impl AllowanceTable {
             }
             if unblocked {
                 turn.records.extend(self.ask_for(now, &mut waiting));
+            } else if waiting.attempts == 0 {
+                // It cannot ask for anything before its turn, so a claim would only keep others waiting.
+                waiting.claimed.clear();
             }
-            blocked.extend(waiting.needs.iter().map(|need| need.account.clone()));
+            blocked.extend(waiting.claimed.iter().cloned());
             kept.push_back(waiting);
         }
         self.line = kept;
@@ -378,11 +392,7 @@ impl AllowanceTable {
     pub(super) fn shortage(&self, state: &State, needs: &[Need]) -> Shortage {
         let is_short = |need: &&Need| self.free(state, &need.account) < need.amount;
         // An account with enough left in the cluster's pool is not the reason that the call waits.
-        let is_exhausted = |need: &&Need| {
-            let found = state.ledger.accounts.get(&need.account).zip(limit_of_account(state, &need.account));
-            found.is_some_and(|(account, limit)| account.available(limit.amount) < need.amount)
-        };
-        let exhausted = needs.iter().filter(is_short).find(is_exhausted);
+        let exhausted = needs.iter().filter(is_short).find(|need| need.exceeds_pool(state));
         let short = exhausted.or_else(|| needs.iter().find(is_short));
         let Some(need) = short.or(needs.first()) else { return Shortage::Overloaded };
         let (account, end) = (need.account.clone(), need.end);

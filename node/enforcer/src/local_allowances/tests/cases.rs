@@ -293,6 +293,7 @@ fn line_max_and_line_per_tenant_max() {
                 answer,
                 sliced: false,
                 attempts: 0,
+                claimed: Vec::new(),
             });
         }
     };
@@ -389,4 +390,76 @@ async fn allowances_of_closed_periods_are_returned_behind_a_long_call() {
         assert_eq!((found.posted, found.outstanding() == 0), (1, is_returned));
         world.check();
     }
+}
+
+/// The budgets of two people, and one of their tenant that has plenty left.
+const ANN: usize = 0;
+const BOB: usize = 1;
+const SHARED: usize = 2;
+
+async fn with_shared_budget() -> World {
+    let mut world = quiet().await;
+    world.run(&Op::SetLimit { account: SHARED, limit: 10_000 });
+    world.pass();
+    world
+}
+
+fn is_open(world: &World, node: usize, call: CallId) -> bool {
+    world.nodes[node].open.iter().any(|open| open.call == call)
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_that_waits_for_its_own_budget_delays_nobody_else() {
+    let mut world = with_shared_budget().await;
+    world.call(2, &[ANN, SHARED, PERMIT], 40);
+    (0..10).for_each(|_| world.pass());
+    assert_eq!(world.nodes[2].open.len(), 1, "it holds all of Ann's budget");
+    let waiting: Vec<CallId> = (0..20).map(|_| world.call(0, &[ANN, SHARED, PERMIT], 1)).collect();
+    (0..10).for_each(|_| world.pass());
+    for node in [0, 1, 0, 2, 0] {
+        let call = world.call(node, &[BOB, SHARED, PERMIT], 5);
+        (0..10).for_each(|_| world.pass());
+        assert!(is_open(&world, node, call), "Bob waits on node {node}");
+        world.end(node, world.nodes[node].open.len() - 1, 100);
+    }
+    assert_eq!(world.nodes[0].waiting.len(), waiting.len());
+    world.end(2, 0, 0);
+    (0..10).for_each(|_| world.pass());
+    assert!(is_open(&world, 0, waiting[0]), "Ann's first call runs once her budget is free");
+    world.check();
+    world.heal();
+}
+
+/// Otherwise a node would admit one new person per round trip.
+#[tokio::test(start_paused = true)]
+async fn first_calls_of_two_people_wait_for_one_batch() {
+    let mut world = with_shared_budget().await;
+    world.call(0, &[SHARED], 1);
+    (0..5).for_each(|_| world.pass());
+    let calls = [ANN, BOB].map(|person| world.call(0, &[person, SHARED], 1));
+    world.pass();
+    assert!(calls.iter().all(|call| is_open(&world, 0, *call)));
+    world.heal();
+}
+
+#[tokio::test(start_paused = true)]
+async fn small_calls_do_not_starve_a_large_hold_on_two_budgets() {
+    let mut world = quiet().await;
+    // Each call runs for a few rounds and costs nothing, so some of each budget is always held.
+    let round = |world: &mut World| {
+        for account in [ANN, BOB] {
+            world.call(0, &[account], 8);
+        }
+        world.pass();
+        world.check();
+    };
+    (0..3).for_each(|_| round(&mut world));
+    assert!(world.nodes[0].open.len() >= 4);
+    let large = world.call(0, &[ANN, BOB], 40);
+    let served = (0..30).any(|_| {
+        (0..2).for_each(|_| world.end(0, 0, 0));
+        round(&mut world);
+        is_open(&world, 0, large)
+    });
+    assert!(served, "{:?}", world.state().ledger.waiters);
 }
