@@ -56,7 +56,7 @@ use crate::serve::ports::sinks::SinksNode;
 use crate::serve::ports::totals::TotalsBlobs;
 use crate::serve::ports::wall_clock::WallClock;
 use crate::serve::proofs::{self, Checkpoints};
-use crate::serve::watch::capacity::{self, CapacityMonitor, LatestCapacity};
+use crate::serve::watch::capacity::{CapacityMonitor, LatestCapacity};
 use crate::serve::watch::clock_watch;
 use crate::serve::watch::disk_watch;
 use crate::serve::watch::follow_directory::{DirectoryStatus, Follower};
@@ -129,7 +129,7 @@ impl VitalsSource for NodeVitals {
             disk_free_bytes: free_bytes(&self.directory).unwrap_or(0),
             decides_at: self.enforcer.get().map_or(0, |enforcer| *enforcer.applied().borrow()),
             certificate_days_left: self.certificates.days_left(),
-            capacity: capacity::to_wire(self.capacity.get().local()),
+            capacity: self.capacity.for_peers(),
         }
     }
 }
@@ -399,6 +399,7 @@ impl Joined {
         serve_admin(config, routes, admin_keeper, &self.ports_stop, &mut self.tasks).await?;
         let monitor = CapacityMonitor {
             handle: self.handle.clone(),
+            enforcer: enforcer.clone(),
             gateway: gateway.clone(),
             engine: self.engine.clone(),
             directory: config.data_dir.clone(),

@@ -300,6 +300,8 @@ impl ClusterPort for AdminCluster {
                         observation.timed = Some(timing_change::replicated(&self.handle) == Some(timing));
                         observation.certificate_days_left = status.certificate_days_left;
                         observation.capacity = status.capacity;
+                        // Its part of the tenants' quotas is in the figures of the cluster.
+                        observation.capacity.retain(|usage| usage.tenant.is_empty());
                     } else {
                         observation.reachable = Some(false);
                     }

@@ -1,34 +1,52 @@
 //! Measures the use of all limits in the background. Metrics, status and alerts read the latest report.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use only1mcp_capacity::{DiskTrend, NodeFigures, Report, Usage, of_node, of_state};
+use futures_util::future::join_all;
+use only1mcp_capacity::{
+    DiskTrend, NodeFigures, Report, Usage, of_node, of_permits, of_state, permit_holders, permits_in_use,
+};
 use only1mcp_consensus::Handle;
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::ids::{NodeId, TenantId};
+use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::Gateway;
 use only1mcp_proto::model::CapacityUsage;
+use only1mcp_proto::peer::StatusRequest;
 use only1mcp_storage::{Engine, disk_space};
 use tokio::sync::watch;
-use tokio::time::{Duration, Instant, sleep};
+use tokio::time::{Duration, Instant, sleep, timeout};
 
 const PAUSE_MIN: Duration = Duration::from_secs(5);
 const PAUSE_MAX: Duration = Duration::from_mins(10);
 /// The pause after a measurement is this many times as long as the measurement, which therefore takes 0.5 % of a CPU.
 const PAUSE_FACTOR: u32 = 200;
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The latest report. It is empty until the first measurement.
 #[derive(Clone, Default)]
-pub struct LatestCapacity(watch::Sender<Arc<Report>>);
+pub struct LatestCapacity {
+    report: watch::Sender<Arc<Report>>,
+    /// The permits that this node uses.
+    permits: watch::Sender<Vec<Usage>>,
+}
 
 impl LatestCapacity {
     pub fn get(&self) -> Arc<Report> {
-        self.0.borrow().clone()
+        self.report.borrow().clone()
+    }
+
+    /// Returns what other members get in this node's status: its own limits, and its part of the tenants' quotas. Only
+    /// the latter name a tenant.
+    pub fn for_peers(&self) -> Vec<CapacityUsage> {
+        [to_wire(self.get().local()), to_wire(&self.permits.borrow())].concat()
     }
 }
 
 pub struct CapacityMonitor {
     pub handle: Handle,
+    pub enforcer: Arc<Enforcer>,
     pub gateway: Gateway,
     pub engine: Arc<dyn Engine>,
     pub directory: PathBuf,
@@ -42,8 +60,11 @@ impl CapacityMonitor {
     pub async fn run(self) {
         let (started, mut trend) = (Instant::now(), DiskTrend::default());
         loop {
+            let permits = self.permits_by_node().await;
             let (began, state, directory) = (Instant::now(), self.handle.state(), self.directory.clone());
-            let measure = move || (of_state(&state), disk_space(&directory).ok());
+            let measure = move || {
+                ([of_state(&state), of_permits(&state, &permits)].concat(), disk_space(&directory).ok())
+            };
             // It fails only while the process ends.
             let Ok((replicated, disk)) = tokio::task::spawn_blocking(measure).await else { return };
             let figures = NodeFigures {
@@ -55,10 +76,29 @@ impl CapacityMonitor {
             };
             let now_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
             self.latest
-                .0
+                .report
                 .send_replace(Arc::new(Report::new(replicated, of_node(figures, &mut trend, now_ms))));
             sleep(began.elapsed().saturating_mul(PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
         }
+    }
+
+    /// Counts the permits in use here, and asks the other nodes that have any.
+    async fn permits_by_node(&self) -> BTreeMap<NodeId, Vec<Usage>> {
+        let (state, own) = (self.handle.state(), self.handle.node());
+        let in_use = permits_in_use(&state, &self.enforcer.held());
+        self.latest.permits.send_replace(in_use.clone());
+        let mut others = permit_holders(&state);
+        others.remove(&own);
+        drop(state);
+        let responses = join_all(others.into_iter().map(|node| self.ask(node))).await;
+        responses.into_iter().flatten().chain([(own, in_use)]).collect()
+    }
+
+    async fn ask(&self, node: NodeId) -> Option<(NodeId, Vec<Usage>)> {
+        let mut client = self.handle.peer(node)?;
+        let request = StatusRequest { from: self.handle.node().0, ..Default::default() };
+        let status = timeout(STATUS_TIMEOUT, client.status(request)).await.ok()?.ok()?.into_inner();
+        Some((node, status.capacity.into_iter().map(from_wire).collect()))
     }
 }
 

@@ -1,9 +1,10 @@
 //! A limit is reported as full exactly when `apply` begins to refuse.
 
-use only1mcp_capacity::{Usage, of_state};
+use only1mcp_capacity::{Usage, of_permits, of_state, permit_holders, permits_in_use};
 use only1mcp_domain::Rejection;
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::ledger::{Account, AccountKey, LimitId};
+use only1mcp_domain::ids::NodeId;
+use only1mcp_domain::ledger::{Account, AccountKey, Lent, LimitId};
 use only1mcp_domain::limits::{FEATURE_LEVEL_GROWTH, FEATURE_LEVEL_INTEROP};
 use only1mcp_domain::model::{ApiKey, ClusterSettings, Quota, ResourceQuotas, Tenant};
 use only1mcp_domain::time::TimestampMs;
@@ -102,4 +103,31 @@ fn rate_quotas_count_the_current_period_and_the_last_minute() {
     }
     let percent = |bound| usage(&world, bound).unwrap().percent();
     assert_eq!((percent("max_requests_per_minute"), percent("max_tokens_per_day")), (85, 50));
+}
+
+#[test]
+fn permits_count_while_in_use_or_out_of_reach() {
+    let mut world = at_level(FEATURE_LEVEL_GROWTH);
+    set_quotas(&mut world, |quotas| quotas.max_concurrent_requests = Quota::AtMost(100));
+    let limit = LimitId::QuotaConcurrency;
+    let key = AccountKey { tenant: tenant_id("acme"), limit, subject: "".into(), start: TimestampMs(0) };
+    let lent = [(1, 60), (2, 40), (3, 0)]
+        .map(|(node, outstanding)| (NodeId(node), Lent { outstanding, ..Lent::default() }));
+    let account = Account { lent: lent.into_iter().collect(), ..Account::new(TimestampMs(u64::MAX)) };
+    world.state.ledger.accounts.insert(key.clone(), account);
+    assert_eq!(permit_holders(&world.state), [NodeId(1), NodeId(2)].into());
+
+    let measure = |world: &World, in_use: &[(u64, i128)]| {
+        let report = |(node, used): &(u64, i128)| {
+            let requests = AccountKey { limit: LimitId::QuotaRequests, ..key.clone() };
+            (NodeId(*node), permits_in_use(&world.state, &[(key.clone(), *used), (requests, 7)].into()))
+        };
+        let all = of_permits(&world.state, &in_use.iter().map(report).collect());
+        all.iter().map(ToString::to_string).collect::<Vec<_>>()
+    };
+    assert!(measure(&world, &[(1, 0), (2, 0)]).is_empty(), "all are lent, and none is used");
+    assert_eq!(measure(&world, &[(1, 50), (2, 30)]), ["max_concurrent_requests is at 80 %: 80 of 100"]);
+    assert_eq!(measure(&world, &[(1, 5)]), ["max_concurrent_requests is at 45 %: 45 of 100"]);
+    set_quotas(&mut world, |quotas| quotas.max_concurrent_requests = Quota::Unlimited);
+    assert!(measure(&world, &[(1, 50), (2, 30)]).is_empty());
 }
