@@ -1,4 +1,4 @@
-//! Reads from a node what `ctl backup create` reads: an image of the state, and the segments that are new. The image is
+//! Reads from a node what `ctl backup create` reads: an image of the state, and the segments and cost files that are new. The image is
 //! also the snapshot that a joining node receives, so it is where sizes are measured.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,20 +10,21 @@ use only1mcp_domain::command::{BackupNote, Command};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::row::Table;
 use only1mcp_proto::image::{ImageCheck, decode_frame};
-use only1mcp_proto::snapshot::{Segment, frame::Part};
+use only1mcp_proto::snapshot::frame::Part;
 
+use crate::archive;
 use crate::cluster::Cluster;
 use crate::growth::{SEGMENT_NAMES, Size};
 use crate::node::deadline;
 
-/// The addresses of the segments that earlier backups have read.
+/// The addresses of the files that earlier backups have read.
 #[derive(Default)]
 pub struct Backups(BTreeSet<Digest>);
 
 impl Backups {
     /// Takes a backup and checks its image. Returns the sizes of the image's tables.
-    pub async fn take(&mut self, cluster: &Cluster) -> Result<BTreeMap<String, Size>> {
-        let handle = &cluster.node.handle;
+    pub async fn take(&mut self, cluster: &mut Cluster) -> Result<BTreeMap<String, Size>> {
+        let (handle, objects) = (&cluster.node.handle.clone(), archive::objects(cluster));
         cluster.send(&cluster.operator, Command::NoteBackup(BackupNote { node: handle.node() })).await??;
         cluster.node.wait_for_trail().await?;
         let applied = *handle.applied().borrow();
@@ -47,28 +48,31 @@ impl Backups {
                 _ => add("other frames".to_owned(), 1, frame.len()),
             }
         }
-        for segment in &check.finish()?.segments {
-            self.read_if_new(handle, segment).await?;
+        let segments = check.finish()?.segments;
+        for segment in &segments {
+            self.read_if_new(handle, segment.first, &segment.address, segment.bytes).await?;
+            if let Some(costs) = segment.costs.as_ref().filter(|costs| costs.bytes > 0) {
+                self.read_if_new(handle, segment.first, &costs.address, costs.bytes).await?;
+            }
         }
+        archive::check(cluster, objects, &segments);
         Ok(tables)
     }
 
-    async fn read_if_new(&mut self, handle: &Handle, segment: &Segment) -> Result<()> {
-        let address =
-            Digest(segment.address.as_ref().try_into().context("a segment's address is malformed")?);
+    async fn read_if_new(&mut self, handle: &Handle, first: u64, address: &[u8], bytes: u64) -> Result<()> {
+        let address = Digest(address.try_into().context("a segment's address is malformed")?);
         if self.0.contains(&address) {
             return Ok(());
         }
         let mut offset = 0;
-        while offset < segment.bytes {
+        while offset < bytes {
             // Retention has replaced the segment, or is about to. The next backup reads the new one.
-            let Some(chunk) = handle.segment_chunk(AuditIndex(segment.first), address, offset).await? else {
+            let Some(chunk) = handle.segment_chunk(AuditIndex(first), address, offset).await? else {
                 return Ok(());
             };
             ensure!(
                 !chunk.is_empty(),
-                "the segment from event {} is shorter than its name says",
-                segment.first
+                "a file of the segment from event {first} is shorter than its name says"
             );
             offset += chunk.len() as u64;
         }

@@ -1,12 +1,14 @@
 //! Sets the company up, and runs its working days.
 
 use std::ops::Range;
+use std::sync::Arc;
 
 use anyhow::Result;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::PrincipalKind;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_storage::archive::MemArchive;
 
 use crate::calls::{Calls, SESSIONS_AT_ONCE};
 use crate::clock::{Clock, DAY_MS, HOUR_MS};
@@ -51,9 +53,10 @@ impl Company {
         workload: Workload,
         start: TimestampMs,
         segment_events: usize,
+        archive: Option<Arc<MemArchive>>,
     ) -> Result<Self> {
         let environment =
-            Environment { clock: Clock::at(start), network: Network::default(), segment_events };
+            Environment { clock: Clock::at(start), network: Network::default(), segment_events, archive };
         let mut cluster = Box::pin(Cluster::form(site, environment)).await?;
         let (operator, tenant, url) = (cluster.operator.clone(), TenantId::new(TENANT)?, site.outside_url()?);
         // The quota leaves room for 2 % more people than the company ever has.

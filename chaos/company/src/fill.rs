@@ -37,7 +37,7 @@ pub fn fill(site: &Site, workload: Workload, days: u64, progress: &mut dyn FnMut
 async fn run(site: &Site, workload: Workload, days: u64, progress: &mut dyn FnMut(u64)) -> Result<Filled> {
     let end = TimestampMs(HostClock.now_ms() / DAY_MS * DAY_MS);
     let start = TimestampMs(end.0.saturating_sub(days * DAY_MS));
-    let mut company = Box::pin(Company::found(site, workload, start, limits::SEGMENT_EVENTS)).await?;
+    let mut company = Box::pin(Company::found(site, workload, start, limits::SEGMENT_EVENTS, None)).await?;
     let rare = company.staff.enroll(&mut company.cluster, vec![(PrincipalId::new(RARE_PERSON)?, 0)]).await?;
     company.cluster.advance_to(start.plus_ms(HOUR_MS)).await?;
     company.calls.run(&mut company.cluster, &Vec::from_iter(&rare), RARE_CALLS, HOUR_MS / 2).await?;

@@ -7,6 +7,7 @@
 //! Start at `company.rs`, which runs one working day. `soak.rs` runs years of them, and `growth.rs` judges the sizes.
 //! `fill.rs` writes a data directory for benchmarks.
 
+mod archive;
 mod backup;
 mod calls;
 mod clock;

@@ -22,10 +22,12 @@ use only1mcp_node::serve::encryption::unused_keys::Stored;
 use only1mcp_node::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
 use only1mcp_node::serve::{proofs, retention};
 use only1mcp_ports::{ConsensusPort, JournalFile};
+use only1mcp_storage::archive::MemArchive;
 use only1mcp_storage::{DataDirectory, FileSegments, Journal, stores};
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
+use crate::archive;
 use crate::clock::Clock;
 use crate::network::Network;
 
@@ -46,6 +48,7 @@ pub struct Environment {
     pub clock: Clock,
     pub network: Network,
     pub segment_events: usize,
+    pub archive: Option<Arc<MemArchive>>,
 }
 
 pub struct Node {
@@ -92,6 +95,7 @@ impl Node {
         options.signer = Some(proofs::signing_key(&directory, data_keys)?);
         options.background = Background::on(tokio::runtime::Handle::current());
         options.segment_events = environment.segment_events;
+        options.archive = environment.archive.clone().map(archive::options);
         (options.snapshot_every_entries, options.keep_entries) = (SNAPSHOT_EVERY_ENTRIES, KEEP_ENTRIES);
         let consensus =
             Consensus::start(options, stores, environment.network.connector(&config.name)).await?;

@@ -16,6 +16,9 @@ pub struct Report {
     pub calls: u64,
     pub events: u64,
     pub segments: usize,
+    pub archived_segments: usize,
+    /// Objects read from the archive, including those that are read back after their upload.
+    pub archive_downloads: u64,
     pub backups: usize,
     pub replaced_nodes: u64,
     pub erased_people: u64,
@@ -40,6 +43,11 @@ impl fmt::Display for Report {
             f,
             "{} backups, {} nodes replaced, {} people erased, {} key generations, {} retention drops",
             self.backups, self.replaced_nodes, self.erased_people, self.key_generations, self.retention_drops
+        )?;
+        writeln!(
+            f,
+            "{} segments archived, {} objects downloaded",
+            self.archived_segments, self.archive_downloads
         )?;
         writeln!(f, "largest snapshot of each year, bytes: {:?}\n", self.snapshot_bytes)?;
         if self.tables.is_empty() {

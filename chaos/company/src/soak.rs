@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use clap::builder::RangedU64ValueParser;
@@ -10,6 +11,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::RetentionDays;
 use only1mcp_domain::time::TimestampMs;
 
+use crate::archive::ArchiveProgress;
 use crate::backup::Backups;
 use crate::clock::YEAR_DAYS;
 use crate::company::{Company, Workload};
@@ -59,6 +61,9 @@ pub struct Options {
     /// Audit events per segment.
     #[arg(long, default_value_t = limits::SEGMENT_EVENTS, value_parser = count(limits::SEGMENT_EVENTS_MAX))]
     pub segment_events: usize,
+    /// Keeps all segments on the node. By default they move to an archive in memory after 30 days.
+    #[arg(long)]
+    pub no_archive: bool,
     /// Stops after the first day with a refusal.
     #[arg(long)]
     pub fail_fast: bool,
@@ -79,6 +84,7 @@ struct Run<'a> {
     options: &'a Options,
     site: &'a Site,
     company: Company,
+    archiving: ArchiveProgress,
     backups: Backups,
     samples: Vec<Sample>,
     replaced_nodes: u64,
@@ -88,13 +94,22 @@ async fn run(options: &Options, site: &Site, progress: &dyn Fn(&str)) -> Result<
     let Options { people, upstreams, calls, .. } = *options;
     progress(&format!("setting up {people} people and {upstreams} upstreams"));
     let workload = Workload { people, upstreams, sessions_per_day: people, calls_per_session: calls };
-    let company =
-        Box::pin(Company::found(site, workload, START, options.segment_events)).await.context("setup")?;
+    let archive = (!options.no_archive).then(Arc::default);
+    let company = Box::pin(Company::found(site, workload, START, options.segment_events, archive))
+        .await
+        .context("setup")?;
     let retention = Command::SetRetention { days: RETENTION, if_revision: None };
     company.cluster.send(&company.cluster.operator, retention).await??;
 
-    let mut run =
-        Run { options, site, company, backups: Backups::default(), samples: Vec::new(), replaced_nodes: 0 };
+    let mut run = Run {
+        options,
+        site,
+        company,
+        archiving: ArchiveProgress::default(),
+        backups: Backups::default(),
+        samples: Vec::new(),
+        replaced_nodes: 0,
+    };
     let (mut day, end) = (0, options.years * YEAR_DAYS);
     while day < end && (!options.fail_fast || run.company.cluster.refusals.list.is_empty()) {
         let days = day..end.min(day + options.every_days);
@@ -129,6 +144,7 @@ impl Run<'_> {
             cluster.node.rotation.rewrap(true).await.context("key-encryption key renewal")?;
         }
         if due(1, BACKUP_EVERY_DAYS, &days) > 0 {
+            self.archiving.catch_up(cluster).await.context("archive")?;
             self.samples.push(Sample {
                 day: days.start,
                 segment_events: self.options.segment_events as u64,
@@ -141,6 +157,8 @@ impl Run<'_> {
         if due(1, YEAR_DAYS, &(days.start + YEAR_DAYS / 2..days.end + YEAR_DAYS / 2)) > 0 {
             Box::pin(cluster.replace_node(self.site)).await.context("node replacement")?;
             self.replaced_nodes += 1;
+            // The next backup is a full one, so the new node has to provide all history.
+            self.backups = Backups::default();
         }
         Ok(())
     }
@@ -155,6 +173,12 @@ impl Run<'_> {
             calls: self.company.calls.made,
             events: state.chain.index.0,
             segments: cluster.node.handle.audit_segments().0,
+            archived_segments: cluster.node.handle.history().archived,
+            archive_downloads: cluster
+                .environment
+                .archive
+                .as_ref()
+                .map_or(0, |archive| archive.content().downloads),
             backups: self.samples.len(),
             replaced_nodes: self.replaced_nodes,
             erased_people: self.company.staff.erased,

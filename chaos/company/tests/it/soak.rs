@@ -24,7 +24,16 @@ fn three_years_of_a_small_company() {
     let report = report(&output);
     assert_eq!(report["days"], 1_095);
     assert_eq!(report["replaced_nodes"], 3);
-    for count in ["calls", "segments", "backups", "erased_people", "key_generations", "retention_drops"] {
+    for count in [
+        "calls",
+        "segments",
+        "archived_segments",
+        "archive_downloads",
+        "backups",
+        "erased_people",
+        "key_generations",
+        "retention_drops",
+    ] {
         assert!(report[count].as_u64().unwrap() > 1, "{count} in {report:#}");
     }
     assert!(report["tables"].as_array().unwrap().iter().any(|table| table["table"] == "Accounts"));
