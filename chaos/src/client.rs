@@ -60,6 +60,10 @@ pub enum Job {
     Change(u64),
     /// Transfers leadership occasionally.
     Transfer,
+    /// Raises the feature level to the highest.
+    RaiseLevel {
+        after_ms: u64,
+    },
 }
 
 /// A client with its own random numbers.
@@ -354,7 +358,7 @@ impl Client {
     }
 
     /// Retries one write on any node until its result is known. Returns whether it was accepted.
-    async fn write(&mut self, command: Command, record_attempt: impl Fn(&Shared)) -> Option<bool> {
+    pub(crate) async fn write(&mut self, command: Command, record_attempt: impl Fn(&Shared)) -> Option<bool> {
         let words = format!("{command:?}");
         let entry = fixtures::write(self.rng.bytes(), command).ok()?;
         let number = {

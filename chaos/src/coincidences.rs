@@ -12,6 +12,8 @@ use crate::history::Step;
 
 pub const PAUSED: &str = "call paused between check and dispatch";
 pub const APART: &str = "what is left spent while a node was cut off";
+pub const RAISED: &str = "feature level raised while faults struck";
+pub const OLD_COSTS_READ: &str = "old cost records read after a start";
 const LOWERED: &str = "limit lowered while a node cut off had some of it";
 const TURNED: &str = "period over while a node cut off had some of it";
 const TWICE: &str = "batch came twice";

@@ -21,6 +21,7 @@ use only1mcp_domain::time::TimestampMs;
 
 use crate::prices;
 use crate::rng::Rng;
+use crate::world::Shape;
 
 /// The time at which every world begins. Units: milliseconds since the Unix epoch.
 pub const BEGIN_MS: u64 = 1_800_000_000_000;
@@ -246,18 +247,23 @@ pub fn upstream_id() -> Result<UpstreamId, IdError> {
     UpstreamId::new("demo")
 }
 
-pub fn form(timing: Timing, stale_wait_ms_max: u64) -> Result<Command, IdError> {
+/// Returns the settings with which the cluster is formed.
+pub fn settings(timing: Timing, shape: &Shape) -> ClusterSettings {
+    ClusterSettings {
+        heartbeat_ms: timing.heartbeat_ms,
+        election_ms_min: timing.election_ms_min,
+        election_ms_max: timing.election_ms_max,
+        stale_wait_ms_max: shape.stale_wait_ms,
+        feature_level: if shape.upgrades { limits::FEATURE_LEVEL_INTEROP } else { limits::FEATURE_LEVEL_MAX },
+        ..ClusterSettings::new("sim")
+    }
+}
+
+pub fn form(settings: ClusterSettings) -> Result<Command, IdError> {
     let system = TenantId::system();
     let first = FormCluster {
         cluster_id: Digest([7; 32]),
-        settings: ClusterSettings {
-            heartbeat_ms: timing.heartbeat_ms,
-            election_ms_min: timing.election_ms_min,
-            election_ms_max: timing.election_ms_max,
-            stale_wait_ms_max,
-            feature_level: limits::FEATURE_LEVEL_MAX,
-            ..ClusterSettings::new("sim")
-        },
+        settings,
         node: register(NodeId(1)),
         administrator: principal(&system, "root")?,
         administrator_key: key(&system, "root")?,

@@ -23,6 +23,7 @@ mod rng;
 mod scenarios;
 mod seeded;
 mod shared;
+mod storage_steps;
 mod trace;
 mod world;
 

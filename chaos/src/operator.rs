@@ -1,9 +1,14 @@
-//! Simulated operators. They replace, add, promote and remove nodes and transfer leadership while faults strike.
+//! Simulated operators. They replace, add, promote and remove nodes, transfer leadership and raise the feature level
+//! while faults strike.
 
+use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::NodeId;
-use tokio::time::sleep;
+use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
+use only1mcp_domain::model::ClusterSettings;
+use tokio::time::{Duration, sleep};
 
 use crate::client::{Client, send_request};
+use crate::coincidences;
 use crate::node::{Answer, Request};
 use crate::oracle::Life;
 use crate::shared::locked;
@@ -54,6 +59,16 @@ impl Client {
                 locked(&self.shared.oracle).count_fault("leadership handed over");
             }
             self.trace_answer(node, &Request::Transfer(to), answer);
+        }
+    }
+
+    pub async fn raise_level(mut self, after_ms: u64) {
+        sleep(Duration::from_millis(after_ms)).await;
+        let settings = ClusterSettings { feature_level: FEATURE_LEVEL_MAX, ..self.shared.settings.clone() };
+        self.write(Command::SetSettings { settings, if_revision: None }, |_| {}).await;
+        let mut oracle = locked(&self.shared.oracle);
+        if !oracle.faults_over {
+            oracle.count_coincidence(coincidences::RAISED);
         }
     }
 

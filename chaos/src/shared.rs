@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::command::Entry;
-use only1mcp_domain::model::Budget;
+use only1mcp_domain::model::{Budget, ClusterSettings};
 use only1mcp_storage::archive::MemArchive;
 
 use crate::history::History;
@@ -24,6 +24,8 @@ pub struct Shared {
     pub time: SimTime,
     pub trace: Trace,
     pub shape: Shape,
+    /// The settings of the cluster at the beginning.
+    pub settings: ClusterSettings,
     pub oracle: Mutex<Oracle>,
     pub watch: Mutex<Watch>,
     pub history: Mutex<History>,
@@ -38,13 +40,14 @@ pub struct Shared {
 }
 
 impl Shared {
-    pub fn new(shape: Shape, budgets: Vec<Budget>) -> Self {
+    pub fn new(shape: Shape, settings: ClusterSettings, budgets: Vec<Budget>) -> Self {
         let time = SimTime::default();
         Self {
             trace: Trace::new(time.clone()),
             time,
             oracle: Mutex::new(Oracle { members: (1..=shape.founders).collect(), ..Oracle::default() }),
             shape,
+            settings,
             watch: Mutex::default(),
             history: Mutex::default(),
             registers: Mutex::default(),

@@ -18,6 +18,7 @@ pub mod linearizable;
 pub mod log_matching;
 mod log_time;
 pub mod members;
+pub mod migrated;
 pub mod monotonic;
 mod node_holds;
 mod periods;

@@ -8,6 +8,7 @@ use only1mcp_domain::ids::NodeId;
 use only1mcp_enforcer::{Clock, Enforcer, Entropy};
 use only1mcp_storage::{MemCopy, MemDisk, MemOptions};
 
+use super::crash_points::CrashPoints;
 use super::monotonic_skew::MonotonicSkew;
 use crate::fixtures;
 use crate::oracle::Life;
@@ -60,6 +61,7 @@ pub struct SimHost {
     pub monotonic_skew: MonotonicSkew,
     /// Draws how long the disk takes to sync.
     pub disk_times: Mutex<Rng>,
+    pub crash_points: Mutex<CrashPoints>,
 }
 
 impl SimHost {
@@ -93,6 +95,7 @@ impl SimHost {
             repeats: Mutex::new(rng.fork()),
             monotonic_skew: MonotonicSkew::default(),
             disk_times: Mutex::new(rng.fork()),
+            crash_points: Mutex::default(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 mod client_port;
 mod client_protocol;
+mod crash_points;
 mod disk;
 mod encryption;
 mod host;
@@ -11,6 +12,7 @@ pub mod observer;
 mod repeats;
 mod setup;
 mod software;
+mod watched_stores;
 
 /// The enforcer's port to consensus, shared with the binary's source, because the binary cannot be a dependency without
 /// its HTTP, TLS and command line.
@@ -20,8 +22,11 @@ mod cluster_port;
 mod journal_port;
 
 pub use client_protocol::{Answer, CallRequest, Request};
+pub use encryption::encryptor;
 pub use host::{RunningNode, SimHost};
 pub use software::software;
+pub use watched_stores::is_uncompressed;
 
 pub const PEER_PORT: u16 = 7_100;
 pub const CLIENT_PORT: u16 = 7_300;
+pub const SEGMENT_EVENTS: usize = 16;

@@ -41,7 +41,7 @@ pub async fn join_cluster(host: &Arc<SimHost>, handle: &Handle) -> Result<(), St
 }
 
 async fn form_cluster(host: &Arc<SimHost>, handle: &Handle) -> Result<(), String> {
-    let form = fixtures::form(host.timing, host.shared.shape.stale_wait_ms);
+    let form = fixtures::form(host.shared.settings.clone());
     let form = form.map_err(|error| error.to_string())?;
     let formed = handle.form(local(host, form)?, deadline()).await.map_err(|error| error.to_string())?;
     formed.outcome.map_err(|rejection| rejection.to_string())?;

@@ -18,7 +18,10 @@ use super::disk::{WatchedJournal, WatchedLog};
 use super::journal_port::JournalFile;
 use super::network::{SimConnector, peers};
 use super::repeats::RepeatingPort;
-use super::{CLIENT_PORT, PEER_PORT, RunningNode, SimHost, client_port, encryption, observer, setup};
+use super::watched_stores::{WatchedArchive, WatchedFiles, WatchedRows};
+use super::{
+    CLIENT_PORT, PEER_PORT, RunningNode, SEGMENT_EVENTS, SimHost, client_port, encryption, observer, setup,
+};
 use crate::faults::{Part, ROW_ROT};
 use crate::fixtures;
 use crate::oracle::Life;
@@ -33,7 +36,8 @@ const END_OF_ROWS: &[u8] = &[0xff];
 /// The name for counting logs whose end was cut off at opening.
 const CUT: &str = "torn log";
 
-/// Runs the node once. If it ends by itself, an invariant is violated, unless it was removed or its disk fails.
+/// Runs the node once. If it ends by itself, an invariant is violated, unless it was removed or its disk has
+/// failed or lost power.
 pub async fn software(host: Arc<SimHost>) -> turmoil::Result {
     while !host.is_enabled() {
         tokio::time::sleep(LOOK).await;
@@ -41,7 +45,7 @@ pub async fn software(host: Arc<SimHost>) -> turmoil::Result {
     let life = host.begin_life();
     host.shared.trace.line(&host.name, format_args!("starts as {life}"));
     if let Err(why) = run_node(&host, life).await {
-        if host.is_dismissed() {
+        if host.is_dismissed() || host.has_crashed() {
             host.shared.trace.line(&host.name, format_args!("{life} ends: {why}"));
             return std::future::pending().await;
         }
@@ -128,19 +132,18 @@ async fn run_node(host: &Arc<SimHost>, life: Life) -> Result<(), String> {
     options.timing = host.timing;
     options.snapshot_every_entries = 80;
     options.keep_entries = 20;
-    options.segment_events = 16;
+    options.segment_events = SEGMENT_EVENTS;
     options.archive = host.shared.shape.archives.then(|| ArchiveOptions {
-        store: host.shared.archive.clone(),
+        store: Arc::new(WatchedArchive(host.clone())),
         after_ms: 2_000,
         keep_replaced_ms: 0,
         cache_bytes: 0,
         interval: Duration::from_millis(200),
     });
-    let stores = Stores {
-        log: Arc::new(log),
-        engine: Arc::new(engine),
-        segments: stores::segments(host.disk.segments(), Some(&encryptor)),
-    };
+    let rows = Arc::new(WatchedRows { host: host.clone(), inner: engine });
+    let files = WatchedFiles { rows: rows.clone(), inner: host.disk.segments() };
+    let stores =
+        Stores { log: Arc::new(log), engine: rows, segments: stores::segments(files, Some(&encryptor)) };
     let connector = Arc::new(SimConnector { name: host.name.clone() });
     let consensus = loop {
         match Consensus::start(options.clone(), stores.clone(), connector.clone()).await {

@@ -4,6 +4,7 @@ mod alone;
 mod cut_off;
 mod lease_clocks;
 mod leases;
+mod migration;
 mod regions;
 mod replacement;
 mod rot;
@@ -30,10 +31,11 @@ pub enum Scenario {
     CutOff,
     Rot,
     Alone,
+    Migration,
 }
 
 impl Scenario {
-    const ALL: [(Self, &'static str); 9] = [
+    const ALL: [(Self, &'static str); 10] = [
         (Self::Storm, "storm"),
         (Self::VoteGate, "vote-gate"),
         (Self::LeaseDrift, "lease-drift"),
@@ -43,6 +45,7 @@ impl Scenario {
         (Self::CutOff, "cut-off"),
         (Self::Rot, "rot"),
         (Self::Alone, "alone"),
+        (Self::Migration, "migration"),
     ];
 
     pub fn parse(text: &str) -> Option<Self> {
@@ -97,6 +100,7 @@ impl Scenario {
             Self::CutOff => cut_off::play(world),
             Self::Rot => rot::play(world),
             Self::Alone => alone::play(world),
+            Self::Migration => migration::play(world),
         }
     }
 }

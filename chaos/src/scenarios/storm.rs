@@ -3,6 +3,7 @@
 
 use only1mcp_index::{Probe, Span};
 
+use super::migration;
 use super::replacement::Replacement;
 use super::spending::{self, SPENDERS};
 use crate::faults::{Fault, Faults, SEGMENT_ROT};
@@ -29,6 +30,9 @@ pub fn play(world: &mut World) {
     }
     world.start_clients(CALLERS, SPENDERS);
     let shape = world.shared.shape;
+    if shape.upgrades && !migration::begin_storm(world) {
+        return;
+    }
     let replacement = Replacement::draw(&mut world.rng, shape.rots);
     // Members change one at a time, and only one of three nodes may lose data.
     let keeps_members = replacement == Replacement::None;
@@ -52,6 +56,7 @@ pub fn play(world: &mut World) {
         world.inflict(&fault);
     }
     world.hosts.iter().for_each(|host| host.resume());
+    migration::end_crashes(world);
     world.shared.trace.line("--", "all faults have ended");
     locked(&world.shared.oracle).faults_over = true;
     if let Some(replaced_node) = replaced_node
@@ -223,6 +228,9 @@ pub fn heal(world: &mut World) {
         if !world.shared.is_violated() {
             world.shared.violated("P1 liveness", "ended calls still hold allowances or wait for them");
         }
+        return;
+    }
+    if world.shared.shape.upgrades && !migration::wait_until_migrated(world) {
         return;
     }
     if !spending::with_one_cut_off(world) || !spending::everywhere(world) {

@@ -59,9 +59,11 @@ impl World {
             Scenario::Storm => Shape::draw(options.seed, near, hour_ends_ms, &mut draws),
             Scenario::Alone => Shape { founders: 1, ..Shape::plain(near) },
             Scenario::CutOff => Shape { has_quotas: false, stale_wait_ms: 300, ..Shape::plain(near) },
+            Scenario::Migration => Shape { archives: true, upgrades: true, ..Shape::plain(near) },
             _ => Shape::plain(near),
         };
-        let shared = Arc::new(Shared::new(shape, budgets));
+        let shared =
+            Arc::new(Shared::new(shape, fixtures::settings(options.scenario.timing(), &shape), budgets));
         let mut sim = turmoil::Builder::new()
             .rng_seed(rng.next_u64())
             .tick_duration(STEP)
@@ -144,6 +146,11 @@ impl World {
             }
             if host.take_exit() {
                 self.crash(host.node.0);
+            }
+            let hit = locked(&host.crash_points).hit.take();
+            if hit.is_some() {
+                self.crash(host.node.0);
+                self.sim.bounce(host.name.clone());
             }
         }
         !self.shared.is_violated()
@@ -269,6 +276,7 @@ impl World {
                     Job::Register => client.register().await,
                     Job::Replace { replaced_node, new } => client.replace(replaced_node, new).await,
                     Job::Change(new) => client.change(new).await,
+                    Job::RaiseLevel { after_ms } => client.raise_level(after_ms).await,
                     Job::Transfer => client.transfer().await,
                 }
                 Ok(())

@@ -29,6 +29,11 @@ const ARCHIVES_EVERY: u64 = 3;
 /// The remainder of their seeds.
 const ARCHIVES_AT: u64 = 2;
 
+/// Two in this many worlds begin at feature level 18.
+const UPGRADES_EVERY: u64 = 7;
+/// The remainders of their seeds.
+const UPGRADES_AT: [u64; 2] = [5, 6];
+
 /// The size of a world and the events planned in it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shape {
@@ -52,6 +57,8 @@ pub struct Shape {
     pub has_quotas: bool,
     /// Whether old segments move to an archive, which is unreachable at times.
     pub archives: bool,
+    /// Whether the cluster begins at feature level 18, and migrates its history later.
+    pub upgrades: bool,
     /// How long a call waits for its node to be fresh again.
     pub stale_wait_ms: u64,
 }
@@ -71,6 +78,7 @@ impl Shape {
             spends_apart: rng.percent(30),
             has_quotas: true,
             archives: seed % ARCHIVES_EVERY == ARCHIVES_AT,
+            upgrades: UPGRADES_AT.contains(&(seed % UPGRADES_EVERY)),
             stale_wait_ms: STALE_WAIT_MS_MAX,
         }
     }
@@ -88,6 +96,7 @@ impl Shape {
             spends_apart: false,
             has_quotas: true,
             archives: false,
+            upgrades: false,
             stale_wait_ms: STALE_WAIT_MS_MAX,
         }
     }

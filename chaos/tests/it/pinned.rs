@@ -78,3 +78,43 @@ fn leases_break_with_full_length_or_uncounted_sleep() {
 fn extended_a_node_alone_records_and_charges_every_call_once() {
     crate::must_hold("--seeds 3 --jobs 1 --scenario alone");
 }
+
+/// Every node crashes at each step of migrating cost records, compressing and archiving, and loses unsynced writes. Only
+/// the first node that archives a file uploads it.
+#[test]
+fn extended_crash_at_every_storage_step_loses_nothing() {
+    let output = crate::fuzz("--seeds 3 --jobs 1 --scenario migration");
+    let text = crate::text(&output);
+    assert!(output.status.success(), "{text}");
+    let sums = text.lines().rfind(|line| line.contains("worlds held")).unwrap();
+    let count = |kind: &str| {
+        let (_, rest) = sums.split_once(&format!("{kind} ")).unwrap_or_else(|| panic!("no {kind}: {sums}"));
+        rest.split([',', ';']).next().unwrap().parse::<u64>().unwrap()
+    };
+    for step in [
+        "a cost file begun",
+        "a cost file written",
+        "a cost file synced",
+        "a cost file recorded",
+        "cost rows deleted",
+        "a compressed copy begun",
+        "a compressed copy written",
+        "a compressed copy synced",
+        "an upload verified",
+        "an upload recorded",
+        "a local copy removed",
+    ] {
+        assert_eq!(count(&format!("crash with {step}")), 9, "three nodes in three worlds, {step}: {sums}");
+    }
+    assert!(count("crash with an index uploaded") >= 3 && count("crash with a file uploaded") >= 3, "{sums}");
+    assert!(count("old cost records read after a start") >= 9, "{sums}");
+}
+
+/// A crash at a step happens in the middle of a simulated millisecond. It must be as reproducible as any other.
+#[test]
+fn extended_same_seed_crashes_at_the_same_steps() {
+    let [first, second] = [(); 2].map(|()| crate::fuzz("--reproduce 4 --scenario migration"));
+    assert!(first.status.success(), "{}", crate::text(&first));
+    assert!(crate::text(&first).contains("crash with a cost file begun"));
+    assert!(first.stdout == second.stdout, "the traces differ");
+}

@@ -4,7 +4,7 @@
 //! Faults they have found: a node that crashed twice sent its journal again, because opening an incarnation forgot
 //! which batches of the one before were posted (seeds 1 and 3). A simulated node did not read all its rows when it
 //! started (seed 11). In six of ten worlds a node is replaced meanwhile. In seeds 11 and 31 more than rows may be
-//! damaged.
+//! damaged. Seeds that leave 5 or 6 when divided by 7 begin at feature level 18, and migrate.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -15,7 +15,7 @@ use crate::{fuzz, text};
 const GROUPS: usize = 10;
 /// Rare situations that only chance creates. All worlds together must cover each of them, or they have become too
 /// harmless.
-const MET: [&str; 9] = [
+const MET: [&str; 13] = [
     "old directory restored",
     "old journal put back",
     "batch came twice",
@@ -25,6 +25,10 @@ const MET: [&str; 9] = [
     "period over while a node cut off had some of it",
     "use beyond all that was lent",
     "what is left spent while a node was cut off",
+    "feature level raised while faults struck",
+    "crash with a cost file",
+    "crash with a compressed copy",
+    "crash with an upload",
 ];
 
 /// Returns the directory for the results of this run's groups.
