@@ -29,6 +29,16 @@ module "nodes" {
   operator_cidrs = var.operator_cidrs
   package        = var.package
   machine        = var.machine
+  history        = one(module.history[*].access)
+}
+
+module "history" {
+  source = "./modules/history"
+  count  = var.history == null ? 0 : 1
+
+  name     = var.name
+  region   = var.primary_region
+  settings = var.history
 }
 
 module "balancer" {
@@ -68,4 +78,9 @@ output "balancers" {
 output "archive" {
   description = "The variables of archive.yaml."
   value       = one(module.archive[*].variables)
+}
+
+output "history" {
+  description = "The section `archive` of the nodes' configuration."
+  value       = one(module.history[*].access.section)
 }

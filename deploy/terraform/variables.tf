@@ -11,7 +11,7 @@ variable "domain" {
 }
 
 variable "primary_region" {
-  description = "Where the archive is."
+  description = "Where the buckets are."
   type        = string
 }
 
@@ -87,4 +87,21 @@ variable "use_standby" {
   description = "Whether standby nodes get calls, too."
   type        = bool
   default     = false
+}
+
+variable "history" {
+  description = "Moves old segments from the nodes' disks to a new bucket in the primary region; null keeps them on disk."
+  type = object({
+    after_days         = optional(number, 90) # as in the section `archive` of node.yaml
+    keep_replaced_days = optional(number, 35) # the same
+    keep_deleted_days  = optional(number, 30) # how long a deleted or overwritten object can be restored
+  })
+  default = null
+
+  validation {
+    condition = var.history == null ? true : (
+      alltrue([for days in values(var.history) : days >= 0 && days == floor(days)]) && var.history.keep_deleted_days >= 1
+    )
+    error_message = "Give whole numbers of days, and at least 1 for keep_deleted_days."
+  }
 }

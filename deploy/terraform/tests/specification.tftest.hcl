@@ -62,7 +62,26 @@ run "nodes_alone" {
     archive      = null
   }
   assert {
-    condition     = length(output.balancers) == 0 && output.archive == null
+    condition     = length(output.balancers) == 0 && output.archive == null && output.history == null
     error_message = "What the file leaves out is not made."
   }
+}
+
+run "with_history" {
+  command = plan
+  variables {
+    history = { after_days = 30 }
+  }
+  assert {
+    condition     = output.history.after_days == 30 && output.history.keep_replaced_days == 35
+    error_message = "The age is passed on, and the rest has its default."
+  }
+}
+
+run "history_needs_whole_days" {
+  command = plan
+  variables {
+    history = { after_days = 0.5 }
+  }
+  expect_failures = [var.history]
 }

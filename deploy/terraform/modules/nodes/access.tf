@@ -60,3 +60,17 @@ resource "aws_iam_role_policy" "nodes" {
     Statement = concat([for one in local.allowed : merge(one, { Effect = "Allow" })], [local.denied])
   })
 }
+
+# Without ListBucket, S3 denies requests for missing objects. Nodes may not delete earlier versions.
+resource "aws_iam_role_policy" "history" {
+  count = var.history == null ? 0 : 1
+
+  role = aws_iam_role.nodes.name
+  policy = jsonencode({
+    Version = "2012-10-17"
+    Statement = [
+      { Effect = "Allow", Action = ["s3:GetObject", "s3:PutObject", "s3:DeleteObject"], Resource = var.history.objects_arn },
+      { Effect = "Allow", Action = "s3:ListBucket", Resource = var.history.bucket_arn },
+    ]
+  })
+}

@@ -1,5 +1,9 @@
 # The nodes of one region. Each has a volume and a name that outlive its machine.
 
+locals {
+  history_section = var.history == null ? "" : "archive: ${jsonencode(var.history.section)}\n"
+}
+
 resource "aws_security_group" "nodes" {
   region      = var.region
   name_prefix = "${var.name}-nodes-"
@@ -37,7 +41,7 @@ resource "aws_ebs_volume" "data" {
 
 resource "aws_instance" "node" {
   for_each   = var.nodes
-  depends_on = [aws_iam_role_policy.nodes, aws_kms_alias.disks]
+  depends_on = [aws_iam_role_policy.nodes, aws_iam_role_policy.history, aws_kms_alias.disks]
 
   region                      = var.region
   ami                         = var.network.ami
@@ -54,7 +58,8 @@ resource "aws_instance" "node" {
     package       = var.package
     secret        = var.network.join_secret_arn
     volume        = replace(aws_ebs_volume.data[each.key].id, "-", "")
-    configuration = base64encode(each.value.configuration)
+    configuration = base64encode("${each.value.configuration}${local.history_section}")
+    bucket_region = var.history == null ? "" : var.history.region
   })
 
   metadata_options {

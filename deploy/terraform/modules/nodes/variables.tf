@@ -50,3 +50,13 @@ variable "machine" {
   description = "The instance type, and the size of the data volume."
   type        = object({ type = string, disk_gib = number })
 }
+
+variable "history" {
+  description = "The bucket for old segments, with the section `archive` of node.yaml; null for none."
+  type = object({
+    region      = string
+    bucket_arn  = string
+    objects_arn = string
+    section     = object({ url = string, after_days = number, keep_replaced_days = number })
+  })
+}

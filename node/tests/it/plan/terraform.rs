@@ -13,7 +13,7 @@ async fn modules_parse_and_declare_what_they_are_given() {
     let plan = Planned::new(SPECIFICATION, &[]).unwrap();
     let (script, modules) = (format!("{SCRIPTS}/declared.py"), format!("{DEPLOY}/terraform"));
     let said = succeed("hcl-python", &[&script, &modules, &plan.path("aws/terraform.tfvars.json")]).await;
-    assert!(said.contains("3 modules"), "{said}");
+    assert!(said.contains("4 modules"), "{said}");
 }
 
 /// Returns the number that a file of the modules assigns to an argument.

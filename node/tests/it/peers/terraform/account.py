@@ -10,6 +10,7 @@ import time
 import urllib.request
 from os import environ
 from pathlib import Path
+from typing import Any
 
 import boto3
 
@@ -21,6 +22,31 @@ def aws(service, region=REGIONS[0]):
     return boto3.client(service, region, endpoint_url=ENDPOINT)
 
 
+def keep_size_filters() -> None:
+    """moto forgets the size in a lifecycle rule's filter, and the provider waits until it reads back what it wrote."""
+    from moto.s3.models import FakeBucket
+    from moto.s3.responses import S3Response
+
+    sizes: dict[tuple[str, str], int] = {}
+    store, serialize = FakeBucket.set_lifecycle, S3Response.serialized
+
+    def set_lifecycle(bucket: FakeBucket, rules: list[dict[str, Any]]) -> None:
+        for rule in rules:
+            if size := (rule.get("Filter") or {}).get("ObjectSizeGreaterThan"):
+                sizes[bucket.name, rule["ID"]] = int(size)
+                rule["Filter"] = None
+        store(bucket, rules)
+
+    def serialized(response: S3Response, action: Any) -> Any:
+        if response.data.get("Action") == "GetBucketLifecycleConfiguration" and isinstance(action.result, dict):
+            for rule in action.result["Rules"]:
+                if size := sizes.get((response.bucket_name, rule["ID"])):
+                    rule["Filter"] = {"ObjectSizeGreaterThan": size}
+        return serialize(response, action)
+
+    FakeBucket.set_lifecycle, S3Response.serialized = set_lifecycle, serialized
+
+
 def serve():
     from moto.route53.responses import Route53
     from moto.server import main
@@ -30,6 +56,7 @@ def serve():
     Route53._get_bool_param = lambda self, name, *rest: (
         bool(self._get_param("VPC.VPCId")) if name == "HostedZoneConfig.PrivateZone" else asked(self, name, *rest)
     )
+    keep_size_filters()
     main(["-H", "127.0.0.1", "-p", ENDPOINT.rsplit(":", 1)[1]])
 
 
@@ -66,11 +93,12 @@ def prepare():
         "package": {"object": "packages/only1mcp.deb", "sha256": "0" * 64},
         "client_cidrs": ["10.0.0.0/8"],
         "operator_cidrs": ["10.9.0.0/24"],
+        "history": {"after_days": 30},
     }
     print(json.dumps(own))
 
 
-def check_region(region, nodes, health_check):
+def check_region(region, nodes, health_check, history: str):
     ec2, active = aws("ec2", region), set()
     machines = [one for group in ec2.describe_instances()["Reservations"] for one in group["Instances"]]
     assert len(machines) == len(nodes), machines
@@ -80,7 +108,11 @@ def check_region(region, nodes, health_check):
         data = ec2.describe_instance_attribute(InstanceId=machine["InstanceId"], Attribute="userData")
         script = base64.b64decode(data["UserData"]["Value"]).decode()
         subprocess.run(["bash", "-n"], input=script, text=True, check=True)
-        assert base64.b64decode(re.search(r"echo '(\S+)' \| base64", script)[1]).decode() == node["configuration"]
+        configuration = base64.b64decode(re.search(r"echo '(\S+)' \| base64", script)[1]).decode()
+        planned, section = configuration.split("\narchive: ")
+        assert f"{planned}\n" == node["configuration"]
+        assert json.loads(section) == {"url": f"s3://{history}/segments", "after_days": 30, "keep_replaced_days": 35}
+        assert f"AWS_REGION={REGIONS[0]}" in script
         if not node["standby"]:
             active.add(machine["PrivateIpAddress"])
     balancing = aws("elbv2", region)
@@ -94,15 +126,22 @@ def check_region(region, nodes, health_check):
 
 def check(folder):
     planned, health_check = (json.loads((folder / name).read_text()) for name in ("terraform.tfvars.json", "health-check.json"))
-    for region in REGIONS:
-        check_region(region, planned["nodes"][region], health_check)
     dns, s3 = aws("route53"), aws("s3")
+    copy, history, trail = sorted(bucket["Name"] for bucket in s3.list_buckets()["Buckets"])
+    for region in REGIONS:
+        check_region(region, planned["nodes"][region], health_check, history)
     records = dns.list_resource_record_sets(HostedZoneId=dns.list_hosted_zones()["HostedZones"][0]["Id"])
     names = {one["Name"] for one in records["ResourceRecordSets"] if one["Type"] == "A"}
     assert names == {f"{name}.only1mcp.internal." for nodes in planned["nodes"].values() for name in nodes}, names
-    copy, trail = sorted(bucket["Name"] for bucket in s3.list_buckets()["Buckets"])
     assert copy in str(s3.get_bucket_replication(Bucket=trail)["ReplicationConfiguration"])
     assert s3.get_bucket_lifecycle_configuration(Bucket=copy)["Rules"][0]["Expiration"]["Days"] == 2555
+    assert s3.get_bucket_versioning(Bucket=history)["Status"] == "Enabled"
+    [rule] = s3.get_bucket_lifecycle_configuration(Bucket=history)["Rules"]
+    assert rule["NoncurrentVersionExpiration"]["NoncurrentDays"] == 30 and not rule["Expiration"].get("Days"), rule
+    iam = aws("iam")
+    for role in (one["RoleName"] for one in iam.list_roles()["Roles"] if "-nodes-" in one["RoleName"]):
+        names = iam.list_role_policies(RoleName=role)["PolicyNames"]
+        assert f"{history}/segments/*" in str([iam.get_role_policy(RoleName=role, PolicyName=name) for name in names])
     print("the account is as planned")
 
 

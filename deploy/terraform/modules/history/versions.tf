@@ -1,0 +1,7 @@
+# From version 6 of the provider on, each resource names its region.
+terraform {
+  required_version = ">= 1.9"
+  required_providers {
+    aws = { source = "hashicorp/aws", version = "~> 6.0" }
+  }
+}
