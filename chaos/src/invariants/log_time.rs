@@ -47,6 +47,8 @@ impl LogTime {
 #[cfg(test)]
 mod tests {
     use only1mcp_domain::State;
+    use only1mcp_domain::limits::FEATURE_LEVEL_MAX;
+    use only1mcp_domain::model::ClusterSettings;
     use only1mcp_domain::model::NodeRecord;
     use only1mcp_domain::state::Versioned;
     use only1mcp_domain::{Applied, Outcome};
@@ -57,9 +59,11 @@ mod tests {
 
     fn state(log_time: u64) -> State {
         let mut state = State { log_time: TimestampMs(log_time), ..State::default() };
-        let only1mcp_domain::command::Command::FormCluster(form) =
-            fixtures::form(only1mcp_consensus::Timing::default(), 0).unwrap()
-        else {
+        let only1mcp_domain::command::Command::FormCluster(form) = fixtures::form(ClusterSettings {
+            feature_level: FEATURE_LEVEL_MAX,
+            ..ClusterSettings::new("sim")
+        })
+        .unwrap() else {
             unreachable!()
         };
         let cluster = only1mcp_domain::state::Cluster {
