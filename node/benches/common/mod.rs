@@ -2,7 +2,7 @@
 
 mod args;
 mod latency;
-mod process;
+pub mod process;
 mod table;
 
 pub use args::Args;

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use only1mcp_company::{DAY_MS, Filled, HOUR_MS, RARE_PERSON, Site, TENANT, Workload};
 use only1mcp_keys::KeyFile;
 use serde_json::Value;
 
-use super::common::{cpu, memory_mib, temp_dir};
+use super::common::process::status_mib;
+use super::common::{cpu, temp_dir};
 use super::figures::Figures;
 use super::filled::History;
 use super::server::Server;
@@ -16,6 +17,8 @@ use super::server::Server;
 /// The smallest history has this many days, so that its monthly report covers as much as the others'.
 pub const MONTH_DAYS: usize = 30;
 const FLAT: &str = "ratio at most 1.5";
+/// The allocator returns what the start has freed only after a delay.
+const SETTLE: Duration = Duration::from_secs(3);
 const MIB: f64 = 1_048_576.0;
 
 /// Fills a directory with `days` of history, and measures `program` on it.
@@ -45,11 +48,13 @@ fn serve(program: &Path, site: &Site, filled: &Filled, figures: &mut Figures) {
     let server = start(1).unwrap();
     figures.add("restart, s", FLAT, Ok(began.elapsed().as_secs_f64()));
     figures.add("  CPU time, s", "", Ok(cpu(&[server.pid()]).as_secs_f64()));
-    let memory = || memory_mib(server.pid()).ok_or_else(|| "the node ended".to_owned());
-    figures.add("memory after the restart, MiB", FLAT, memory());
+    let memory = |field| status_mib(server.pid(), field).ok_or_else(|| "the node ended".to_owned());
+    figures.add("peak memory of the restart, MiB", FLAT, memory("VmHWM:"));
+    std::thread::sleep(SETTLE);
+    figures.add("memory after the restart, MiB", FLAT, memory("VmRSS:"));
     reads(&server, filled, figures);
     backups(&server, site, figures);
-    figures.add("memory after reads and backups, MiB", FLAT, memory());
+    figures.add("memory after reads and backups, MiB", FLAT, memory("VmRSS:"));
 
     site.add_node(2).unwrap();
     let token = server.ctl("cluster join-token").unwrap();
