@@ -72,6 +72,7 @@ pub(crate) fn is_decimal(field: &FieldDescriptor) -> bool {
     matches!(
         (field.parent_message().name(), field.name()),
         ("Budget", "amount")
+            | ("Alert", "increase_min")
             | ("PriceLine", "price")
             | ("ExchangeRate", "usd_per_unit")
             | (_, "factor" | "share_above")

@@ -28,6 +28,7 @@ mod retry_after;
 mod runner;
 mod selection;
 mod sign;
+mod totals;
 mod worker;
 
 pub use assign::{Assignment, plan, silence};

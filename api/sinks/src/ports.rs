@@ -21,6 +21,7 @@ use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_proofs::exported::ExportSigned;
+pub use only1mcp_totals::TotalsKey;
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use tokio::sync::watch;
@@ -87,6 +88,12 @@ pub trait NodePort: Send + Sync + 'static {
         from: CostPosition,
         to: TimestampMs,
     ) -> BoxFuture<'a, Result<Vec<CostRecord>, String>>;
+
+    /// Reads cost totals that this node has stored; `None` if they are missing or damaged.
+    fn load_totals(&self, key: TotalsKey) -> BoxFuture<'_, Option<Vec<u8>>>;
+
+    /// Stores cost totals if it can. They are derived, so a failure loses nothing.
+    fn save_totals(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, ()>;
 
     /// Queries the health of all members.
     fn members(&self) -> BoxFuture<'_, Vec<Member>>;

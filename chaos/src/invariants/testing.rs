@@ -233,6 +233,7 @@ pub fn admission(amount: i128) -> Entry {
         quote: None,
         counts: Vec::new(),
         tags: Default::default(),
+        owner: None,
         rules: Default::default(),
     }))])
 }

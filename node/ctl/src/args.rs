@@ -82,7 +82,7 @@ enum Command {
     /// Prices, metering, discounts and exchange rates.
     #[command(subcommand)]
     Price(price::Command),
-    /// Cost reports, records and corrections.
+    /// Cost reports, forecasts, attribution, records and corrections.
     #[command(subcommand)]
     Cost(Box<cost::Command>),
     /// MCP servers behind the gateway.

@@ -20,7 +20,7 @@ pub(super) struct Printer {
 }
 
 /// A column: its heading, and the field it shows.
-pub(super) type Column<'a> = (&'a str, &'static str);
+pub(super) type Column<'a> = (&'a str, &'a str);
 
 impl Printer {
     pub(super) fn new(output: Output) -> Self {

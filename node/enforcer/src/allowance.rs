@@ -40,7 +40,7 @@ impl Held {
         used: &ReportedUsage,
     ) -> (Vec<Charge>, Option<Box<Cost>>) {
         self.charged = true;
-        let Plan { priced, touched } = &self.plan;
+        let Plan { priced, touched, .. } = &self.plan;
         (priced.taken(&used.amounts).charges(touched), priced.cost(admission, used))
     }
 

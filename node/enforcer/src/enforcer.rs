@@ -272,6 +272,7 @@ impl Enforcer {
             quote: held.plan.priced.quote.clone(),
             counts: held.counts(),
             tags: held.plan.priced.tags.clone(),
+            owner: held.plan.owner.clone(),
             rules: RulesMet {
                 approvals,
                 conditional: evidence.conditional.clone(),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use only1mcp_cluster::PersonalPort;
 use only1mcp_domain::State;
 use only1mcp_domain::activity::Hold;
+use only1mcp_domain::cost::{CostOwner, Spender};
 use only1mcp_domain::decide::{Evidence, Reason};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::ledger::{
@@ -18,7 +19,7 @@ use only1mcp_domain::time::{TimestampMs, Zones};
 use crate::call::{CallToAdmit, NotAdmitted};
 use crate::local_allowances::Need;
 use crate::priced::{Priced, PricedCall, TagSources, Touched, UTC};
-use crate::routes::Accounts;
+use crate::routes::{Accounts, RouteKey};
 use crate::view::View;
 
 /// What the needs of calls and sessions depend on.
@@ -34,16 +35,17 @@ pub(crate) struct Terms<'a> {
 pub(crate) struct Plan {
     pub(crate) priced: Priced,
     pub(crate) touched: Vec<Touched>,
+    /// See [`only1mcp_domain::activity::Admission::owner`].
+    pub(crate) owner: Option<Arc<CostOwner>>,
 }
 
 impl Terms<'_> {
     /// Returns what `call` needs if it is allowed by the path of `evidence`.
     pub(crate) fn plan(&self, call: &CallToAdmit<'_>, evidence: &Evidence) -> Result<Plan, NotAdmitted> {
         let (state, facts) = (self.state, call.facts);
-        let cost_center = state.tenants.get(&facts.tenant).map_or("", |tenant| &tenant.value.cost_center);
-        let find = || self.accounts(call, evidence, cost_center);
+        let find = || self.accounts(call, evidence);
         let is_current = self.view.routes.have(call.route) && self.view.routes.fit(state);
-        let Accounts { metering, limits: found, .. } =
+        let Accounts { metering, limits: found, owner, .. } =
             match is_current.then(|| call.route.accounts.get_or_init(find)) {
                 Some(compiled) if Arc::ptr_eq(&compiled.path, &evidence.path) => compiled,
                 _ => &find(),
@@ -66,7 +68,7 @@ impl Terms<'_> {
                 book: &self.view.prices,
                 tenant: &facts.tenant,
                 item: call.item,
-                cost_center,
+                cost_center: &owner.cost_center,
                 tag_sources: TagSources { attributes, from_call: Some(&facts.tags) },
                 month: month.start,
                 at: self.now,
@@ -84,11 +86,13 @@ impl Terms<'_> {
         if touched.len() > limits::CALL_ACCOUNTS_MAX {
             return Err(Reason::BrokenRule.into());
         }
-        Ok(Plan { priced, touched })
+        let is_recorded = priced.quote.is_some() && state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
+        Ok(Plan { priced, touched, owner: is_recorded.then(|| owner.clone()) })
     }
 
-    fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence, cost_center: &str) -> Accounts {
+    fn accounts(&self, call: &CallToAdmit<'_>, evidence: &Evidence) -> Accounts {
         let (state, facts) = (self.state, call.facts);
+        let owner = Arc::new(self.owner(call));
         let metering = self.view.prices.metering(&facts.tenant, call.item).cloned();
         let limits = uses(
             state,
@@ -100,11 +104,24 @@ impl Terms<'_> {
                 item: call.item,
                 upstream: call.upstream,
                 model: metering.as_ref().map_or("", |metering| &metering.model),
-                cost_center,
+                cost_center: &owner.cost_center,
                 path: &evidence.path,
             },
         );
-        Accounts { path: evidence.path.clone(), metering, limits }
+        Accounts { path: evidence.path.clone(), metering, limits, owner }
+    }
+
+    fn owner(&self, call: &CallToAdmit<'_>) -> CostOwner {
+        let RouteKey { key, caller_tenant: tenant, principal, project, tenant: payer, .. } = call.route.key();
+        CostOwner::of(self.state, payer, Spender { tenant, principal, project, key }, || {
+            // Attributes are encrypted only in a tenant with its own key.
+            if self.state.tenants.get(tenant)?.value.key.is_some()
+                && let Some(decrypted) = self.personal.attributes(self.state, tenant, principal)
+            {
+                return Some(decrypted);
+            }
+            Some(self.state.principals.get(&(tenant.clone(), principal.clone()))?.value.attributes.clone())
+        })
     }
 
     /// Returns the permit that one more MCP session of the tenant needs; nothing if sessions are not limited.

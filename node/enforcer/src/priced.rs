@@ -218,7 +218,7 @@ pub(crate) fn quote_bytes(quote: &Quote) -> usize {
 
 /// An upper bound of the encoded size.
 pub(crate) fn cost_bytes(cost: &Cost) -> usize {
-    let names = cost.cost_center.len() + cost.item.len() + cost.provider.len();
+    let names = cost.cost_center.len() + cost.team.len() + cost.item.len() + cost.provider.len();
     let names = names + cost.model.len() + cost.model_answered.len() + 6 * NAME_BYTES_MAX;
     (cost.lines.len() + cost.discounts.len() + 1) * LINE_BYTES + names + tags_bytes(&cost.tags)
 }

@@ -341,6 +341,7 @@ mod tests {
             principal: PrincipalId::new("p").unwrap(),
             project: None,
             cost_center: "c".repeat(limits::LABEL_BYTES_MAX),
+            team: "t".repeat(limits::LABEL_BYTES_MAX),
             kind: only1mcp_domain::activity::ItemKind::Tool,
             item: "t".repeat(crate::truncate::ITEM_BYTES_MAX),
             upstream: UpstreamId::new("up").unwrap(),

@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
+use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::{ResolvedRequest, RolePath};
 use only1mcp_domain::ids::{ApiKeyId, PrincipalId, ProjectId, TenantId, UpstreamId};
 use only1mcp_domain::ledger::TouchedLimit;
@@ -50,6 +51,7 @@ pub(crate) struct Accounts {
     pub(crate) path: Arc<RolePath>,
     pub(crate) metering: Option<Arc<Metering>>,
     pub(crate) limits: Vec<TouchedLimit>,
+    pub(crate) owner: Arc<CostOwner>,
 }
 
 impl CompiledRoute {

@@ -346,7 +346,10 @@ impl Joined {
             capacity: self.capacity.clone(),
         });
         let proofs = Arc::new(proofs::Proofs(self.checkpoints.clone()));
+        let disk = enforcer.clone();
+        let totals = Arc::new(TotalsBlobs::new(self.segments.clone(), move || disk.is_disk_low()));
         let node = SinksNode {
+            totals: totals.clone(),
             cluster: cluster.clone(),
             proofs: proofs.clone(),
             personal: self.personal.clone(),
@@ -372,7 +375,6 @@ impl Joined {
         };
         let scraped = metrics::router(sources.clone());
         let _ = later.set((gateway.clone(), gateway.router().merge(login).merge(scraped)));
-        let disk = enforcer.clone();
         let ports = Ports {
             cluster,
             sinks: Arc::new(runner),
@@ -384,7 +386,7 @@ impl Joined {
                 issuers,
             }),
             proofs,
-            totals: Arc::new(TotalsBlobs::new(self.segments.clone(), move || disk.is_disk_low())),
+            totals,
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
         };

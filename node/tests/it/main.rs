@@ -14,6 +14,7 @@
 )]
 
 mod archive;
+mod attribution;
 mod audit;
 mod audit_resume;
 mod backup;

@@ -7,6 +7,7 @@ use only1mcp_domain::activity::{
     Admission, Batch, CallOutcome, Caller, Completion, ItemKind, NoticeKind, Record, Refusal, RulesMet,
     SessionEvent, Unauthenticated,
 };
+use only1mcp_domain::cost::CostOwner;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{Incarnation, NodeId, Revision};
 use only1mcp_domain::limits;
@@ -194,6 +195,10 @@ impl From<&Admission> for log::Admission {
             holds: admission.holds.iter().map(Into::into).collect(),
             quote: admission.quote.as_deref().map(Into::into),
             tags: admission.tags.clone(),
+            owner: admission.owner.as_deref().map(|owner| log::CostOwner {
+                cost_center: owner.cost_center.clone(),
+                team: owner.team.clone(),
+            }),
             counts: admission.counts.iter().map(Into::into).collect(),
         }
     }
@@ -226,6 +231,9 @@ impl TryFrom<log::Admission> for Admission {
             counts: wire.counts.into_iter().map(TryInto::try_into).collect::<Decoded<_>>()?,
             quote: wire.quote.map(TryInto::try_into).transpose()?.map(Box::new),
             tags: wire.tags,
+            owner: wire
+                .owner
+                .map(|owner| CostOwner { cost_center: owner.cost_center, team: owner.team }.into()),
         })
     }
 }

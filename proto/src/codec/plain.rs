@@ -1,8 +1,8 @@
 //! The kinds of records without a table of their own, and their secrets.
 
 use only1mcp_domain::model::{
-    AccessOffer, Alert, AnyRecord, Approval, Catalogue, Credential, Link, LoginPolicy, Mask, Note, Project,
-    Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
+    AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, Credential, Link, LoginPolicy, Mask,
+    Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
 };
 
 use super::error::DecodeError;
@@ -69,6 +69,7 @@ macro_rules! plain_records {
 plain_records! {
     [AccessOffer, Approval, Mask]
     Project in { tenant, id, environment } { description }
+    Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
     Provider in { tenant, id } {
         title, issuer, client_id, client_secret, scopes, address, groups_claim, roles, mail_domains,
@@ -99,7 +100,7 @@ plain_records! {
     }
     Alert in { tenant, id } {
         watch, enabled, sinks, tenants, filter, group_by, threshold, window_ms, severity, title, text,
-        repeat_ms, notices_max, created_at_ms
+        repeat_ms, notices_max, created_at_ms, increase_min
     } [quiet_hours]
     Matter in { tenant, id, alert } {
         subject, title, text, count, opened_at_ms, last_at_ms, notices, told_at_ms, told_count, is_silent
@@ -140,6 +141,7 @@ impl model::PlainRecord {
                 Kind::Note(_)
                 | Kind::AccessOffer(_)
                 | Kind::Approval(_)
+                | Kind::Attribution(_)
                 | Kind::Mask(_)
                 | Kind::Project(_)
                 | Kind::Link(_)

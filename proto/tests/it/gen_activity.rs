@@ -61,6 +61,7 @@ impl Gen {
             quote: None,
             counts: Vec::new(),
             tags: Tags::new(),
+            owner: None,
             rules: Default::default(),
         }
     }

@@ -165,6 +165,7 @@ impl Gen {
             principal: self.principal_id(),
             project: self.option(Gen::project_id),
             cost_center: self.text(),
+            team: String::new(),
             kind: self.item_kind(),
             item: self.text(),
             upstream: self.upstream_id(),

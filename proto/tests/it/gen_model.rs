@@ -205,8 +205,8 @@ impl Gen {
 
     fn permission(&mut self) -> Permission {
         let mut all = Permission::PLAIN.to_vec();
-        // Stored forms are older than this one.
-        all.retain(|permission| *permission != Permission::UserImpersonate);
+        // Stored forms are older than these.
+        all.retain(|permission| ![Permission::UserImpersonate, Permission::CostViewOwn].contains(permission));
         all.push(Permission::ToolView(self.glob()));
         all.push(Permission::ToolExecute(self.glob()));
         self.pick(&all)

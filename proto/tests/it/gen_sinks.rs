@@ -114,6 +114,7 @@ impl Gen {
                 start_minute: 1,
                 end_minute: 2,
             }],
+            increase_min: String::new(),
         };
         let jobs = [sink.job(), alert.job()]
             .map(|id| RowValue::SingletonJob { id, job: SingletonJob::unassigned() });

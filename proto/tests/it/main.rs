@@ -9,6 +9,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod attribution;
 mod descriptors;
 mod gen_activity;
 mod gen_alone;

@@ -1,8 +1,9 @@
 //! The activity of a node: records that it sends in batches, one Raft proposal for many calls.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
-use crate::cost::Cost;
+use crate::cost::{Cost, CostOwner};
 use crate::decide::Reason;
 use crate::ids::{
     ApiKeyId, AuditIndex, CallId, DecisionId, Digest, GrantId, Incarnation, McpSessionId, NodeId,
@@ -131,6 +132,8 @@ pub struct Admission {
     pub counts: Vec<Hold>,
     /// The tags of the call's cost record. Empty if it has no price.
     pub tags: Tags,
+    /// Who pays for the call, fixed before it is sent. `None` if it has no price, and below feature level 20.
+    pub owner: Option<Arc<CostOwner>>,
     pub rules: RulesMet,
 }
 
@@ -171,6 +174,7 @@ impl Admission {
             quote: self.quote.clone(),
             counts: self.counts.clone(),
             tags: self.tags.clone(),
+            owner: self.owner.clone(),
             rules: self.rules.clone(),
             ..*self
         }

@@ -233,7 +233,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 19;
+pub const FEATURE_LEVEL_MAX: u32 = 20;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -298,6 +298,8 @@ pub const FEATURE_LEVEL_INTEROP: u32 = 18;
 /// The level from which cost records are stored in segments and can expire, segments can be archived, and expired
 /// records do not count against limits.
 pub const FEATURE_LEVEL_GROWTH: u32 = 19;
+/// The level from which costs are attributed to teams, and dashboards, schedules and statements exist.
+pub const FEATURE_LEVEL_ANALYTICS: u32 = 20;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
@@ -363,6 +365,10 @@ pub const REPORT_GROUPS_MAX: usize = 1_000;
 pub const REPORT_GROUPS_HELD_MAX: usize = 250_000;
 /// The keys of those groups together, in bytes.
 pub const REPORT_KEY_BYTES_MAX: usize = 128 << 20;
+/// Dimensions by which one cost report groups, and conditions by which it filters.
+pub const REPORT_DIMENSIONS_MAX: usize = 8;
+/// Attributions of one tenant: twice the number of its principals.
+pub const ATTRIBUTIONS_PER_TENANT_MAX: usize = 1_000_000;
 /// Charges in one cost record.
 pub const COST_CHARGES_MAX: usize = 64;
 /// Discounts of one tenant.

@@ -3,7 +3,7 @@
 use only1mcp_domain::time::TimestampMs;
 
 use crate::history::{CostHistory, Source};
-use crate::part::Part;
+use crate::part::{Layer, Part};
 use crate::span::{DAY_MS, HOUR_MS, Span, first_position, has_hourly_totals, round_down};
 
 /// The days before today that count as recent. They include all of last month.
@@ -37,23 +37,42 @@ impl<S: Source> CostHistory<'_, S> {
         let day = Span::Day(round_down(start, DAY_MS));
         let (mut hour, mut next, mut has_records) = (start, until, true);
         if day.end() <= until {
-            (next, has_records) = self.complete(day, until).await?;
+            (next, has_records) = self.complete_layers(lane, day, until).await?;
         }
         while has_records && hour < day.end().min(until) && has_hourly_totals(hour, self.now) {
-            (hour, _) = self.complete(Span::Hour(hour), until).await?;
+            (hour, _) = self.complete_layers(lane, Span::Hour(hour), until).await?;
         }
         self.source.save(key, Part::until(first_position(next)).to_payload()).await?;
         Ok(next < until)
     }
 
+    /// Completes a span. Joint totals of older days are left to the reports that need them.
+    async fn complete_layers(
+        &self,
+        lane: Lane,
+        span: Span,
+        until: TimestampMs,
+    ) -> Result<(TimestampMs, bool), S::Error> {
+        let (next, has_records) = self.complete(Layer::Single, span, until).await?;
+        if has_records && lane == Lane::Recent {
+            self.complete(Layer::Joint, span, until).await?;
+        }
+        Ok((next, has_records))
+    }
+
     /// Builds the missing parts of a span. Returns the time up to which they reach, and whether they cover any record.
-    async fn complete(&self, span: Span, until: TimestampMs) -> Result<(TimestampMs, bool), S::Error> {
+    async fn complete(
+        &self,
+        layer: Layer,
+        span: Span,
+        until: TimestampMs,
+    ) -> Result<(TimestampMs, bool), S::Error> {
         let (mut from, mut has_records) = (first_position(span.start()), false);
         while from.at < span.end() {
-            let part = match self.load_part(span, from).await? {
+            let part = match self.load_part(layer, span, from).await? {
                 Some(part) => part,
                 // Saving days without records would leave a file a day for every idle tenant.
-                None => self.build_part(span, from, until, false).await?,
+                None => self.build_part(layer, span, from, until, false).await?,
             };
             has_records |= part.records > 0;
             from = part.next();

@@ -8,9 +8,11 @@ use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 
+use crate::accounts;
 use crate::dimension::Attribute;
 use crate::history::{CostHistory, Source};
-use crate::part::{Class, KIND_TABLE, Part, TIME_TABLE, Table, tag_table};
+use crate::joint::JointRows;
+use crate::part::{ACCOUNT_TABLE, Class, KIND_TABLE, Layer, Part, Row, TIME_TABLE, Table, tag_table};
 use crate::span::{DAY_MS, QUARTER_HOUR_MS, Span, first_position, round_down};
 use crate::sums::{Sums, TotalsError, amount};
 
@@ -21,8 +23,13 @@ const SEARCH_DAYS: u64 = 32;
 
 impl<S: Source> CostHistory<'_, S> {
     /// Returns the stored part of the span's totals that begins at `from`, if it is usable.
-    pub(crate) async fn load_part(&self, span: Span, from: CostPosition) -> Result<Option<Part>, S::Error> {
-        let payload = self.source.load(self.part_key(span, from)).await?;
+    pub(crate) async fn load_part(
+        &self,
+        layer: Layer,
+        span: Span,
+        from: CostPosition,
+    ) -> Result<Option<Part>, S::Error> {
+        let payload = self.source.load(self.part_key(layer, span, from)).await?;
         Ok(payload.and_then(Part::from_payload).filter(|part| part.next() > from))
     }
 
@@ -30,12 +37,13 @@ impl<S: Source> CostHistory<'_, S> {
     /// also covers the following days without records, at most up to `until`. It is saved only if `save_empty`.
     pub(crate) async fn build_part(
         &self,
+        layer: Layer,
         span: Span,
         from: CostPosition,
         until: TimestampMs,
         save_empty: bool,
     ) -> Result<Part, S::Error> {
-        let mut part = self.add_up(from, span.end()).await?;
+        let mut part = self.add_up(layer, from, span.end()).await?;
         let is_whole_span = from == first_position(span.start()) && part.next().at >= span.end();
         let is_saved = match span {
             Span::Hour(_) if is_whole_span => part.records >= self.bounds.hour_records_min,
@@ -46,13 +54,13 @@ impl<S: Source> CostHistory<'_, S> {
             Span::Hour(_) | Span::Day(_) => true,
         };
         if is_saved {
-            self.source.save(self.part_key(span, from), part.to_payload()).await?;
+            self.source.save(self.part_key(layer, span, from), part.to_payload()).await?;
         }
         Ok(part)
     }
 
-    async fn add_up(&self, from: CostPosition, to: TimestampMs) -> Result<Part, S::Error> {
-        let (mut builder, mut scan) = (Builder::default(), self.scan_from(from, to));
+    async fn add_up(&self, layer: Layer, from: CostPosition, to: TimestampMs) -> Result<Part, S::Error> {
+        let (mut builder, mut scan) = (Builder { layer, ..Builder::default() }, self.scan_from(from, to));
         while let Some(records) = scan.page().await? {
             for record in &records {
                 let original = self.original(record).await?;
@@ -87,6 +95,8 @@ type RowKey = (usize, String);
 
 #[derive(Default)]
 struct Builder {
+    layer: Layer,
+    joint: JointRows,
     records: u64,
     bytes: usize,
     classes: IndexSet<Class>,
@@ -108,13 +118,23 @@ impl Builder {
                 corrected_day_ms: record.corrects.map(|position| round_down(position.at, DAY_MS).0),
             });
             let sums = Sums::of(record, amount)?;
+            if self.layer == Layer::Joint {
+                self.bytes += self.joint.add(class, record, cost, &sums)?;
+                continue;
+            }
             self.add_to_row(KIND_TABLE, class, record.kind.text(), &sums)?;
             self.add_to_row(TIME_TABLE, class, &quarter_hour, &sums)?;
             for attribute in Attribute::ALL {
-                self.add_to_row(attribute.table(), class, &attribute.key(&record.tenant, cost), &sums)?;
+                self.add_to_row(attribute.name(), class, &attribute.key(&record.tenant, cost), &sums)?;
             }
             for (key, value) in tags() {
                 self.add_to_row(&tag_table(key), class, value, &sums)?;
+            }
+        }
+        if self.layer == Layer::Single {
+            for (key, sums) in accounts::charges(record) {
+                let class = self.class_index(Class { limits: vec![String::new()], ..Class::default() });
+                self.add_to_row(ACCOUNT_TABLE, class, &key, &sums)?;
             }
         }
         Ok(())
@@ -146,9 +166,10 @@ impl Builder {
         part.records = self.records;
         part.classes = self.classes.into_iter().collect();
         for (name, rows) in self.tables {
-            part.tables
-                .push(Table::new(name, rows.into_iter().map(|((class, key), sums)| (class, key, sums))));
+            let rows = rows.into_iter().map(|((class, key), sums)| Row::new(class, key, Vec::new(), &sums));
+            part.tables.push(Table::new(name, rows));
         }
+        self.joint.store_in(&mut part);
         part
     }
 }

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use only1mcp_domain::activity::ItemKind;
-use only1mcp_domain::cost::Cost;
-use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::cost::{Cost, CostRecord};
+use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::PeriodKind;
 use only1mcp_domain::time::{TimestampMs, Zones};
@@ -28,6 +28,24 @@ pub enum Dimension<'a> {
     Tag(&'a str),
 }
 
+impl Dimension<'_> {
+    /// Returns the key of the record's group. `cost` is the cost of the call that the record is about.
+    pub(crate) fn key<'r>(
+        self,
+        record: &'r CostRecord,
+        cost: Option<&'r Cost>,
+        calendar: &mut Calendar,
+    ) -> Result<Cow<'r, str>, TotalsError> {
+        Ok(match self {
+            Self::None => "".into(),
+            Self::Kind => record.kind.text().into(),
+            Self::Period { zones, zone, kind } => calendar.key(zones, zone, kind, record.log_time)?.into(),
+            Self::Attribute(attribute) => attribute.key(&record.tenant, cost),
+            Self::Tag(tag) => cost.and_then(|cost| cost.tags.get(tag)).map_or("", String::as_str).into(),
+        })
+    }
+}
+
 /// A property of a call. A correction has the attributes and tags of the record that it corrects.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Attribute {
@@ -39,10 +57,11 @@ pub enum Attribute {
     Provider,
     CostCenter,
     RequestType,
+    Team,
 }
 
 impl Attribute {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Principal,
         Self::Project,
         Self::Tool,
@@ -51,10 +70,11 @@ impl Attribute {
         Self::Provider,
         Self::CostCenter,
         Self::RequestType,
+        Self::Team,
     ];
 
-    /// Returns the name of the attribute's table in stored totals.
-    pub(crate) fn table(self) -> &'static str {
+    /// Returns the attribute's name, which is also that of its table in stored totals.
+    pub fn name(self) -> &'static str {
         match self {
             Self::Principal => "principal",
             Self::Project => "project",
@@ -64,6 +84,7 @@ impl Attribute {
             Self::Provider => "provider",
             Self::CostCenter => "cost_center",
             Self::RequestType => "request_type",
+            Self::Team => "team",
         }
     }
 
@@ -71,8 +92,7 @@ impl Attribute {
     pub(crate) fn key<'a>(self, payer: &TenantId, cost: Option<&'a Cost>) -> Cow<'a, str> {
         let Some(cost) = cost else { return "".into() };
         match self {
-            Self::Principal if cost.caller_tenant == *payer => cost.principal.as_str().into(),
-            Self::Principal => format!("{}/{}", cost.caller_tenant, cost.principal).into(),
+            Self::Principal => principal_key(payer, &cost.caller_tenant, &cost.principal),
             Self::Project => cost.project.as_ref().map_or("", |project| project.as_str()).into(),
             Self::Tool => cost.item.as_str().into(),
             Self::Upstream => cost.upstream.as_str().into(),
@@ -81,8 +101,14 @@ impl Attribute {
             Self::Provider => cost.provider.as_str().into(),
             Self::CostCenter => cost.cost_center.as_str().into(),
             Self::RequestType => request_type(cost.kind).into(),
+            Self::Team => cost.team.as_str().into(),
         }
     }
+}
+
+/// Returns the key of a principal of `tenant` in a report for the tenant `payer`.
+pub fn principal_key<'a>(payer: &TenantId, tenant: &TenantId, principal: &'a PrincipalId) -> Cow<'a, str> {
+    if tenant == payer { principal.as_str().into() } else { format!("{tenant}/{principal}").into() }
 }
 
 /// Source: specification, `CostRecord::request_type`.
@@ -95,8 +121,9 @@ pub fn request_type(kind: ItemKind) -> &'static str {
     }
 }
 
-/// Finds the day or month of a time. It remembers the last period found, because times come in ascending order.
-#[derive(Default)]
+/// Finds the day or month of a time. It remembers the last period found, because times come in ascending order. So it
+/// serves one dimension only.
+#[derive(Clone, Default)]
 pub(crate) struct Calendar(Option<Period>);
 
 impl Calendar {

@@ -1,6 +1,7 @@
 //! Adds up costs by group. A report keeps a bounded number of groups apart and lists a bounded number of them.
 
 use indexmap::IndexMap;
+use only1mcp_domain::money::PicoUsd;
 
 use crate::history::Bounds;
 use crate::sums::{Sums, TotalsError};
@@ -12,6 +13,7 @@ pub struct Groups {
     separate: IndexMap<String, Sums>,
     key_bytes: usize,
     without_key: Sums,
+    has_empty_key: bool,
     /// All further groups in one sum.
     merged: Sums,
 }
@@ -31,11 +33,12 @@ pub struct Listing {
 impl Groups {
     pub(crate) fn new(bounds: Bounds) -> Self {
         let (without_key, merged) = Default::default();
-        Self { bounds, separate: IndexMap::new(), key_bytes: 0, without_key, merged }
+        Self { bounds, separate: IndexMap::new(), key_bytes: 0, without_key, has_empty_key: false, merged }
     }
 
     pub(crate) fn add(&mut self, key: &str, sums: &Sums) -> Result<(), TotalsError> {
         if key.is_empty() {
+            self.has_empty_key = true;
             return self.without_key.add(sums);
         }
         if let Some(group) = self.separate.get_mut(key) {
@@ -49,12 +52,41 @@ impl Groups {
         Ok(())
     }
 
+    /// Returns the cost of a group; `None` if it may be among those that were not kept apart.
+    pub fn cost_of(&self, key: &str) -> Option<PicoUsd> {
+        let group = if key.is_empty() { Some(&self.without_key) } else { self.separate.get(key) };
+        group.map(|sums| sums.cost).or(self.is_complete().then_some(PicoUsd::ZERO))
+    }
+
+    /// Whether all groups are kept apart.
+    pub fn is_complete(&self) -> bool {
+        self.merged.records == 0
+    }
+
+    /// Returns the cost of all groups.
+    /// Errors: `Overflow`.
+    pub fn total_cost(&self) -> Result<PicoUsd, TotalsError> {
+        let all = self.separate.values().chain([&self.without_key, &self.merged]);
+        Ok(all.map(|sums| sums.cost).try_fold(PicoUsd::ZERO, PicoUsd::checked_add)?)
+    }
+
+    /// Returns the groups that are kept apart.
+    pub fn iter(&self) -> impl Iterator<Item = (&str, &Sums)> {
+        let without_key = self.has_empty_key.then_some(("", &self.without_key));
+        self.separate.iter().map(|(key, sums)| (key.as_str(), sums)).chain(without_key)
+    }
+
+    /// Adds the groups that only `other` has, without costs, so that a comparison shows them too.
+    pub fn add_missing_from(&mut self, other: &Self) -> Result<(), TotalsError> {
+        other.iter().try_for_each(|(key, _)| self.add(key, &Sums::default()))
+    }
+
     /// Lists the first `max` groups, by key if `in_key_order` and else by cost, the highest first.
     /// Errors: `Overflow`.
     pub fn list(self, max: usize, in_key_order: bool) -> Result<Listing, TotalsError> {
-        let Self { separate, without_key, merged, .. } = self;
+        let Self { separate, without_key, has_empty_key, merged, .. } = self;
         let mut groups: Vec<(String, Sums)> = separate.into_iter().collect();
-        groups.extend((without_key.records > 0).then(|| (String::new(), without_key)));
+        groups.extend(has_empty_key.then(|| (String::new(), without_key)));
         groups.sort_unstable_by(|(a_key, a), (b_key, b)| match in_key_order {
             true => a_key.cmp(b_key),
             false => b.cost.cmp(&a.cost).then_with(|| a_key.cmp(b_key)),
@@ -67,14 +99,13 @@ impl Groups {
         groups.truncate(max);
         let mut total = rest;
         groups.iter().try_for_each(|(_, sums)| total.add(sums))?;
-        Ok(Listing { groups, rest: (rest.records > 0).then_some(rest), rest_groups, too_many, total })
+        Ok(Listing { groups, rest: (rest_groups > 0).then_some(rest), rest_groups, too_many, total })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use only1mcp_domain::limits::REPORT_GROUPS_HELD_MAX;
-    use only1mcp_domain::money::PicoUsd;
 
     use super::*;
 
@@ -130,6 +161,17 @@ mod tests {
         let full = list(4);
         assert_eq!(costs(&full), [("ab", 2), ("cd", 1)]);
         assert_eq!((full.too_many, full.rest_groups, full.total.cost.0), (true, 1, 12));
+    }
+
+    #[test]
+    fn comparison_lists_vanished_groups_and_never_takes_a_merged_one_for_zero() {
+        let before =
+            groups(Bounds { groups_max: 2, ..Bounds::default() }, [("a", 1), ("", 4), ("b", 2), ("c", 3)]);
+        let mut now = groups(Bounds::default(), [("b", 5)]);
+        assert_eq!([before.cost_of("a"), before.cost_of("c")], [Some(PicoUsd(1)), None]);
+        assert_eq!((now.cost_of("c"), before.total_cost()), (Some(PicoUsd::ZERO), Ok(PicoUsd(10))));
+        now.add_missing_from(&before).unwrap();
+        assert_eq!(costs(&now.list(9, false).unwrap()), [("b", 5), ("", 0), ("a", 0)]);
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! The keys of stored totals.
 //!
 //! A key is the day since the Unix epoch (4 bytes, big-endian), a slot (1 byte: the hour, or `DAY` or `CURSOR`), and 19
-//! bytes of a MAC over the tenant and the first position covered. So obsolete totals are found without reading them,
-//! and a file name does not reveal its tenant. The MAC's key changes when a cluster is restored, as its history may.
+//! bytes of a MAC over the tenant, the layer and the first position covered. So obsolete totals are found without
+//! reading them, and a file name does not reveal its tenant. The MAC's key changes when a cluster is restored, as its history may.
 
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::secret::mac;
@@ -11,6 +11,7 @@ use only1mcp_domain::time::TimestampMs;
 
 use crate::ahead::Lane;
 use crate::history::CostHistory;
+use crate::part::Layer;
 use crate::span::{DAY_MS, HOUR_MS, Span, has_hourly_totals};
 
 pub type TotalsKey = [u8; 24];
@@ -20,13 +21,17 @@ const CURSOR: u8 = 255;
 
 impl<S> CostHistory<'_, S> {
     /// Returns the key of the part of the span's totals that begins at `from`.
-    pub(crate) fn part_key(&self, span: Span, from: CostPosition) -> TotalsKey {
+    pub(crate) fn part_key(&self, layer: Layer, span: Span, from: CostPosition) -> TotalsKey {
         let slot = match span {
             Span::Day(_) => DAY,
             Span::Hour(start) => u8::try_from(start.0 % DAY_MS / HOUR_MS).unwrap_or_default(),
         };
         let day = u32::try_from(span.start().0 / DAY_MS).unwrap_or(u32::MAX);
-        self.key(day, slot, &format!("{}-{}-{}", from.at.0, from.index.0, from.part))
+        let prefix = match layer {
+            Layer::Single => "",
+            Layer::Joint => "joint ",
+        };
+        self.key(day, slot, &format!("{prefix}{}-{}-{}", from.at.0, from.index.0, from.part))
     }
 
     pub(crate) fn cursor_key(&self, lane: Lane) -> TotalsKey {

@@ -6,20 +6,26 @@
 //!
 //! This crate does no I/O and reads no clock: records and stored totals come from a [`Source`]. Start at `report.rs`.
 //! `builder.rs` computes totals, `part.rs` is their stored form, and `ahead.rs` builds them before a report needs them.
+//! `breakdown.rs` and `joint.rs` serve reports by several dimensions, and `accounts.rs` forecasts of budgets.
 
+mod accounts;
 mod ahead;
+mod breakdown;
 mod builder;
 mod dimension;
 mod groups;
 mod history;
+mod joint;
 mod key;
 mod part;
 mod report;
 mod span;
 mod sums;
 
+pub use accounts::account_key;
 pub use ahead::Lane;
-pub use dimension::{Attribute, Dimension, request_type};
+pub use breakdown::{Breakdown, Condition, key_values};
+pub use dimension::{Attribute, Dimension, principal_key, request_type};
 pub use groups::{Groups, Listing};
 pub use history::{Bounds, CostHistory, Scan, Source};
 pub use key::{TotalsKey, is_obsolete};

@@ -1,7 +1,7 @@
 //! The stored form of totals: a version byte, then a [`Part`].
 //!
 //! The totals of a span are a chain of parts, usually one. Each covers consecutive records and names the position at
-//! which the next begins. A part has a table for each dimension and tag key. A row holds the sums of one key and one
+//! which the next begins. Each [`Layer`] has its own chain. A row of a part's table holds the sums of one key and one
 //! [`Class`]. Rows are in the order of their first records, so a report meets its groups in the same order as it would
 //! in the records, and keeps the same ones apart.
 
@@ -17,12 +17,24 @@ use crate::dimension::Dimension;
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
+
+/// The two sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Layer {
+    /// A table for each dimension and tag key.
+    #[default]
+    Single,
+    /// One table for all combinations, see `joint.rs`.
+    Joint,
+}
 
 /// The table whose keys are the kinds of records.
 pub(crate) const KIND_TABLE: &str = "kind";
 /// The table whose keys are the starts of quarter hours.
 pub(crate) const TIME_TABLE: &str = "time";
+/// The table whose keys are the accounts of budgets, see `accounts.rs`.
+pub(crate) const ACCOUNT_TABLE: &str = "account";
 
 pub(crate) fn tag_table(key: &str) -> String {
     format!("tag:{key}")
@@ -43,6 +55,9 @@ pub(crate) struct Part {
     pub classes: Vec<Class>,
     #[prost(message, repeated, tag = "6")]
     pub tables: Vec<Table>,
+    /// The dictionary of joint totals.
+    #[prost(string, repeated, tag = "7")]
+    pub values: Vec<String>,
 }
 
 /// What decides whether and how records count in a report. Most records of a tenant share a few classes, so totals do
@@ -60,6 +75,13 @@ pub(crate) struct Class {
     pub corrected_day_ms: Option<u64>,
 }
 
+impl Class {
+    /// Whether the records still have their attributes and tags.
+    pub(crate) fn is_attributed(&self, expired_before: TimestampMs) -> bool {
+        self.corrected_day_ms.is_none_or(|day| day >= expired_before.0)
+    }
+}
+
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Table {
     #[prost(string, tag = "1")]
@@ -70,7 +92,7 @@ pub(crate) struct Table {
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Row {
+pub(crate) struct Row {
     /// An index into the part's classes.
     #[prost(uint64, tag = "1")]
     class: u64,
@@ -90,6 +112,9 @@ struct Row {
     /// Pairs of a meter's number and its units.
     #[prost(uint64, repeated, tag = "8")]
     units: Vec<u64>,
+    /// In joint totals, instead of a key.
+    #[prost(uint64, repeated, tag = "9")]
+    pub codes: Vec<u64>,
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "splits the bits into two halves")]
@@ -102,7 +127,15 @@ fn join(low: u64, high: i64) -> PicoUsd {
 }
 
 impl Row {
-    fn sums(&self) -> Option<Sums> {
+    pub(crate) fn new(class: usize, key: String, codes: Vec<u64>, sums: &Sums) -> Self {
+        let ((cost_low, cost_high), (corrected_low, corrected_high)) =
+            (split(sums.cost), split(sums.corrected));
+        let units = sums.units.iter().flat_map(|(meter, units)| [meter.number().into(), units]).collect();
+        let (class, records) = (class as u64, sums.records);
+        Self { class, key, records, cost_low, cost_high, corrected_low, corrected_high, units, codes }
+    }
+
+    pub(crate) fn sums(&self) -> Option<Sums> {
         let mut units = Amounts::default();
         for [meter, count] in self.units.as_chunks::<2>().0 {
             units.set(Meter::from_number(u32::try_from(*meter).ok()?)?, *count);
@@ -114,14 +147,9 @@ impl Row {
 }
 
 impl Table {
-    pub(crate) fn new(name: String, rows: impl Iterator<Item = (usize, String, Sums)>) -> Self {
+    pub(crate) fn new(name: String, rows: impl Iterator<Item = Row>) -> Self {
         let mut bytes = Vec::new();
-        for (class, key, sums) in rows {
-            let ((cost_low, cost_high), (corrected_low, corrected_high)) =
-                (split(sums.cost), split(sums.corrected));
-            let units = sums.units.iter().flat_map(|(meter, units)| [meter.number().into(), units]).collect();
-            let (class, records) = (class as u64, sums.records);
-            let row = Row { class, key, records, cost_low, cost_high, corrected_low, corrected_high, units };
+        for row in rows {
             bytes.extend(row.encode_length_delimited_to_vec());
         }
         Self { name, rows: bytes.into() }
@@ -160,34 +188,55 @@ impl Part {
         limit: &str,
         expired_before: TimestampMs,
     ) -> Option<Vec<(String, Sums)>> {
-        let is_attributed = |class: &Class| class.corrected_day_ms.is_none_or(|day| day >= expired_before.0);
         let mut selected = Vec::new();
         let mut take = |table: &str, key_of: &dyn Fn(&Class, String) -> Option<String>| {
-            let table = self.tables.iter().find(|stored| stored.name == table);
-            let mut rows = table.map_or(&[][..], |table| &table.rows[..]);
-            while !rows.is_empty() {
-                let row = Row::decode_length_delimited(&mut rows).ok()?;
-                let class = self.classes.get(usize::try_from(row.class).ok()?)?;
-                if class.limits.iter().any(|counted| counted == limit) {
-                    let sums = row.sums()?;
-                    selected.extend(key_of(class, row.key).map(|key| (key, sums)));
-                }
-            }
-            Some(())
+            self.visit_rows(table, limit, |class, row| {
+                let sums = row.sums()?;
+                selected.extend(key_of(class, row.key).map(|key| (key, sums)));
+                Some(())
+            })
         };
-        let attributed =
-            |class: &Class, key: String| Some(if is_attributed(class) { key } else { String::new() });
+        let attributed = |class: &Class, key: String| {
+            Some(if class.is_attributed(expired_before) { key } else { String::new() })
+        };
         match by {
             Dimension::None => take(KIND_TABLE, &|_, _| Some(String::new()))?,
             Dimension::Kind => take(KIND_TABLE, &|_, key| Some(key))?,
             Dimension::Period { .. } => take(TIME_TABLE, &|_, key| Some(key))?,
-            Dimension::Attribute(attribute) => take(attribute.table(), &attributed)?,
+            Dimension::Attribute(attribute) => take(attribute.name(), &attributed)?,
             Dimension::Tag(tag) => {
                 take(&tag_table(tag), &attributed)?;
                 take(KIND_TABLE, &|class, _| class.tags.iter().all(|key| key != tag).then(String::new))?;
             }
         }
         Some(selected)
+    }
+
+    /// Returns the keys and sums of [`ACCOUNT_TABLE`]; `None` if a row is malformed.
+    pub(crate) fn accounts(&self) -> Option<Vec<(String, Sums)>> {
+        let mut selected = Vec::new();
+        self.visit_rows(ACCOUNT_TABLE, "", |_, row| row.sums().map(|sums| selected.push((row.key, sums))))?;
+        Some(selected)
+    }
+
+    /// Visits the rows of a table that count in the reports of `limit`. Returns `None` if a row is malformed, or
+    /// `visit` does.
+    pub(crate) fn visit_rows(
+        &self,
+        table: &str,
+        limit: &str,
+        mut visit: impl FnMut(&Class, Row) -> Option<()>,
+    ) -> Option<()> {
+        let table = self.tables.iter().find(|stored| stored.name == table);
+        let mut rows = table.map_or(&[][..], |table| &table.rows[..]);
+        while !rows.is_empty() {
+            let row = Row::decode_length_delimited(&mut rows).ok()?;
+            let class = self.classes.get(usize::try_from(row.class).ok()?)?;
+            if class.limits.iter().any(|counted| counted == limit) {
+                visit(class, row)?;
+            }
+        }
+        Some(())
     }
 }
 

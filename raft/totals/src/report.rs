@@ -1,15 +1,16 @@
 //! Adds up the costs of a period: whole days and hours from their totals, and the rest from the records.
 
-use std::borrow::Cow;
-
 use only1mcp_domain::cost::{Cost, CostRecord};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::time::TimestampMs;
 
+use crate::accounts;
+use crate::breakdown::{Condition, holds, write_key};
 use crate::dimension::{Calendar, Dimension};
 use crate::groups::Groups;
 use crate::history::{CostHistory, Source};
-use crate::part::Part;
+use crate::joint::Columns;
+use crate::part::{Layer, Part};
 use crate::span::{HOUR_MS, Span, first_position, round_down};
 use crate::sums::{Sums, TotalsError, amount};
 
@@ -23,104 +24,168 @@ pub struct Query<'a> {
     pub limit: Option<LimitId>,
 }
 
+/// How a report forms its groups.
+#[derive(Clone, Copy)]
+pub(crate) enum Grouping<'a> {
+    Single(Dimension<'a>),
+    Joint { by: &'a [Dimension<'a>], filter: &'a [Condition<'a>] },
+    Accounts,
+}
+
 pub struct Report {
     pub groups: Groups,
-    /// The records of the period, including those that the query's limit leaves out.
+    /// The records of the period, including those that the query's limit or filter leaves out.
     pub records: u64,
-    calendar: Calendar,
+}
+
+/// A report that is being computed.
+struct Tally<'a> {
+    grouping: Grouping<'a>,
+    limit: Option<&'a LimitId>,
+    report: Report,
+    /// One for each dimension.
+    calendars: Vec<Calendar>,
 }
 
 impl<S: Source> CostHistory<'_, S> {
     /// Computes a report. Totals that are missing are computed and saved, so a report that failed continues when it is
     /// repeated.
     pub async fn report(&self, query: &Query<'_>) -> Result<Report, S::Error> {
-        let mut report =
-            Report { groups: Groups::new(self.bounds), records: 0, calendar: Calendar::default() };
-        let ended = query.to.min(self.now);
-        let mut at = query.from.max(self.expired_before);
-        while at < query.to {
-            if let Some(span) = Span::longest(at, ended, self.now) {
-                at = self.add_totals(&mut report, query, span, ended).await?;
+        self.add_up_period(query.from, query.to, Grouping::Single(query.by), query.limit.as_ref()).await
+    }
+
+    pub(crate) async fn add_up_period(
+        &self,
+        from: TimestampMs,
+        to: TimestampMs,
+        grouping: Grouping<'_>,
+        limit: Option<&LimitId>,
+    ) -> Result<Report, S::Error> {
+        let report = Report { groups: Groups::new(self.bounds), records: 0 };
+        let dimensions = if let Grouping::Joint { by, .. } = grouping { by.len() } else { 1 };
+        let mut tally = Tally { grouping, limit, report, calendars: vec![Calendar::default(); dimensions] };
+        let ended = to.min(self.now);
+        let mut at = from.max(self.expired_before);
+        while at < to {
+            let unbroken = if at < ended { grouping.unbroken_until(at, ended)? } else { ended };
+            if let Some(day @ Span::Day(_)) = Span::longest(at, ended, self.now)
+                && day.end() > unbroken
+                && let Some(next) = self.skip_empty_days(day, ended).await?
+            {
+                at = next;
+                continue;
+            }
+            if let Some(span) = Span::longest(at, unbroken, self.now) {
+                at = self.add_totals(&mut tally, span, ended).await?;
                 continue;
             }
             let next_hour = round_down(at, HOUR_MS).plus_ms(HOUR_MS);
-            let to = if next_hour < ended { next_hour } else { query.to };
-            let mut scan = self.scan(at, to);
+            let until = if next_hour < ended { next_hour } else { to };
+            let mut scan = self.scan(at, until);
             while let Some(records) = scan.page().await? {
                 for record in &records {
                     let original = self.original(record).await?;
-                    report.add_record(query, record, original.as_ref().unwrap_or(record).cost.as_deref())?;
+                    tally.add_record(record, original.as_ref().unwrap_or(record).cost.as_deref())?;
                 }
             }
-            at = to;
+            at = until;
         }
-        Ok(report)
+        Ok(tally.report)
+    }
+
+    /// If a day has no records, returns the time up to which there are none. Otherwise a long period would be searched
+    /// hour by hour.
+    async fn skip_empty_days(&self, day: Span, ended: TimestampMs) -> Result<Option<TimestampMs>, S::Error> {
+        let from = first_position(day.start());
+        let part = match self.load_part(Layer::Single, day, from).await? {
+            Some(part) => part,
+            None => self.build_part(Layer::Single, day, from, ended, true).await?,
+        };
+        Ok((part.records == 0).then(|| part.next().at))
     }
 
     /// Adds the totals of a span. Returns the time at which the report continues.
     async fn add_totals(
         &self,
-        report: &mut Report,
-        query: &Query<'_>,
+        tally: &mut Tally<'_>,
         span: Span,
         ended: TimestampMs,
     ) -> Result<TimestampMs, S::Error> {
-        let limit = query.limit.as_ref().map(ToString::to_string).unwrap_or_default();
+        let (grouping, limit) = (tally.grouping, tally.limit.map(ToString::to_string).unwrap_or_default());
+        let (layer, columns) = match grouping {
+            Grouping::Joint { by, filter } => (Layer::Joint, Some(Columns::of(by, filter, span.start())?)),
+            Grouping::Single(_) | Grouping::Accounts => (Layer::Single, None),
+        };
         let select = |part: Part| {
-            Some((part.select(query.by, &limit, self.expired_before)?, part.records, part.next()))
+            let rows = match grouping {
+                Grouping::Single(by) => part.select(by, &limit, self.expired_before),
+                Grouping::Joint { .. } => columns.as_ref()?.select(&part, &limit, self.expired_before),
+                Grouping::Accounts => part.accounts(),
+            };
+            Some((rows?, part.records, part.next()))
         };
         let mut from = first_position(span.start());
         while from.at < span.end() {
-            let stored = self.load_part(span, from).await?.and_then(select);
+            let stored = self.load_part(layer, span, from).await?.and_then(select);
             let (rows, records, next) = match stored {
                 Some(selected) => selected,
-                None => {
-                    select(self.build_part(span, from, ended, true).await?).ok_or(TotalsError::Malformed)?
-                }
+                None => select(self.build_part(layer, span, from, ended, true).await?)
+                    .ok_or(TotalsError::Malformed)?,
             };
-            report.add_rows(query, rows, records)?;
+            tally.add_rows(rows, records)?;
             from = next;
         }
         Ok(from.at)
     }
 }
 
-impl Report {
-    fn add_rows(
-        &mut self,
-        query: &Query<'_>,
-        rows: Vec<(String, Sums)>,
-        records: u64,
-    ) -> Result<(), TotalsError> {
-        self.records += records;
-        for (mut key, sums) in rows {
-            if let Dimension::Period { zones, zone, kind } = query.by {
-                let quarter_hour = TimestampMs(key.parse().map_err(|_| TotalsError::OutsideCalendar)?);
-                key = self.calendar.key(zones, zone, kind, quarter_hour)?;
+impl Grouping<'_> {
+    /// Returns the time, at most `until`, up to which one span that begins at `at` may reach. Joint totals have no
+    /// times, so their span must lie within one day or month of the report.
+    fn unbroken_until(self, at: TimestampMs, mut until: TimestampMs) -> Result<TimestampMs, TotalsError> {
+        let Self::Joint { by, filter } = self else { return Ok(until) };
+        for dimension in by.iter().chain(filter.iter().map(|condition| &condition.dimension)) {
+            if let Dimension::Period { zones, zone, kind } = *dimension {
+                until = until.min(zones.period(zone, kind, at).ok_or(TotalsError::OutsideCalendar)?.end);
             }
-            self.groups.add(&key, &sums)?;
+        }
+        Ok(until)
+    }
+}
+
+impl Tally<'_> {
+    fn add_rows(&mut self, rows: Vec<(String, Sums)>, records: u64) -> Result<(), TotalsError> {
+        self.report.records += records;
+        for (mut key, sums) in rows {
+            if let Grouping::Single(Dimension::Period { zones, zone, kind }) = self.grouping
+                && let Some(calendar) = self.calendars.first_mut()
+            {
+                let quarter_hour = TimestampMs(key.parse().map_err(|_| TotalsError::OutsideCalendar)?);
+                key = calendar.key(zones, zone, kind, quarter_hour)?;
+            }
+            self.report.groups.add(&key, &sums)?;
         }
         Ok(())
     }
 
     /// Adds a record. `cost` is the cost of the call that the record is about.
-    fn add_record(
-        &mut self,
-        query: &Query<'_>,
-        record: &CostRecord,
-        cost: Option<&Cost>,
-    ) -> Result<(), TotalsError> {
-        self.records += 1;
-        let Some(amount) = amount(record, query.limit.as_ref())? else { return Ok(()) };
-        let key: Cow<'_, str> = match query.by {
-            Dimension::None => "".into(),
-            Dimension::Kind => record.kind.text().into(),
-            Dimension::Period { zones, zone, kind } => {
-                self.calendar.key(zones, zone, kind, record.log_time)?.into()
+    fn add_record(&mut self, record: &CostRecord, cost: Option<&Cost>) -> Result<(), TotalsError> {
+        self.report.records += 1;
+        let groups = &mut self.report.groups;
+        let (by, filter) = match &self.grouping {
+            Grouping::Single(by) => (std::slice::from_ref(by), &[][..]),
+            Grouping::Joint { by, filter } => (*by, *filter),
+            Grouping::Accounts => {
+                return accounts::charges(record).try_for_each(|(key, sums)| groups.add(&key, &sums));
             }
-            Dimension::Attribute(attribute) => attribute.key(&record.tenant, cost),
-            Dimension::Tag(tag) => cost.and_then(|cost| cost.tags.get(tag)).map_or("", String::as_str).into(),
         };
-        self.groups.add(&key, &Sums::of(record, amount)?)
+        let Some(amount) = amount(record, self.limit)? else { return Ok(()) };
+        if !holds(filter, record, cost)? {
+            return Ok(());
+        }
+        let values = by.iter().zip(&mut self.calendars).map(|(by, calendar)| by.key(record, cost, calendar));
+        let mut key = String::new();
+        write_key(&mut key, values.collect::<Result<Vec<_>, _>>()?.into_iter());
+        groups.add(&key, &Sums::of(record, amount)?)
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn parse(measure: Measure, text: &str) -> Result<i128, &'static str> 
     padded.parse().map_err(|_| "is too large")
 }
 
-pub(super) fn text(measure: Measure, amount: i128) -> String {
+pub(crate) fn text(measure: Measure, amount: i128) -> String {
     match measure {
         Measure::Cost => usd(amount),
         Measure::Tokens | Measure::Calls => amount.to_string(),

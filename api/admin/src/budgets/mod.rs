@@ -1,7 +1,7 @@
 //! The Budgets service: budget definitions, the accounts of what was consumed, and allowances lent to nodes.
 
 pub(crate) mod accounts;
-mod amount;
+pub(crate) mod amount;
 pub(crate) mod definitions;
 pub(crate) mod force_close;
 pub(crate) mod recall;

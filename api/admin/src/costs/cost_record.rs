@@ -34,6 +34,7 @@ pub(super) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRe
     message.principal = cost.principal.to_string();
     message.project = cost.project.as_ref().map(ToString::to_string).unwrap_or_default();
     message.cost_center.clone_from(&cost.cost_center);
+    message.team.clone_from(&cost.team);
     message.tool.clone_from(&cost.item);
     message.upstream = cost.upstream.to_string();
     message.provider.clone_from(&cost.provider);

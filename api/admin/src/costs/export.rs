@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use only1mcp_totals::CostHistory;
 use pb::export_costs_response::{Footer, Header, Part};
 
+use super::scope::Scope;
 use super::source::{PortSource, TOO_LARGE};
 use super::{cost_record, period};
 use crate::audit::read_record::record_cost_read;
@@ -27,28 +27,32 @@ pub(crate) async fn export(
     call: AdminCall,
     message: pb::ExportCostsRequest,
 ) -> Result<ResponseStream<pb::ExportCostsResponse>, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let view = core.read(&call, None, &tenant).await?;
+    let scope = Scope::new(&call, &message.tenant, message.own, &message.filter)?;
+    let view = core.view(&call, None).await?;
+    scope.authorize(&core, &call, &view)?;
+    scope.conditions()?;
     let from = TimestampMs(message.from_ms);
     let to = TimestampMs(if message.to_ms == 0 { u64::MAX } else { message.to_ms });
     period::check(from, to)?;
-    let parameters = format!("from_ms={} to_ms={}", message.from_ms, message.to_ms);
+    let parameters = format!("from_ms={} to_ms={}{}", message.from_ms, message.to_ms, scope.text());
     let read = core.long_reads.begin()?;
-    record_cost_read(&core, &call, AuditReadKind::CostExport, &tenant, parameters, 0)?;
-    Ok(read.stream(BUFFERED, |outlet| async move {
-        send(&core, &call, &view, &tenant, (from, to), &outlet).await
-    }))
+    record_cost_read(&core, &call, AuditReadKind::CostExport, &scope.tenant, parameters, 0)?;
+    Ok(read.stream(
+        BUFFERED,
+        |outlet| async move { send(&core, &call, &view, &scope, (from, to), &outlet).await },
+    ))
 }
 
 async fn send(
     core: &Core,
     call: &AdminCall,
     view: &View,
-    tenant: &TenantId,
+    scope: &Scope,
     (from, to): (TimestampMs, TimestampMs),
     outlet: &ResponseSender<pb::ExportCostsResponse>,
 ) -> Result<(), AdminError> {
     let part = |part| pb::ExportCostsResponse { part: Some(part) };
+    let (tenant, filter) = (&scope.tenant, scope.conditions()?);
     let source = PortSource { ports: &core.ports, deadline: None };
     let history = CostHistory::new(&source, &view.state, tenant);
     let header = Header {
@@ -58,14 +62,18 @@ async fn send(
         to_ms: to.0,
         provisional: period::is_provisional(view, to),
         expired_before_ms: history.expired_since(from).unwrap_or_default().0,
+        supports_filter: true,
     };
     outlet.send(part(Part::Header(header))).await?;
     let mut scan = history.scan(from, to);
     let (mut records, mut sum) = (0, PicoUsd::ZERO);
     while let Some(page) = scan.page().await? {
         // The export stops when the caller loses permission to view costs.
-        core.authorize(call, &core.ports.cluster.view(), tenant)?;
+        scope.authorize(core, call, &core.ports.cluster.view())?;
         for record in &page {
+            if !history.matches(record, &filter).await? {
+                continue;
+            }
             let cost = record.amount().map_err(|_| TOO_LARGE)?;
             sum = sum.checked_add(cost).map_err(|_| TOO_LARGE)?;
             records += 1;

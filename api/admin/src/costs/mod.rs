@@ -6,8 +6,10 @@
 pub(crate) mod correct;
 mod cost_record;
 pub(crate) mod export;
+pub(crate) mod forecast;
 mod id;
 pub(crate) mod maintain;
 mod period;
 pub(crate) mod report;
+mod scope;
 mod source;

@@ -1,8 +1,8 @@
 //! Checks the period of a report.
 
-use only1mcp_domain::ledger::Account;
-use only1mcp_domain::model::NodeRole;
-use only1mcp_domain::time::TimestampMs;
+use only1mcp_domain::ledger::{Account, Period};
+use only1mcp_domain::model::{NodeRole, PeriodKind};
+use only1mcp_domain::time::{TimestampMs, Zones};
 
 use crate::error::AdminError;
 use crate::ports::View;
@@ -11,6 +11,22 @@ use crate::ports::View;
 /// Errors: `to` is not after `from`.
 pub(super) fn check(from: TimestampMs, to: TimestampMs) -> Result<(), AdminError> {
     if from < to { Ok(()) } else { Err(AdminError::invalid("to_ms", "is not after from_ms")) }
+}
+
+pub(super) fn zone_or_utc(zone: &str) -> &str {
+    if zone.is_empty() { "UTC" } else { zone }
+}
+
+/// Returns the day or month that contains `at`.
+/// Errors: the zone is unknown.
+pub(super) fn containing(
+    zones: &dyn Zones,
+    zone: &str,
+    kind: PeriodKind,
+    at: TimestampMs,
+) -> Result<Period, AdminError> {
+    let unknown = || AdminError::invalid("zone", format!("{zone:?} is not a known time zone"));
+    zones.period(zone, kind, at).ok_or_else(unknown)
 }
 
 /// Whether the costs of calls that began before `to` may still change, because `to` is not over yet or a node may have

@@ -1,15 +1,16 @@
-//! Reports the costs of a period by one dimension.
+//! Reports the costs of a period by one or more dimensions, and compares them with another period.
 
 use only1mcp_domain::activity::AuditReadKind;
-use only1mcp_domain::limits::{REPORT_GROUPS_DEFAULT, REPORT_GROUPS_MAX};
-use only1mcp_domain::model::{PeriodKind, is_tag_key};
+use only1mcp_domain::limits::{REPORT_DIMENSIONS_MAX, REPORT_GROUPS_DEFAULT, REPORT_GROUPS_MAX};
+use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::{Attribute, CostHistory, Dimension, Query, Sums};
-use pb::CostDimension as By;
+use only1mcp_totals::{Breakdown, CostHistory, Dimension, Groups, Listing, Sums, key_values};
 
 use super::period;
-use super::source::PortSource;
+use super::scope::{self, Scope};
+use super::source::{PortSource, TOO_LARGE};
 use crate::audit::read_record::record_cost_read;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -20,80 +21,98 @@ pub(crate) async fn report(
     call: &AdminCall,
     message: pb::ReportCostsRequest,
 ) -> Result<pb::ReportCostsResponse, AdminError> {
-    let tenant = call.tenant(&message.tenant)?;
-    let view = core.read(call, message.consistency, &tenant).await?;
-    let query = parse_query(&message, &*core.ports.zones, view.now)?;
-    let groups_max = match usize::try_from(message.groups_max).unwrap_or(usize::MAX) {
-        0 => REPORT_GROUPS_DEFAULT,
-        max if max <= REPORT_GROUPS_MAX => max,
-        _ => return Err(AdminError::invalid("groups_max", format!("at most {REPORT_GROUPS_MAX}"))),
-    };
-    let _walk = core.long_reads.begin()?;
-    let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
-    let history = CostHistory::new(&source, &view.state, &tenant);
-    let report = history.report(&query).await?;
-    let text = parameters_text(&message);
-    record_cost_read(core, call, AuditReadKind::CostReport, &tenant, text, report.records)?;
-    let listing = report.groups.list(groups_max, matches!(query.by, Dimension::Period { .. }))?;
-    Ok(pb::ReportCostsResponse {
-        read: core.read_info(&view),
-        from_ms: message.from_ms,
-        to_ms: message.to_ms,
-        groups: listing.groups.into_iter().map(|(key, sums)| group(key, &sums)).collect(),
-        rest: listing.rest.map(|rest| group(String::new(), &rest)),
-        rest_groups: listing.rest_groups,
-        too_many_groups: listing.too_many,
-        total: Some(group(String::new(), &listing.total)),
-        provisional: period::is_provisional(&view, query.to),
-        expired_before_ms: history.expired_since(query.from).unwrap_or_default().0,
-    })
-}
-
-fn parse_query<'a>(
-    message: &'a pb::ReportCostsRequest,
-    zones: &'a dyn Zones,
-    now: TimestampMs,
-) -> Result<Query<'a>, AdminError> {
+    let scope = Scope::new(call, &message.tenant, message.own, &message.filter)?;
+    let view = core.view(call, message.consistency).await?;
+    scope.authorize(core, call, &view)?;
     let (from, to) = (TimestampMs(message.from_ms), TimestampMs(message.to_ms));
     period::check(from, to)?;
-    let by =
-        By::try_from(message.by).map_err(|_| AdminError::invalid("by", "is not one of the dimensions"))?;
+    let (by, filter) = (dimensions(&message, &*core.ports.zones, view.now)?, scope.conditions()?);
     let limit = match message.limit.as_str() {
         "" => None,
         text => Some(text.parse().map_err(|error| AdminError::invalid("limit", error))?),
     };
-    let tag = message.tag.as_str();
-    if (by == By::Tag) != is_tag_key(tag) || (by != By::Tag && !tag.is_empty()) {
-        return Err(AdminError::invalid("tag", "names no tag, or the report is by something else"));
+    let query = Breakdown { from, to, by: &by, filter: &filter, limit };
+    let compared = message.compare_with.map(|period| comparison(&query, period)).transpose()?;
+    let groups_max = rows_max("groups_max", message.groups_max)?;
+    let _walk = core.long_reads.begin()?;
+    let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
+    let history = CostHistory::new(&source, &view.state, &scope.tenant);
+    let mut report = history.breakdown(&query).await?;
+    let mut previous = None;
+    if let Some(compared) = &compared {
+        let other = history.breakdown(compared).await?;
+        report.groups.add_missing_from(&other.groups)?;
+        report.records += other.records;
+        previous = Some(other.groups);
     }
-    let zone = if message.zone.is_empty() { "UTC" } else { message.zone.as_str() };
-    let calendar = |kind| match zones.period(zone, kind, now) {
-        Some(_) => Ok(Dimension::Period { zones, zone, kind }),
-        None => Err(AdminError::invalid("zone", format!("{zone:?} is not a known time zone"))),
+    let text = parameters_text(&message) + &scope.text();
+    record_cost_read(core, call, AuditReadKind::CostReport, &scope.tenant, text, report.records)?;
+    let listing = report.groups.list(groups_max, by.first().is_some_and(is_calendar))?;
+    let earliest = compared.map_or(from, |compared| compared.from.min(from));
+    Ok(pb::ReportCostsResponse {
+        read: core.read_info(&view),
+        from_ms: message.from_ms,
+        to_ms: message.to_ms,
+        provisional: period::is_provisional(&view, to),
+        expired_before_ms: history.expired_since(earliest).unwrap_or_default().0,
+        ..to_wire(&listing, by.len(), previous.as_ref())?
+    })
+}
+
+/// Parses the number of rows that a request asks for.
+pub(super) fn rows_max(field: &str, requested: u32) -> Result<usize, AdminError> {
+    match usize::try_from(requested).unwrap_or(usize::MAX) {
+        0 => Ok(REPORT_GROUPS_DEFAULT),
+        max if max <= REPORT_GROUPS_MAX => Ok(max),
+        _ => Err(AdminError::invalid(field, format!("at most {REPORT_GROUPS_MAX}"))),
+    }
+}
+
+fn is_calendar(dimension: &Dimension<'_>) -> bool {
+    matches!(dimension, Dimension::Period { .. })
+}
+
+fn dimensions<'a>(
+    message: &'a pb::ReportCostsRequest,
+    zones: &'a dyn Zones,
+    now: TimestampMs,
+) -> Result<Vec<Dimension<'a>>, AdminError> {
+    if message.then_by.len() >= REPORT_DIMENSIONS_MAX {
+        return Err(AdminError::invalid("by", format!("has more than {REPORT_DIMENSIONS_MAX} dimensions")));
+    }
+    let zone = period::zone_or_utc(&message.zone);
+    let parse = |(by, tag): (i32, &'a String)| {
+        if let Some(dimension) = scope::dimension(by, tag)? {
+            return Ok(dimension);
+        }
+        let kind = if by == i32::from(pb::CostDimension::Day) { PeriodKind::Day } else { PeriodKind::Month };
+        period::containing(zones, zone, kind, now).map(|_| Dimension::Period { zones, zone, kind })
     };
-    let by = match by {
-        By::Unspecified => Dimension::None,
-        By::Kind => Dimension::Kind,
-        By::Day => calendar(PeriodKind::Day)?,
-        By::Month => calendar(PeriodKind::Month)?,
-        By::Tag => Dimension::Tag(tag),
-        By::Principal => Dimension::Attribute(Attribute::Principal),
-        By::Project => Dimension::Attribute(Attribute::Project),
-        By::Tool => Dimension::Attribute(Attribute::Tool),
-        By::Upstream => Dimension::Attribute(Attribute::Upstream),
-        By::Model => Dimension::Attribute(Attribute::Model),
-        By::Provider => Dimension::Attribute(Attribute::Provider),
-        By::CostCenter => Dimension::Attribute(Attribute::CostCenter),
-        By::RequestType => Dimension::Attribute(Attribute::RequestType),
-    };
-    Ok(Query { from, to, by, limit })
+    let further = message.then_by.iter().map(|one| (one.by, &one.tag));
+    [(message.by, &message.tag)].into_iter().chain(further).map(parse).collect()
+}
+
+/// Returns the same query for another period.
+fn comparison<'a>(query: &Breakdown<'a>, period: pb::CostPeriod) -> Result<Breakdown<'a>, AdminError> {
+    if period.from_ms >= period.to_ms {
+        return Err(AdminError::invalid("compare_with", "must end after it begins"));
+    }
+    if query.by.iter().any(is_calendar) {
+        return Err(AdminError::invalid("compare_with", "cannot be used in a report by day or month"));
+    }
+    Ok(Breakdown { from: TimestampMs(period.from_ms), to: TimestampMs(period.to_ms), ..query.clone() })
 }
 
 /// Describes the report for the audit event that records its reading.
 fn parameters_text(message: &pb::ReportCostsRequest) -> String {
     let mut text = format!("from_ms={} to_ms={}", message.from_ms, message.to_ms);
-    let by = message.by().as_str_name().trim_start_matches("COST_DIMENSION_").to_lowercase();
-    for (name, value) in [("by", by.as_str()), ("tag", &message.tag), ("limit", &message.limit)] {
+    let further = message.then_by.iter().map(pb::CostGrouping::by);
+    let by: Vec<_> = [message.by()].into_iter().chain(further).map(scope::dimension_name).collect();
+    let compared = message.compare_with.map(|other| format!("{}..{}", other.from_ms, other.to_ms));
+    let (by, compared) = (by.join(","), compared.unwrap_or_default());
+    for (name, value) in
+        [("by", &by), ("tag", &message.tag), ("limit", &message.limit), ("compare", &compared)]
+    {
         if !value.is_empty() {
             text.push_str(&format!(" {name}={value}"));
         }
@@ -101,14 +120,44 @@ fn parameters_text(message: &pb::ReportCostsRequest) -> String {
     text
 }
 
-fn group(key: String, sums: &Sums) -> pb::CostGroup {
+/// Returns a response with the groups of `listing`. A previous cost that is not known stays in that of the rest.
+fn to_wire(
+    listing: &Listing,
+    dimensions: usize,
+    previous: Option<&Groups>,
+) -> Result<pb::ReportCostsResponse, AdminError> {
+    let previous_total = previous.map(Groups::total_cost).transpose()?;
+    let (mut groups, mut previous_rest, mut too_many_groups) = (Vec::new(), previous_total, listing.too_many);
+    for (key, sums) in &listing.groups {
+        let cost = previous.and_then(|previous| previous.cost_of(key));
+        too_many_groups |= previous.is_some() && cost.is_none();
+        if let Some((rest, cost)) = previous_rest.zip(cost) {
+            previous_rest = Some(rest.checked_sub(cost).map_err(|_| TOO_LARGE)?);
+        }
+        let mut values = key_values(key, dimensions).map(str::to_owned);
+        let key = values.next().unwrap_or_default();
+        groups.push(pb::CostGroup { key, then_keys: values.collect(), ..group(sums, cost) });
+    }
+    Ok(pb::ReportCostsResponse {
+        groups,
+        rest: listing.rest.map(|rest| group(&rest, previous_rest)),
+        rest_groups: listing.rest_groups,
+        too_many_groups,
+        total: Some(group(&listing.total, previous_total)),
+        supports_breakdown: true,
+        ..Default::default()
+    })
+}
+
+fn group(sums: &Sums, previous: Option<PicoUsd>) -> pb::CostGroup {
     let units =
         sums.units.iter().map(|(meter, units)| pb::CostUnits { meter: meter.code().to_owned(), units });
     pb::CostGroup {
-        key,
         records: sums.records,
         cost: sums.cost.to_string(),
         corrected: sums.corrected.to_string(),
         units: units.collect(),
+        previous_cost: previous.map(|cost| cost.to_string()).unwrap_or_default(),
+        ..Default::default()
     }
 }

@@ -55,6 +55,8 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
         CheckManyRequest: |request| request.questions.iter_mut().for_each(|one| question(one, to));
         QueryAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&one.tenant.clone(), one, to));
         WatchAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&request.tenant, one, to));
+        ReportCostsRequest | ExportCostsRequest | ForecastCostsRequest:
+            |request| cost_filter(&request.tenant, &mut request.filter, to);
         GetRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Lookup));
         DeleteRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Existing));
         ApplyRequest: |request| apply(request, to);
@@ -105,6 +107,7 @@ fn plain(record: &mut m::PlainRecord, to: &mut dyn Visitor) {
             let names = offer.approvers.iter_mut().flat_map(|approvers| &mut approvers.principals);
             names.for_each(|name| to.name(&offer.tenant, name, Lookup));
         }
+        Some(Kind::Attribution(one)) => attribution_id(&one.tenant, &mut one.id, to),
         Some(Kind::Sink(sink)) => field_filter(&sink.tenant, &mut sink.filter, to),
         Some(Kind::Alert(alert)) => field_filter(&alert.tenant, &mut alert.filter, to),
         _ => {}
@@ -137,6 +140,22 @@ fn grant_id(tenant: &str, id: &mut String, to: &mut dyn Visitor) {
     }
 }
 
+fn attribution_id(tenant: &str, id: &mut String, to: &mut dyn Visitor) {
+    if let Some(name) = id.strip_prefix("principal/") {
+        let mut name = name.to_owned();
+        to.name(tenant, &mut name, Lookup);
+        *id = format!("principal/{name}");
+    }
+}
+
+fn cost_filter(tenant: &str, filter: &mut [pb::CostCondition], to: &mut dyn Visitor) {
+    for condition in filter {
+        if condition.dimension.as_ref().is_some_and(|of| of.by() == pb::CostDimension::Principal) {
+            to.name(tenant, &mut condition.value, Lookup);
+        }
+    }
+}
+
 fn deny(rule: &mut m::DenyRule, to: &mut dyn Visitor, usage: Usage) {
     if let Some(m::deny_subject::Subject::Principal(name)) =
         rule.subject.as_mut().and_then(|of| of.subject.as_mut())
@@ -164,6 +183,7 @@ fn question(question: &mut pb::Question, to: &mut dyn Visitor) {
 fn record_name(name: &mut pb::RecordName, to: &mut dyn Visitor, usage: Usage) {
     match name.kind.as_str() {
         "principal" | "credential" => to.name(&name.tenant, &mut name.name, usage),
+        "attribution" => attribution_id(&name.tenant, &mut name.name, to),
         "grant" => grant_id(&name.tenant, &mut name.name, to),
         _ => {}
     }
@@ -177,7 +197,8 @@ fn audit_filter(tenant: &str, filter: &mut pb::AuditFilter, to: &mut dyn Visitor
 
 /// Patterns are alternatives parted by `|`, and may begin with `!`.
 fn field_filter(tenant: &str, fields: &mut BTreeMap<String, String>, to: &mut dyn Visitor) {
-    const FIELDS: [&str; 5] = ["actor", "impersonator", "item", "details.principal", "details.approver"];
+    const FIELDS: [&str; 6] =
+        ["actor", "principal", "impersonator", "item", "details.principal", "details.approver"];
     for (_, pattern) in
         fields.iter_mut().filter(|(field, pattern)| FIELDS.contains(&field.as_str()) && pattern.contains('@'))
     {

@@ -94,6 +94,7 @@ impl Impact {
             | AnyRecord::AccessOffer(_)
             | AnyRecord::Alert(_)
             | AnyRecord::Approval(_)
+            | AnyRecord::Attribution(_)
             | AnyRecord::Budget(_)
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)

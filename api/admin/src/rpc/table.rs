@@ -203,10 +203,16 @@ services! {
             write(DeleteExchangeRateRequest);
     }
 
+    // For the caller's own calls, CostViewOwn also opens reports, exports and FORECAST_COSTS: see `costs/scope.rs`.
     Costs in costs_methods {
         unary REPORT_COSTS: InTenant(CostView) => costs::report::report;
         stream EXPORT_COSTS: InTenant(CostView) => costs::export::export;
         unary CORRECT_COST: InTenant(CostBudgetSet) => costs::correct::correct, write(CorrectCostRequest);
+    }
+
+    Forecasts in forecasts_methods {
+        unary FORECAST_COSTS: InTenant(CostView) => costs::forecast::costs;
+        unary FORECAST_BUDGETS: InTenant(CostView) => costs::forecast::budgets;
     }
 
     Audit in audit_methods {

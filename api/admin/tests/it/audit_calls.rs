@@ -109,6 +109,7 @@ pub fn admitted(call: u8, principal: &str, item: &str) -> Record {
         quote: None,
         counts: Vec::new(),
         tags: Default::default(),
+        owner: None,
         rules: Default::default(),
     }))
 }

@@ -15,6 +15,7 @@ mod audit_index;
 mod audit_long;
 mod backup;
 mod budgets;
+mod cost_breakdown;
 mod cost_history;
 mod costs;
 mod coverage;

@@ -374,15 +374,17 @@ impl Zones for TwoZones {
         matches!(zone, "UTC" | "Europe/Berlin").then_some(LocalTime { weekday: 1, minute_of_day })
     }
 
-    /// Supports only days, which are those of UTC in both zones.
+    /// Supports only days, which are those of UTC in both zones, and months, which all have 30 days.
     fn period(&self, zone: &str, kind: PeriodKind, at: TimestampMs) -> Option<Period> {
         const DAY_MS: u64 = 86_400_000;
-        if kind != PeriodKind::Day {
-            return Period::without_calendar(kind, at);
-        }
+        let length_ms = match kind {
+            PeriodKind::Day => DAY_MS,
+            PeriodKind::Month => 30 * DAY_MS,
+            _ => return Period::without_calendar(kind, at),
+        };
         self.local(zone, at)?;
-        let start = TimestampMs(at.0 - at.0 % DAY_MS);
-        Some(Period { start, end: start.plus_ms(DAY_MS) })
+        let start = TimestampMs(at.0 - at.0 % length_ms);
+        Some(Period { start, end: start.plus_ms(length_ms) })
     }
 }
 

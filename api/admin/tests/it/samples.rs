@@ -238,6 +238,8 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Costs/ReportCosts" => pb::ReportCostsRequest {
             tenant: t(), to_ms: 1_000, ..Default::default()
         },
+        "Forecasts/ForecastCosts" => pb::ForecastCostsRequest { tenant: t(), ..Default::default() },
+        "Forecasts/ForecastBudgets" => pb::ForecastBudgetsRequest { tenant: t(), ..Default::default() },
         "Costs/ExportCosts" => pb::ExportCostsRequest { tenant: t(), ..Default::default() },
         "Costs/CorrectCost" => pb::CorrectCostRequest {
             tenant: t(),

@@ -16,6 +16,7 @@ use pb::budgets_client::BudgetsClient;
 use pb::cluster_client::ClusterClient;
 use pb::costs_client::CostsClient;
 use pb::decisions_client::DecisionsClient;
+use pb::forecasts_client::ForecastsClient;
 use pb::prices_client::PricesClient;
 use pb::principals_client::PrincipalsClient;
 use pb::records_client::RecordsClient;
@@ -79,6 +80,7 @@ clients! {
     webhooks WebhooksClient;
     prices PricesClient;
     costs CostsClient;
+    forecasts ForecastsClient;
     audit AuditClient;
 }
 

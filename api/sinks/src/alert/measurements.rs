@@ -114,7 +114,12 @@ pub(super) async fn beyond(
                 }
             }
         }
-        AlertSource::Events | AlertSource::FirstUse | AlertSource::Approval | AlertSource::BreakGlass => {}
+        AlertSource::Events
+        | AlertSource::FirstUse
+        | AlertSource::Approval
+        | AlertSource::BreakGlass
+        | AlertSource::Spike
+        | AlertSource::AverageSpike => {}
     }
     found
 }

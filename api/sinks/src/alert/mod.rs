@@ -4,6 +4,7 @@
 mod approvals;
 mod measurements;
 mod rule;
+mod spikes;
 mod tracker;
 mod watcher;
 

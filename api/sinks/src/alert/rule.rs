@@ -47,6 +47,15 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
             "{count} % of a limit are used: {subject}",
             "At {time}, {reason}.",
         ),
+        AlertSource::Spike | AlertSource::AverageSpike => (
+            200,
+            0,
+            &[],
+            "Cost spike in {subject}, led by {actor} and {item}",
+            "At {time}, the day (UTC) had cost {spent} USD; a usual day costs {usual} USD.\n{reason}\n\
+             Latest total: about {count} USD.\n\
+             only1mcp ctl cost report --tenant {tenant} --period today --by principal,tool",
+        ),
         // The id comes first because ticket systems parse it; the requester's text comes last.
         AlertSource::Approval => (
             0,
@@ -71,7 +80,10 @@ pub(super) fn with_defaults(alert: Alert) -> Alert {
         AlertSource::BreakGlass => 1_000,
         _ => 10,
     };
+    // The specification's rule has no minimum.
+    let increase_min = if alert.watch() == AlertSource::Spike { "10" } else { "0" };
     Alert {
+        increase_min: or(alert.increase_min, increase_min.to_owned()),
         threshold: or(alert.threshold, threshold),
         window_ms: or(alert.window_ms, window_ms),
         group_by: or(alert.group_by, group_by.iter().map(ToString::to_string).collect()),

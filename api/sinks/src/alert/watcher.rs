@@ -14,6 +14,7 @@ use only1mcp_domain::model::{Alert, AlertEvaluation, AlertInstance, AlertSource,
 use only1mcp_domain::time::TimestampMs;
 use tokio::time::{Duration, Instant, sleep};
 
+use super::spikes::{self, SpikeFinder};
 use super::tracker::InstanceTracker;
 use super::{approvals, measurements};
 use crate::batch::{Batch, last_before};
@@ -34,6 +35,7 @@ struct Watcher<'w> {
     fence: u64,
     selection: Selection,
     tracker: InstanceTracker,
+    spikes: SpikeFinder,
     /// The last event that the tracker has seen, and the last one committed to the log.
     position: u64,
     cursor: u64,
@@ -55,6 +57,7 @@ pub(crate) async fn watch(shared: Arc<Shared>, alert: Alert, fence: u64) {
             fence,
             selection,
             tracker,
+            spikes: SpikeFinder::default(),
             position: cursor,
             cursor,
             saved_at: Instant::now(),
@@ -85,6 +88,8 @@ impl Watcher<'_> {
             sleep(if alert.watch().reads_events() || alert.watch().is_of_approvals() {
                 let instances = u32::try_from(self.tracker.open.len()).unwrap_or(u32::MAX);
                 POLL_INTERVAL.max(PAUSE_PER_INSTANCE.saturating_mul(instances))
+            } else if alert.watch().is_of_spikes() {
+                spikes::INTERVAL
             } else {
                 Duration::from_millis((alert.window_ms / 10).clamp(2_000, 60_000))
             })
@@ -166,7 +171,12 @@ impl Watcher<'_> {
     async fn look(&mut self, head: u64, now: TimestampMs) -> Result<(), String> {
         let watch = self.tracker.alert.watch();
         if !watch.reads_events() && !watch.is_of_approvals() {
-            let measurements = measurements::beyond(self.shared, &self.tracker.alert, &self.selection).await;
+            let measurements = if watch.is_of_spikes() {
+                let (node, state) = (&*self.shared.node, self.shared.port.state());
+                Box::pin(self.spikes.measure(node, &state, &self.tracker, &self.selection)).await
+            } else {
+                measurements::beyond(self.shared, &self.tracker.alert, &self.selection).await
+            };
             self.tracker.measure(measurements, now.0);
             self.position = head;
         }

@@ -17,6 +17,7 @@ mod node;
 mod notices;
 mod receiver;
 mod sinks;
+mod spikes;
 mod standard;
 mod takeover;
 mod vendors;

@@ -64,6 +64,9 @@ pub struct Memory {
     /// The time of all clocks.
     clock_ms: AtomicU64,
     pub members: Mutex<Vec<only1mcp_sinks::ports::Member>>,
+    /// In the order of their times.
+    pub cost_records: Mutex<Vec<only1mcp_domain::cost::CostRecord>>,
+    pub totals: Mutex<BTreeMap<only1mcp_sinks::ports::TotalsKey, Vec<u8>>>,
 }
 
 /// The gateway's HTTP client, as the product uses it.
@@ -168,6 +171,8 @@ impl Memory {
             sequence: AtomicU64::new(0),
             clock_ms: AtomicU64::new(NOW_MS),
             members: Mutex::default(),
+            cost_records: Mutex::default(),
+            totals: Mutex::default(),
         });
         memory.submit(1, form()).unwrap();
         // Adds the second node and the tenants as rows, instead of through their commands.

@@ -16,7 +16,7 @@ use only1mcp_domain::model::{Alert, AlertSource, AnyRecord, Measure, Sink, SinkT
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_gateway::Outbound;
 use only1mcp_proofs::exported::ExportSigned;
-use only1mcp_sinks::ports::{Credentials, HttpPort, Member, NodePort};
+use only1mcp_sinks::ports::{Credentials, HttpPort, Member, NodePort, TotalsKey};
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 
@@ -132,7 +132,7 @@ impl NodePort for Memory {
         unreachable!("archives are tested with real nodes")
     }
 
-    /// A quarter of a dollar every ten hours, one record a page.
+    /// One record a page. Unless a test adds its own, a quarter of a dollar every ten hours.
     fn costs<'a>(
         &'a self,
         tenant: &'a TenantId,
@@ -160,11 +160,22 @@ impl NodePort for Memory {
             corrects: None,
         });
         Box::pin(async move {
+            let own = self.cost_records.lock().unwrap().clone();
+            let all: Vec<_> = if own.is_empty() { all.collect() } else { own };
             Ok(all
+                .into_iter()
                 .filter(|record| CostPosition::of(record) >= from && record.log_time < to)
                 .take(1)
                 .collect())
         })
+    }
+
+    fn load_totals(&self, key: TotalsKey) -> BoxFuture<'_, Option<Vec<u8>>> {
+        Box::pin(async move { self.totals.lock().unwrap().get(&key).cloned() })
+    }
+
+    fn save_totals(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, ()> {
+        Box::pin(async move { drop(self.totals.lock().unwrap().insert(key, payload)) })
     }
 
     fn members(&self) -> BoxFuture<'_, Vec<Member>> {

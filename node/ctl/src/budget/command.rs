@@ -6,6 +6,7 @@ use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
 use super::accounts::{self, ForceCloseArgs, ShowArgs};
+use super::forecast::{self, ForecastArgs};
 use super::recall::{self, RecallArgs};
 use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
@@ -47,6 +48,9 @@ pub(crate) enum Command {
     /// Shows the usage of budgets and of all other limits, with a row for each account.
     #[command(after_help = SHOW_EXAMPLE)]
     Show(ShowArgs),
+    /// Shows the date on which each budget is expected to run out, the soonest first.
+    #[command(after_help = forecast::EXAMPLE)]
+    Forecast(ForecastArgs),
     /// Deletes a budget. Its past usage can still be shown.
     #[command(after_help = DELETE_EXAMPLE)]
     Delete(DeleteArgs),
@@ -143,6 +147,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let send = || async { session.budgets().delete_budget(request.clone()).await };
             session.write_record(("budget", &id), "deleted", send).await
         }
+        Command::Forecast(args) => forecast::run(session, args).await,
         Command::Recall(args) => recall::run(session, args).await,
         Command::ForceClose(args) => accounts::force_close(session, args).await,
     }

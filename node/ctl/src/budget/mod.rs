@@ -2,6 +2,7 @@
 
 mod accounts;
 mod command;
+mod forecast;
 mod recall;
 
 pub(crate) use command::{Command, run};

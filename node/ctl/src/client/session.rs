@@ -15,6 +15,7 @@ use only1mcp_proto::admin::budgets_client::BudgetsClient;
 use only1mcp_proto::admin::cluster_client::ClusterClient;
 use only1mcp_proto::admin::costs_client::CostsClient;
 use only1mcp_proto::admin::decisions_client::DecisionsClient;
+use only1mcp_proto::admin::forecasts_client::ForecastsClient;
 use only1mcp_proto::admin::policy_client::PolicyClient;
 use only1mcp_proto::admin::prices_client::PricesClient;
 use only1mcp_proto::admin::principals_client::PrincipalsClient;
@@ -157,6 +158,7 @@ clients! {
     subjects SubjectsClient;
     prices PricesClient;
     costs CostsClient;
+    forecasts ForecastsClient;
     audit AuditClient;
     backups BackupsClient;
 }

@@ -5,7 +5,9 @@ use only1mcp_proto::admin as pb;
 use pb::correct_cost_request::Refund;
 use serde_json::json;
 
+use super::attribution;
 use super::export::{self, ExportArgs};
+use super::forecast::{self, ForecastArgs};
 use super::report::{self, ReportArgs};
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
@@ -22,9 +24,15 @@ record is corrected once.";
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Summarizes the costs of a period by principal, project, tool and so on.
+    /// Summarizes the costs of a period by cost center, team, principal, tool and so on.
     #[command(after_help = report::EXAMPLE)]
     Report(ReportArgs),
+    /// Forecasts the cost of this month, with a range.
+    #[command(after_help = forecast::EXAMPLE)]
+    Forecast(ForecastArgs),
+    /// The cost centers and teams of principals, projects and keys.
+    #[command(subcommand)]
+    Attribution(attribution::Command),
     /// Writes every cost record of a period, as lines of JSON or CSV.
     #[command(after_help = export::EXAMPLE)]
     Export(ExportArgs),
@@ -57,6 +65,8 @@ pub(crate) struct CorrectArgs {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Report(args) => report::run(session, args).await,
+        Command::Forecast(args) => forecast::run(session, args).await,
+        Command::Attribution(command) => attribution::run(session, command).await,
         Command::Export(args) => export::run(session, args).await,
         Command::Correct(args) => correct(session, args).await,
     }

@@ -11,6 +11,7 @@ use only1mcp_proto::admin as pb;
 use pb::export_costs_response::{Footer, Header, Part};
 use serde_json::json;
 
+use super::dimension::ScopeArgs;
 use super::period::{TimeRange, range, zone};
 use super::record_line::{write_csv, write_csv_header, write_json};
 use super::report::warn_of_expired;
@@ -39,6 +40,8 @@ pub(crate) struct ExportArgs {
     /// Time zone of the period, as Europe/Berlin.
     #[arg(long, default_value = "UTC")]
     zone: String,
+    #[command(flatten)]
+    scope: ScopeArgs,
     /// File to write; standard output by default.
     #[arg(long)]
     file: Option<PathBuf>,
@@ -52,12 +55,18 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let now_ms = only1mcp_tls::host::HostClock.now_ms();
     let TimeRange { from_ms, to_ms } =
         range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
-    let request = pb::ExportCostsRequest { tenant: args.tenant, from_ms, to_ms };
+    let request = pb::ExportCostsRequest {
+        tenant: args.tenant,
+        from_ms,
+        to_ms,
+        filter: args.scope.filter.clone(),
+        own: args.scope.mine,
+    };
     let progress = AtomicU64::new(0);
     let activity = || format!("exported {} records", count(progress.load(Ordering::Relaxed)));
     let Some(file) = args.file else {
         let mut out = BufWriter::with_capacity(BUFFER_BYTES, std::io::stdout());
-        let writing = write(session, request, &mut out, &progress);
+        let writing = write(session, request, &args.scope, &mut out, &progress);
         // On a terminal the records themselves show the progress.
         let written = if std::io::stdout().is_terminal() {
             writing.await
@@ -75,7 +84,8 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let created = std::fs::File::create(&partial);
     let created = created.with_context(|| format!("cannot write {}", partial.display()))?;
     let mut out = BufWriter::with_capacity(BUFFER_BYTES, created);
-    let (header, footer) = showing_progress(activity, write(session, request, &mut out, &progress)).await?;
+    let (header, footer) =
+        showing_progress(activity, write(session, request, &args.scope, &mut out, &progress)).await?;
     out.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
     std::fs::rename(&partial, &file).with_context(|| format!("cannot write {}", file.display()))?;
     let summary = json!({
@@ -98,15 +108,20 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 async fn write(
     session: &Session,
     request: pb::ExportCostsRequest,
+    scope: &ScopeArgs,
     out: &mut (impl Write + Send),
     progress: &AtomicU64,
 ) -> anyhow::Result<(Header, Footer)> {
     let mut request = tonic::Request::new(request);
     audit::without_deadline(&mut request);
-    let mut parts = session.costs().export_costs(request).await?.into_inner();
+    let parts = session.costs().export_costs(request).await;
+    let mut parts = parts.map_err(|status| scope.explain(status))?.into_inner();
     let Some(Part::Header(header)) = parts.message().await?.and_then(|part| part.part) else {
         bail!("the export begins without a header");
     };
+    if !header.supports_filter && !scope.is_everything() {
+        bail!("this node is too old for --where and --mine; upgrade it or use another");
+    }
     warn_of_expired(header.expired_before_ms);
     let csv = session.printer.is_csv();
     if csv {

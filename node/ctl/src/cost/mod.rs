@@ -1,7 +1,11 @@
 //! `ctl cost`.
 
+mod attribution;
 mod command;
+mod comparison;
+mod dimension;
 mod export;
+mod forecast;
 mod money;
 mod period;
 mod record_line;

@@ -1,6 +1,12 @@
 //! Rounds amounts and shares for tables, half to even, so that columns still add up. Structured output is exact.
 
+use anyhow::Context as _;
 use only1mcp_domain::money::{PicoUsd, split_largest_remainder};
+
+/// Parses an amount in the server's answer.
+pub(crate) fn amount(text: &str) -> anyhow::Result<PicoUsd> {
+    PicoUsd::parse(text).with_context(|| format!("{text:?} is no amount"))
+}
 
 /// Rounds amounts to `places` decimals so that their sum is the rounded total. If an amount is negative, each is
 /// rounded by itself.

@@ -48,6 +48,7 @@ struct Record<'a> {
     at_hold: bool,
     charges: Vec<Charge<'a>>,
     corrects: &'a str,
+    team: &'a str,
 }
 
 #[derive(Serialize)]
@@ -130,11 +131,12 @@ impl<'a> Record<'a> {
             at_hold: record.at_hold,
             charges: charges.collect(),
             corrects: &record.corrects,
+            team: &record.team,
         }
     }
 
     /// Returns the name and the value of each CSV column.
-    fn columns(&self) -> [(&'static str, &str); 23] {
+    fn columns(&self) -> [(&'static str, &str); 24] {
         [
             ("id", self.id),
             ("time", &self.time),
@@ -159,6 +161,7 @@ impl<'a> Record<'a> {
             ("at_hold", if self.at_hold { "yes" } else { "no" }),
             ("corrects", self.corrects),
             ("call", self.call),
+            ("team", self.team),
         ]
     }
 }
@@ -227,6 +230,7 @@ mod tests {
             corrects: text("1-2"),
             tags: [(text("team"), text("a,b"))].into(),
             request_type: text("tool"),
+            team: text("+search"),
         }
     }
 
@@ -245,11 +249,11 @@ mod tests {
             r#""cost_usd":"0.02","price":"echo","price_version":42,"exchange_version":3}],"#,
             r#""discounts":[{"id":"d","version":4}],"token_usd":"1","compute_usd":"2","storage_usd":"3","#,
             r#""network_usd":"4","cost_usd":"10","held_usd":"11","at_hold":true,"charges":[{"limit":"budget/b","#,
-            r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2"}"#,
+            r#""subject":"s","period_start_ms":5,"measure":"cost","amount":"9"}],"corrects":"1-2","team":"+search"}"#,
             "\nid,time,kind,tenant,caller_tenant,principal,project,cost_center,tags_text,request_type,tool,upstream,",
-            "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call\n",
+            "provider,model,units,token_usd,compute_usd,storage_usd,network_usd,cost_usd,at_hold,corrects,call,team\n",
             "1798302561964-51,2026-12-26T16:29:21.964Z,call,acme,other,ann,apollo,'=1,\"team=a,b\",tool,demo__echo,",
-            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161\n",
+            "demo,maker,big,call 2,1,2,3,4,10,yes,1-2,5161,'+search\n",
         );
         assert_eq!(String::from_utf8(out).unwrap(), expected);
     }

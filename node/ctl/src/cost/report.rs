@@ -2,16 +2,16 @@
 
 use std::io::IsTerminal as _;
 
-use anyhow::{Context as _, anyhow};
-use clap::{Args, ValueEnum};
-use jiff::Timestamp;
+use anyhow::{Context as _, anyhow, ensure};
+use clap::Args;
 use jiff::tz::TimeZone;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
-use pb::CostDimension as Wire;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
-use super::money::{bar, column, share_text, shares};
+use super::comparison;
+use super::dimension::{Dim, ScopeArgs, dimension};
+use super::money::{amount, bar, column, share_text, shares};
 use super::period::{TimeRange, range, zone};
 use crate::client::session::Session;
 use crate::output::line;
@@ -23,6 +23,11 @@ pub(crate) const EXAMPLE: &str = "Examples:
     only1mcp ctl cost report --by principal
   Last month by cost center, by Berlin's calendar, for a spreadsheet:
     only1mcp ctl cost report --by cost-center --period last-month --zone Europe/Berlin --output csv
+  By several dimensions, compared with the previous period:
+    only1mcp ctl cost report --by cost-center,team,model --compare
+  One team's tools, and your own costs:
+    only1mcp ctl cost report --by tool --where team=search
+    only1mcp ctl cost report --by tool --mine
   By a tag (`ctl tenant update --cost-tag`, `--tag-from-attribute` and `--tag-from-call` say where tags come from):
     only1mcp ctl cost report --by tag:team
   The costs that a budget counted:
@@ -33,50 +38,18 @@ pub(crate) const EXAMPLE: &str = "Examples:
 Tables round half to even, and their columns add up; JSON and CSV are exact. A record belongs to the moment it was
 posted, when its call ended. A period that is not over, or in which a node may still have an open call, is provisional.";
 
-#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum GroupBy {
-    Principal,
-    Project,
-    Tool,
-    Upstream,
-    Model,
-    Provider,
-    CostCenter,
-    Kind,
-    Day,
-    Month,
-    RequestType,
-    /// Given as `tag:KEY`.
-    #[value(skip)]
-    Tag,
-}
-
-/// The dimension by which costs are grouped.
-#[derive(Clone, Debug)]
-struct Dim {
-    by: GroupBy,
-    /// The key of the tag; empty for all other dimensions.
-    tag: String,
-}
-
-fn dimension(text: &str) -> Result<Dim, String> {
-    if let Some(tag) = text.strip_prefix("tag:") {
-        return Ok(Dim { by: GroupBy::Tag, tag: tag.to_owned() });
-    }
-    let by = GroupBy::from_str(text, false).map_err(|_| {
-        let known = GroupBy::value_variants().iter().filter_map(ValueEnum::to_possible_value);
-        let known: Vec<String> = known.map(|value| value.get_name().to_owned()).collect();
-        format!("{text:?} is not one of {}, tag:KEY", known.join(", "))
-    })?;
-    Ok(Dim { by, tag: String::new() })
-}
-
 #[derive(Args, Debug)]
 pub(crate) struct ReportArgs {
-    /// How to group the costs: by principal, project, tool, upstream, model, provider, cost-center, kind, day, month,
-    /// request-type, or tag:KEY.
-    #[arg(long, default_value = "principal", value_name = "DIM", value_parser = dimension)]
-    by: Dim,
+    /// How to group the costs: by principal, project, tool, upstream, model, provider, cost-center, team, kind, day,
+    /// month, request-type, or tag:KEY. Separate several with commas.
+    #[arg(long, default_value = "principal", value_name = "DIM", value_parser = dimension, value_delimiter = ',')]
+    by: Vec<Dim>,
+    #[command(flatten)]
+    scope: ScopeArgs,
+    /// Compare with the previous period, or with this one. The previous period is cut to the part that has passed of
+    /// the current one.
+    #[arg(long, value_name = "PERIOD", num_args = 0..=1, default_missing_value = "previous")]
+    compare: Option<String>,
     /// this-month, last-month, today, yesterday, this-year, 2026, 2026-11, 2026-11-03, or FROM..TO.
     #[arg(long, default_value = "this-month")]
     period: String,
@@ -97,126 +70,98 @@ pub(crate) struct ReportArgs {
     tenant: String,
 }
 
-impl GroupBy {
-    fn wire(self) -> Wire {
-        match self {
-            Self::Principal => Wire::Principal,
-            Self::Project => Wire::Project,
-            Self::Tool => Wire::Tool,
-            Self::Upstream => Wire::Upstream,
-            Self::Model => Wire::Model,
-            Self::Provider => Wire::Provider,
-            Self::CostCenter => Wire::CostCenter,
-            Self::Kind => Wire::Kind,
-            Self::Day => Wire::Day,
-            Self::Month => Wire::Month,
-            Self::RequestType => Wire::RequestType,
-            Self::Tag => Wire::Tag,
-        }
-    }
-
-    fn heading(self) -> &'static str {
-        match self {
-            Self::Principal => "PRINCIPAL",
-            Self::Project => "PROJECT",
-            Self::Tool => "TOOL",
-            Self::Upstream => "UPSTREAM",
-            Self::Model => "MODEL",
-            Self::Provider => "PROVIDER",
-            Self::CostCenter => "COST CENTER",
-            Self::Kind => "KIND",
-            Self::Day => "DAY",
-            Self::Month => "MONTH",
-            Self::RequestType => "REQUEST TYPE",
-            Self::Tag => "TAG",
-        }
-    }
-
-    /// Returns the name of a group. The key of a day or a month is the time at which it begins.
-    fn name(self, key: &str, zone: &TimeZone) -> String {
-        let format = match self {
-            Self::Day => "%Y-%m-%d",
-            Self::Month => "%Y-%m",
-            _ => return key.to_owned(),
-        };
-        let at = key.parse().ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-        at.map_or_else(
-            || key.to_owned(),
-            |at| at.to_zoned_datetime(zone.clone()).strftime(format).to_string(),
-        )
-    }
-}
-
-impl Dim {
-    fn text(&self) -> String {
-        let plain = || self.by.to_possible_value().map(|value| value.get_name().to_owned());
-        plain().unwrap_or_else(|| format!("tag:{}", self.tag))
-    }
-
-    fn heading(&self) -> String {
-        match self.by {
-            GroupBy::Tag => format!("TAG {}", self.tag.to_uppercase()),
-            by => by.heading().to_owned(),
-        }
-    }
-}
-
-/// A row of the report, with its exact amount.
+/// A row of the report, with its exact amounts.
 struct Row {
-    name: String,
     cost: PicoUsd,
-    value: Value,
+    previous: Option<PicoUsd>,
+    fields: Map<String, Value>,
 }
 
 pub(crate) async fn run(session: &Session, args: ReportArgs) -> anyhow::Result<()> {
     let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
-    let now_ms = only1mcp_tls::host::HostClock.now_ms();
-    let TimeRange { from_ms, to_ms } =
-        range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
-    let mut request = tonic::Request::new(pb::ReportCostsRequest {
-        consistency: session.consistency(),
-        tenant: args.tenant.clone(),
-        from_ms,
-        to_ms,
-        by: args.by.by.wire().into(),
-        tag: args.by.tag.clone(),
-        zone: args.zone.clone(),
-        groups_max: args.groups,
-        limit: args.charged_to.clone(),
-    });
+    let request = request(session, &args, &zone)?;
+    let (compared, is_plain) =
+        (request.compare_with, request.then_by.is_empty() && args.scope.is_everything());
+    let mut request = tonic::Request::new(request);
     // The node may have to compute daily totals first.
     request.set_timeout(session.timeout.max(audit::WALK));
-    let report = session.costs().report_costs(request).await?.into_inner();
+    let report = session.costs().report_costs(request).await;
+    let report = report.map_err(|status| args.scope.explain(status))?.into_inner();
+    ensure!(
+        report.supports_breakdown || (is_plain && compared.is_none()),
+        "this node is too old for several dimensions, --where, --mine and --compare; upgrade it or use another"
+    );
     warn_of_expired(report.expired_before_ms);
     let mut rows = Vec::new();
     for group in &report.groups {
-        rows.push(row(args.by.by.name(&group.key, &zone), group)?);
+        let keys = [&group.key].into_iter().chain(&group.then_keys);
+        rows.push(row(
+            &args.by,
+            args.by.iter().zip(keys).map(|(by, key)| by.name(key, &zone)).collect(),
+            group,
+        )?);
     }
     if let Some(rest) = &report.rest {
-        rows.push(row(format!("{} others", count(report.rest_groups)), rest)?);
+        rows.push(row(&args.by, vec![format!("{} others", count(report.rest_groups))], rest)?);
     }
-    let total = row("total".to_owned(), report.total.as_ref().context("the server's answer is incomplete")?)?;
+    let total = report.total.as_ref().context("the server's answer is incomplete")?;
+    let total = row(&args.by, vec!["total".to_owned()], total)?;
     if session.printer.is_table() {
-        table(session, &args, &report, rows, total).await
-    } else if session.printer.is_csv() {
-        csv(session, &args.by, rows)
-    } else {
-        let record = json!({
-            "tenant": args.tenant,
-            "by": args.by.text(),
-            "from": parse::time_text(from_ms),
-            "to": parse::time_text(to_ms),
-            "zone": args.zone,
-            "provisional": report.provisional,
-            "expired_before": (report.expired_before_ms > 0).then(|| parse::time_text(report.expired_before_ms)),
-            "groups": rows.into_iter().map(|row| row.value).collect::<Vec<_>>(),
-            "rest_groups": report.rest_groups,
-            "too_many_groups": report.too_many_groups,
-            "total": total.value,
-            "log_index": report.read.map(|read| read.log_index),
-        });
-        session.printer.record(&record)
+        table(session, &args, rows, total).await?;
+        return footer(&args, &report, compared);
     }
+    if session.printer.is_csv() {
+        return csv(session, &args, rows);
+    }
+    let mut record = json!({
+        "tenant": args.tenant,
+        "by": args.by.iter().map(Dim::text).collect::<Vec<_>>().join(","),
+        "from": parse::time_text(report.from_ms),
+        "to": parse::time_text(report.to_ms),
+        "zone": args.zone,
+        "provisional": report.provisional,
+        "expired_before": (report.expired_before_ms > 0).then(|| parse::time_text(report.expired_before_ms)),
+        "groups": rows.into_iter().map(|row| row.fields).collect::<Vec<_>>(),
+        "rest_groups": report.rest_groups,
+        "too_many_groups": report.too_many_groups,
+        "total": total.fields,
+        "log_index": report.read.map(|read| read.log_index),
+    });
+    if let Some((record, compared)) = record.as_object_mut().zip(compared) {
+        record.insert("previous_from".to_owned(), json!(parse::time_text(compared.from_ms)));
+        record.insert("previous_to".to_owned(), json!(parse::time_text(compared.to_ms)));
+    }
+    session.printer.record(&record)
+}
+
+fn request(session: &Session, args: &ReportArgs, zone: &TimeZone) -> anyhow::Result<pb::ReportCostsRequest> {
+    let now_ms = only1mcp_tls::host::HostClock.now_ms();
+    let period = range(&args.period, zone, now_ms).map_err(|problem| anyhow!(problem))?;
+    let compared = args.compare.as_deref().map(|text| match text {
+        "previous" => comparison::previous(period, zone, now_ms),
+        text => range(text, zone, now_ms),
+    });
+    let compared = compared.transpose().map_err(|problem| anyhow!("--compare: {problem}"))?;
+    for by in &args.by {
+        ensure!(args.by.iter().filter(|other| *other == by).count() == 1, "--by names {} twice", by.text());
+    }
+    let mut by = args.by.iter().map(Dim::wire);
+    let first = by.next().unwrap_or_default();
+    Ok(pb::ReportCostsRequest {
+        consistency: session.consistency(),
+        tenant: args.tenant.clone(),
+        from_ms: period.from_ms,
+        to_ms: period.to_ms,
+        by: first.by,
+        tag: first.tag,
+        then_by: by.collect(),
+        filter: args.scope.filter.clone(),
+        own: args.scope.mine,
+        compare_with: compared.map(|TimeRange { from_ms, to_ms }| pb::CostPeriod { from_ms, to_ms }),
+        zone: args.zone.clone(),
+        groups_max: args.groups,
+        limit: args.charged_to.clone(),
+    })
 }
 
 /// Warns if the period reaches back to records that have expired.
@@ -227,62 +172,84 @@ pub(super) fn warn_of_expired(expired_before_ms: u64) {
     }
 }
 
-fn row(name: String, group: &pb::CostGroup) -> anyhow::Result<Row> {
-    let cost = PicoUsd::parse(&group.cost).with_context(|| format!("{:?} is no amount", group.cost))?;
-    let units: serde_json::Map<String, Value> =
+/// `names` has the group's name in each dimension, or one name for a sum of groups.
+fn row(by: &[Dim], names: Vec<String>, group: &pb::CostGroup) -> anyhow::Result<Row> {
+    let cost = amount(&group.cost)?;
+    let units: Map<String, Value> =
         group.units.iter().map(|units| (units.meter.clone(), json!(units.units))).collect();
     let text = group.units.iter().map(|units| format!("{} {}", units.meter, count(units.units)));
-    let value = json!({
-        "name": name,
-        "key": group.key,
-        "records": group.records,
-        "cost_usd": group.cost,
-        "corrected_usd": group.corrected,
-        "units": units,
-        "units_text": text.collect::<Vec<_>>().join(", "),
-    });
-    Ok(Row { name, cost, value })
+    let mut fields = Map::new();
+    let mut set = |name: &str, value: Value| fields.insert(name.to_owned(), value);
+    set("name", json!(names.join(" / ")));
+    set("key", json!(group.key));
+    for (by, name) in by.iter().zip(names).filter(|_| by.len() > 1) {
+        set(&by.field(), json!(name));
+    }
+    set("records", json!(group.records));
+    set("cost_usd", json!(group.cost));
+    set("corrected_usd", json!(group.corrected));
+    set("units", json!(units));
+    set("units_text", json!(text.collect::<Vec<_>>().join(", ")));
+    let previous = (!group.previous_cost.is_empty()).then(|| amount(&group.previous_cost)).transpose()?;
+    if let Some(previous) = previous {
+        set("previous_usd", json!(group.previous_cost));
+        set("change_usd", json!(cost.checked_sub(previous).ok().map(|change| change.to_string())));
+        set("change_percent", json!(comparison::percent(previous, cost)));
+    }
+    Ok(Row { cost, previous, fields })
 }
 
-async fn table(
-    session: &Session,
-    args: &ReportArgs,
-    report: &pb::ReportCostsResponse,
-    rows: Vec<Row>,
-    total: Row,
-) -> anyhow::Result<()> {
+/// Returns the heading and the field of each dimension's column.
+fn name_columns(by: &[Dim]) -> Vec<(String, String)> {
+    let field = |one: &Dim| if by.len() > 1 { one.field() } else { "name".to_owned() };
+    by.iter().map(|one| (one.heading(), field(one))).collect()
+}
+
+async fn table(session: &Session, args: &ReportArgs, rows: Vec<Row>, total: Row) -> anyhow::Result<()> {
     let costs: Vec<PicoUsd> = rows.iter().map(|row| row.cost).collect();
-    let texts = column(&costs, total.cost, args.places);
+    let previous: Option<Vec<PicoUsd>> = rows.iter().map(|row| row.previous).collect();
+    let previous = previous.zip(total.previous).map(|(all, total)| column(&all, total, args.places));
+    let (texts, previous_texts) = (column(&costs, total.cost, args.places), previous.unwrap_or_default());
     let shares = shares(&costs);
     let drawn = std::io::stdout().is_terminal();
     let records = rows.into_iter().chain([total]).enumerate().map(|(place, row)| {
-        let Row { name, cost, mut value } = row;
+        let Row { cost, previous, mut fields } = row;
         let share = shares.as_ref().and_then(|shares| shares.get(place)).copied();
-        let text = texts.get(place).cloned().unwrap_or_else(|| cost.rounded(args.places));
-        if let Some(fields) = value.as_object_mut() {
-            fields.insert("name".to_owned(), json!(name));
-            fields.insert("cost".to_owned(), json!(grouped(&text)));
-            fields.insert("share".to_owned(), json!(share.map(|share| share_shown(share, drawn))));
+        let shown = |texts: &[String], exact: PicoUsd| {
+            grouped(&texts.get(place).cloned().unwrap_or_else(|| exact.rounded(args.places)))
+        };
+        fields.insert("cost".to_owned(), json!(shown(&texts, cost)));
+        fields.insert("share".to_owned(), json!(share.map(|share| share_shown(share, drawn))));
+        if let Some(previous) = previous {
+            fields.insert("previous".to_owned(), json!(shown(&previous_texts, previous)));
+            fields.insert("change".to_owned(), json!(comparison::change_text(previous, cost)));
         }
-        value
+        Value::Object(fields)
     });
     let records = records.collect();
-    let heading = args.by.heading();
-    let columns = [
-        (heading.as_str(), "name"),
-        ("COST USD", "cost"),
-        ("SHARE", "share"),
-        ("RECORDS", "records"),
-        ("UNITS", "units_text"),
-    ];
-    session.list_with_names(&args.tenant, &columns, records).await?;
+    let names = name_columns(&args.by);
+    let mut columns: Vec<_> =
+        names.iter().map(|(heading, field)| (heading.as_str(), field.as_str())).collect();
+    columns.push(("COST USD", "cost"));
+    if args.compare.is_some() {
+        columns.extend([("PREVIOUS USD", "previous"), ("CHANGE", "change")]);
+    }
+    columns.extend([("SHARE", "share"), ("RECORDS", "records"), ("UNITS", "units_text")]);
+    session.list_with_names(&args.tenant, &columns, records).await
+}
+
+fn footer(
+    args: &ReportArgs,
+    report: &pb::ReportCostsResponse,
+    compared: Option<pb::CostPeriod>,
+) -> anyhow::Result<()> {
+    let period =
+        |from_ms, to_ms| format!("from {} to {}", parse::time_text(from_ms), parse::time_text(to_ms));
     let until = if report.provisional { "; provisional: sums may change" } else { "" };
-    line(&format!(
-        "from {} to {} ({}){until}",
-        parse::time_text(report.from_ms),
-        parse::time_text(report.to_ms),
-        args.zone
-    ))?;
+    line(&format!("{} ({}){until}", period(report.from_ms, report.to_ms), args.zone))?;
+    if let Some(compared) = compared {
+        line(&format!("previous: {}", period(compared.from_ms, compared.to_ms)))?;
+    }
     if report.too_many_groups {
         line("there are more groups than a report keeps apart: a costly one may be among the others")?;
     }
@@ -294,40 +261,13 @@ fn share_shown(share: u16, drawn: bool) -> String {
 }
 
 /// Prints exact amounts, one line for each group. The total is left to the spreadsheet.
-fn csv(session: &Session, by: &Dim, rows: Vec<Row>) -> anyhow::Result<()> {
-    let heading = by.heading();
-    let columns = [
-        (heading.as_str(), "name"),
-        ("COST", "cost_usd"),
-        ("CORRECTED", "corrected_usd"),
-        ("RECORDS", "records"),
-        ("UNITS", "units_text"),
-    ];
-    session.printer.list(&columns, rows.into_iter().map(|row| row.value).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn dimensions_are_parsed_and_printed() {
-        for text in ["principal", "cost-center", "request-type", "tag:team"] {
-            assert_eq!(dimension(text).unwrap().text(), text);
-        }
-        assert_eq!(dimension("tag:team").unwrap().heading(), "TAG TEAM");
-        assert_eq!(dimension("cost-center").unwrap().heading(), "COST CENTER");
-        assert!(dimension("tag").is_err() && dimension("salary").unwrap_err().ends_with("tag:KEY"));
+fn csv(session: &Session, args: &ReportArgs, rows: Vec<Row>) -> anyhow::Result<()> {
+    let names = name_columns(&args.by);
+    let mut fields: Vec<_> = names.iter().map(|(_, field)| field.as_str()).collect();
+    fields.extend(["cost_usd", "corrected_usd", "records", "units_text"]);
+    if args.compare.is_some() {
+        fields.extend(["previous_usd", "change_usd", "change_percent"]);
     }
-
-    #[test]
-    fn days_and_months_are_named_in_their_zone() {
-        let berlin = zone("Europe/Berlin").unwrap();
-        let start = "1774738800000";
-        assert_eq!(GroupBy::Day.name(start, &berlin), "2026-03-29");
-        assert_eq!(GroupBy::Month.name(start, &berlin), "2026-03");
-        assert_eq!(GroupBy::Day.name(start, &zone("UTC").unwrap()), "2026-03-28");
-        assert_eq!(GroupBy::Tool.name("demo__echo", &berlin), "demo__echo");
-        assert_eq!(GroupBy::Day.name("soon", &berlin), "soon");
-    }
+    let columns: Vec<_> = fields.into_iter().map(|field| (field, field)).collect();
+    session.printer.list(&columns, rows.into_iter().map(|row| Value::Object(row.fields)).collect())
 }

@@ -12,8 +12,10 @@ const EXAMPLE: &str = "An alert is a record, which `ctl apply -f FILE` makes:
   alerts:
     - {id: refusals, filter: {kind: AccessDenied}, threshold: 20, window: 5m, sinks: [on-call]}
     - {id: waiting, watch: approval, sinks: [approvers]}
+    - {id: spikes, watch: spike, group_by: [team], increase_min: 25, sinks: [finance]}
 
-It can watch: events, first_use, budget, sink_lag, node_lost, certificate, approval, break_glass, capacity";
+It can watch: events, first_use, budget, sink_lag, node_lost, certificate, approval, break_glass, capacity,
+spike, average_spike";
 
 #[derive(Subcommand, Debug)]
 #[command(after_help = EXAMPLE)]

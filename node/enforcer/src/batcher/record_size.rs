@@ -27,6 +27,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + (a.holds.len() + a.counts.len()) * ACCOUNT_BYTES
                     + a.quote.as_deref().map_or(0, quote_bytes)
                     + tags_bytes(&a.tags)
+                    + a.owner.as_ref().map_or(0, |owner| owner.cost_center.len() + owner.team.len() + 16)
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
                         * (limits::NAME_BYTES_MAX + 8)
             }

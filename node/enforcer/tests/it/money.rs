@@ -8,13 +8,14 @@ use only1mcp_domain::State;
 use only1mcp_domain::activity::{CallOutcome, Record};
 use only1mcp_domain::cost::Cost;
 use only1mcp_domain::decide::Reason;
-use only1mcp_domain::ids::{Digest, MeteringId, NodeId, PriceId, TenantId};
+use only1mcp_domain::ids::{Digest, MeteringId, NodeId, PriceId, RecordId, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{Constraints, Glob, Measure};
+use only1mcp_domain::model::{Attribution, Constraints, Glob, Measure};
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{
     Amounts, Currency, Meter, Metering, PriceEntry, PriceLine, PriceSubject, UsageSource,
 };
+use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Admitted;
 
@@ -313,6 +314,58 @@ async fn call_left_open_by_a_crash_costs_its_hold() {
     assert_eq!((cost.model.as_str(), cost.cost_center.as_str()), ("m1", "cc1"));
     drop(records);
     drop(Arc::new(admitted));
+}
+
+/// Moves Ann to a cost center and to the team of the same name.
+fn move_to(state: &mut State, name: &str) {
+    state.cluster.as_mut().unwrap().settings.value.feature_level = limits::FEATURE_LEVEL_ANALYTICS;
+    let id = RecordId::new("principal/ann").unwrap();
+    let value = Attribution {
+        tenant: acme(),
+        id: id.clone(),
+        cost_center: name.to_owned(),
+        team: name.to_owned(),
+        cost_center_attribute: String::new(),
+        team_attribute: String::new(),
+    };
+    state.plain.attributions.insert((acme(), id), Versioned { revision: 1, value });
+}
+
+#[tokio::test]
+async fn call_keeps_the_owner_of_its_admission_even_through_a_crash() {
+    let mut world = world().await;
+    let mut open = Vec::new();
+    for name in ["first", "second"] {
+        world.cluster.change(|state| move_to(state, name));
+        let admitted = world.admit().await.unwrap();
+        admitted.sealed().await.unwrap();
+        open.push(admitted);
+    }
+    world.cluster.change(|state| move_to(state, "third"));
+    end(&open[0], CallOutcome::Success, &output(1)).await;
+    world.wait_until("the first call is charged", |_| costs(&world).len() == 1).await;
+    world.cut_off();
+    world.crash().await;
+    world.wait_until("the second call is charged", |_| costs(&world).len() == 2).await;
+    let owners: Vec<_> =
+        costs(&world).iter().map(|cost| format!("{} {}", cost.cost_center, cost.team)).collect();
+    assert_eq!(owners, ["first first", "second second"]);
+}
+
+/// An older node would drop the field when it stores an open call, and its state would diverge.
+#[tokio::test]
+async fn admission_names_no_owner_below_its_feature_level() {
+    let world = world().await;
+    world.cluster.change(|state| {
+        state.cluster.as_mut().unwrap().settings.value.feature_level = limits::FEATURE_LEVEL_ANALYTICS - 1;
+    });
+    world.admit().await.unwrap().sealed().await.unwrap();
+    let records = world.cluster.records.lock().unwrap();
+    let owners = records.iter().filter_map(|record| match record {
+        Record::Admission(admission) => Some(admission.owner.clone()),
+        _ => None,
+    });
+    assert_eq!(owners.collect::<Vec<_>>(), [None]);
 }
 
 /// By that clock the month of the call's cost had not begun in log time. Once the log refused the record, and the node

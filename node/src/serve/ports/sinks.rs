@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use only1mcp_admin::ports::{AuditReadError, ClusterPort, PersonalPort, ProofPort};
+use only1mcp_admin::ports::{AuditReadError, ClusterPort, PersonalPort, ProofPort, TotalsKey, TotalsPort};
 use only1mcp_capacity::Report;
 use only1mcp_domain::audit::merkle::Frontier;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
@@ -33,6 +33,7 @@ pub struct SinksNode {
     pub cluster: Arc<dyn ClusterPort>,
     pub proofs: Arc<dyn ProofPort>,
     pub personal: Arc<dyn PersonalPort>,
+    pub totals: Arc<dyn TotalsPort>,
     pub authorities: Vec<CertificateDer<'static>>,
     /// The node's AWS credentials, and until when they are reused.
     pub aws: tokio::sync::Mutex<Option<(Instant, Credentials)>>,
@@ -101,6 +102,18 @@ impl NodePort for SinksNode {
             self.cluster.cost_scan(tenant, from, to, 500).await.map_err(|failure| match failure {
                 AuditReadError::Fetching { detail, .. } | AuditReadError::Unreadable(detail) => detail,
             })
+        })
+    }
+
+    fn load_totals(&self, key: TotalsKey) -> BoxFuture<'_, Option<Vec<u8>>> {
+        Box::pin(async move { self.totals.read(key).await.ok().flatten() })
+    }
+
+    fn save_totals(&self, key: TotalsKey, payload: Vec<u8>) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            if let Err(error) = self.totals.write(key, payload).await {
+                tracing::debug!(error, "cost totals were not saved");
+            }
         })
     }
 

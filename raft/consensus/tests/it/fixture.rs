@@ -312,6 +312,7 @@ fn admission(caller: Caller) -> Record {
         quote: None,
         counts: Vec::new(),
         tags: Default::default(),
+        owner: None,
         rules: Default::default(),
     }))
 }

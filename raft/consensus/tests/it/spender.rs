@@ -46,6 +46,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         principal: PrincipalId::new("ann").unwrap(),
         project: None,
         cost_center: String::new(),
+        team: String::new(),
         kind: ItemKind::Tool,
         item: "files__read".to_owned(),
         upstream: UpstreamId::new("files").unwrap(),

@@ -153,6 +153,8 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
             list_of("conditional", admission.rules.conditional.len(), limits::RULES_OF_CALL_MAX)?;
             list_of("observed", admission.rules.observed.len(), limits::RULES_OF_CALL_MAX)?;
             list_of("tags", admission.tags.len(), limits::COST_TAGS_MAX)?;
+            let owner = admission.owner.iter().flat_map(|owner| [&owner.cost_center, &owner.team]);
+            ensure(owner.map(String::len).all(|len| len <= limits::LABEL_BYTES_MAX), "owner", "is too long")?;
             list_of("holds", admission.holds.len(), limits::CALL_ACCOUNTS_MAX)
         }
         Record::Refusal(refusal) => {

@@ -29,6 +29,8 @@ pub struct Cost {
     pub principal: PrincipalId,
     pub project: Option<ProjectId>,
     pub cost_center: String,
+    /// Empty below feature level 20.
+    pub team: String,
     pub kind: ItemKind,
     /// Exposed name.
     pub item: String,
@@ -58,7 +60,7 @@ pub struct CostSource<'a> {
     pub admission: &'a Admission,
     pub quote: &'a Quote,
     pub metering: Option<&'a Metering>,
-    /// The cost center of the calling tenant.
+    /// The cost center of a call whose admission names no owner.
     pub cost_center: &'a str,
     pub model_answered: &'a str,
     pub month: TimestampMs,
@@ -91,11 +93,13 @@ impl Cost {
             discounts.volume.as_ref().map(|taken| (taken.id.clone(), taken.version)),
             discounts.commitment.as_ref().map(|taken| (taken.id.clone(), taken.version)),
         ];
+        let owner = admission.owner.as_deref();
         Ok(Self {
             caller_tenant: admission.caller.tenant.clone(),
             principal: admission.caller.principal.clone(),
             project: admission.caller.project.clone(),
-            cost_center: cost_center.to_owned(),
+            cost_center: owner.map_or(cost_center, |owner| &owner.cost_center).to_owned(),
+            team: owner.map(|owner| owner.team.clone()).unwrap_or_default(),
             kind: admission.kind,
             item: admission.item.clone(),
             upstream: admission.upstream.clone(),
@@ -139,6 +143,7 @@ impl Cost {
         let texts = [&self.provider, &self.model, &self.model_answered];
         let fits = texts.iter().all(|text| text.len() <= NAME_BYTES_MAX)
             && self.cost_center.len() <= LABEL_BYTES_MAX
+            && self.team.len() <= LABEL_BYTES_MAX
             && self.discounts.len() <= 3
             && self.tags.len() <= COST_TAGS_MAX;
         if !ascending {

@@ -2,13 +2,15 @@
 //! each correction. Nothing else changes what is posted on an account of money or tokens, so the records add up to the
 //! ledger.
 //!
-//! `attributed.rs` is the cost of a call as its node computed it, `record.rs` the record that `apply` writes, and
-//! `month.rs` the usage of each tenant in a month, which price tiers need.
+//! `attributed.rs` is the cost of a call as its node computed it, `owner.rs` who pays for it, `record.rs` the record
+//! that `apply` writes, and `month.rs` the usage of each tenant in a month, which price tiers need.
 
 mod attributed;
 mod month;
+mod owner;
 mod record;
 
 pub use attributed::{Cost, CostSource, PricedLine};
 pub use month::MonthUsage;
+pub use owner::{CostOwner, Spender};
 pub use record::{CostCharge, CostKind, CostPosition, CostRecord};

@@ -16,6 +16,8 @@ named! {
         Approval = "approval",
         BreakGlass = "break_glass",
         Capacity = "capacity",
+        Spike = "spike",
+        AverageSpike = "average_spike",
     }
 }
 
@@ -23,6 +25,11 @@ impl AlertSource {
     /// The fields that approvals have instead of event fields.
     pub const APPROVAL_FIELDS: [&str; 10] =
         ["tenant", "approval", "actor", "wanted", "item", "rule", "reason", "terms", "until", "link"];
+    /// The dimensions of costs by which spike alerts group and filter.
+    pub const SPIKE_DIMENSIONS: [&str; 8] =
+        ["principal", "project", "cost_center", "team", "tool", "upstream", "model", "provider"];
+    /// The fields that the templates of spike alerts have, in addition to the dimensions that they group by.
+    pub const SPIKE_FIELDS: [&str; 6] = ["tenant", "actor", "item", "reason", "spent", "usual"];
 
     /// The feature level from which alerts can watch it.
     pub fn since_level(self) -> u32 {
@@ -35,12 +42,18 @@ impl AlertSource {
             | Self::Certificate => 0,
             Self::Approval | Self::BreakGlass => limits::FEATURE_LEVEL_POLICY,
             Self::Capacity => limits::FEATURE_LEVEL_GROWTH,
+            Self::Spike | Self::AverageSpike => limits::FEATURE_LEVEL_ANALYTICS,
         }
     }
 
     /// Whether each of its alert instances is one approval.
     pub fn is_of_approvals(self) -> bool {
         matches!(self, Self::Approval | Self::BreakGlass)
+    }
+
+    /// Whether it compares today's costs with those of earlier days.
+    pub fn is_of_spikes(self) -> bool {
+        matches!(self, Self::Spike | Self::AverageSpike)
     }
 
     pub fn reads_events(self) -> bool {
@@ -52,8 +65,8 @@ impl AlertSource {
 pub struct Alert {
     pub tenant: TenantId,
     pub id: RecordId,
-    /// `events`, `first_use`, `budget`, `sink_lag`, `node_lost`, `certificate`, `approval`, `break_glass` or `capacity`.
-    /// Empty: `events`.
+    /// `events`, `first_use`, `budget`, `sink_lag`, `node_lost`, `certificate`, `approval`, `break_glass`, `capacity`,
+    /// `spike` or `average_spike`. Empty: `events`.
     pub watch: String,
     pub enabled: bool,
     /// The sinks to notify.
@@ -64,7 +77,7 @@ pub struct Alert {
     pub filter: BTreeMap<String, String>,
     /// The fields that distinguish alert instances.
     pub group_by: Vec<String>,
-    /// A number of events, the percent of a budget or limit, or a certificate's days; 0: the default.
+    /// A number of events, the percent of a budget, a limit or a usual day, or a certificate's days; 0: the default.
     pub threshold: u32,
     pub window_ms: u64,
     /// Empty: `warning`.
@@ -79,6 +92,8 @@ pub struct Alert {
     pub created_at_ms: u64,
     /// Notifications are deferred during these windows.
     pub quiet_hours: Vec<TimeWindow>,
+    /// For spikes: how far costs must be above the usual amount, in decimal USD; empty: the default. Feature level 20.
+    pub increase_min: String,
 }
 
 /// Replaces each `{name}` for which there is a value.
@@ -115,6 +130,7 @@ impl Alert {
             notices_max: 0,
             created_at_ms: 0,
             quiet_hours: Vec::new(),
+            increase_min: String::new(),
         }
     }
 

@@ -6,6 +6,7 @@ pub(crate) mod alert;
 mod alert_instance;
 mod api_key;
 mod approval;
+mod attribution;
 mod budget;
 mod call_conditions;
 mod catalogue;
@@ -56,6 +57,7 @@ pub use api_key::{ApiKey, JoinToken, RunAs, TokenRule};
 pub use approval::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Approvers, StandingApproval,
 };
+pub use attribution::{Attribution, AttributionTarget};
 pub use budget::{Budget, BudgetScope, Dimension, Measure, PeriodKind};
 pub use call_conditions::{
     ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,

@@ -104,6 +104,8 @@ pub enum Permission {
     RoleAssign,
     /// Acts as a user for a while. Feature level 11.
     UserImpersonate,
+    /// Reports and exports the costs of the holder's own calls. Feature level 20.
+    CostViewOwn,
 }
 
 impl Permission {
@@ -130,6 +132,7 @@ impl Permission {
             Self::UserModify => "UserModify",
             Self::RoleAssign => "RoleAssign",
             Self::UserImpersonate => "UserImpersonate",
+            Self::CostViewOwn => "CostViewOwn",
         }
     }
 
@@ -153,7 +156,7 @@ impl Permission {
     }
 
     /// Every permission that carries no pattern.
-    pub const PLAIN: [Self; 18] = [
+    pub const PLAIN: [Self; 19] = [
         Self::GlobalAdmin,
         Self::GlobalRead,
         Self::ServerCreate,
@@ -172,6 +175,7 @@ impl Permission {
         Self::UserModify,
         Self::RoleAssign,
         Self::UserImpersonate,
+        Self::CostViewOwn,
     ];
 }
 

@@ -6,9 +6,9 @@ use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule, Grant,
-    Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink,
-    Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
+    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, Credential,
+    DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser,
+    Sender, Sink, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
 };
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
@@ -44,6 +44,8 @@ macro_rules! for_all_kinds {
                 Alert(Alert) in alerts;
                 /// Pending and decided approval requests.
                 Approval(Approval) in approvals;
+                /// The cost centers and teams of principals, projects and keys.
+                Attribution(Attribution) in attributions;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
                 /// A user's password and second factors.

@@ -307,6 +307,7 @@ pub fn admission(revision: Revision) -> Admission {
         quote: None,
         counts: Vec::new(),
         tags: Default::default(),
+        owner: None,
         rules: Default::default(),
     }
 }

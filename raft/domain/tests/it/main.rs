@@ -22,6 +22,7 @@ mod apply_random;
 mod apply_records;
 mod apply_world;
 mod approvals;
+mod attribution;
 mod budget_levels;
 mod catalogue;
 mod chain;

@@ -244,6 +244,7 @@ fn cost(output: u64, pico_usd: i128) -> Cost {
         principal: principal_id("dev"),
         project: None,
         cost_center: String::new(),
+        team: String::new(),
         kind: ItemKind::Tool,
         item: "files__read".to_owned(),
         upstream: upstream_id("files"),

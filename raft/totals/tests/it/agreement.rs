@@ -10,7 +10,8 @@ use only1mcp_domain::ledger::Period;
 use only1mcp_domain::model::{Measure, PeriodKind};
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_totals::{
-    Attribute, Bounds, DAY_MS, Dimension, HOUR_MS, Lane, Listing, Query, Sums, is_obsolete,
+    Attribute, Bounds, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Listing, Query, Sums,
+    is_obsolete,
 };
 use proptest::prelude::*;
 
@@ -108,12 +109,13 @@ fn naive_key(kept: &[&CostRecord], record: &CostRecord, by: Dimension<'_>) -> St
             Attribute::Model => format!("{}/{}", cost.provider, cost.model),
             Attribute::Provider => cost.provider.clone(),
             Attribute::CostCenter => cost.cost_center.clone(),
+            Attribute::Team => cost.team.clone(),
             Attribute::RequestType => if cost.kind == ItemKind::Tool { "tool" } else { "prompt" }.to_owned(),
         },
     }
 }
 
-fn naive_report(world: &World, query: &Query<'_>) -> (Listing, u64) {
+fn naive_report(world: &World, query: &Breakdown<'_>) -> (Listing, u64) {
     let visible = world.state.retention.costs_expired_before..=world.state.log_time;
     let kept: Vec<_> = world.records.iter().filter(|record| visible.contains(&record.log_time)).collect();
     let (mut groups, mut rest, mut total) = (BTreeMap::<String, Sums>::new(), None, Sums::default());
@@ -127,7 +129,10 @@ fn naive_report(world: &World, query: &Query<'_>) -> (Listing, u64) {
             Some(_) => posted.map(|charge| charge.amount).reduce(|a, b| a + b),
         };
         let Some(amount) = amount else { continue };
-        let key = naive_key(&kept, record, query.by);
+        if query.filter.iter().any(|one| naive_key(&kept, record, one.dimension) != one.value) {
+            continue;
+        }
+        let key = query.by.iter().map(|by| naive_key(&kept, record, *by)).collect::<Vec<_>>().join("\0");
         let has_room = groups.keys().filter(|key| !key.is_empty()).count() < world.bounds.groups_max;
         let group = match key.is_empty() || has_room || groups.contains_key(&key) {
             true => groups.entry(key).or_default(),
@@ -167,6 +172,7 @@ proptest! {
     fn report_from_totals_equals_report_from_records(
         records in records(),
         bounds in bounds(),
+        combination in prop::collection::vec(any::<prop::sample::Index>(), 0..5),
         steps in prop::collection::vec((0..5 * DAY_MS, time(), time(), 0..ZONES.len(), 0..LIMITS.len(), 0..6), 1..5),
     ) {
         let mut world = World { bounds, ..World::new(records, APRIL - DAY_MS) };
@@ -185,10 +191,32 @@ proptest! {
                 3 => Period { start: from, end: to } = Iana.period(ZONES[zone], PeriodKind::Month, from).unwrap(),
                 _ => {}
             }
-            for by in dimensions(ZONES[zone]) {
-                let query = Query { from, to, by, limit: LIMITS[limit].map(|limit| limit.parse().unwrap()) };
-                prop_assert_eq!(world.report(&query).unwrap(), naive_report(&world, &query));
+            let (all, limit) = (dimensions(ZONES[zone]), LIMITS[limit].map(|limit| limit.parse().unwrap()));
+            let whole = Breakdown { from, to, by: &[], filter: &[], limit };
+            for by in &all {
+                let query = Query { from, to, by: *by, limit: whole.limit.clone() };
+                let expected = naive_report(&world, &Breakdown { by: &[*by], ..whole.clone() });
+                prop_assert_eq!(world.report(&query).unwrap(), expected);
+            }
+            let by: Vec<_> = combination.iter().map(|index| *index.get(&all)).collect();
+            let team = Condition { dimension: Dimension::Attribute(Attribute::Team), value: "ads" };
+            let untagged = Condition { dimension: Dimension::Tag("team"), value: "" };
+            for filter in [&[][..], &[team], &[untagged, team]] {
+                let query = Breakdown { by: &by, filter, ..whole.clone() };
+                prop_assert_eq!(world.breakdown(&query), naive_report(&world, &query));
             }
         }
     }
+}
+
+#[test]
+fn days_of_another_zone_are_combined_without_searching_empty_years() {
+    let records = (0..96).map(|hour| call(APRIL + hour * HOUR_MS, hour + 1, hour * 7_919)).collect();
+    let world = World::new(records, APRIL + 30 * DAY_MS);
+    let day = Dimension::Period { zones: &Iana, zone: "Asia/Kathmandu", kind: PeriodKind::Day };
+    let by = [day, Dimension::Attribute(Attribute::Team)];
+    let query =
+        Breakdown { from: TimestampMs(0), to: TimestampMs(u64::MAX), by: &by, filter: &[], limit: None };
+    assert_eq!(world.breakdown(&query), naive_report(&world, &query));
+    assert!(world.stored.lock().unwrap().len() < 40);
 }

@@ -3,7 +3,9 @@
 use only1mcp_domain::cost::{CostKind, CostPosition, CostRecord};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{Attribute, DAY_MS, Dimension, HOUR_MS, Lane, Query, is_obsolete};
+use only1mcp_totals::{
+    Attribute, Breakdown, Condition, DAY_MS, Dimension, HOUR_MS, Lane, Query, is_obsolete,
+};
 
 use crate::world::{APRIL, Failure, World, call};
 
@@ -42,6 +44,20 @@ fn usual_periods_read_less_than_an_hour_of_records_at_each_edge() {
         let posted = world.records.iter().filter(|record| (from..to).contains(&record.log_time.0));
         assert_eq!((records, world.take_reads()), (posted.count() as u64, reads), "{period}");
     }
+}
+
+#[test]
+fn report_by_several_dimensions_reads_no_records_of_recent_days() {
+    let world = busy(APRIL - DAY_MS, APRIL + 32 * DAY_MS, HOUR_MS);
+    world.build_ahead(Lane::Recent).unwrap();
+    world.take_reads();
+    let by = [Attribute::CostCenter, Attribute::Team, Attribute::Model].map(Dimension::Attribute);
+    let filter = [Condition { dimension: Dimension::Attribute(Attribute::Principal), value: "ann" }];
+    // April in Berlin.
+    let [from, to] = [APRIL, APRIL + 30 * DAY_MS].map(|at| TimestampMs(at - 2 * HOUR_MS));
+    let (listing, records) = world.breakdown(&Breakdown { from, to, by: &by, filter: &filter, limit: None });
+    assert!(listing.groups.len() > 5 && listing.total.records < records);
+    assert_eq!((records, world.take_reads()), (30 * 24, 0));
 }
 
 #[test]
@@ -160,11 +176,11 @@ fn expired_days_and_old_hours_are_obsolete() {
     let kept = |world: &World| {
         world.stored.lock().unwrap().keys().filter(|key| !is_obsolete(key, &world.state)).count()
     };
-    assert_eq!(kept(&world), 3 * 25 + 1);
+    assert_eq!(kept(&world), 2 * 3 * 25 + 1, "two layers and the cursor");
     world.set_time(APRIL + 20 * DAY_MS);
-    assert_eq!(kept(&world), 3 + 24 + 1, "the first day of a month keeps its hours");
+    assert_eq!(kept(&world), 2 * (3 + 24) + 1, "the first day of a month keeps its hours");
     world.state.retention.costs_expired_before = TimestampMs(APRIL + DAY_MS);
-    assert_eq!(kept(&world), 2 + 1);
+    assert_eq!(kept(&world), 2 * 2 + 1);
 }
 
 #[test]

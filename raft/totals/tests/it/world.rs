@@ -15,7 +15,9 @@ use only1mcp_domain::money::PicoUsd;
 use only1mcp_domain::price::Meter;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{Bounds, CostHistory, DAY_MS, Lane, Listing, Query, Source, TotalsError, TotalsKey};
+use only1mcp_totals::{
+    Bounds, Breakdown, CostHistory, DAY_MS, Lane, Listing, Query, Source, TotalsError, TotalsKey,
+};
 
 /// 2027-04-01T00:00:00Z. Europe changes its clocks four days before, and Lord Howe Island three days after.
 pub const APRIL: u64 = 20_909 * DAY_MS;
@@ -110,6 +112,13 @@ impl World {
         self.report_for(&acme(), query)
     }
 
+    pub fn breakdown(&self, query: &Breakdown<'_>) -> (Listing, u64) {
+        let tenant = acme();
+        let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
+        let report = history.breakdown(query).now_or_never().unwrap().unwrap();
+        (report.groups.list(usize::MAX, true).unwrap(), report.records)
+    }
+
     pub fn build_ahead(&self, lane: Lane) -> Result<(), Failure> {
         let tenant = acme();
         let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
@@ -159,6 +168,7 @@ pub fn call(at: u64, index: u64, mut seed: u64) -> CostRecord {
         principal: PrincipalId::new(["ann", "bob", "eve"][pick(3)]).unwrap(),
         project: [None, Some("apollo")][pick(2)].map(|id| ProjectId::new(id).unwrap()),
         cost_center: ["", "4711"][pick(2)].into(),
+        team: ["", "search", "ads"][pick(3)].into(),
         kind: [ItemKind::Tool, ItemKind::Prompt][pick(2)],
         item: format!("item-{}", pick(5)),
         upstream: UpstreamId::new(["files", "web"][pick(2)]).unwrap(),

@@ -113,9 +113,13 @@ sinks:
   - {id: siem, type: splunk, url: 'https://splunk.example.com', acknowledge: false, filter: {kind: AccessDenied}}
 alerts:
   - {id: refusals, sinks: [siem], threshold: 5, window: 5m, quiet_hours: ['UTC Mon-Fri 22:00-06:00'], title: '{actor}'}
+  - {id: spikes, watch: spike, group_by: [team], increase_min: 2.50}
 projects:
   - { id: alpha, environment: staging }
 masks:
   - { id: customers, tools: crm__*, except_roles: [admin], remove: [/rows/*/ssn], rows_max: 100 }
 access_offers:
   - { id: look, roles: [viewer], approvers: { roles: [admin] }, for_max: 4h }
+attributions:
+  - { id: project/alpha, cost_center: '4711', team: search }
+  - { id: tenant, team_attribute: department }

@@ -16,6 +16,7 @@ use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
 use crate::model::{Alert, AlertSource, Permission, TimeWindow, fill_template};
+use crate::money::PicoUsd;
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -32,7 +33,35 @@ const MEASUREMENT_FIELDS: [&str; 4] = ["tenant", "item", "actor", "reason"];
 const PLACEHOLDERS: [&str; 5] = ["alert", "count", "index", "subject", "time"];
 
 impl Alert {
+    /// Checks what only spike alerts have. They name dimensions of costs instead of event fields.
+    fn check_spike(&self) -> Check {
+        let dimensions = AlertSource::SPIKE_DIMENSIONS;
+        let unknown = format!("names an unknown dimension; there are {}", dimensions.join(", "));
+        ensure(self.group_by.iter().all(|name| dimensions.contains(&name.as_str())), "group_by", &unknown)?;
+        distinct("group_by", &self.group_by)?;
+        let is_grouped = |name: &String| self.group_by.contains(name);
+        ensure(self.filter.keys().all(is_grouped), "filter", "can only name dimensions of group_by")?;
+        FieldFilter::parse(&self.filter, &dimensions).map_err(|why| invalid("filter", why))?;
+        let mut known: Vec<&str> = self.group_by.iter().map(String::as_str).collect();
+        known.extend(AlertSource::SPIKE_FIELDS.into_iter().chain(PLACEHOLDERS));
+        for (field, template) in [("title", &self.title), ("text", &self.text)] {
+            let rest = fill_template(template, |name| known.contains(&name).then(String::new));
+            let unknown = format!("names an unknown field; there are {}", known.join(", "));
+            ensure(!rest.contains('{'), field, &unknown)?;
+        }
+        let is_increase = self.threshold == 0 || self.threshold > 100;
+        ensure(is_increase, "threshold", "is a percentage of a usual day, and must be above 100")?;
+        text("increase_min", &self.increase_min, limits::NAME_BYTES_MAX)?;
+        let is_amount = self.increase_min.is_empty()
+            || PicoUsd::parse(&self.increase_min).is_ok_and(|amount| amount >= PicoUsd::ZERO);
+        ensure(is_amount, "increase_min", "must be an amount in USD, such as 25 or 0.50")
+    }
+
     fn check_fields_named(&self) -> Check {
+        if self.watch().is_of_spikes() {
+            return self.check_spike();
+        }
+        ensure(self.increase_min.is_empty(), "increase_min", "is only for spike and average_spike")?;
         let of_events = self.watch().reads_events();
         let own: &[&str] =
             if self.watch().is_of_approvals() { &AlertSource::APPROVAL_FIELDS } else { &MEASUREMENT_FIELDS };
@@ -59,6 +88,7 @@ impl Alert {
             AlertSource::FirstUse => (0, 365),
             AlertSource::Budget | AlertSource::Certificate => (THRESHOLD_MAX, 0),
             AlertSource::Capacity => (100, 0),
+            AlertSource::Spike | AlertSource::AverageSpike => (THRESHOLD_MAX, 0),
             AlertSource::SinkLag | AlertSource::NodeLost => (0, 1),
             AlertSource::Approval | AlertSource::BreakGlass => (0, 0),
         };
@@ -91,6 +121,10 @@ impl Kind for Alert {
         &self.tenant
     }
 
+    fn since_level(&self) -> u32 {
+        if self.increase_min.is_empty() { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_ANALYTICS }
+    }
+
     fn size_bytes(&self) -> usize {
         sum([
             texts([
@@ -104,6 +138,7 @@ impl Kind for Alert {
             texts(self.sinks.iter().chain(&self.tenants).chain(&self.group_by)),
             texts(self.filter.iter().flat_map(|(field, pattern)| [field, pattern])),
             texts(self.quiet_hours.iter().map(|window| &window.zone)),
+            texts(Some(&self.increase_min).filter(|amount| !amount.is_empty())),
         ])
     }
 
@@ -130,6 +165,7 @@ impl Kind for Alert {
             .number("repeat_ms", self.repeat_ms)
             .number("notices_max", self.notices_max)
             .texts("quiet_hours", self.quiet_hours.iter().map(quiet))
+            .optional("increase_min", Some(&self.increase_min).filter(|amount| !amount.is_empty()))
             .bounded()
     }
 
@@ -161,6 +197,8 @@ impl Kind for Alert {
             self.check_fields_named()?;
             FieldFilter::parse(&self.filter, &AlertSource::APPROVAL_FIELDS)
                 .map_err(|why| invalid("filter", why))?;
+        } else if self.watch().is_of_spikes() {
+            sink::selection(&self.tenant, &self.tenants, &BTreeMap::new())?;
         } else {
             sink::selection(&self.tenant, &self.tenants, &self.filter)?;
         }

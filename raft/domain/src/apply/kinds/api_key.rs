@@ -6,6 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::cluster::administrator_grant;
 use crate::apply::holdings::{Holdings, is_past};
 use crate::apply::json::Object;
+use crate::apply::kinds::attribution;
 use crate::apply::kinds::principal::find;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
 use crate::apply::people::run_as;
@@ -15,7 +16,7 @@ use crate::audit::{EventKind, Severity};
 use crate::ids::{ApiKeyId, PrincipalId, TenantId};
 use crate::limits;
 use crate::lookup::Lifetime;
-use crate::model::{ApiKey, Permission, Principal};
+use crate::model::{ApiKey, AttributionTarget, Permission, Principal};
 use crate::outcome::Rejection;
 use crate::state::State;
 use crate::time::TimestampMs;
@@ -143,6 +144,10 @@ impl Kind for ApiKey {
         end.map(Lifetime::Until)
     }
 
+    fn after_sweep(&self, change: &mut Change<'_>) {
+        attribution::forget(change, &self.tenant, AttributionTarget::Key(self.id.as_str()));
+    }
+
     fn index(lookup: &mut crate::lookup::Lookup, old: Option<&Self>, new: Option<&Self>) {
         let place = |key: &Self| (key.tenant.clone(), key.principal.clone(), key.id.clone());
         let by_issuer = |key: &Self| {
@@ -204,6 +209,7 @@ pub(in crate::apply) fn rotate(
     let level = change.state.feature_level();
     let report = Report::changed(Some(ending.describe(level)), Some(new.describe(level)));
     check_capacity(change, &new, Some(&old.id))?;
+    attribution::inherit(change, &old, &new.id);
     change.put(new);
     change.put(ending);
     change.policy_changed(Some(&old.tenant));
@@ -293,7 +299,10 @@ pub(in crate::apply) fn check_capacity(
     at_most(live + 1, limits::KEYS_PER_PRINCIPAL_MAX, "api keys of one principal")?;
     dead.sort_unstable();
     let surplus = dead.len().saturating_sub(limits::KEYS_PER_PRINCIPAL_MAX);
-    dead.iter().take(surplus).for_each(|(_, id)| change.remove::<ApiKey>(id));
+    for (_, id) in dead.iter().take(surplus) {
+        change.remove::<ApiKey>(id);
+        attribution::forget(change, &key.tenant, AttributionTarget::Key(id.as_str()));
+    }
     Ok(())
 }
 

@@ -6,6 +6,7 @@ mod alert;
 pub(in crate::apply) mod alert_instance;
 pub(in crate::apply) mod api_key;
 mod approval;
+mod attribution;
 mod budget;
 mod caller_headers;
 mod catalogue;
@@ -50,9 +51,10 @@ use crate::ids::{
     TenantId, UpstreamId, WebhookId,
 };
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule,
-    Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender,
-    Sink, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
+    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
+    Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
+    ScimGroup, ScimUser, Sender, Sink, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin,
+    VirtualServer, Webhook, for_all_kinds,
 };
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};

@@ -5,8 +5,8 @@ use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::describe::texts_by_name;
 use crate::apply::json::Object;
-use crate::apply::kinds::api_key;
 use crate::apply::kinds::tenant::not_found;
+use crate::apply::kinds::{api_key, attribution};
 use crate::apply::records::{CountBound, Kind, WriteMode, check_capacity, sum, texts};
 use crate::apply::subject;
 use crate::apply::validate::{Check, distinct, ensure, filled, list, text};
@@ -16,8 +16,8 @@ use crate::ids::{ApiKeyId, GrantId, PrincipalId, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::Lookup;
 use crate::model::{
-    ApiKey, Credential, Grant, Link, Permission, Principal, PrincipalKind, Quota, ResourceQuotas, ScimUser,
-    SlotPart,
+    ApiKey, AttributionTarget, Credential, Grant, Link, Permission, Principal, PrincipalKind, Quota,
+    ResourceQuotas, ScimUser, SlotPart,
 };
 use crate::outcome::Rejection;
 use crate::state::{State, Versioned};
@@ -176,6 +176,8 @@ fn delete_grants_and_keys(
     let keys: Vec<ApiKeyId> = change.state.lookup.keys_of(tenant, id).cloned().collect();
     grants.iter().for_each(|grant| change.remove::<Grant>(&(tenant.clone(), grant.clone())));
     keys.iter().for_each(|key| change.remove::<ApiKey>(key));
+    keys.iter().for_each(|key| attribution::forget(change, tenant, AttributionTarget::Key(key.as_str())));
+    attribution::forget(change, tenant, AttributionTarget::Principal(id.as_str()));
     let links: Vec<RecordId> = change.state.lookup.links_of(tenant, id).cloned().collect();
     links.into_iter().for_each(|link| change.remove::<Link>(&(tenant.clone(), link)));
     let own = (tenant.clone(), RecordId::from(id));

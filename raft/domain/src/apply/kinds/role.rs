@@ -69,6 +69,9 @@ impl Kind for Role {
     }
 
     fn since_level(&self) -> u32 {
+        if self.permissions.contains(&Permission::CostViewOwn) {
+            return limits::FEATURE_LEVEL_ANALYTICS;
+        }
         if self.constraints.calls.is_some() {
             return limits::FEATURE_LEVEL_POLICY;
         }

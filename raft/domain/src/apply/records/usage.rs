@@ -106,6 +106,7 @@ mod tests {
         assert_bound::<ExchangeRate>(1_000, 20_000);
         assert_bound::<AlertInstance>(72_064, 4_032_064);
         assert_bound::<Note>(1_000, 1_000);
+        assert_bound::<Attribution>(1_000_000, 1_000_000);
     }
 
     #[test]

@@ -1,0 +1,136 @@
+//! `ctl cost attribution`: the cost centers and teams of principals, projects and keys.
+
+use clap::{ArgGroup, Args, Subcommand};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use serde_json::json;
+
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+
+const KIND: &str = "attribution";
+
+const SET_EXAMPLE: &str = "Examples:
+  A person, a project and an API key:
+    only1mcp ctl cost attribution set principal/ann@example.com --cost-center 4711 --team search
+    only1mcp ctl cost attribution set project/apollo --cost-center 4800
+    only1mcp ctl cost attribution set key/k3f9a1c0d2b7e6a58 --team ci
+  Everybody else, from attributes that SCIM or the identity provider sets:
+    only1mcp ctl cost attribution set tenant --cost-center-attribute cost_center --team-attribute team
+
+For cost center and team separately, a call gets the first that is set of: its key, its project, its principal, the
+principal's attribute, the tenant's cost center. Earlier cost records do not change.";
+
+#[derive(Subcommand, Debug)]
+pub(crate) enum Command {
+    /// Sets the cost center or team of a principal, project or key. What you leave out stays; '' removes it.
+    #[command(after_help = SET_EXAMPLE)]
+    Set(SetArgs),
+    /// Lists the tenant's attributions.
+    List(TenantArgs),
+    /// Deletes an attribution, such as principal/ann.
+    Delete(DeleteArgs),
+}
+
+#[derive(Args, Debug)]
+#[command(group = ArgGroup::new("what").required(true).multiple(true)
+    .args(["cost_center", "team", "cost_center_attribute", "team_attribute"]))]
+pub(crate) struct SetArgs {
+    /// principal/ID, project/ID, key/ID, or tenant.
+    id: String,
+    /// The cost center that pays for its calls.
+    #[arg(long, value_name = "NAME")]
+    cost_center: Option<String>,
+    /// The team that its calls count for.
+    #[arg(long, value_name = "NAME")]
+    team: Option<String>,
+    /// With `tenant`: the attribute of principals that holds their cost center.
+    #[arg(long, value_name = "ATTRIBUTE")]
+    cost_center_attribute: Option<String>,
+    /// With `tenant`: the attribute of principals that holds their team.
+    #[arg(long, value_name = "ATTRIBUTE")]
+    team_attribute: Option<String>,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: WriteArgs,
+}
+
+pub(super) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::Set(args) => set(session, args).await,
+        Command::List(TenantArgs { tenant }) => list(session, &tenant).await,
+        Command::Delete(DeleteArgs { record: RecordArgs { id, tenant }, write }) => {
+            let request = pb::DeleteRecordRequest { options: write.options(), name: name(&tenant, &id) };
+            let send = || async { session.records().delete_record(request.clone()).await };
+            let result = session.send(send).await?.result;
+            session.report_write(&format!("attribution {id} is deleted"), result, json!({KIND: id}))
+        }
+    }
+}
+
+fn name(tenant: &str, id: &str) -> Option<pb::RecordName> {
+    Some(pb::RecordName { kind: KIND.to_owned(), tenant: tenant.to_owned(), name: id.to_owned() })
+}
+
+fn attribution(known: pb::KnownRecord) -> Option<m::Attribution> {
+    let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
+    let m::plain_record::Kind::Attribution(attribution) = plain.kind? else { return None };
+    Some(attribution)
+}
+
+/// Returns the stored attribution, or an empty one.
+async fn stored(session: &Session, args: &SetArgs) -> anyhow::Result<m::Attribution> {
+    let request =
+        pb::GetRecordRequest { consistency: session.consistency(), name: name(&args.tenant, &args.id) };
+    match session.records().get_record(request).await {
+        Ok(found) => Ok(found.into_inner().record.and_then(attribution).unwrap_or_default()),
+        Err(status) if status.code() == tonic::Code::NotFound => Ok(m::Attribution::default()),
+        Err(status) => Err(status.into()),
+    }
+}
+
+async fn set(session: &Session, args: SetArgs) -> anyhow::Result<()> {
+    let old = stored(session, &args).await?;
+    let new = m::Attribution {
+        tenant: args.tenant,
+        id: args.id.clone(),
+        cost_center: args.cost_center.unwrap_or(old.cost_center),
+        team: args.team.unwrap_or(old.team),
+        cost_center_attribute: args.cost_center_attribute.unwrap_or(old.cost_center_attribute),
+        team_attribute: args.team_attribute.unwrap_or(old.team_attribute),
+    };
+    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::Attribution(new)) };
+    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
+    let request = pb::ApplyRequest {
+        options: args.write.options(),
+        records: vec![pb::WantedRecord { record, only_if_missing: false }],
+        ..Default::default()
+    };
+    let send = || async { session.records().apply(request.clone()).await };
+    let id = args.id;
+    match session.send(send).await?.result {
+        None => session.printer.done(&format!("attribution {id} is unchanged"), &json!({KIND: id})),
+        result => session.report_write(&format!("attribution {id} is set"), result, json!({KIND: id})),
+    }
+}
+
+async fn list(session: &Session, tenant: &str) -> anyhow::Result<()> {
+    let all = crate::records::list(session, KIND, tenant).await?.into_iter().filter_map(attribution);
+    let shown = |value: String, attribute: &str| {
+        let is_described = session.printer.is_table() && !attribute.is_empty();
+        if is_described { format!("(attribute {attribute})") } else { value }
+    };
+    let rows = all.map(|one| {
+        json!({
+            "id": one.id,
+            "cost_center": shown(one.cost_center, &one.cost_center_attribute),
+            "team": shown(one.team, &one.team_attribute),
+            "cost_center_attribute": one.cost_center_attribute,
+            "team_attribute": one.team_attribute,
+        })
+    });
+    session.printer.list(&[("ID", "id"), ("COST CENTER", "cost_center"), ("TEAM", "team")], rows.collect())
+}

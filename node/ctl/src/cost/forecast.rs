@@ -1,0 +1,98 @@
+//! `ctl cost forecast`: the expected cost of this month.
+
+use anyhow::{Context as _, anyhow};
+use clap::Args;
+use jiff::Timestamp;
+use only1mcp_proto::admin as pb;
+use serde_json::json;
+
+use super::dimension::ScopeArgs;
+use super::money::amount;
+use super::period::zone;
+use crate::audit;
+use crate::client::session::Session;
+use crate::output::line;
+use crate::parse::time_text;
+use crate::price::text::grouped;
+
+pub(crate) const EXAMPLE: &str = "Examples:
+  The whole tenant, and one cost center by Berlin's calendar:
+    only1mcp ctl cost forecast
+    only1mcp ctl cost forecast --where cost-center=4711 --zone Europe/Berlin
+
+Each remaining day is expected to cost the mean of the same weekday in the last four weeks. The range takes the lowest
+and the highest of those days instead. `ctl budget forecast` shows when budgets run out.";
+
+#[derive(Args, Debug)]
+pub(crate) struct ForecastArgs {
+    #[command(flatten)]
+    scope: ScopeArgs,
+    /// Time zone of the month, as Europe/Berlin.
+    #[arg(long, default_value = "UTC")]
+    zone: String,
+    /// Decimal places of amounts in a table.
+    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u8).range(0..=12))]
+    places: u8,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+}
+
+pub(crate) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result<()> {
+    let zone = zone(&args.zone).map_err(|problem| anyhow!(problem))?;
+    let mut request = tonic::Request::new(pb::ForecastCostsRequest {
+        consistency: session.consistency(),
+        tenant: args.tenant.clone(),
+        zone: args.zone.clone(),
+        filter: args.scope.filter.clone(),
+        own: args.scope.mine,
+    });
+    // The node may have to compute daily totals first.
+    request.set_timeout(session.timeout.max(audit::WALK));
+    let forecast = session.forecasts().forecast_costs(request).await;
+    let forecast = forecast.map_err(|status| args.scope.explain(status))?.into_inner();
+    let period = forecast.month.context("the server's answer is incomplete")?;
+    let start = Timestamp::from_millisecond(i64::try_from(period.from_ms)?)?;
+    let month = start.to_zoned_datetime(zone).strftime("%Y-%m").to_string();
+    let shown = |exact: &String| -> anyhow::Result<String> {
+        Ok(if session.printer.is_table() {
+            grouped(&amount(exact)?.rounded(args.places))
+        } else {
+            exact.clone()
+        })
+    };
+    let projection = forecast.projection.as_ref();
+    let record = json!({
+        "month": month,
+        "zone": args.zone,
+        "at": time_text(forecast.at_ms),
+        "spent_usd": shown(&forecast.spent)?,
+        "forecast_usd": projection.map(|of| shown(&of.expected)).transpose()?,
+        "low_usd": projection.map(|of| shown(&of.low)).transpose()?,
+        "high_usd": projection.map(|of| shown(&of.high)).transpose()?,
+        "method": forecast.method,
+        "history_days": forecast.history_days,
+    });
+    if !session.printer.is_table() && !session.printer.is_csv() {
+        return session.printer.record(&record);
+    }
+    let columns = [
+        ("MONTH", "month"),
+        ("SPENT USD", "spent_usd"),
+        ("FORECAST USD", "forecast_usd"),
+        ("LOW", "low_usd"),
+        ("HIGH", "high_usd"),
+    ];
+    session.printer.list(&columns, vec![record])?;
+    if session.printer.is_csv() { Ok(()) } else { line(&basis(&forecast.method, forecast.history_days)) }
+}
+
+/// Says what the forecast rests on, and how far to trust it.
+fn basis(method: &str, days: u32) -> String {
+    match method {
+        "weekday" if days >= 28 => format!("by weekday, from the last {days} days"),
+        "weekday" => format!("by weekday, from only {days} days: the month may well end outside this range"),
+        "daily_average" => format!("rough: the average of only {days} days, without regard to weekends"),
+        _ => format!("no forecast yet: it needs 3 whole days (UTC) after the first cost, and has {days}"),
+    }
+}

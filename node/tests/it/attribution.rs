@@ -1,0 +1,90 @@
+//! Cost centers and teams on a real node: from SCIM and `ctl` to reports, exports and a person's own costs.
+
+use hyper::Method;
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, eventually};
+use crate::http;
+
+const ENTERPRISE: &str = "urn:ietf:params:scim:schemas:extension:enterprise:2.0:User";
+
+/// Runs `ctl` as the operator in the tenant `acme`. `line` is split at spaces.
+async fn ctl(cluster: &Cluster, line: &str) -> Value {
+    cluster.ctl(1, &line.split(' ').chain(["--tenant", "acme"]).collect::<Vec<_>>()).await
+}
+
+async fn create_key(cluster: &Cluster, principal: &str) -> String {
+    let created = ctl(cluster, &format!("key create --wait --principal {principal}")).await;
+    created["key"].as_str().unwrap_or_else(|| panic!("{created}")).to_owned()
+}
+
+/// Creates or replaces the SCIM user Ann, and returns her id.
+async fn provision(cluster: &Cluster, key: &str, id: Option<&str>, department: &str) -> String {
+    let user = json!({
+        "schemas": ["urn:ietf:params:scim:schemas:core:2.0:User", ENTERPRISE],
+        "userName": "ann@acme.example",
+        ENTERPRISE: {"costCenter": "4711", "department": department},
+    });
+    let users = format!("{}/t/acme/scim/sso/Users", cluster.http_url(1));
+    let (method, url) = id.map_or((Method::POST, users.clone()), |id| (Method::PUT, format!("{users}/{id}")));
+    let headers = [("authorization", &*format!("Bearer {key}")), ("content-type", "application/scim+json")];
+    let answer = http::send(method, &url, &headers, user.to_string()).await.unwrap().json();
+    answer["id"].as_str().unwrap_or_else(|| panic!("{answer}")).to_owned()
+}
+
+async fn call(cluster: &Cluster, key: &str) {
+    let exchange = cluster.client(1, key).await.call("demo__echo", json!({"text": "x"})).await;
+    assert!(exchange.refusal().is_none(), "{}", exchange.answer);
+}
+
+fn groups(report: &Value) -> Vec<String> {
+    let text = |group: &Value| {
+        format!("{} {}", group["name"].as_str().unwrap(), group["cost_usd"].as_str().unwrap())
+    };
+    report["groups"].as_array().unwrap().iter().map(text).collect()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn costs_stay_with_the_team_that_made_the_call() {
+    let cluster = Cluster::start_with(122, &["--nodes", "1"]).await;
+    let address = cluster.http_url(1);
+    let records = json!({
+        "principals": [{"id": "directory", "kind": "service"}],
+        "roles": [{"id": "staff", "permissions": ["ToolAll", "CostViewOwn"]}],
+        "providers": [{
+            "id": "sso", "issuer": address, "client_id": "gateway", "address": address, "roles": {"*": "staff"},
+            "scim_principal": "directory", "attribute_mapping": {"cost_center": "costCenter", "team": "department"},
+        }],
+        "attributions": [{"id": "tenant", "cost_center_attribute": "cost_center", "team_attribute": "team"}],
+    });
+    let file = cluster.path("records.json");
+    std::fs::write(&file, records.to_string()).unwrap();
+    cluster.ctl(1, &["apply", "--tenant", "acme", "--wait", "-f", file.to_str().unwrap()]).await;
+    ctl(&cluster, "price set echo --tools demo__echo --line call=1 --wait").await;
+    let directory = create_key(&cluster, "directory").await;
+    let id = provision(&cluster, &directory, None, "search").await;
+    let ann = create_key(&cluster, &id).await;
+    call(&cluster, &ann).await;
+    provision(&cluster, &directory, Some(&id), "ads").await;
+    ctl(&cluster, "cost attribution set principal/developer --cost-center 4800 --wait").await;
+    ctl(&cluster, "cost attribution set principal/developer --team ads --wait").await;
+    call(&cluster, &ann).await;
+    call(&cluster, &cluster.key("developer")).await;
+    ctl(&cluster, "cost attribution set principal/ann@acme.example --team lab --wait").await;
+    call(&cluster, &ann).await;
+
+    let report = async || ctl(&cluster, "cost report --by cost-center,team --period 1d --compare").await;
+    eventually("all calls have cost records", async || report().await["total"]["records"] == 4).await;
+    let report = report().await;
+    assert_eq!(groups(&report), ["4711 / ads 1", "4711 / lab 1", "4711 / search 1", "4800 / ads 1"]);
+    assert_eq!((&report["groups"][0]["team"], &report["total"]["change_usd"]), (&json!("ads"), &json!("4")));
+    let exported = ctl(&cluster, "cost export --period 1d --where team=search").await;
+    assert_eq!((&exported["principal"], &exported["team"]), (&json!(id), &json!("search")));
+
+    let own = cluster.try_ctl(1, &ann, &["cost", "report", "--period", "1d", "--mine"]).await.unwrap();
+    assert_eq!(groups(&own), [format!("{id} 3")]);
+    let refused = cluster.try_ctl(1, &ann, &["cost", "report"]).await.unwrap_err();
+    assert!(refused.contains("NO_PERMISSION") && refused.contains("--mine"), "{refused}");
+    let forecast = cluster.try_ctl(1, &ann, &["cost", "forecast", "--mine"]).await.unwrap();
+    assert_eq!((&forecast["method"], &forecast["forecast_usd"]), (&json!("none"), &Value::Null));
+}

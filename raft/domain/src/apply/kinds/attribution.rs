@@ -1,0 +1,117 @@
+//! Validation and event descriptions of attributions, and how they follow their principals and keys.
+
+use crate::apply::change::Change;
+use crate::apply::json::Object;
+use crate::apply::kinds::principal;
+use crate::apply::kinds::tenant::not_found;
+use crate::apply::records::{CountBound, Kind, texts};
+use crate::apply::validate::{Check, ensure, invalid, text};
+use crate::ids::{ApiKeyId, PrincipalId, ProjectId, RecordId, TenantId};
+use crate::limits;
+use crate::model::{ApiKey, Attribution, AttributionTarget, Permission};
+use crate::outcome::Rejection;
+use crate::state::State;
+
+impl Attribution {
+    /// Returns the fields that the target can have, and then the others.
+    fn fields(&self, target: AttributionTarget<'_>) -> [[(&'static str, &String); 2]; 2] {
+        let values = [("cost_center", &self.cost_center), ("team", &self.team)];
+        let names = [
+            ("cost_center_attribute", &self.cost_center_attribute),
+            ("team_attribute", &self.team_attribute),
+        ];
+        if target == AttributionTarget::Tenant { [names, values] } else { [values, names] }
+    }
+
+    fn check_target(&self, state: &State, target: AttributionTarget<'_>) -> Check {
+        match target {
+            AttributionTarget::Key(id) => {
+                let id = ApiKeyId::new(id).map_err(|_| malformed_id())?;
+                let key =
+                    state.api_keys.get(&id).map(|key| &key.value).filter(|key| key.tenant == self.tenant);
+                let key = key.ok_or_else(|| not_found("api key", id.as_str()))?;
+                let is_lasting = key.login.is_none() && key.run_as.is_none();
+                ensure(is_lasting, "id", "names a login or a run-as key; attribute its principal instead")
+            }
+            // A project needs no record.
+            AttributionTarget::Project(id) => ProjectId::new(id).map(drop).map_err(|_| malformed_id()),
+            AttributionTarget::Principal(id) => {
+                let id = PrincipalId::new(id).map_err(|_| malformed_id())?;
+                principal::find(state, &self.tenant, &id).map(drop)
+            }
+            AttributionTarget::Tenant => Ok(()),
+        }
+    }
+}
+
+fn malformed_id() -> Rejection {
+    invalid("id", "must be principal/ID, project/ID, key/ID or tenant")
+}
+
+impl Kind for Attribution {
+    const NAME: &'static str = "attribution";
+    /// An attribution decides which budgets count a call.
+    const PERMISSION: Permission = Permission::CostBudgetSet;
+    const BOUND: CountBound = (|_| limits::ATTRIBUTIONS_PER_TENANT_MAX, "attributions in one tenant");
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_ANALYTICS;
+
+    type Options = ();
+
+    fn key(&self) -> (TenantId, RecordId) {
+        (self.tenant.clone(), self.id.clone())
+    }
+
+    fn tenant(&self) -> &TenantId {
+        &self.tenant
+    }
+
+    fn size_bytes(&self) -> usize {
+        texts([
+            self.tenant.as_str(),
+            self.id.as_str(),
+            &self.cost_center,
+            &self.team,
+            &self.cost_center_attribute,
+            &self.team_attribute,
+        ])
+    }
+
+    fn describe(&self, _level: u32) -> String {
+        let fields = self.fields(AttributionTarget::Tenant).into_iter().flatten();
+        let set = fields.filter(|(_, value)| !value.is_empty());
+        set.fold(Object::new().text("id", &self.id), |object, (name, value)| object.text(name, value))
+            .bounded()
+    }
+
+    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+        let target = AttributionTarget::parse(self.id.as_str()).ok_or_else(malformed_id)?;
+        let [own, others] = self.fields(target);
+        let (bytes_max, misplaced) = match target {
+            AttributionTarget::Tenant => {
+                (limits::NAME_BYTES_MAX, "is for a principal, project or key; `tenant` only names attributes")
+            }
+            _ => (limits::LABEL_BYTES_MAX, "is only for the attribution with the id `tenant`"),
+        };
+        others.iter().try_for_each(|(field, value)| ensure(value.is_empty(), field, misplaced))?;
+        own.iter().try_for_each(|(field, value)| text(field, value, bytes_max))?;
+        let [(first, one), (second, other)] = own;
+        ensure(!one.is_empty() || !other.is_empty(), first, &format!("or {second} must be set"))?;
+        self.check_target(state, target)
+    }
+}
+
+/// Deletes the attribution of a principal or key that is being deleted.
+pub(super) fn forget(change: &mut Change<'_>, tenant: &TenantId, target: AttributionTarget<'_>) {
+    if let Some(key) = target.key(tenant) {
+        change.remove::<Attribution>(&key);
+    }
+}
+
+/// Gives a rotated key's successor the same attribution. Otherwise its owner could leave a budget by rotating it.
+pub(super) fn inherit(change: &mut Change<'_>, old: &ApiKey, new: &ApiKeyId) {
+    let [from, to] = [&old.id, new].map(|id| AttributionTarget::Key(id.as_str()).key(&old.tenant));
+    let stored = from.and_then(|key| change.state.plain.attributions.get(&key).map(|one| one.value.clone()));
+    if let Some((attribution, (_, id))) = stored.zip(to) {
+        change.put(Attribution { id, ..attribution });
+    }
+}

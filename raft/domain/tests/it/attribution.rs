@@ -1,0 +1,148 @@
+//! Who pays for a call, what attributions and spike alerts refuse, and how attributions end.
+
+use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::cost::{CostOwner, Spender};
+use only1mcp_domain::ids::{ProjectId, RecordId};
+use only1mcp_domain::limits::*;
+use only1mcp_domain::model::{Alert, AlertSource, Attribution, Tags, Tenant};
+use only1mcp_domain::time::TimestampMs;
+
+use crate::apply_world::*;
+use crate::logins::{at_level, put};
+
+fn attribution(id: &str, cost_center: &str, team: &str) -> Attribution {
+    Attribution {
+        tenant: tenant_id("acme"),
+        id: RecordId::new(id).unwrap(),
+        cost_center: cost_center.to_owned(),
+        team: team.to_owned(),
+        cost_center_attribute: String::new(),
+        team_attribute: String::new(),
+    }
+}
+
+fn from_attributes() -> Attribution {
+    let (cost_center_attribute, team_attribute) = ("unit".to_owned(), "department".to_owned());
+    Attribution { cost_center_attribute, team_attribute, ..attribution("tenant", "", "") }
+}
+
+/// Returns `COST CENTER/TEAM` for a call of `dev` in the project `apollo`.
+fn owner(world: &World, home: &str, key: &str, unit: &str) -> String {
+    let (home, dev, key) = (tenant_id(home), principal_id("dev"), key_id(key));
+    let project = ProjectId::new("apollo").unwrap();
+    let spender = Spender { tenant: &home, principal: &dev, project: Some(&project), key: Some(&key) };
+    let attributes = Tags::from([("unit".into(), unit.into()), ("department".into(), "sales".into())]);
+    let owner = CostOwner::of(&world.state, &tenant_id("acme"), spender, || Some(attributes));
+    format!("{}/{}", owner.cost_center, owner.team)
+}
+
+fn ids(world: &World) -> Vec<&str> {
+    world.state.plain.attributions.keys().map(|(_, id)| id.as_str()).collect()
+}
+
+#[test]
+fn each_field_comes_from_the_most_specific_source_that_sets_it() {
+    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    world.must(put(Tenant { cost_center: "company".into(), ..tenant("acme") }));
+    assert_eq!(
+        owner(&world, "acme", "key-dev", "u1"),
+        "company/",
+        "attributes count only once they are named"
+    );
+    world.must(put(from_attributes()));
+    let longest = "u".repeat(LABEL_BYTES_MAX);
+    assert_eq!(owner(&world, "acme", "key-dev", &longest), format!("{longest}/sales"));
+    assert_eq!(owner(&world, "acme", "key-dev", &(longest + "u")), "company/sales");
+    for (record, expected) in [
+        (attribution("principal/dev", "", "search"), "u1/search"),
+        (attribution("principal/dev", "own", "search"), "own/search"),
+        (attribution("project/apollo", "moon", ""), "moon/search"),
+        (attribution("key/key-dev", "", "ci"), "moon/ci"),
+        (attribution("key/key-dev", "build", "ci"), "build/ci"),
+    ] {
+        world.must(put(record));
+        assert_eq!(owner(&world, "acme", "key-dev", "u1"), expected);
+    }
+    assert_eq!(
+        owner(&world, "system", "key-dev", "u1"),
+        "company/",
+        "another tenant's caller with the same id"
+    );
+}
+
+#[test]
+fn attribution_follows_a_rotated_key_and_ends_with_its_key_or_principal() {
+    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    for id in ["key/key-dev", "principal/dev", "project/apollo"] {
+        world.must(put(attribution(id, id, "")));
+    }
+    let (new, overlap_until) = (key("acme", "dev", "key-new"), TimestampMs(0));
+    world.must(Command::RotateApiKey { old: key_id("key-dev"), new, overlap_until });
+    assert_eq!(owner(&world, "acme", "key-new", ""), "key/key-dev/");
+    world.now_ms += ENDED_RECORD_AGE_MS + 60_000;
+    world.tick();
+    assert_eq!(ids(&world), ["key/key-new", "principal/dev", "project/apollo"]);
+    let (tenant, principal) = (tenant_id("acme"), principal_id("dev"));
+    world.must(Command::Record(RecordCommand::DeletePrincipal { tenant, principal, if_revision: None }));
+    assert_eq!(ids(&world), ["project/apollo"]);
+    world.assert_mirrored();
+}
+
+#[test]
+fn invalid_attributions_are_refused_with_the_reason() {
+    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    let longest = "x".repeat(LABEL_BYTES_MAX);
+    world.must(put(attribution("project/p", &longest, &longest)));
+    for (record, reason) in [
+        (attribution("dev", "c", ""), "principal/ID"),
+        (attribution("project/", "c", ""), "principal/ID"),
+        (attribution("principal/nobody", "c", ""), "nobody"),
+        (attribution("key/none", "c", ""), "none"),
+        (Attribution { tenant: tenant_id("system"), ..attribution("key/key-dev", "c", "") }, "key-dev"),
+        (attribution("project/p", "", ""), "must be set"),
+        (attribution("project/p", "", &format!("{longest}x")), "at most"),
+        (attribution("project/p", "a\nb", ""), "control"),
+        (Attribution { team: "t".into(), ..from_attributes() }, "only names attributes"),
+        (Attribution { id: RecordId::new("project/p").unwrap(), ..from_attributes() }, "only for"),
+    ] {
+        let refusal = world.refused(put(record)).to_string();
+        assert!(refusal.contains(reason), "{refusal}");
+    }
+    let by_developer = world.submit(&by_key("acme", "dev"), put(attribution("principal/dev", "other", "")));
+    assert!(by_developer.outcome.is_err());
+}
+
+fn spike() -> Alert {
+    Alert::new(tenant_id("acme"), RecordId::new("a").unwrap(), AlertSource::Spike)
+}
+
+#[test]
+fn attributions_own_costs_and_spikes_wait_for_their_level() {
+    for command in [put(from_attributes()), put_role("acme", "own", &["CostViewOwn"], &[]), put(spike())] {
+        at_level(FEATURE_LEVEL_ANALYTICS - 1).refused(command.clone());
+        at_level(FEATURE_LEVEL_ANALYTICS).must(command);
+    }
+}
+
+#[test]
+fn spike_alerts_name_dimensions_of_costs() {
+    let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+    let filter = [("team".to_owned(), "search|ads".to_owned())].into();
+    let by_team = Alert { group_by: vec!["team".into()], filter, title: "{team}: {spent}".into(), ..spike() };
+    world.must(put(Alert { threshold: 101, increase_min: "0.5".into(), ..by_team.clone() }));
+    let of_events = Alert::new(tenant_id("acme"), RecordId::new("b").unwrap(), AlertSource::Events);
+    for (alert, field) in [
+        (Alert { threshold: 100, ..spike() }, "threshold"),
+        (Alert { window_ms: 1, ..spike() }, "window"),
+        (Alert { increase_min: "-1".into(), ..spike() }, "increase_min"),
+        (Alert { increase_min: "ten".into(), ..spike() }, "increase_min"),
+        (Alert { increase_min: "1".into(), ..of_events }, "increase_min"),
+        (Alert { group_by: vec!["actor".into()], ..spike() }, "group_by"),
+        (Alert { group_by: Vec::new(), ..by_team }, "filter"),
+        (Alert { title: "{team}".into(), ..spike() }, "title"),
+        (Alert { tenants: vec!["other".into()], ..spike() }, "tenants"),
+    ] {
+        let refusal = world.refused(put(alert)).to_string();
+        assert!(refusal.contains(field), "{refusal}");
+    }
+}

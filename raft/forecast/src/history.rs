@@ -1,0 +1,69 @@
+//! The amounts of recent days, on which forecasts and baselines rest.
+
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{Breakdown, Condition, CostHistory, DAY_MS, Source};
+
+/// Four of each weekday.
+const DAYS: usize = 28;
+/// One more week is read, to distinguish a weekend without use from the time before the first use.
+pub(crate) const DAYS_READ: u64 = 35;
+
+/// The amounts of up to 28 whole UTC days, which end with yesterday.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct History {
+    /// Yesterday comes first. No amount is negative.
+    days: Vec<i128>,
+}
+
+impl History {
+    /// `days` begins with yesterday and goes back in time. The history begins after the first day with any use, because
+    /// that day is partial and earlier ones say nothing about use. A day of refunds counts as zero.
+    pub fn new(days: &[i128]) -> Self {
+        let whole = days.iter().rposition(|amount| *amount > 0).unwrap_or(0);
+        Self { days: days.iter().take(whole.min(DAYS)).map(|amount| (*amount).max(0)).collect() }
+    }
+
+    /// Returns the amounts, yesterday first.
+    pub fn days(&self) -> &[i128] {
+        &self.days
+    }
+
+    /// Reads the daily costs of the records that meet `filter`. Units: pico-USD.
+    pub(crate) async fn read<S: Source>(
+        costs: &CostHistory<'_, S>,
+        filter: &[Condition<'_>],
+        now: TimestampMs,
+    ) -> Result<Self, S::Error> {
+        let mut days = Vec::new();
+        for ago in 1..=DAYS_READ {
+            let (from, to) = day_before(now, ago);
+            let report = costs.breakdown(&Breakdown { from, to, by: &[], filter, limit: None }).await?;
+            days.push(report.groups.total_cost()?.0);
+        }
+        Ok(Self::new(&days))
+    }
+}
+
+/// Returns the start and end of the UTC day `ago` days before that of `now`.
+pub(crate) fn day_before(now: TimestampMs, ago: u64) -> (TimestampMs, TimestampMs) {
+    let start = TimestampMs((now.0 / DAY_MS).saturating_sub(ago) * DAY_MS);
+    (start, start.plus_ms(DAY_MS))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn history_begins_after_the_first_day_with_use() {
+        assert_eq!(History::new(&[5, 0, -2, 7, 1, 0, 0]).days(), [5, 0, 0, 7]);
+        assert!(History::new(&[0; 35]).days().is_empty() && History::new(&[9, 0]).days().is_empty());
+    }
+
+    #[test]
+    fn quiet_days_at_the_start_of_a_full_history_count() {
+        let mut days = [0; 35];
+        days[31] = 1;
+        assert_eq!(History::new(&days).days(), [0; 28]);
+    }
+}

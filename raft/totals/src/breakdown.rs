@@ -1,0 +1,101 @@
+//! Reports by several dimensions, or of the records that meet conditions. A group is one combination of values.
+
+use only1mcp_domain::cost::{Cost, CostRecord};
+use only1mcp_domain::ledger::LimitId;
+use only1mcp_domain::time::TimestampMs;
+
+use crate::dimension::{Calendar, Dimension};
+use crate::history::{CostHistory, Source};
+use crate::report::{Grouping, Report};
+use crate::sums::TotalsError;
+
+/// Separates the values in the key of a group. It sorts before all other characters.
+const SEPARATOR: char = '\0';
+
+/// Selects the records whose key in a dimension is `value`.
+#[derive(Clone, Copy)]
+pub struct Condition<'a> {
+    pub dimension: Dimension<'a>,
+    pub value: &'a str,
+}
+
+#[derive(Clone)]
+pub struct Breakdown<'a> {
+    /// The period is `from..to`.
+    pub from: TimestampMs,
+    pub to: TimestampMs,
+    /// [`key_values`] splits the key of a group into one value for each.
+    pub by: &'a [Dimension<'a>],
+    /// All conditions must hold.
+    pub filter: &'a [Condition<'a>],
+    /// If set, only amounts that were posted in USD on this limit count.
+    pub limit: Option<LimitId>,
+}
+
+/// Splits the key of a group of a report by `dimensions` dimensions into its values.
+pub fn key_values(key: &str, dimensions: usize) -> impl Iterator<Item = &str> {
+    key.splitn(dimensions, SEPARATOR)
+}
+
+/// Replaces `key` by the key of the group with these values.
+pub(crate) fn write_key<T: AsRef<str>>(key: &mut String, values: impl ExactSizeIterator<Item = T>) {
+    key.clear();
+    let count = values.len();
+    for (position, value) in (1..).zip(values) {
+        let value = value.as_ref();
+        if position == count {
+            key.push_str(value);
+        } else {
+            // Callers choose the names of resources.
+            key.extend(value.chars().map(|c| if c == SEPARATOR { char::REPLACEMENT_CHARACTER } else { c }));
+            key.push(SEPARATOR);
+        }
+    }
+}
+
+impl<S: Source> CostHistory<'_, S> {
+    /// Computes a report like [`CostHistory::report`]. Days that are not UTC days come from hourly totals where there
+    /// are any, and otherwise from the records.
+    pub async fn breakdown(&self, query: &Breakdown<'_>) -> Result<Report, S::Error> {
+        let grouping = match (query.by, query.filter) {
+            ([], []) => Grouping::Single(Dimension::None),
+            ([by], []) => Grouping::Single(*by),
+            (by, filter) => Grouping::Joint { by, filter },
+        };
+        self.add_up_period(query.from, query.to, grouping, query.limit.as_ref()).await
+    }
+
+    /// Whether a record meets all conditions. A correction does if the record that it corrects does.
+    pub async fn matches(&self, record: &CostRecord, filter: &[Condition<'_>]) -> Result<bool, S::Error> {
+        if filter.is_empty() {
+            return Ok(true);
+        }
+        let original = self.original(record).await?;
+        Ok(holds(filter, record, original.as_ref().unwrap_or(record).cost.as_deref())?)
+    }
+}
+
+pub(crate) fn holds(
+    filter: &[Condition<'_>],
+    record: &CostRecord,
+    cost: Option<&Cost>,
+) -> Result<bool, TotalsError> {
+    for condition in filter {
+        if condition.dimension.key(record, cost, &mut Calendar::default())? != condition.value {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn separator_in_a_value_does_not_shift_the_others() {
+        let mut key = String::new();
+        write_key(&mut key, ["a\0b", "", "c\0d"].into_iter());
+        assert_eq!(key_values(&key, 3).collect::<Vec<_>>(), ["a\u{fffd}b", "", "c\0d"]);
+    }
+}
