@@ -248,6 +248,7 @@ fn plain_records_keep_their_bytes() {
     let kinds = message("only1mcp.model.v1", "PlainRecord").field;
     // The number of fields of each earlier form.
     let earlier = |kind: &str| match kind {
+        "alert" => vec![17],
         "provider" => vec![15, 37],
         "sender" => vec![7],
         "sink" => vec![39],

@@ -109,12 +109,12 @@ async fn background_task_retries_builds_and_deletes_totals() {
     let_it_run().await;
     world.memory.totals.broken.store(false, Ordering::SeqCst);
     let_it_run().await;
-    assert_eq!(days(), [START, START + DAY_MS]);
+    assert_eq!(days(), [START, START, START + DAY_MS, START + DAY_MS], "both layers of each day");
     fail_reads(&world, fetching());
     assert_eq!(report(&world, two_days()).await.unwrap().total.unwrap().records, 6);
     expire_first_day(&world).await;
     let_it_run().await;
-    assert_eq!(days(), [START + DAY_MS]);
+    assert_eq!(days(), [START + DAY_MS; 2]);
 }
 
 #[tokio::test]

@@ -97,7 +97,7 @@ async fn spike_names_its_cause_once_and_resolves_with_the_day() {
     let raised = "alert.raise Cost spike in acme search, led by bob and demo__render";
     assert_eq!(notices(&memory, 1_000, "details.title").await, [raised]);
     memory.assign_job(alert.job(), 2);
-    let [text] = &notices(&memory, 1_000, "details.text").await[..] else {
+    let [text] = &notices(&memory, 1_000, "after_state").await[..] else {
         panic!("a takeover notifies again")
     };
     for part in [
