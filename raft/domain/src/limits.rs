@@ -300,6 +300,8 @@ pub const FEATURE_LEVEL_INTEROP: u32 = 18;
 pub const FEATURE_LEVEL_GROWTH: u32 = 19;
 /// The level from which superseded prices and discounts are deleted only to make room.
 pub const FEATURE_LEVEL_KEPT_PRICES: u32 = 20;
+/// The level from which costs are attributed to teams, and dashboards, schedules and statements exist.
+pub const FEATURE_LEVEL_ANALYTICS: u32 = 21;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
@@ -365,6 +367,10 @@ pub const REPORT_GROUPS_MAX: usize = 1_000;
 pub const REPORT_GROUPS_HELD_MAX: usize = 250_000;
 /// The keys of those groups together, in bytes.
 pub const REPORT_KEY_BYTES_MAX: usize = 128 << 20;
+/// Dimensions by which one cost report groups, and conditions by which it filters.
+pub const REPORT_DIMENSIONS_MAX: usize = 8;
+/// Attributions of one tenant: twice the number of its principals.
+pub const ATTRIBUTIONS_PER_TENANT_MAX: usize = 1_000_000;
 /// Charges in one cost record.
 pub const COST_CHARGES_MAX: usize = 64;
 /// Discounts of one tenant.

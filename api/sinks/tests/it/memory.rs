@@ -66,6 +66,9 @@ pub struct Memory {
     pub members: Mutex<Vec<only1mcp_sinks::ports::Member>>,
     /// Whether the node has yet to measure its limits, as after a start.
     pub is_unmeasured: Mutex<bool>,
+    /// In the order of their times.
+    pub cost_records: Mutex<Vec<only1mcp_domain::cost::CostRecord>>,
+    pub totals: Mutex<BTreeMap<only1mcp_sinks::ports::TotalsKey, Vec<u8>>>,
 }
 
 /// The gateway's HTTP client, as the product uses it.
@@ -171,6 +174,8 @@ impl Memory {
             clock_ms: AtomicU64::new(NOW_MS),
             members: Mutex::default(),
             is_unmeasured: Mutex::default(),
+            cost_records: Mutex::default(),
+            totals: Mutex::default(),
         });
         memory.submit(1, form()).unwrap();
         // Adds the second node and the tenants as rows, instead of through their commands.

@@ -1,8 +1,12 @@
 //! `ctl cost`.
 
+mod attribution;
 mod command;
+mod comparison;
+mod dimension;
 mod export;
 mod export_file;
+mod forecast;
 mod money;
 mod period;
 mod record_line;

@@ -1,0 +1,21 @@
+//! The stored form of a call's cost center and team, which feature level 20 adds.
+
+use only1mcp_domain::activity::{Admission, Completion, Record};
+use only1mcp_domain::cost::{Cost, CostOwner};
+use only1mcp_proto::codec::{decode_records, encode_records};
+
+use crate::golden_file::golden;
+use crate::random::Gen;
+
+#[test]
+fn owner_of_a_call_keeps_its_bytes() {
+    let mut g = Gen::full();
+    let owner = Some(CostOwner { cost_center: "4711".into(), team: "search".into() }.into());
+    let cost = Some(Box::new(Cost { team: "search".into(), ..g.cost() }));
+    let records = [
+        Record::Admission(Box::new(Admission { owner, ..g.admission() })),
+        Record::Completion(Completion { cost, ..g.completion() }),
+    ];
+    let stored = golden("record.cost_owner.v1.hex", &encode_records(&records));
+    assert_eq!(decode_records(&stored).unwrap(), records);
+}
