@@ -2,8 +2,10 @@
 //! has a test on both sides, named after it.
 
 mod raised;
+mod sql;
 
 pub use raised::*;
+pub use sql::*;
 
 /// Slug identifiers (tenants, upstreams), in bytes.
 pub const SLUG_BYTES_MAX: usize = 32;

@@ -68,7 +68,7 @@ impl<S: Source> CostHistory<'_, S> {
     }
 
     /// Returns the start of the first day from `from` on that has records, or at which the search ends.
-    async fn next_day_with_records(
+    pub async fn next_day_with_records(
         &self,
         from: TimestampMs,
         until: TimestampMs,

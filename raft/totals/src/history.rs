@@ -96,6 +96,15 @@ impl<'a, S: Source> CostHistory<'a, S> {
         Self { bounds, ..self }
     }
 
+    pub fn source(&self) -> &S {
+        self.source
+    }
+
+    /// Returns the log time. No later record has an earlier time.
+    pub fn now(&self) -> TimestampMs {
+        self.now
+    }
+
     /// Returns the time before which records have expired, if a period that begins at `from` reaches back before it.
     pub fn expired_since(&self, from: TimestampMs) -> Option<TimestampMs> {
         (from < self.expired_before).then_some(self.expired_before)
@@ -106,7 +115,8 @@ impl<'a, S: Source> CostHistory<'a, S> {
         self.scan_from(first_position(from.max(self.expired_before)), to)
     }
 
-    pub(crate) fn scan_from(&self, next: CostPosition, to: TimestampMs) -> Scan<'_, S> {
+    /// Reads the records from `next` on that were posted before `to`. `next` must not have expired.
+    pub fn scan_from(&self, next: CostPosition, to: TimestampMs) -> Scan<'_, S> {
         Scan { history: self, next, to, has_ended: next.at >= to }
     }
 
@@ -120,7 +130,7 @@ impl<'a, S: Source> CostHistory<'a, S> {
     }
 
     /// Finds the record that `record` corrects.
-    pub(crate) async fn original(&self, record: &CostRecord) -> Result<Option<CostRecord>, S::Error> {
+    pub async fn original(&self, record: &CostRecord) -> Result<Option<CostRecord>, S::Error> {
         match record.corrects {
             Some(position) => self.find(position).await,
             None => Ok(None),

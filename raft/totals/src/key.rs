@@ -1,10 +1,11 @@
 //! The keys of stored totals.
 //!
-//! A key is the day since the Unix epoch (4 bytes, big-endian), a slot (1 byte: the hour, or `DAY` or `CURSOR`), and 19
+//! A key is the day since the Unix epoch (4 bytes, big-endian), a slot (1 byte: the hour, or a constant below), and 19
 //! bytes of a MAC over the tenant and the first position covered. So obsolete totals are found without reading them,
 //! and a file name does not reveal its tenant. The MAC's key changes when a cluster is restored, as its history may.
 
 use only1mcp_domain::cost::CostPosition;
+use only1mcp_domain::limits::SQL_COLUMN_DAYS;
 use only1mcp_domain::secret::mac;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
@@ -16,7 +17,19 @@ use crate::span::{DAY_MS, HOUR_MS, Span, has_hourly_totals};
 pub type TotalsKey = [u8; 24];
 
 const DAY: u8 = 24;
+const RECENT: u8 = 25;
+const TODAY: u8 = 26;
 const CURSOR: u8 = 255;
+
+/// How long a file of an SQL table is kept. None outlives the records of its day.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Lifetime {
+    UntilExpiry,
+    /// For [`SQL_COLUMN_DAYS`].
+    Recent,
+    /// Until its day has ended.
+    Today,
+}
 
 impl<S> CostHistory<'_, S> {
     /// Returns the key of the part of the span's totals that begins at `from`.
@@ -37,6 +50,19 @@ impl<S> CostHistory<'_, S> {
         self.key(0, CURSOR, name)
     }
 
+    /// Returns the key of a file that an SQL table derives from the records from `from` on. Returns `None` if its
+    /// lifetime is already over.
+    pub fn table_key(&self, from: CostPosition, lifetime: Lifetime, name: &str) -> Option<TotalsKey> {
+        let slot = match lifetime {
+            Lifetime::UntilExpiry => DAY,
+            Lifetime::Recent => RECENT,
+            Lifetime::Today => TODAY,
+        };
+        let day = u32::try_from(from.at.0 / DAY_MS).ok()?;
+        let key = self.key(day, slot, &format!("table {}-{}-{} {name}", from.at.0, from.index.0, from.part));
+        (!is_obsolete_at(&key, self.now, self.expired_before)).then_some(key)
+    }
+
     fn key(&self, day: u32, slot: u8, name: &str) -> TotalsKey {
         let digest = mac(&self.secret, &format!("only1mcp cost totals\n{}\n{name}", self.tenant));
         let mut bytes = day.to_be_bytes().into_iter().chain([slot]).chain(digest.0);
@@ -44,15 +70,22 @@ impl<S> CostHistory<'_, S> {
     }
 }
 
-/// Whether no report will use the totals with this key again: their records have expired, or they are hourly totals of a
-/// day that no longer has any.
+/// Whether no report or query will use the file with this key again: its records have expired, it holds hourly totals
+/// of a day that no longer has any, or its [`Lifetime`] is over.
 pub fn is_obsolete(key: &TotalsKey, state: &State) -> bool {
+    is_obsolete_at(key, state.log_time, state.retention.costs_expired_before)
+}
+
+fn is_obsolete_at(key: &TotalsKey, now: TimestampMs, expired_before: TimestampMs) -> bool {
     let [a, b, c, d, slot, ..] = *key;
     let day = TimestampMs(u64::from(u32::from_be_bytes([a, b, c, d])) * DAY_MS);
-    let is_expired = day < state.retention.costs_expired_before;
+    let is_expired = day < expired_before;
+    let age_days = now.since_ms(day) / DAY_MS;
     match slot {
-        ..DAY => is_expired || !has_hourly_totals(day, state.log_time),
+        ..DAY => is_expired || !has_hourly_totals(day, now),
         DAY => is_expired,
+        RECENT => is_expired || age_days > SQL_COLUMN_DAYS,
+        TODAY => is_expired || age_days > 0,
         _ => false,
     }
 }

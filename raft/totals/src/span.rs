@@ -55,12 +55,13 @@ fn is_first_of_month(at: TimestampMs) -> bool {
     date.is_some_and(|date| date == date.first_of_month())
 }
 
-pub(crate) fn round_down(at: TimestampMs, length_ms: u64) -> TimestampMs {
+/// Rounds a time down to a multiple of `length_ms`.
+pub fn round_down(at: TimestampMs, length_ms: u64) -> TimestampMs {
     TimestampMs(at.0 - at.0 % length_ms)
 }
 
 /// Returns the position before all records that were posted at `at`.
-pub(crate) fn first_position(at: TimestampMs) -> CostPosition {
+pub fn first_position(at: TimestampMs) -> CostPosition {
     CostPosition { at, index: AuditIndex(0), part: 0 }
 }
 

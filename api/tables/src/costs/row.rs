@@ -1,0 +1,100 @@
+//! The columns of `cost_records`.
+//! Source: specification, "Cost Tracking & Chargeback", `CostRecord`.
+
+use only1mcp_domain::cost::{Cost, CostPosition, CostRecord};
+use only1mcp_domain::model::Permission;
+use only1mcp_domain::money::{Overflow, PicoUsd};
+use only1mcp_domain::price::{CostClass, Meter};
+use only1mcp_totals::request_type;
+
+use crate::calls::user_id;
+use crate::schema::{Row as _, Table, columns};
+use crate::value::Value;
+
+pub static COST_RECORDS: Table = Table {
+    name: "cost_records",
+    description: "One row per cost record. A correction has a negative cost and the attributes of what it corrects.",
+    permissions: &[Permission::CostView],
+    columns: CostRow::COLUMNS,
+    restricted: &[],
+    view: None,
+};
+
+/// Formats the id of the record at a position: `TIME-INDEX`, and `-PART` if one event made several records.
+pub fn record_id(CostPosition { at, index, part }: CostPosition) -> String {
+    if part == 0 { format!("{}-{index}", at.0) } else { format!("{}-{index}-{part}", at.0) }
+}
+
+pub(super) struct CostRow {
+    record: CostRecord,
+    /// The cost of the corrected record.
+    original: Option<Box<Cost>>,
+    total: PicoUsd,
+    token: PicoUsd,
+    compute: PicoUsd,
+    storage: PicoUsd,
+    network: PicoUsd,
+}
+
+impl CostRow {
+    pub(super) fn new(record: CostRecord, original: Option<CostRecord>) -> Result<Self, Overflow> {
+        let part = |class| record.cost.as_ref().map_or(Ok(PicoUsd::ZERO), |cost| cost.part(class));
+        Ok(Self {
+            original: original.and_then(|original| original.cost),
+            total: record.amount()?,
+            token: part(CostClass::Token)?,
+            compute: part(CostClass::Compute)?,
+            storage: part(CostClass::Storage)?,
+            network: part(CostClass::Network)?,
+            record,
+        })
+    }
+
+    /// Returns the cost of the call that the record is about.
+    fn call(&self) -> Option<&Cost> {
+        self.original.as_deref().or(self.record.cost.as_deref())
+    }
+
+    fn units(&self, counts: impl Fn(Meter) -> bool) -> Value<'static> {
+        let lines = self.record.cost.iter().flat_map(|cost| &cost.lines);
+        Value::Number(lines.filter(|line| counts(line.meter)).map(|line| i128::from(line.units)).sum())
+    }
+
+    fn is_unpriced(&self) -> bool {
+        let mut lines = self.record.cost.iter().flat_map(|cost| &cost.lines);
+        lines.any(|line| line.price.is_none() && line.units > 0)
+    }
+}
+
+columns! { row: CostRow;
+    id: Text, "The record, as `ctl cost correct` names it." => record_id(CostPosition::of(&row.record));
+    timestamp: Timestamp, "When the cost was posted." => row.record.log_time;
+    tenant_id: Text, "The tenant that pays." => row.record.tenant.as_str();
+    user_id: Text, "The caller; TENANT/PRINCIPAL for one of another tenant." => row.call().map(|cost| {
+        user_id(row.record.tenant.as_str(), cost.caller_tenant.as_str(), cost.principal.as_str())
+    });
+    project_id: Text, "The project that the caller named."
+        => row.call().and_then(|cost| cost.project.as_ref()).map(|project| project.as_str());
+    cost_center: Text, "The cost center at the time of the call." => row.call().map(|cost| cost.cost_center.as_str());
+    tags: Json, "The call's tags, as an object of strings." => row.call().map(|cost| Value::object(&cost.tags));
+    request_type: Text, "tool, prompt or resource." => row.call().map(|cost| request_type(cost.kind));
+    backend_server: Text, "The upstream." => row.call().map(|cost| cost.upstream.as_str());
+    tool_name: Text, "The tool, prompt or resource." => row.call().map(|cost| cost.item.as_str());
+    input_tokens: Bigint, "Input tokens, including cached ones." => row.units(Meter::is_input);
+    output_tokens: Bigint, "Output tokens, including reasoning."
+        => row.units(|meter| meter.is_token() && !meter.is_input());
+    cached_tokens: Bigint, "Input tokens that were read from a cache." => row.units(|meter| meter == Meter::CacheRead);
+    total_tokens: Bigint, "Input and output tokens." => row.units(Meter::is_token);
+    token_cost: Numeric, "USD for tokens." => row.token;
+    compute_cost: Numeric, "USD for calls and their duration." => row.compute;
+    storage_cost: Numeric, "USD for stored bytes." => row.storage;
+    network_cost: Numeric, "USD for transferred bytes." => row.network;
+    total_cost: Numeric, "USD. For a call, the sum of the four columns before." => row.total;
+    model_provider: Text, "The provider that the metering names." => row.call().map(|cost| cost.provider.as_str());
+    model_name: Text, "The model that the metering names." => row.call().map(|cost| cost.model.as_str());
+    model_version: Text, "The model that the response names." => row.call().map(|cost| cost.model_answered.as_str());
+    kind: Text, "call, correction, unattributed_restart, node_removed or force_closed." => row.record.kind.text();
+    unpriced: Boolean, "True if some usage had no price, so the cost is incomplete." => row.is_unpriced();
+    call_id: Text, "The call." => row.record.call.as_ref().map(ToString::to_string);
+    corrects: Text, "The id of the record that a correction refunds." => row.record.corrects.map(record_id);
+}
