@@ -1,0 +1,98 @@
+//! Converts the node's batches to Arrow arrays.
+
+use std::sync::Arc;
+
+use datafusion::arrow::array::{
+    ArrayRef, BooleanArray, Decimal128Array, Int64Array, RecordBatch, RecordBatchOptions, StringViewArray,
+    TimestampNanosecondArray, UInt32Array,
+};
+use datafusion::arrow::buffer::NullBuffer;
+use datafusion::arrow::compute::take;
+use datafusion::arrow::datatypes::{DataType, Field, SchemaRef, TimeUnit};
+use datafusion::common::{exec_datafusion_err, exec_err};
+use datafusion::error::{DataFusionError, Result};
+use only1mcp_tables::{Batch, MONEY_DIGITS, MONEY_SCALE, Malformed, Type, Vector};
+
+use crate::json;
+
+pub(crate) const NANOSECONDS_PER_MS: i64 = 1_000_000;
+
+/// Timestamps are in UTC but carry no zone, because date functions are several times slower with one.
+pub(crate) fn field(name: &str, kind: Type) -> Field {
+    let data_type = match kind {
+        Type::Json => return json::field(name),
+        Type::Text => DataType::Utf8View,
+        Type::Bigint => DataType::Int64,
+        Type::Numeric => DataType::Decimal128(MONEY_DIGITS, MONEY_SCALE),
+        Type::Boolean => DataType::Boolean,
+        Type::Timestamp => DataType::Timestamp(TimeUnit::Nanosecond, None),
+        Type::Double => DataType::Float64,
+        Type::Date => DataType::Date32,
+    };
+    Field::new(name, data_type, true)
+}
+
+pub(crate) fn record_batch(schema: &SchemaRef, batch: &Batch) -> Result<RecordBatch> {
+    let rows = usize::try_from(batch.rows).map_err(|_| malformed(Malformed))?;
+    let columns =
+        schema.fields().iter().zip(&batch.vectors).map(|(field, vector)| array(field, vector, rows));
+    let options = RecordBatchOptions::new().with_row_count(Some(rows));
+    Ok(RecordBatch::try_new_with_options(schema.clone(), columns.collect::<Result<_>>()?, &options)?)
+}
+
+fn malformed(error: Malformed) -> DataFusionError {
+    exec_datafusion_err!("{error}")
+}
+
+fn array(field: &Field, vector: &Vector, rows: usize) -> Result<ArrayRef> {
+    let is_present = vector.has_nulls.then(|| vector.map(rows, |number| number.is_some()));
+    let nulls = is_present.transpose().map_err(malformed)?.map(NullBuffer::from);
+    Ok(match field.data_type() {
+        DataType::Utf8View => {
+            let positions = numbers(field, vector, rows, |number| u32::try_from(number).ok())?;
+            let dictionary = StringViewArray::from_iter_values(&vector.dictionary);
+            take(&dictionary, &UInt32Array::new(positions.into(), nulls), None)?
+        }
+        DataType::Int64 => {
+            let values = numbers(field, vector, rows, |number| i64::try_from(number).ok())?;
+            Arc::new(Int64Array::new(values.into(), nulls))
+        }
+        DataType::Decimal128(..) => {
+            const TOO_LARGE: u128 = 10_u128.pow(MONEY_DIGITS as u32);
+            let values =
+                numbers(field, vector, rows, |pico| (pico.unsigned_abs() < TOO_LARGE).then_some(pico))?;
+            Arc::new(Decimal128Array::new(values.into(), nulls).with_data_type(field.data_type().clone()))
+        }
+        DataType::Timestamp(..) => {
+            // An expiry may lie after the year 2262, where these timestamps end.
+            let nanoseconds =
+                |ms| Some(i64::try_from(ms).unwrap_or(i64::MAX).saturating_mul(NANOSECONDS_PER_MS));
+            Arc::new(TimestampNanosecondArray::new(numbers(field, vector, rows, nanoseconds)?.into(), nulls))
+        }
+        DataType::Boolean => Arc::new(BooleanArray::new(
+            numbers(field, vector, rows, |number| Some(number != 0))?.into(),
+            nulls,
+        )),
+        other => return exec_err!("a table cannot have a column of type {other}"),
+    })
+}
+
+/// Converts each number; NULL becomes the default.
+/// Errors: `convert` returned `None`.
+fn numbers<T: Clone + Default>(
+    field: &Field,
+    vector: &Vector,
+    rows: usize,
+    convert: impl Fn(i128) -> Option<T>,
+) -> Result<Vec<T>> {
+    let mut has_overflowed = false;
+    let values = vector.map(rows, |number| {
+        let value = number.map_or_else(|| Some(T::default()), &convert);
+        has_overflowed |= value.is_none();
+        value.unwrap_or_default()
+    });
+    if has_overflowed {
+        return exec_err!("overflow: a value of {} does not fit its type", field.name());
+    }
+    values.map_err(malformed)
+}
