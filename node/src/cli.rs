@@ -57,6 +57,10 @@ enum Command {
     /// Limit this process's memory and CPUs, then execute a command in its place.
     #[command(hide = true)]
     Confine(confine::ConfineArgs),
+    /// Run one SQL query for the node that started this process.
+    #[cfg(feature = "sql")]
+    #[command(hide = true)]
+    SqlEngine(crate::sql_engine::EngineArgs),
     /// Write a man page for each command.
     Man {
         /// The output directory; created if missing.
@@ -131,6 +135,10 @@ pub fn main() -> ExitCode {
     if let Command::Confine(args) = &cli.command {
         return confine::run(args);
     }
+    #[cfg(feature = "sql")]
+    if let Command::SqlEngine(args) = &cli.command {
+        return crate::sql_engine::run(args);
+    }
     let runtime = match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return print::failure(&anyhow::anyhow!("no runtime: {error}")),
@@ -190,6 +198,8 @@ async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode>
             demo::run(args.demo, ended).await.map(|()| ExitCode::SUCCESS)
         }
         Command::Confine(args) => Ok(confine::run(&args)),
+        #[cfg(feature = "sql")]
+        Command::SqlEngine(args) => Ok(crate::sql_engine::run(&args)),
         Command::Man { dir } => {
             std::fs::create_dir_all(&dir)?;
             clap_mangen::generate_to(Cli::command(), dir)?;

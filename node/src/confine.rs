@@ -1,6 +1,6 @@
 //! Limits the memory and CPUs of a tenant's child processes. The process sets the limits itself and then executes the
-//! command, because nothing can be set between fork and exec without `unsafe`. The gateway starts stdio upstreams
-//! through it.
+//! command, because nothing can be set between fork and exec without `unsafe`. Stdio upstreams and SQL queries
+//! are started through it.
 //!
 //! Memory is limited as data (heap, stacks, private writable mappings), not as address space: runtimes reserve far more
 //! address space than they use. Both limits hold for each process, and for each process that it starts.

@@ -15,6 +15,8 @@ pub mod keys;
 mod offline;
 mod print;
 pub mod serve;
+#[cfg(feature = "sql")]
+mod sql_engine;
 mod telemetry;
 mod witness;
 

@@ -11,6 +11,7 @@ use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::ports::{ProposeError, ReadError, WriteFailure};
+pub use crate::sql::SqlError;
 
 /// `google.rpc.ErrorInfo.domain` of every error of this product.
 pub const ERROR_DOMAIN: &str = "only1mcp";
@@ -109,6 +110,8 @@ pub enum AdminError {
         "several changes at once need feature level 9: once every node has this version, run `ctl cluster upgrade finish`"
     )]
     TooOld,
+    #[error(transparent)]
+    Sql(#[from] SqlError),
     #[error("this node has stopped")]
     Stopped,
     #[error("a rule of this server does not hold: {detail}")]
@@ -173,6 +176,7 @@ impl AdminError {
             Self::PastNotKept { .. } => "PAST_NOT_KEPT",
             Self::CostsExpired => "COSTS_EXPIRED",
             Self::PeriodTooLong | Self::ReportUnfinished => "PERIOD_TOO_LONG",
+            Self::Sql(error) => error.code(),
             Self::Stopped => "STOPPED",
             Self::Internal { .. } => "INTERNAL",
         };
@@ -185,6 +189,7 @@ impl AdminError {
             Self::Denied { .. } | Self::NotEntitled { .. } => Code::PermissionDenied,
             Self::Rejected(rejection) => rejection_code(rejection),
             Self::InRecord { error, .. } => error.grpc_code(),
+            Self::Sql(error) => error.grpc_code(),
             Self::NotFound { .. } => Code::NotFound,
             Self::Invalid { .. } | Self::PageTokenInvalid => Code::InvalidArgument,
             Self::Unavailable | Self::DiskLow | Self::Stale | Self::Stopped | Self::AuditFetching { .. } => {
@@ -245,6 +250,7 @@ impl AdminError {
             | Self::CostsUnreadable
             | Self::PeriodTooLong
             | Self::PastNotKept { .. }
+            | Self::Sql(_)
             | Self::Internal { .. } => None,
         }
     }

@@ -40,6 +40,7 @@ mod roles;
 mod routes;
 mod rpc;
 mod sinks;
+mod sql;
 mod subjects;
 mod tenants;
 mod upstream_record;

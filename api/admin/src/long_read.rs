@@ -46,22 +46,38 @@ impl LongRead {
     where
         F: Future<Output = Result<(), AdminError>> + Send + 'static,
     {
-        let (sender, parts) = mpsc::channel(buffered + 1);
-        // A slot is reserved for the error. Otherwise a truncated response would look complete when the buffer is full.
-        let last = sender.clone().try_reserve_owned();
-        let work = Box::pin(work(ResponseSender(sender.clone())));
-        tokio::spawn(async move {
-            let ended = tokio::select! {
-                ended = work => ended,
-                () = sender.closed() => Ok(()),
-            };
-            drop(self);
-            if let (Err(error), Ok(last)) = (ended, last) {
-                last.send(Err(error.into()));
+        stream(buffered, |sender| {
+            let work = Box::pin(work(sender));
+            async move {
+                let _place = self;
+                work.await
             }
-        });
-        parts
+        })
     }
+}
+
+/// Like [`LongRead::stream`], for work that has a limit of its own.
+pub(crate) fn stream<M: Send + 'static, F>(
+    buffered: usize,
+    work: impl FnOnce(ResponseSender<M>) -> F,
+) -> ResponseStream<M>
+where
+    F: Future<Output = Result<(), AdminError>> + Send + 'static,
+{
+    let (sender, parts) = mpsc::channel(buffered + 1);
+    // A slot is reserved for the error. Otherwise a truncated response would look complete when the buffer is full.
+    let last = sender.clone().try_reserve_owned();
+    let work = Box::pin(work(ResponseSender(sender.clone())));
+    tokio::spawn(async move {
+        let ended = tokio::select! {
+            ended = work => ended,
+            () = sender.closed() => Ok(()),
+        };
+        if let (Err(error), Ok(last)) = (ended, last) {
+            last.send(Err(error.into()));
+        }
+    });
+    parts
 }
 
 pub(crate) struct ResponseSender<M>(mpsc::Sender<Result<M, Status>>);

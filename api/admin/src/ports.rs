@@ -31,6 +31,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::backup::BackupPort;
+pub use crate::sql::{EngineExit, EngineProcess, SqlPort};
 
 /// The principal that the caller's client certificate names. The listener puts it into the request's extensions.
 /// Without it only an API key identifies a caller.
@@ -391,8 +392,8 @@ pub trait ProofPort: Send + Sync + 'static {
     fn sign_export(&self, message: &[u8]) -> ExportSignature;
 }
 
-/// This node's store of cost totals. They are derived from the cost records, so any of them may be lost. Errors are
-/// texts for this node's log.
+/// This node's store of cost totals and of the files of `cost_records`. They are derived from the cost records, so any of
+/// them may be lost. Errors are texts for this node's log.
 pub trait TotalsPort: Send + Sync + 'static {
     /// Errors: the totals are damaged, or the disk failed.
     fn read(&self, key: TotalsKey) -> BoxFuture<'_, Result<Option<Vec<u8>>, String>>;
@@ -416,4 +417,6 @@ pub struct Ports {
     pub zones: Arc<dyn Zones>,
     pub personal: Arc<dyn PersonalPort>,
     pub sinks: Arc<dyn only1mcp_cluster::SinksPort>,
+    /// `None` in a binary without the SQL engine.
+    pub sql: Option<Arc<dyn SqlPort>>,
 }

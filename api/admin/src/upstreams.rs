@@ -27,7 +27,7 @@ const LIVELY_CALL_TIMEOUT_MS_DEFAULT: u64 = 3_600_000;
 type UpstreamTable = imbl::OrdMap<(TenantId, UpstreamId), Versioned<Upstream>>;
 
 /// Returns a tenant's own upstreams together with the shared ones that it may use.
-fn visible_upstreams(state: &State, tenant: &TenantId) -> Result<UpstreamTable, AdminError> {
+pub(crate) fn visible_upstreams(state: &State, tenant: &TenantId) -> Result<UpstreamTable, AdminError> {
     let mut records = state.upstreams.clone();
     if tenant.is_system() {
         return Ok(records);

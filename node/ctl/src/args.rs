@@ -85,6 +85,8 @@ enum Command {
     /// Cost reports, records and corrections.
     #[command(subcommand)]
     Cost(Box<cost::Command>),
+    /// Query costs, the audit trail, principals and grants with SQL.
+    Sql(Box<crate::sql::SqlArgs>),
     /// MCP servers behind the gateway.
     #[command(subcommand)]
     Upstream(upstream::Command),
@@ -176,6 +178,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Webhook(command) => Box::pin(webhook::run(&session, command)).await,
         Command::Price(command) => Box::pin(price::run(&session, command)).await,
         Command::Cost(command) => Box::pin(cost::run(&session, *command)).await,
+        Command::Sql(query) => Box::pin(crate::sql::run(&session, *query)).await,
         Command::Upstream(command) => Box::pin(upstream::run(&args.connection, &session, command)).await,
         Command::Decide(command) => decide::run(&session, command).await,
         Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,

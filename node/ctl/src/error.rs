@@ -61,6 +61,8 @@ fn hint(code: &str) -> Option<&'static str> {
         }
         "SEGMENT_REPLACED" => "run `ctl backup create` again, without --command-id",
         "NOT_READ" => "run the command again with its output in a file, and read that",
+        "SQL_INVALID" => "`ctl sql --tables` describes the tables and their columns",
+        "SQL_TIMEOUT" => "read a shorter period, or allow up to ten minutes with --timeout 10m",
         "PAGE_TOKEN_STALE" => "the list took too long to read: run the command again",
         _ => return None,
     })

@@ -27,6 +27,10 @@ impl Printer {
         Self { output }
     }
 
+    pub(super) fn format(&self) -> Output {
+        self.output
+    }
+
     pub(super) fn is_table(&self) -> bool {
         self.output == Output::Table
     }
@@ -98,7 +102,7 @@ impl Printer {
     }
 }
 
-fn new_table() -> Table {
+pub(super) fn new_table() -> Table {
     let mut table = Table::new();
     if std::io::stdout().is_terminal() {
         table.load_style(presets::UTF8_FULL_CONDENSED).set_content_arrangement(ContentArrangement::Dynamic);

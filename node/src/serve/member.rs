@@ -387,6 +387,7 @@ impl Joined {
             totals: Arc::new(TotalsBlobs::new(self.segments.clone(), move || disk.is_disk_low())),
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
+            sql: super::ports::sql::engine(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));

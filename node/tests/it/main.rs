@@ -84,6 +84,8 @@ mod scrub;
 mod session_quota;
 mod sessions;
 mod shared_clusters;
+#[cfg(feature = "sql")]
+mod sql;
 mod steps;
 mod tokens;
 mod torn_files;

@@ -23,14 +23,16 @@ const READ_BACK_MAX: usize = 20_000;
 const KEPT_MAX: usize = 50_000;
 
 /// The caller and the called item of a call.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct CallOrigin {
-    pub(super) caller: String,
-    pub(super) item: String,
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct CallOrigin {
+    pub(crate) caller: String,
+    pub(crate) caller_tenant: String,
+    pub(crate) item_kind: String,
+    pub(crate) item: String,
 }
 
 #[derive(PartialEq, Eq, Debug)]
-pub(super) enum SearchResult {
+pub(crate) enum SearchResult {
     Found(CallOrigin),
     /// The trail holds no readable admission of the call.
     Missing,
@@ -40,15 +42,15 @@ pub(super) enum SearchResult {
 
 /// A search that an earlier page left unfinished.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct PausedSearch {
+pub(crate) struct PausedSearch {
     /// Index of the event whose call is searched for.
-    pub(super) event: u64,
+    pub(crate) event: u64,
     /// No event from this index on is the call's admission.
-    pub(super) read_to: u64,
+    pub(crate) read_to: u64,
 }
 
 /// The admissions read so far, and the remaining search budget.
-pub(super) struct AdmissionSearch {
+pub(crate) struct AdmissionSearch {
     origins: BTreeMap<CallId, CallOrigin>,
     /// The events around the last one filtered that were all read.
     read: Span,
@@ -60,12 +62,12 @@ pub(super) struct AdmissionSearch {
 }
 
 impl AdmissionSearch {
-    pub(super) fn new(paused: Option<PausedSearch>) -> Self {
+    pub(crate) fn new(paused: Option<PausedSearch>) -> Self {
         Self { origins: BTreeMap::new(), read: Span::EMPTY, dropped_to: 0, reads_left: READ_BACK_MAX, paused }
     }
 
     /// Remembers an event that is filtered. `event` is `None` if its payload was dropped or is unreadable.
-    pub(super) fn note(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent>) {
+    pub(crate) fn note(&mut self, sealed: &ChainedEvent, event: Option<&AuditEvent>) {
         if !self.extend_read(sealed.index.0) {
             self.read = Span { from: sealed.index.0, to: sealed.index.0 };
         }
@@ -89,13 +91,18 @@ impl AdmissionSearch {
         }
         let Some(event) = event.filter(|event| event.kind == EventKind::AccessGranted) else { return };
         if let Some(call) = event.call {
-            let origin = CallOrigin { caller: event.actor.id.clone(), item: event.resource.id.clone() };
+            let origin = CallOrigin {
+                caller: event.actor.id.clone(),
+                caller_tenant: event.actor.tenant.clone(),
+                item_kind: event.resource.kind.clone(),
+                item: event.resource.id.clone(),
+            };
             self.origins.insert(call, origin);
         }
     }
 
     /// Finds the origin of `call`, which the event at `index` belongs to. That event must have been noted before.
-    pub(super) async fn find(
+    pub(crate) async fn find(
         &mut self,
         core: &Core,
         index: u64,
@@ -129,7 +136,7 @@ impl AdmissionSearch {
     }
 
     /// Allows one more page of reading. A stream calls this before it notes an event, and to continue a paused search.
-    pub(super) fn start_page(&mut self, paused: Option<PausedSearch>) {
+    pub(crate) fn start_page(&mut self, paused: Option<PausedSearch>) {
         (self.reads_left, self.paused) = (READ_BACK_MAX, paused);
         if self.origins.len() >= KEPT_MAX {
             self.origins.clear();
@@ -147,7 +154,7 @@ mod tests {
         let origin = |number: usize| {
             let mut id = [0; 16];
             id.split_at_mut(8).0.copy_from_slice(&(number as u64).to_be_bytes());
-            (CallId(id), CallOrigin { caller: String::new(), item: String::new() })
+            (CallId(id), CallOrigin::default())
         };
         let origins = (1..KEPT_MAX).map(origin).collect();
         let read = Span { from: 7, to: 9 };

@@ -1,6 +1,6 @@
 //! The Audit service: query, verify, prove, export, watch, and retention.
 
-mod admission_search;
+pub(crate) mod admission_search;
 mod batches;
 pub(crate) mod check_digest;
 pub(crate) mod export;

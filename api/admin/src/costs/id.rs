@@ -4,16 +4,11 @@
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
+pub(super) use only1mcp_tables::costs::record_id as format;
 
 /// Formats the id of a record.
 pub(super) fn of_record(record: &CostRecord) -> String {
     format(CostPosition::of(record))
-}
-
-/// Formats the id of the record at a place.
-pub(super) fn format(CostPosition { at, index, part }: CostPosition) -> String {
-    let part = if part == 0 { String::new() } else { format!("-{part}") };
-    format!("{}-{index}{part}", at.0)
 }
 
 /// Parses an id. Accepts only the exact form that [`format()`] writes.

@@ -10,4 +10,4 @@ mod id;
 pub(crate) mod maintain;
 mod period;
 pub(crate) mod report;
-mod source;
+pub(crate) mod source;

@@ -209,6 +209,12 @@ services! {
         unary CORRECT_COST: InTenant(CostBudgetSet) => costs::correct::correct, write(CorrectCostRequest);
     }
 
+    Sql in sql_methods {
+        // The permissions are those of the tables that the query reads.
+        stream RUN_QUERY: Authenticated => crate::sql::handlers::run;
+        unary DESCRIBE_TABLES: Authenticated => crate::sql::handlers::describe_tables;
+    }
+
     Audit in audit_methods {
         unary QUERY_AUDIT: InTenant(AuditView) => audit::query::query;
         unary VERIFY_AUDIT: InTenant(AuditView) => audit::verify::verify;

@@ -13,7 +13,8 @@ use crate::world::{World, code};
 
 /// RPCs that need only valid credentials. They show the caller's own identity and rights, or the same data to every
 /// tenant.
-const OPEN: [&str; 8] = [
+const OPEN: [&str; 9] = [
+    "Sql/DescribeTables",
     "Tenants/ListTemplates",
     "Principals/WhoAmI",
     "Principals/GetNames",
@@ -60,7 +61,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 124);
+    assert_eq!(described.len(), 126);
 }
 
 #[tokio::test]

@@ -239,6 +239,8 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             tenant: t(), to_ms: 1_000, ..Default::default()
         },
         "Costs/ExportCosts" => pb::ExportCostsRequest { tenant: t(), ..Default::default() },
+        "Sql/RunQuery" => pb::RunQueryRequest { tenant: t(), query: "SELECT 1".into(), ..Default::default() },
+        "Sql/DescribeTables" => pb::DescribeTablesRequest {},
         "Costs/CorrectCost" => pb::CorrectCostRequest {
             tenant: t(),
             record: "5-6".into(),

@@ -20,6 +20,7 @@ use pb::prices_client::PricesClient;
 use pb::principals_client::PrincipalsClient;
 use pb::records_client::RecordsClient;
 use pb::roles_client::RolesClient;
+use pb::sql_client::SqlClient;
 use pb::tenants_client::TenantsClient;
 use pb::upstreams_client::UpstreamsClient;
 use pb::webhooks_client::WebhooksClient;
@@ -79,6 +80,7 @@ clients! {
     webhooks WebhooksClient;
     prices PricesClient;
     costs CostsClient;
+    sql SqlClient;
     audit AuditClient;
 }
 
@@ -175,6 +177,7 @@ impl World {
             zones: Arc::new(TwoZones),
             personal: Arc::new(only1mcp_cluster::NoEncryption),
             sinks: Arc::new(crate::no_sinks::NoSinks),
+            sql: Some(Arc::new(crate::scripted_engine::ScriptedEngine)),
         };
         let routes = only1mcp_admin::routes(ports.clone()).unwrap();
         tokio::spawn(

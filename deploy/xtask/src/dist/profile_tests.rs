@@ -38,11 +38,18 @@ fn is_stripped(binary: &Value) -> bool {
 }
 
 #[test]
-fn release_is_stripped_and_leaves_only_startup_and_kms_code_unoptimized() {
+fn release_is_stripped_and_leaves_only_startup_kms_and_sql_planning_code_unoptimized() {
     let (binary, mut unoptimized) = resolve("release");
     assert!(is_stripped(&binary), "{binary}");
     let allowed = ["aws_config", "aws_runtime", "aws_sdk_", "aws_smithy_", "clap_"];
     unoptimized.retain(|name| !allowed.iter().any(|prefix| name.starts_with(prefix)));
+    // None of these processes the rows of a query.
+    let sql = "arrow_csv arrow_ipc arrow_json bigdecimal chrono_tz csv csv_core datafusion datafusion_catalog \
+        datafusion_catalog_listing datafusion_datasource datafusion_datasource_arrow datafusion_datasource_csv \
+        datafusion_datasource_json datafusion_expr datafusion_functions_nested datafusion_functions_table \
+        datafusion_optimizer datafusion_physical_expr_adapter datafusion_physical_optimizer datafusion_pruning \
+        datafusion_session datafusion_sql flatbuffers lz4_flex sqlparser";
+    unoptimized.retain(|name| !sql.split(' ').any(|allowed| allowed == name));
     assert_eq!(unoptimized, [""; 0]);
 }
 

@@ -21,6 +21,7 @@ use only1mcp_proto::admin::principals_client::PrincipalsClient;
 use only1mcp_proto::admin::records_client::RecordsClient;
 use only1mcp_proto::admin::roles_client::RolesClient;
 use only1mcp_proto::admin::sinks_client::SinksClient;
+use only1mcp_proto::admin::sql_client::SqlClient;
 use only1mcp_proto::admin::subjects_client::SubjectsClient;
 use only1mcp_proto::admin::tenants_client::TenantsClient;
 use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
@@ -157,6 +158,7 @@ clients! {
     subjects SubjectsClient;
     prices PricesClient;
     costs CostsClient;
+    sql SqlClient;
     audit AuditClient;
     backups BackupsClient;
 }

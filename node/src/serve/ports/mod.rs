@@ -5,5 +5,6 @@ pub mod archive;
 pub mod backup;
 pub mod issuers;
 pub mod sinks;
+pub mod sql;
 pub mod totals;
 pub mod wall_clock;

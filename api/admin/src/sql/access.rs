@@ -1,0 +1,132 @@
+//! Authorizes what a query reads, and records the query in the audit trail before it reads anything.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::audit::PERSONAL_FIELDS;
+use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::model::Permission;
+use only1mcp_tables::{COST_RECORDS, Table};
+
+use crate::audit::read_record::record_read;
+use crate::authority::RequiredAuthority::InTenant;
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::ports::View;
+
+/// A caller needs one of these before a process is started for the query.
+const ANY_OF: [Permission; 3] = [Permission::CostView, Permission::AuditView, Permission::GlobalRead];
+
+pub(super) struct Access {
+    call: AdminCall,
+    pub(super) tenant: TenantId,
+    /// The query as its audit events show it.
+    description: String,
+    recorded: BTreeSet<AuditReadKind>,
+}
+
+/// The rows of a table that a caller may read.
+pub(super) struct AllowedRows {
+    /// `None`: all rows of the tenant.
+    pub(super) only_principal: Option<PrincipalId>,
+}
+
+impl Access {
+    /// Errors: `Denied` if the caller may run no query in `tenant`.
+    pub(super) fn new(
+        core: &Core,
+        view: &View,
+        call: AdminCall,
+        tenant: TenantId,
+        description: String,
+    ) -> Result<Self, AdminError> {
+        if !ANY_OF.into_iter().any(|permission| core.may(&call, view, &tenant, &InTenant(permission))) {
+            core.authorize_need(&call, view, &tenant, &InTenant(Permission::CostView))?;
+        }
+        Ok(Self { call, tenant, description, recorded: BTreeSet::new() })
+    }
+
+    /// Authorizes reading columns of a table, by the newest state.
+    /// Errors: `Denied`, after the refusal was recorded.
+    pub(super) fn authorize(
+        &self,
+        core: &Core,
+        table: &Table,
+        columns: &[String],
+    ) -> Result<AllowedRows, AdminError> {
+        let view = core.ports.cluster.view();
+        let of_columns = columns.iter().filter_map(|column| table.permission_of(column));
+        for permission in table.permissions.iter().chain(of_columns) {
+            core.authorize_need(&self.call, &view, &self.tenant, &InTenant(permission.clone()))?;
+        }
+        Ok(AllowedRows { only_principal: None })
+    }
+
+    /// Records the query as an export of costs or of the trail, once for each. Exports are never combined into one event.
+    /// Errors: `Overloaded`. Then nothing may be read.
+    pub(super) fn record_scan(&mut self, core: &Core, table: &Table) -> Result<(), AdminError> {
+        self.record(
+            core,
+            if table.name == COST_RECORDS.name { AuditReadKind::CostExport } else { AuditReadKind::Export },
+        )
+    }
+
+    /// Records a query that ends without having read a table.
+    pub(super) fn record_end(&mut self, core: &Core) -> Result<(), AdminError> {
+        if self.recorded.is_empty() { self.record(core, AuditReadKind::Query) } else { Ok(()) }
+    }
+
+    fn record(&mut self, core: &Core, kind: AuditReadKind) -> Result<(), AdminError> {
+        if !self.recorded.insert(kind) {
+            return Ok(());
+        }
+        record_read(core, &self.call, kind, (self.tenant.clone(), false), self.description.clone(), 0)
+    }
+}
+
+/// Returns a query in one line, with its parameters. Nothing could erase a name or an address from an event, so words
+/// with `@` are hidden, and so are all strings and parameter values of a query that names a personal column.
+pub(super) fn describe(query: &str, parameters: &BTreeMap<String, String>) -> String {
+    let lowercase = query.to_lowercase();
+    let is_personal = PERSONAL_FIELDS.iter().chain(&["attributes"]).any(|column| lowercase.contains(column));
+    let query = if is_personal { without_strings(query) } else { query.to_owned() };
+    let values =
+        parameters.iter().map(|(name, value)| format!("${name}={}", if is_personal { "…" } else { value }));
+    let text = values.chain([query]).fold("sql:".to_owned(), |text, part| text + " " + &part);
+    text.split_whitespace()
+        .map(|word| if word.contains('@') { "…" } else { word })
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+/// Hides what stands between quotes. After a comment, a backslash or `$$` they cannot be paired without a parser, so the
+/// rest is hidden too.
+fn without_strings(query: &str) -> String {
+    let end = ["--", "/*", "\\", "$$"].into_iter().filter_map(|start| query.find(start)).min();
+    let start = end.and_then(|end| query.get(..end)).unwrap_or(query);
+    let parts =
+        start.split('\'').enumerate().map(|(position, part)| if position % 2 == 0 { part } else { "'…'" });
+    parts.chain(end.map(|_| "…")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn description_has_no_personal_data() {
+        let parameters = BTreeMap::from([("who".to_owned(), "Ann".to_owned())]);
+        for (query, expected) in [
+            (
+                "SELECT 1\n  FROM calls WHERE role = 'admin'",
+                "sql: $who=Ann SELECT 1 FROM calls WHERE role = 'admin'",
+            ),
+            ("SELECT 'ann@example.com' AS a", "sql: $who=Ann SELECT … AS a"),
+            ("SELECT IP_ADDRESS = '192.0.2.1' OR a = 'b'", "sql: $who=… SELECT IP_ADDRESS = '…' OR a = '…'"),
+            ("SELECT 1 -- Ann's\n WHERE display_name = 'Ann'", "sql: $who=… SELECT 1 …"),
+        ] {
+            assert_eq!(describe(query, &parameters), expected);
+        }
+    }
+}

@@ -1,0 +1,66 @@
+//! Limits how many queries run on a node, and how many of them read rows at the same moment. INVARIANT: P7
+
+use std::collections::BTreeMap;
+use std::num::NonZero;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::{SQL_QUERIES_MAX, SQL_TENANT_QUERIES_MAX};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+pub(crate) struct Slots {
+    node: Arc<Semaphore>,
+    /// The tenants whose queries run or wait.
+    tenants: Mutex<BTreeMap<TenantId, Arc<Semaphore>>>,
+    /// Rows are read in the node's own process, so reading gets a quarter of the CPUs.
+    pub(super) readers: Semaphore,
+}
+
+/// Is held while a query runs.
+pub(super) struct Slot {
+    _permits: [Option<OwnedSemaphorePermit>; 2],
+}
+
+impl Slots {
+    pub(crate) fn new() -> Self {
+        let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
+        let readers = Semaphore::new(cpus.div_ceil(4));
+        Self { node: Arc::new(Semaphore::new(SQL_QUERIES_MAX)), tenants: Mutex::default(), readers }
+    }
+
+    /// Waits until a query of a caller from `tenant` may run.
+    pub(super) async fn acquire(&self, tenant: &TenantId) -> Slot {
+        let own = self.of_tenant(tenant).acquire_owned().await.ok();
+        Slot { _permits: [own, self.node.clone().acquire_owned().await.ok()] }
+    }
+
+    fn of_tenant(&self, tenant: &TenantId) -> Arc<Semaphore> {
+        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        tenants.retain(|_, slots| Arc::strong_count(slots) > 1);
+        tenants
+            .entry(tenant.clone())
+            .or_insert_with(|| Arc::new(Semaphore::new(SQL_TENANT_QUERIES_MAX)))
+            .clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn sql_queries_max_and_sql_tenant_queries_max() {
+        let slots = Slots::new();
+        let acquire = |tenant: &str| slots.acquire(&TenantId::new(tenant).unwrap()).now_or_never();
+        let mut held: Vec<Slot> = (0..SQL_TENANT_QUERIES_MAX).map(|_| acquire("acme").unwrap()).collect();
+        assert!(acquire("acme").is_none());
+        held.extend(
+            (SQL_TENANT_QUERIES_MAX..SQL_QUERIES_MAX).map(|other| acquire(&format!("t{other}")).unwrap()),
+        );
+        assert!(acquire("last").is_none());
+        held.remove(0);
+        assert!(acquire("acme").is_some());
+    }
+}

@@ -1,0 +1,171 @@
+//! Reads the rows of one scan. Only the tenant's rows and the authorized columns ever reach the engine.
+
+use std::ops::Bound;
+use std::time::Duration;
+
+use imbl::OrdMap;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::Principal;
+use only1mcp_domain::state::Versioned;
+use only1mcp_tables::costs::CostScan;
+use only1mcp_tables::protocol::Scan;
+use only1mcp_tables::{Batch, BatchBuilder, Malformed, Row, Table};
+use only1mcp_totals::CostHistory;
+
+use super::access::Access;
+use super::events::{CallScan, EventScan};
+use super::query::PROTOCOL_ERROR;
+use crate::core::Core;
+use crate::costs::source::PortSource;
+use crate::error::AdminError;
+use crate::ports::View;
+use crate::subjects::open_principal;
+use crate::upstreams::visible_upstreams;
+use crate::wire::{self, TextId};
+
+/// The records of the state in one batch.
+const PAGE_RECORDS: usize = 2_000;
+/// A scan waits this often, and this long each time, for a file that is being downloaded.
+const FETCH_WAITS_MAX: u32 = 100;
+const FETCH_WAIT: Duration = Duration::from_millis(200);
+
+impl From<Malformed> for AdminError {
+    fn from(_: Malformed) -> Self {
+        PROTOCOL_ERROR
+    }
+}
+
+pub(super) struct TableScan {
+    table: &'static Table,
+    columns: Vec<String>,
+    /// The positions of the columns in the table.
+    positions: Vec<usize>,
+    source: Source,
+    /// A batch that was read before the engine asked for it.
+    ahead: Option<Batch>,
+}
+
+enum Source {
+    Costs(Box<CostScan>),
+    Events(Box<EventScan>),
+    Calls(Box<CallScan>),
+    /// Each of these holds the id of the last record that was read.
+    Principals(Option<String>),
+    Grants(Option<String>),
+    Upstreams(Option<String>),
+}
+
+impl TableScan {
+    pub(super) fn open(
+        core: &Core,
+        view: &View,
+        access: &mut Access,
+        scan: Scan,
+    ) -> Result<Self, AdminError> {
+        let table = only1mcp_tables::table(&scan.table).ok_or(PROTOCOL_ERROR)?;
+        let allowed = access.authorize(core, table, &scan.columns)?;
+        let (tenant, head) = (&access.tenant, view.state.chain.index.0);
+        let source = match (table.name, allowed.only_principal) {
+            ("cost_records", only_principal) => {
+                let source = PortSource { ports: &core.ports, deadline: None };
+                let history = CostHistory::new(&source, &view.state, tenant);
+                Source::Costs(Box::new(CostScan::new(&history, &scan, only_principal)?))
+            }
+            ("audit_log", None) => Source::Events(Box::new(EventScan::new(tenant, head, &scan))),
+            ("calls", None) => Source::Calls(Box::new(CallScan::new(tenant, head, &scan))),
+            ("principals", None) => Source::Principals(None),
+            ("grants", None) => Source::Grants(None),
+            ("upstreams", None) => Source::Upstreams(None),
+            _ => return Err(PROTOCOL_ERROR),
+        };
+        access.record_scan(core, table)?;
+        let positions = scan.columns.iter().filter_map(|column| table.position(column)).collect();
+        Ok(Self { table, columns: scan.columns, positions, source, ahead: None })
+    }
+
+    /// Returns the next rows, and `None` at the end. The scan stops when the caller loses a permission.
+    pub(super) async fn next(
+        &mut self,
+        core: &Core,
+        view: &View,
+        access: &Access,
+    ) -> Result<Option<Batch>, AdminError> {
+        let mut waits = 0;
+        loop {
+            // Also lets the query's deadline fire if no read ever waits.
+            tokio::task::yield_now().await;
+            let reader = core.sql_slots.readers.acquire().await;
+            access.authorize(core, self.table, &self.columns)?;
+            let read = match self.ahead.take() {
+                Some(batch) => Ok(Some(batch)),
+                None => self.read(core, view, &access.tenant).await,
+            };
+            drop(reader);
+            match read {
+                Ok(Some(batch)) if batch.rows == 0 => {}
+                Err(AdminError::AuditFetching { .. }) if waits < FETCH_WAITS_MAX => {
+                    waits += 1;
+                    tokio::time::sleep(FETCH_WAIT).await;
+                }
+                other => return other,
+            }
+        }
+    }
+
+    /// Reads the next part of the cost records while the engine processes the last one. A failure shows when the read is
+    /// repeated. Other tables do not read ahead, because they may hold personal data that is erased meanwhile.
+    pub(super) async fn read_ahead(&mut self, core: &Core, view: &View, access: &Access) {
+        if matches!(self.source, Source::Costs(_)) {
+            let _reader = core.sql_slots.readers.acquire().await;
+            self.ahead = self.read(core, view, &access.tenant).await.ok().flatten();
+        }
+    }
+
+    /// Does a bounded amount of work, so the batch may be empty. After an error it can be repeated.
+    async fn read(
+        &mut self,
+        core: &Core,
+        view: &View,
+        tenant: &TenantId,
+    ) -> Result<Option<Batch>, AdminError> {
+        let (state, columns) = (&view.state, self.positions.as_slice());
+        match &mut self.source {
+            Source::Costs(scan) => {
+                let source = PortSource { ports: &core.ports, deadline: None };
+                Box::pin(scan.next(&CostHistory::new(&source, state, tenant))).await
+            }
+            Source::Events(scan) => scan.next(core, columns).await,
+            Source::Calls(scan) => scan.next(core, columns).await,
+            Source::Principals(last) => {
+                let newest = core.ports.cluster.view().state;
+                page(&state.principals, tenant, last, columns, |record| {
+                    let opened = open_principal(core, &newest, record);
+                    let (display_name, email, attributes) =
+                        (opened.display_name, opened.email, opened.attributes);
+                    Principal { display_name, email, attributes, ..record.clone() }
+                })
+            }
+            Source::Grants(last) => page(&state.grants, tenant, last, columns, Clone::clone),
+            Source::Upstreams(last) => {
+                page(&visible_upstreams(state, tenant)?, tenant, last, columns, Clone::clone)
+            }
+        }
+    }
+}
+
+/// Returns the tenant's records after the one with the id `last`, and advances `last`.
+fn page<Id: TextId + Ord + Clone + ToString, R: Row + Clone>(
+    records: &OrdMap<(TenantId, Id), Versioned<R>>,
+    tenant: &TenantId,
+    last: &mut Option<String>,
+    columns: &[usize],
+    to_row: impl Fn(&R) -> R,
+) -> Result<Option<Batch>, AdminError> {
+    let mut rows = BatchBuilder::new(columns)?;
+    let following = records.range((wire::start::<Id>(tenant, last.as_deref())?, Bound::Unbounded));
+    for ((_, id), record) in following.take_while(|((owner, _), _)| owner == tenant).take(PAGE_RECORDS) {
+        rows.push(&to_row(&record.value));
+        *last = Some(id.to_string());
+    }
+    Ok((rows.rows() > 0).then(|| rows.finish()))
+}

@@ -1,0 +1,62 @@
+//! Starts the process that runs an SQL query: this binary, through `confine`, with an empty environment.
+
+use std::io;
+use std::os::unix::process::ExitStatusExt as _;
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use only1mcp_admin::ports::{EngineExit, EngineProcess, SqlPort};
+use only1mcp_domain::limits::SQL_MEMORY_BYTES_MAX;
+use rustix::process::Signal;
+use tokio::io::AsyncReadExt as _;
+use tokio::process::{Child, Command};
+
+/// The running binary, even if its file was replaced. So node and engine always have the same version.
+const OWN_BINARY: &str = "/proc/self/exe";
+const STDERR_BYTES_MAX: u64 = 4 << 10;
+
+/// Returns the engine, if this binary has one.
+pub fn engine() -> Option<Arc<dyn SqlPort>> {
+    cfg!(feature = "sql").then(|| Arc::new(ChildProcesses) as Arc<dyn SqlPort>)
+}
+
+struct ChildProcesses;
+
+impl SqlPort for ChildProcesses {
+    fn start(&self, time_limit: Duration) -> io::Result<EngineProcess> {
+        let (memory_mib, cpu_seconds) = (SQL_MEMORY_BYTES_MAX >> 20, time_limit.as_secs() + 2);
+        let mut child = Command::new(OWN_BINARY)
+            .args(["confine", "--memory-mib", &memory_mib.to_string(), "--", OWN_BINARY])
+            .args(["sql-engine", "--cpu-seconds", &cpu_seconds.to_string()])
+            .env_clear()
+            // By default the allocator maps more at once than the process may have.
+            .env("MIMALLOC_ARENA_RESERVE", "32MiB")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()?;
+        let (input, output) = child.stdin.take().zip(child.stdout.take()).ok_or(io::ErrorKind::BrokenPipe)?;
+        Ok(EngineProcess { input: Box::new(input), output: Box::new(output), exit: Box::pin(exit(child)) })
+    }
+}
+
+/// Classifies the end of the process by what Rust's runtime printed. That text is not logged, since it may quote rows.
+async fn exit(mut child: Child) -> EngineExit {
+    let mut printed = Vec::new();
+    if let Some(stderr) = child.stderr.take() {
+        let _ = stderr.take(STDERR_BYTES_MAX).read_to_end(&mut printed).await;
+    }
+    let printed = String::from_utf8_lossy(&printed);
+    match child.wait().await {
+        _ if printed.contains("overflowed its stack") => EngineExit::StackOverflow,
+        _ if printed.contains("memory allocation of") || printed.contains("failed to allocate") => {
+            EngineExit::OutOfMemory
+        }
+        // The kernel picks this process first when the host runs out of memory.
+        Ok(status) if status.signal() == Some(Signal::KILL.as_raw()) => EngineExit::OutOfMemory,
+        Ok(status) => EngineExit::Other(status.to_string()),
+        Err(error) => EngineExit::Other(error.to_string()),
+    }
+}
