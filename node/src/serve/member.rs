@@ -389,6 +389,7 @@ impl Joined {
             totals,
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
+            sql: super::ports::sql::engine(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));

@@ -12,4 +12,4 @@ pub(crate) mod maintain;
 mod period;
 pub(crate) mod report;
 mod scope;
-mod source;
+pub(crate) mod source;

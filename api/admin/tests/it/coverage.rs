@@ -13,7 +13,8 @@ use crate::world::{World, code};
 
 /// RPCs that need only valid credentials. They show the caller's own identity and rights, or the same data to every
 /// tenant.
-const OPEN: [&str; 8] = [
+const OPEN: [&str; 9] = [
+    "Sql/DescribeTables",
     "Tenants/ListTemplates",
     "Principals/WhoAmI",
     "Principals/GetNames",
