@@ -8,7 +8,7 @@ const SET_BY_SERVICE: [&str; 8] =
     ["created_at_ms", "created_by", "updated_at_ms", "version", "personal", "key", "secrets", "status"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
-pub(crate) const DEFAULTS: [(&str, &str, &str); 12] = [
+pub(crate) const DEFAULTS: [(&str, &str, &str); 13] = [
     ("Tenant", "name", "id"),
     ("Principal", "kind", "person"),
     ("Principal", "display_name", "id"),
@@ -19,6 +19,7 @@ pub(crate) const DEFAULTS: [(&str, &str, &str); 12] = [
     ("Provider", "enabled", "true"),
     ("LoginPolicy", "id", "default"),
     ("Catalogue", "id", "default"),
+    ("StatementPolicy", "id", "default"),
     ("Sink", "enabled", "true"),
     ("Alert", "enabled", "true"),
 ];
@@ -63,7 +64,7 @@ impl Form {
 /// Whether `file:PATH` can stand for the field's text: secrets, and documents.
 pub(crate) fn may_be_file(field: &FieldDescriptor) -> bool {
     is_secret(field)
-        || matches!(field.name(), "metadata" | "openapi" | "certificate_authority")
+        || matches!(field.name(), "metadata" | "openapi" | "certificate_authority" | "template")
         || field.parent_message().name() == "ClientDocumentsEntry"
 }
 
@@ -74,6 +75,7 @@ pub(crate) fn is_decimal(field: &FieldDescriptor) -> bool {
         ("Budget", "amount")
             | ("PriceLine", "price")
             | ("ExchangeRate", "usd_per_unit")
+            | ("StatementPolicy", "markup_percent")
             | (_, "factor" | "share_above")
     )
 }

@@ -250,6 +250,7 @@ fn write(command: &Command) -> Kind {
             })
         }
         Command::CorrectCost(correction) => Kind::CorrectCost((&**correction).into()),
+        Command::CloseMonth(close) => Kind::CloseMonth((&**close).into()),
         Command::ForceClose { node, account } => {
             Kind::ForceClose(log::ForceClose { node: node.0, account: account.as_ref().map(Into::into) })
         }
@@ -355,6 +356,7 @@ impl TryFrom<log::Command> for Command {
                 valid_from: TimestampMs(c.valid_from_ms),
             }),
             Kind::CorrectCost(c) => Self::CorrectCost(Box::new(c.try_into()?)),
+            Kind::CloseMonth(c) => Self::CloseMonth(Box::new(c.try_into()?)),
             Kind::ForceClose(c) => Self::ForceClose {
                 node: NodeId(c.node),
                 account: c.account.map(TryInto::try_into).transpose()?,

@@ -29,6 +29,7 @@ mod rejection;
 mod retention;
 mod row;
 mod singleton_job;
+mod statements;
 mod subject;
 mod upstreams;
 

@@ -1,8 +1,9 @@
 //! The kinds of records without a table of their own, and their secrets.
 
 use only1mcp_domain::model::{
-    AccessOffer, Alert, AnyRecord, Approval, Catalogue, Credential, Link, LoginPolicy, Mask, Note, Project,
-    Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
+    AccessOffer, Alert, AnyRecord, Approval, Catalogue, ClosedMonth, Credential, Link, LoginPolicy, Mask,
+    Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin, UpstreamLogin,
+    VirtualServer,
 };
 
 use super::error::DecodeError;
@@ -67,7 +68,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, Mask]
+    [AccessOffer, Approval, ClosedMonth, Mask, StatementPolicy]
     Project in { tenant, id, environment } { description }
     Note in { tenant, id } { title, description, link }
     Provider in { tenant, id } {
@@ -148,6 +149,8 @@ impl model::PlainRecord {
                 | Kind::ScimGroup(_)
                 | Kind::VirtualServer(_)
                 | Kind::Catalogue(_)
+                | Kind::ClosedMonth(_)
+                | Kind::StatementPolicy(_)
                 | Kind::Alert(_)
                 | Kind::Matter(_)
                 | Kind::ToolPin(_)

@@ -28,6 +28,7 @@ mod gen_resident;
 mod gen_retention;
 mod gen_row;
 mod gen_sinks;
+mod gen_statements;
 mod gen_subject;
 mod gen_tags;
 mod gen_token;

@@ -1,7 +1,7 @@
 //! The interface between the cluster and the crates above it: results and errors of proposals, reads and membership
 //! changes, notifications of applied entries, and the results of enforcement.
 //!
-//! It contains data types, the ports for personal data and sinks, and the executor for slow work. It depends on
+//! It contains data types, the ports for personal data, sinks and statements, and the executor for slow work. It depends on
 //! neither consensus, enforcement nor the gateway, which implement them.
 
 mod background;
@@ -11,6 +11,7 @@ mod personal;
 mod proposals;
 mod reads;
 mod sinks;
+mod statements;
 mod upstream_tokens;
 
 pub use background::Background;
@@ -20,4 +21,7 @@ pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort,
 pub use proposals::{Committed, MembershipError, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
 pub use sinks::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
+pub use statements::{
+    ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,
+};
 pub use upstream_tokens::{Challenge, NoToken, TokenRequest};

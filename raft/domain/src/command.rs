@@ -233,6 +233,9 @@ pub enum Command {
     /// Takes back what a cost record posted, once for each record.
     CorrectCost(Box<CorrectCost>),
 
+    // apply/kinds/closed_month.rs
+    CloseMonth(Box<crate::model::CloseMonth>),
+
     // apply/kinds/upstream.rs
     SetUpstreamEnabled {
         tenant: TenantId,

@@ -233,7 +233,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 19;
+pub const FEATURE_LEVEL_MAX: u32 = 20;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -298,6 +298,8 @@ pub const FEATURE_LEVEL_INTEROP: u32 = 18;
 /// The level from which cost records are stored in segments and can expire, segments can be archived, and expired
 /// records do not count against limits.
 pub const FEATURE_LEVEL_GROWTH: u32 = 19;
+/// The level from which costs are attributed to teams, and dashboards, schedules and statements exist.
+pub const FEATURE_LEVEL_ANALYTICS: u32 = 20;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
@@ -353,6 +355,16 @@ pub const CORRECTIONS_PER_TENANT_MAX: usize = 10_000;
 pub const CONTEXT_BYTES_PER_TOKEN: u64 = 4;
 /// The shortest retention of cost records, in days. A report of the last month stays complete.
 pub const COST_RETENTION_DAYS_MIN: u32 = 90;
+/// Cost centers with usage in one month of one tenant.
+pub const STATEMENTS_PER_MONTH_MAX: usize = 50_000;
+/// The statements in one entry that closes a month.
+pub const STATEMENT_PART_BYTES_MAX: usize = 1 << 20;
+/// Entries that close one month. The most statements of the largest size fit.
+pub const STATEMENT_PARTS_MAX: usize = 1_024;
+pub const STATEMENT_TEMPLATE_BYTES_MAX: usize = 48 << 10;
+/// More months than the longest retention has.
+pub const CLOSED_MONTHS_PER_TENANT_MAX: usize = 2_000;
+pub const MARKUP_PERCENT_MAX: u64 = 1_000;
 /// Marks of corrected records that one expiry of cost records removes. The next expiry removes the others.
 pub const CORRECTIONS_SWEPT_MAX: usize = 10_000;
 /// Groups that a cost report lists by default.

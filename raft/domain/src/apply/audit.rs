@@ -437,6 +437,10 @@ fn target_of(command: &Command) -> Target {
             let index = &correction.record.index;
             of(DataModification, "cost.correct", &correction.tenant, "cost_record", index)
         }
+        Command::CloseMonth(close) => {
+            let month = &close.month;
+            of(EventKind::ComplianceCheck, "statement.close", &month.tenant, "closed_month", &month.id)
+        }
         Command::DisableWebhook { tenant, webhook, .. } => {
             of(ConfigurationChange, "webhook.disable", tenant, "webhook", webhook)
         }

@@ -91,6 +91,12 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         }
         Command::ForceClose { .. } => operator(),
         Command::CorrectCost(correction) => within(&correction.tenant, CostBudgetSet),
+        Command::CloseMonth(close) => match actor.via {
+            Via::Node(_) => Node { node: None },
+            Via::ApiKey | Via::ClientCertificate | Via::LocalSocket => {
+                within(&close.month.tenant, CostBudgetSet)
+            }
+        },
         Command::AssignJob { .. }
         | Command::AdvanceJob(_)
         | Command::LogIn(_)

@@ -4,7 +4,9 @@
 use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
-use crate::apply::kinds::{alert_instance, api_key, tenant, tool_pin, upstream, upstream_login, webhook};
+use crate::apply::kinds::{
+    alert_instance, api_key, closed_month, tenant, tool_pin, upstream, upstream_login, webhook,
+};
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
@@ -73,6 +75,10 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
         // It appends events while it runs, so it cannot be rolled back. It checks the whole batch before it changes
         // anything.
         return activity::apply_batch(change, batch);
+    }
+    if let Command::CloseMonth(close) = command {
+        // The same holds here. No quota applies, because a tenant cannot delete closed months.
+        return closed_month::close(change, close);
     }
     let guarded = may_remove_administrators(command) && has_administrator(change.state);
     let savepoint = change.savepoint();
@@ -143,6 +149,7 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::Provision(request) => provision::provision(change, request),
         Command::ForceClose { node, account } => force_close::force_close(change, *node, account.as_ref()),
         Command::CorrectCost(correction) => cost::correct(change, correction),
+        Command::CloseMonth(close) => closed_month::close(change, close),
         Command::SetUpstreamEnabled { tenant, upstream, enabled } => {
             upstream::set_enabled(change, tenant, upstream, *enabled)
         }

@@ -79,7 +79,7 @@ impl Proposed {
 
 /// The actions of events that nodes report and no command proposes. Of these only [`FOLLOWING`] are signed. An entry
 /// that ends with a dot represents all actions that begin with it, except those in [`SIGNED`].
-const REPORTED: [&str; 22] = [
+const REPORTED: [&str; 24] = [
     "admin.",
     "audit.export",
     "audit.query",
@@ -101,6 +101,8 @@ const REPORTED: [&str; 22] = [
     "resources/read",
     "session.end",
     "session.open",
+    "statement.issue",
+    "statement.template",
     "tools/call",
 ];
 const SIGNED: [&str; 3] = ["budget.delete", "budget.force_close", "budget.put"];

@@ -9,6 +9,7 @@ mod approval;
 mod budget;
 mod call_conditions;
 mod catalogue;
+mod chargeback;
 mod constraint;
 mod credential;
 mod grant;
@@ -61,6 +62,10 @@ pub use call_conditions::{
     ArgumentCondition, CallConditions, Environment, IfAbsent, Pattern, Quantifier, prefix_warning,
 };
 pub use catalogue::Catalogue;
+pub use chargeback::{
+    CloseMonth, ClosedMonth, IssuedStatement, STATEMENT_ACTION, StatementPolicy, TEMPLATE_ACTION,
+    statement_number,
+};
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use grant::Grant;

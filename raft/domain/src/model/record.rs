@@ -6,9 +6,10 @@ use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule, Grant,
-    Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink,
-    Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
+    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Budget, Catalogue, ClosedMonth, Credential,
+    DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser,
+    Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer,
+    Webhook,
 };
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
@@ -46,6 +47,8 @@ macro_rules! for_all_kinds {
                 Approval(Approval) in approvals;
                 /// How a tenant's tools are presented to clients.
                 Catalogue(Catalogue) in catalogues;
+                /// Months whose statements are issued.
+                ClosedMonth(ClosedMonth) in closed_months;
                 /// A user's password and second factors.
                 Credential(Credential) in credentials;
                 /// Which user a login at an identity provider belongs to.
@@ -69,6 +72,8 @@ macro_rules! for_all_kinds {
                 Sender(Sender) in senders;
                 /// Destinations of events and notifications.
                 Sink(Sink) in sinks;
+                /// The terms of a tenant's chargeback statements.
+                StatementPolicy(StatementPolicy) in statement_policies;
                 /// The approved definitions of tools.
                 ToolPin(ToolPin) in tool_pins;
                 /// Users' tokens for upstreams.

@@ -49,8 +49,8 @@ pub struct PriceEntry {
     pub free: Vec<Meter>,
 }
 
-/// The id of the price with which every cluster begins, see [`PriceEntry::is_presumed`].
-pub(crate) const FREE_CALLS: &str = "free-calls";
+/// The id of the price with which every cluster begins.
+pub const FREE_CALLS: &str = "free-calls";
 
 impl PriceEntry {
     /// Whether this is the initial price of free calls, which no administrator has set. It exists so that the built-in

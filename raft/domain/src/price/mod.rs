@@ -50,8 +50,7 @@ pub use discount::{
     CacheDiscount, CommitmentDiscount, Discount, DiscountKind, Discounts, HeldDiscount, VolumeDiscount,
     VolumeTier, check_discounts,
 };
-pub(crate) use entry::FREE_CALLS;
-pub use entry::{PriceEntry, PriceLine, PriceSubject};
+pub use entry::{FREE_CALLS, PriceEntry, PriceLine, PriceSubject};
 pub use meter::{Amounts, CostClass, Meter};
 pub use metering::{Metering, UsageSource};
 pub use names::model_of;

@@ -119,3 +119,5 @@ masks:
   - { id: customers, tools: crm__*, except_roles: [admin], remove: [/rows/*/ssn], rows_max: 100 }
 access_offers:
   - { id: look, roles: [viewer], approvers: { roles: [admin] }, for_max: 4h }
+statement_policies:
+  - { zone: Europe/Berlin, currency: EUR, markup_percent: 7.5, issuer: "Acme\nIT services" }

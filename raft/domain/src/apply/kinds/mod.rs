@@ -9,6 +9,7 @@ mod approval;
 mod budget;
 mod caller_headers;
 mod catalogue;
+pub(in crate::apply) mod closed_month;
 mod credential;
 mod deny;
 mod discount;
@@ -31,6 +32,7 @@ mod scim_group;
 mod scim_user;
 mod sender;
 mod sink;
+mod statement_policy;
 pub(in crate::apply) mod tenant;
 mod token_rule;
 pub(in crate::apply) mod tool_pin;
@@ -50,9 +52,10 @@ use crate::ids::{
     TenantId, UpstreamId, WebhookId,
 };
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Budget, Catalogue, Credential, DenyRule,
-    Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender,
-    Sink, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
+    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Budget, Catalogue, ClosedMonth,
+    Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
+    ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
+    UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
