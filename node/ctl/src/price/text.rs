@@ -3,6 +3,7 @@
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::Meter;
 use only1mcp_proto::admin as pb;
+pub(crate) use only1mcp_text::grouped;
 
 use crate::parse;
 
@@ -82,24 +83,6 @@ pub(crate) fn line_text(line: &Line) -> String {
 /// Prints a number with its digits in groups of three.
 pub(crate) fn count(number: u64) -> String {
     grouped(&number.to_string())
-}
-
-/// Puts the whole part of a decimal number into groups of three digits.
-pub(crate) fn grouped(text: &str) -> String {
-    let (sign, rest) = text.strip_prefix('-').map_or(("", text), |rest| ("-", rest));
-    let (whole, fraction) = rest.split_once('.').map_or((rest, None), |(whole, rest)| (whole, Some(rest)));
-    let mut out = sign.to_owned();
-    for (place, digit) in whole.chars().enumerate() {
-        if place > 0 && (whole.len() - place).is_multiple_of(3) {
-            out.push(',');
-        }
-        out.push(digit);
-    }
-    if let Some(fraction) = fraction {
-        out.push('.');
-        out.push_str(fraction);
-    }
-    out
 }
 
 #[cfg(test)]

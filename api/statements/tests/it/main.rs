@@ -1,0 +1,14 @@
+//! Tests of the documents of statements, and of templates.
+#![allow(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::cast_possible_truncation,
+    reason = "tests may fail loudly"
+)]
+
+mod documents;
+#[path = "../../../../proto/tests/it/golden_file.rs"]
+mod golden_file;
+mod samples;
+mod templates;

@@ -1,0 +1,242 @@
+//! Adds up the rows of a bill by the name of what they charge for.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroU128;
+use std::ops::RangeInclusive;
+
+use csv::StringRecord;
+use jiff::civil::Date;
+use only1mcp_domain::money::{Exact, PicoUsd, mul_div_ceil};
+
+use crate::amount::{self, currency_in};
+use crate::date::{self, DateOrder};
+use crate::table::{Columns, decode, find_columns, key, rows};
+
+/// The labels of rows that repeat other rows, as [`key`] returns them.
+const TOTALS: [&str; 9] =
+    ["total", "totals", "subtotal", "grandtotal", "totaldue", "totalamount", "sum", "summe", "gesamt"];
+
+#[derive(Clone, Debug)]
+pub struct ReadOptions {
+    /// Rows with another date are left out.
+    pub days: RangeInclusive<Date>,
+    pub model_column: Option<String>,
+    pub cost_column: Option<String>,
+    /// Empty: all rows count.
+    pub date_column: Option<String>,
+    /// `.` or `,`.
+    pub decimal: Option<char>,
+    pub date_order: Option<DateOrder>,
+    /// Needed if the bill is not in USD.
+    pub usd_per_unit: Option<Exact>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{}{problem}", line.map(|line| format!("line {line}: ")).unwrap_or_default())]
+pub struct BillError {
+    pub line: Option<u64>,
+    pub problem: String,
+}
+
+impl BillError {
+    pub(crate) fn whole(problem: impl Into<String>) -> Self {
+        Self { line: None, problem: problem.into() }
+    }
+
+    pub(crate) fn at(row: &StringRecord, problem: impl Into<String>) -> Self {
+        Self { line: row.position().map(csv::Position::line), problem: problem.into() }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Bill {
+    pub items: BTreeMap<String, PicoUsd>,
+    /// The rows that are counted.
+    pub rows: u64,
+    pub rows_outside_period: u64,
+}
+
+impl Bill {
+    pub fn read(bytes: &[u8], options: &ReadOptions) -> Result<Self, BillError> {
+        let text = decode(bytes)?;
+        let columns = find_columns(&text, options)?;
+        let charges = || {
+            rows(&text, columns.delimiter).skip(columns.rows_before).filter(|row| is_charge(row, &columns))
+        };
+        let decimals = options.decimal.map_or(vec!['.', ','], |decimal| vec![decimal]);
+        let decimals = possible(decimals, charges(), |row, decimal| {
+            amount::parse(cell(row, columns.cost), decimal).is_some()
+        });
+        let orders =
+            options.date_order.map_or(vec![DateOrder::DayFirst, DateOrder::MonthFirst], |order| vec![order]);
+        let orders = possible(orders, charges(), |row, order| {
+            columns.date.is_some_and(|column| date::parse(cell(row, column), order).is_some())
+        });
+        let (mut bill, mut currency) = (Self::default(), None);
+        for row in charges() {
+            check_shape(&row, &columns)?;
+            let cost = cell(&row, columns.cost);
+            let amount =
+                agreed(&decimals, |decimal| amount::parse(cost, decimal)).map_err(|is_ambiguous| {
+                    let problem = match is_ambiguous {
+                        true => "can be read in two ways: pass --decimal point or --decimal comma",
+                        false => "is not an amount like those of the other rows",
+                    };
+                    BillError::at(&row, format!("{} {problem}", quoted(cost)))
+                })?;
+            if !is_in_period(&row, &columns, &orders, options)? {
+                bill.rows_outside_period += 1;
+                continue;
+            }
+            let amount = in_usd(&row, amount, &columns, &mut currency, options)?;
+            let sum = bill.items.entry(cell(&row, columns.model).to_owned()).or_default();
+            *sum = sum.checked_add(amount).map_err(|error| BillError::at(&row, error.to_string()))?;
+            bill.rows += 1;
+        }
+        match (bill.rows, bill.rows_outside_period) {
+            (0, 0) => Err(BillError::whole("it has no rows below its header")),
+            (0, _) => {
+                let (first, last) = (options.days.start(), options.days.end());
+                Err(BillError::whole(format!("no row has a date from {first} to {last}: check --period")))
+            }
+            _ => Ok(bill),
+        }
+    }
+}
+
+fn cell(row: &StringRecord, column: usize) -> &str {
+    row.get(column).unwrap_or_default()
+}
+
+fn quoted(cell: &str) -> String {
+    format!("{:?}", cell.chars().take(60).collect::<String>())
+}
+
+/// Whether the row is neither empty, a remark, a repeated header nor a total.
+fn is_charge(row: &StringRecord, columns: &Columns) -> bool {
+    let is_total = |text: &str| TOTALS.contains(&key(text).as_str());
+    let (model, cost) = (cell(row, columns.model), cell(row, columns.cost));
+    let filled = row.iter().filter(|cell| !cell.is_empty()).count();
+    // A spreadsheet labels a subtotal "NAME Total".
+    let is_sum =
+        is_total(model) || model.ends_with(" Total") || (model.is_empty() && row.iter().any(is_total));
+    // A name beside an empty cell may be a charge whose amount is missing, unless it is a sentence.
+    let is_remark = filled == 0
+        || (cost.is_empty() && filled == 1 && (row.len() == 1 || model.is_empty() || model.contains(' ')));
+    let is_remark = is_remark && !has_open_quote(row, columns);
+    !is_remark && !is_sum && cost != cell(&columns.header, columns.cost)
+}
+
+/// Whether the last cell has swallowed the rows after it.
+fn has_open_quote(row: &StringRecord, columns: &Columns) -> bool {
+    let is_swallowed = |line: &str| line.contains(char::from(columns.delimiter));
+    row.iter().next_back().is_some_and(|last| last.lines().skip(1).any(is_swallowed))
+}
+
+fn check_shape(row: &StringRecord, columns: &Columns) -> Result<(), BillError> {
+    if has_open_quote(row, columns) {
+        return Err(BillError::at(row, "a quote is not closed"));
+    }
+    if row.iter().skip(columns.header.len()).any(|cell| !cell.is_empty()) {
+        return Err(BillError::at(
+            row,
+            "it has more cells than the header: a cell with a delimiter in it needs quotes",
+        ));
+    }
+    if row.iter().enumerate().all(|(column, cell)| cell.is_empty() || column == columns.cost) {
+        return Err(BillError::at(
+            row,
+            "it has only an amount: label it \"Total\", or name what it charges for",
+        ));
+    }
+    Ok(())
+}
+
+/// Returns the readings that are left when each row rules out those that it does not fit. A row that fits none of them
+/// rules out nothing, and is reported later.
+fn possible<T: Copy>(
+    mut readings: Vec<T>,
+    rows: impl Iterator<Item = StringRecord>,
+    fits: impl Fn(&StringRecord, T) -> bool,
+) -> Vec<T> {
+    for row in rows {
+        if readings.len() == 1 {
+            break;
+        }
+        if readings.iter().any(|reading| fits(&row, *reading)) {
+            readings.retain(|reading| fits(&row, *reading));
+        }
+    }
+    readings
+}
+
+/// Returns the value on which all readings agree. Errors: whether there are several values, and not none.
+fn agreed<T: Copy, V: PartialEq>(readings: &[T], read: impl Fn(T) -> Option<V>) -> Result<V, bool> {
+    let mut values = readings.iter().filter_map(|reading| read(*reading));
+    let first = values.next().ok_or(false)?;
+    if values.all(|other| other == first) { Ok(first) } else { Err(true) }
+}
+
+/// A row without a date, such as a credit for the whole bill, counts.
+fn is_in_period(
+    row: &StringRecord,
+    columns: &Columns,
+    orders: &[DateOrder],
+    options: &ReadOptions,
+) -> Result<bool, BillError> {
+    let Some(text) = columns.date.map(|column| cell(row, column)).filter(|text| !text.is_empty()) else {
+        return Ok(true);
+    };
+    agreed(orders, |order| date::parse(text, order).map(|date| options.days.contains(&date))).map_err(
+        |is_ambiguous| {
+            let problem = match is_ambiguous {
+                true => "can be read in two ways: pass --date-order day-first or --date-order month-first",
+                false => "is not a date like those of the other rows; --date-column '' counts all rows",
+            };
+            BillError::at(row, format!("{} {problem}", quoted(text)))
+        },
+    )
+}
+
+/// `currency`: that of the rows before.
+fn in_usd(
+    row: &StringRecord,
+    amount: i128,
+    columns: &Columns,
+    currency: &mut Option<String>,
+    options: &ReadOptions,
+) -> Result<PicoUsd, BillError> {
+    let stated = columns.currency.map(|column| cell(row, column)).filter(|text| !text.is_empty());
+    // The heading comes first: a column `cost_usd` may stand beside the currency of another column.
+    let named = currency_in(cell(&columns.header, columns.cost))
+        .map(str::to_owned)
+        .or_else(|| stated.map(|text| currency_in(text).map_or_else(|| text.to_uppercase(), str::to_owned)))
+        .or_else(|| currency_in(cell(row, columns.cost)).map(str::to_owned));
+    if let Some(named) = named {
+        let first = currency.get_or_insert_with(|| named.clone());
+        if *first != named {
+            return Err(BillError::at(
+                row,
+                format!("it is in {}, and earlier rows are in {}", quoted(&named), quoted(first)),
+            ));
+        }
+    }
+    match (currency.as_deref(), options.usd_per_unit) {
+        (None | Some("USD"), None) => Ok(PicoUsd(amount)),
+        (Some("USD"), Some(_)) => Err(BillError::at(row, "it is in USD: leave out --usd-per-unit")),
+        (Some(other), None) => Err(BillError::at(
+            row,
+            format!("it is in {}: pass its exchange rate with --usd-per-unit", quoted(other)),
+        )),
+        (_, Some(rate)) => {
+            times(amount, rate, 0).map(PicoUsd).ok_or_else(|| BillError::at(row, "the amount is too large"))
+        }
+    }
+}
+
+/// Returns `amount x factor / 10^places`.
+pub(crate) fn times(amount: i128, factor: Exact, places: u32) -> Option<i128> {
+    let one = NonZeroU128::new(10_u128.checked_pow(u32::from(factor.scale()) + places)?)?;
+    let magnitude = mul_div_ceil(amount.unsigned_abs(), factor.digits(), one).ok()?;
+    Some(i128::try_from(magnitude).ok()? * amount.signum())
+}

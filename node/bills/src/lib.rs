@@ -1,0 +1,14 @@
+//! Reads a provider's bill from CSV as providers and spreadsheets write it, and compares it with recorded costs.
+//!
+//! What a file leaves open, such as `1.234` or `01/02/2026`, is an error that names the line and the option that settles
+//! it. This crate does no I/O. Start at `bill.rs`, then `compare.rs`.
+
+mod amount;
+mod bill;
+mod compare;
+mod date;
+mod table;
+
+pub use bill::{Bill, BillError, ReadOptions};
+pub use compare::{Comparison, Recorded, Row, Status, compare};
+pub use date::DateOrder;

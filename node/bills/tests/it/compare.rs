@@ -1,0 +1,54 @@
+//! How the items of a bill find their models, and when they match.
+
+use only1mcp_bills::{Bill, Comparison, Recorded, compare};
+use only1mcp_domain::money::{Exact, PicoUsd};
+
+use crate::read::november;
+
+fn recorded(model: &str, cost: Option<&str>) -> Recorded {
+    let cost = cost.map(|text| PicoUsd::parse(text).unwrap());
+    Recorded {
+        model: model.to_owned(),
+        calls: 1,
+        unpriced_calls: cost.is_none().into(),
+        cost,
+        ..Recorded::default()
+    }
+}
+
+fn compared(rows: &str, recorded: &[Recorded]) -> Comparison {
+    let bill = Bill::read(format!("model;cost\n{rows}").as_bytes(), &november()).unwrap();
+    compare(&bill, recorded, "maker", &[("Premium plan".to_owned(), "BIG-4.1".to_owned())], Exact::ONE)
+        .unwrap()
+}
+
+#[test]
+fn names_on_a_bill_find_their_model() {
+    let big = Recorded { answered_models: vec!["big-latest".to_owned()], ..recorded("big-4.1", Some("4")) };
+    let rows = "Big 4.1;1\nmaker/big-4.1;1\nbig-4.1-2026-08-06, input;1\nbig-latest (batch);1\npremium plan;1\nbig-4.1-mini;7";
+    let comparison =
+        compared(rows, &[big, recorded("big-4.1", Some("1")), recorded("big-4.1-mini-20260101", Some("7"))]);
+    let rows: Vec<_> =
+        comparison.rows.iter().map(|row| (&*row.model, row.billed_as.len(), row.status.name())).collect();
+    assert_eq!(rows, [("big-4.1", 5, "matches"), ("big-4.1-mini-20260101", 1, "matches")]);
+}
+
+#[test]
+fn each_kind_of_difference_has_its_status() {
+    let records = [
+        recorded("a", Some("99")),
+        recorded("b", Some("98.99")),
+        recorded("c", None),
+        recorded("e", Some("0.01")),
+        recorded("f", Some("0.009")),
+        recorded("g", None),
+    ];
+    let comparison = compared("a;100\nb;100\nc;5\nd;5", &records);
+    let statuses: Vec<_> = comparison.rows.iter().map(|row| row.status.name()).collect();
+    assert_eq!(
+        statuses,
+        ["matches", "differs", "unpriced", "not_recorded", "not_billed", "matches", "unpriced"]
+    );
+    assert_eq!((comparison.rows[2].recorded, comparison.rows[2].difference), (None, None));
+    assert_eq!(comparison.difference.to_string(), "11.991");
+}

@@ -1,0 +1,111 @@
+//! The same made-up bill in the forms in which it gets saved, and files that leave something open.
+
+use jiff::civil::Date;
+use only1mcp_bills::{Bill, DateOrder, ReadOptions};
+use only1mcp_domain::money::Exact;
+
+const ITEMS: &str = "big=1234.5 small=-0.25";
+
+pub fn november() -> ReadOptions {
+    ReadOptions {
+        days: Date::new(2026, 11, 1).unwrap()..=Date::new(2026, 11, 30).unwrap(),
+        model_column: None,
+        cost_column: None,
+        date_column: None,
+        decimal: None,
+        date_order: None,
+        usd_per_unit: None,
+    }
+}
+
+/// Returns the items, or the error.
+fn read(file: impl AsRef<[u8]>, options: &ReadOptions) -> String {
+    match Bill::read(file.as_ref(), options) {
+        Ok(bill) => {
+            bill.items.iter().map(|(name, amount)| format!("{name}={amount}")).collect::<Vec<_>>().join(" ")
+        }
+        Err(error) => error.to_string(),
+    }
+}
+
+#[test]
+fn layouts_and_number_formats_give_the_same_bill() {
+    for file in [
+        "model,cost\nbig,1000\nsmall,-0.25\nbig,234.5",
+        "\u{feff}sep=;\r\nInvoice 7;;\r\n;;\r\n Model ;Cost (USD);\r\nbig;1.234,50;\r\n;;\r\nsmall;-0,25;\r\nTotal;1.234,25;\r\nThank you;;\r\n",
+        "BilledCost\tSkuId\r\"$1,234.50\"\tbig\r($0.25)\tsmall\rBilledCost\tSkuId\r$ -\tbig\r",
+        "line_item|amount_value|amount_currency\nbig|1.2345E+3|usd\nsmall|0.25-|usd\nbig Total|1234.5|usd",
+        "model;cost_in_usd\nbig;1\u{a0}234,5000000000000004\nsmall;−,25",
+        "model,cost\nbig,1'234.50 USD\nsmall,-$.25\n",
+        "model,cost\nbig,\"1,234\"\nbig,0.500\nsmall,-0.250",
+    ] {
+        assert_eq!(read(file, &november()), ITEMS, "{file}");
+    }
+}
+
+#[test]
+fn encodings_of_spreadsheets_are_read() {
+    let utf16: Vec<u8> = "\u{feff}model\tcost\r\nbig\t1234.5\r\nsmall\t-0.25"
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
+    assert_eq!(read(utf16, &november()), ITEMS);
+    let [model_column, cost_column] = ["Größe", "betrag"].map(|name| Some(name.to_owned()));
+    let options =
+        ReadOptions { model_column, cost_column, usd_per_unit: Exact::parse("1.25").ok(), ..november() };
+    assert_eq!(read(b"Gr\xf6\xdfe;Betrag\r\nbig;987,60 \x80\r\nsmall;-0,20 \x80", &options), ITEMS);
+}
+
+#[test]
+fn rows_outside_the_period_are_left_out() {
+    for (inside, outside) in [
+        ("2026-11-30T23:59:59Z", "2026-12-01T00:00:00Z"),
+        ("11/03/2026", "10/31/2026"),
+        ("03/11/2026 08:00", "31/10/2026 08:00"),
+        ("03.11.26", "11.03.26"),
+        ("\"Nov 3, 2026\"", "3-Oct-26"),
+        ("2026-11", "December 2026"),
+        ("46327", "46326"),
+        ("20261101", "20261031"),
+        ("1793491200", "1793491199"),
+    ] {
+        let file = format!("date,model,cost\n{inside},big,1234.5\n{outside},big,9\n,small,-0.25");
+        assert_eq!(read(&file, &november()), ITEMS, "{file}");
+        assert_eq!(Bill::read(file.as_bytes(), &november()).unwrap().rows_outside_period, 1);
+    }
+}
+
+#[test]
+fn what_a_file_leaves_open_is_settled_by_an_option() {
+    let file = "model;cost\nbig;1.234";
+    assert!(read(file, &november()).starts_with("line 2: \"1.234\" can be read in two ways: pass --decimal"));
+    assert_eq!(read(file, &ReadOptions { decimal: Some(','), ..november() }), "big=1234");
+    let file = "date,model,cost\n11/03/2026,big,1\n03/11/2026,big,2";
+    assert!(read(file, &november()).contains("--date-order"));
+    assert_eq!(read(file, &ReadOptions { date_order: Some(DateOrder::DayFirst), ..november() }), "big=2");
+    assert_eq!(read(file, &ReadOptions { date_column: Some(String::new()), ..november() }), "big=3");
+}
+
+#[test]
+fn faults_are_named_with_their_line() {
+    for (file, expected) in [
+        ("", "no row has headings"),
+        ("what,price\nbig,1", "no row has headings"),
+        ("PK\u{3}\u{4}", "it is a workbook"),
+        ("model,cost\n", "it has no rows"),
+        ("model,cost,cost\nbig,1,2", "line 1: several columns"),
+        ("model,cost\nbig,1\nbig,#N/A", "line 3: \"#N/A\" is not an amount"),
+        ("model,cost\nbig,1\nsmall,\nbig,2", "line 3: \"\" is not an amount"),
+        ("model,cost\nbig,1e99", "line 2: \"1e99\" is not an amount"),
+        ("model;cost\nbig;1.5\nbig;1,5", "line 3: \"1,5\" is not an amount"),
+        ("model,cost\nbig,1,5", "line 2: it has more cells"),
+        ("model,cost\nbig,1\n\"big,2\nbig,3\n", "line 3: a quote is not closed"),
+        ("model,cost\nbig,1\n,1", "line 3: it has only an amount"),
+        ("model,cost\nbig,€1", "line 2: it is in \"EUR\": pass its exchange rate"),
+        ("model,cost,currency\nbig,1,USD\nbig,1,CZK", "line 3: it is in \"CZK\", and earlier rows"),
+        ("date,model,cost\nsoon,big,1", "line 2: \"soon\" is not a date"),
+        ("date,model,cost\n2026-10-01,big,1", "no row has a date from 2026-11-01 to 2026-11-30"),
+    ] {
+        assert!(read(file, &november()).starts_with(expected), "{file}: {}", read(file, &november()));
+    }
+}

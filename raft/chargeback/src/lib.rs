@@ -1,0 +1,27 @@
+//! Chargeback: turns a month's cost records into one statement for each cost center.
+//!
+//! A month covers the records that were posted in it, so it never changes once it has ended in log time, and later
+//! corrections fall into a later month. Equal records and terms give equal statements on every node.
+//!
+//! This crate does no I/O, reads no clock and renders nothing. Start at `closing.rs`. `terms.rs` decides whether and how
+//! a month can be closed, `tally.rs` adds up its records, `amounts.rs` converts and rounds, and `statement.rs` is the
+//! stored form. `provider.rs` adds up the same records as a provider bills them.
+
+mod amounts;
+mod closing;
+mod error;
+mod month;
+mod provider;
+mod statement;
+mod tally;
+mod terms;
+mod usage;
+
+pub use closing::Closing;
+pub use error::ChargebackError;
+pub use month::{Month, utc_text};
+pub use provider::{ModelUsage, usage_by_model};
+pub use statement::{Item, Line, LineKind, STATEMENT_FORMAT, Statement};
+pub use tally::Tally;
+pub use terms::{Purpose, Terms, next_open_month, zone_of};
+pub use usage::{Progress, Usage};

@@ -1,0 +1,104 @@
+//! Adds up a month's cost records by cost center and item, in bounded memory.
+
+use std::collections::BTreeMap;
+
+use only1mcp_domain::cost::{Cost, CostKind, CostRecord};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::ClosedMonth;
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{CostHistory, Dimension, Query, Source};
+
+use crate::error::ChargebackError;
+use crate::month::Month;
+use crate::statement::{Item, LineKind};
+use crate::terms::Terms;
+use crate::usage::{Progress, Usage, each_record};
+
+/// The exact sums of a month.
+#[derive(Default)]
+pub struct Tally {
+    pub(crate) centers: BTreeMap<String, BTreeMap<Item, (Usage, PicoUsd)>>,
+    pub(crate) cost: PicoUsd,
+    items: usize,
+}
+
+impl Tally {
+    /// Reads the records of the month. `earlier`: the tenant's closed months.
+    /// Errors: `LedgerMismatch` unless the sum is the one that cost reports show.
+    pub async fn read<S: Source<Error: From<ChargebackError>>>(
+        history: &CostHistory<'_, S>,
+        terms: &Terms,
+        earlier: &[ClosedMonth],
+        progress: Progress<'_>,
+    ) -> Result<Self, S::Error> {
+        let mut tally = Self::default();
+        each_record(history, terms.period(), progress, |record, cost, amount| {
+            let corrects =
+                record.corrects.map(|position| month_of(position.at, terms, earlier)).transpose()?;
+            tally.add(record, cost, amount, corrects.unwrap_or_default())
+        })
+        .await?;
+        let (from, to) = terms.period();
+        let report = history.report(&Query { from, to, by: Dimension::None, limit: None }).await?;
+        let totals = report.groups.list(1, true)?.total.cost;
+        if totals != tally.cost {
+            return Err(ChargebackError::LedgerMismatch { records: tally.cost, totals }.into());
+        }
+        Ok(tally)
+    }
+
+    fn add(
+        &mut self,
+        record: &CostRecord,
+        cost: Option<&Cost>,
+        amount: PicoUsd,
+        corrects: String,
+    ) -> Result<(), ChargebackError> {
+        let of_call = |kind| Item {
+            kind,
+            is_rest: false,
+            corrects,
+            project: cost.and_then(|cost| cost.project.as_ref()).map(ToString::to_string).unwrap_or_default(),
+            service: cost.map(|cost| cost.upstream.to_string()).unwrap_or_default(),
+            model: cost
+                .filter(|cost| !cost.model.is_empty())
+                .map(|cost| format!("{}/{}", cost.provider, cost.model))
+                .unwrap_or_default(),
+        };
+        let (mut item, usage) = match record.kind {
+            CostKind::Call => (of_call(LineKind::Usage), Usage::of_call(cost)),
+            CostKind::Correction => (of_call(LineKind::Correction), Usage { calls: 1, ..Usage::default() }),
+            CostKind::UnattributedRestart | CostKind::NodeRemoved | CostKind::ForceClosed => {
+                let service = record.kind.text().to_owned();
+                (Item { kind: LineKind::Unattributed, service, ..Item::default() }, Usage::default())
+            }
+        };
+        let center = cost.map_or("", |cost| &cost.cost_center);
+        if self.centers.len() >= limits::STATEMENTS_PER_MONTH_MAX && !self.centers.contains_key(center) {
+            return Err(ChargebackError::TooManyCostCenters);
+        }
+        let items = self.centers.entry(center.to_owned()).or_default();
+        if self.items >= limits::REPORT_GROUPS_HELD_MAX && !items.contains_key(&item) {
+            item = Item { corrects: item.corrects, ..Item::rest(item.kind) };
+        }
+        let before = items.len();
+        let (sum, sum_cost) = items.entry(item).or_default();
+        sum.add(usage);
+        *sum_cost = sum_cost.checked_add(amount)?;
+        self.items += items.len() - before;
+        self.cost = self.cost.checked_add(amount)?;
+        Ok(())
+    }
+}
+
+/// Returns the month on whose statements a record that was posted at `at` is, or would have been.
+fn month_of(at: TimestampMs, terms: &Terms, earlier: &[ClosedMonth]) -> Result<String, ChargebackError> {
+    if at.0 >= terms.starts_at_ms {
+        return Ok(terms.month.clone());
+    }
+    match earlier.iter().find(|month| (month.starts_at_ms..month.ends_at_ms).contains(&at.0)) {
+        Some(month) => Ok(month.id.to_string()),
+        None => Month::containing(at, &terms.zone).map(|month| month.to_string()),
+    }
+}

@@ -1,0 +1,168 @@
+//! Decides whether a month can be closed, and fixes what all of its statements have in common.
+
+use only1mcp_domain::hash::Sha3;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::model::{ClosedMonth, StatementPolicy};
+use only1mcp_domain::money::Exact;
+use only1mcp_domain::price::{Currency, ExchangeRate};
+use only1mcp_domain::state::State;
+use only1mcp_domain::time::TimestampMs;
+use serde::{Deserialize, Serialize};
+
+use crate::error::ChargebackError;
+use crate::month::{Month, date};
+use crate::statement::is_default;
+
+const TITLE: &str = "Chargeback statement";
+
+/// Everything that the statements of a month depend on, apart from its cost records.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Terms {
+    pub tenant: String,
+    pub month: String,
+    pub zone: String,
+    /// The period in which the cost records were posted. The end is exclusive.
+    pub starts_at_ms: u64,
+    pub ends_at_ms: u64,
+    pub issued_at_ms: u64,
+    /// The date of `issued_at_ms` in the zone.
+    pub issued_on: String,
+    pub currency: String,
+    pub usd_per_unit: String,
+    /// The date from which the exchange rate is valid; empty for USD.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub rate_date: String,
+    pub markup_percent: String,
+    pub title: String,
+    pub issuer: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub note: String,
+    /// Empty for the built-in template.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub template_sha3_256: String,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Purpose {
+    Close,
+    /// The month need not have ended, nor be the next one.
+    Preview,
+}
+
+/// Returns the time zone in which the tenant's months begin.
+pub fn zone_of<'a>(state: &'a State, tenant: &'a TenantId) -> &'a str {
+    setting(state.statement_policy(tenant), |policy| &policy.zone, "UTC")
+}
+
+/// Returns the month that must be closed next; `None` if any after the last closed one may be.
+pub fn next_open_month(state: &State, tenant: &TenantId) -> Option<Month> {
+    let last = state.closed_months(tenant).last()?;
+    let month = Month::parse(last.id.as_str()).ok()?;
+    if state.is_closing(last) {
+        return Some(month);
+    }
+    (last.ends_at_ms >= state.retention.costs_expired_before.0).then(|| month.next())
+}
+
+fn setting<'a>(
+    policy: Option<&'a StatementPolicy>,
+    field: fn(&StatementPolicy) -> &String,
+    default: &'a str,
+) -> &'a str {
+    policy.map(field).filter(|text| !text.is_empty()).map_or(default, String::as_str)
+}
+
+impl Terms {
+    /// Returns the terms of an open month by the tenant's present policy.
+    pub fn new(
+        state: &State,
+        tenant: &TenantId,
+        month: Month,
+        purpose: Purpose,
+    ) -> Result<Self, ChargebackError> {
+        let (policy, zone) = (state.statement_policy(tenant), zone_of(state, tenant));
+        let (start, end) = period(state, tenant, month, purpose)?;
+        let currency = setting(policy, |policy| &policy.currency, "USD");
+        let (usd_per_unit, rate_date) = match rate(state, currency, end)? {
+            Some(rate) => (rate.usd_per_unit, date(rate.valid_from, zone)?.to_string()),
+            None => (Exact::ONE, String::new()),
+        };
+        let markup = Exact::parse(setting(policy, |policy| &policy.markup_percent, "0"));
+        let name = state.tenants.get(tenant).map_or(tenant.as_str(), |record| &record.value.name);
+        Ok(Self {
+            tenant: tenant.to_string(),
+            month: month.to_string(),
+            zone: zone.to_owned(),
+            starts_at_ms: start.0,
+            ends_at_ms: end.0,
+            issued_at_ms: state.log_time.0,
+            issued_on: date(state.log_time, zone)?.to_string(),
+            currency: currency.to_owned(),
+            usd_per_unit: usd_per_unit.to_string(),
+            rate_date,
+            markup_percent: markup.map_err(ChargebackError::malformed)?.to_string(),
+            title: setting(policy, |policy| &policy.title, TITLE).to_owned(),
+            issuer: setting(policy, |policy| &policy.issuer, name).trim().to_owned(),
+            note: setting(policy, |policy| &policy.note, "").trim().to_owned(),
+            template_sha3_256: Self::digest_of(setting(policy, |policy| &policy.template, "")),
+        })
+    }
+
+    /// Returns `template_sha3_256` for a template.
+    pub fn digest_of(template: &str) -> String {
+        if template.is_empty() { String::new() } else { Sha3::digest(template).to_string() }
+    }
+
+    pub fn period(&self) -> (TimestampMs, TimestampMs) {
+        (TimestampMs(self.starts_at_ms), TimestampMs(self.ends_at_ms))
+    }
+}
+
+fn period(
+    state: &State,
+    tenant: &TenantId,
+    month: Month,
+    purpose: Purpose,
+) -> Result<(TimestampMs, TimestampMs), ChargebackError> {
+    let zone = zone_of(state, tenant);
+    let (mut start, end) = (month.start(zone)?, month.next().start(zone)?);
+    if purpose == Purpose::Close && end > state.log_time {
+        return Err(ChargebackError::NotEnded { month, zone: zone.to_owned() });
+    }
+    if let Some(ClosedMonth { id, ends_at_ms, .. }) = state.closed_months(tenant).last() {
+        let last = Month::parse(id.as_str())?;
+        if purpose == Purpose::Close {
+            if month <= last {
+                return Err(ChargebackError::TooEarly { month, last });
+            }
+            if let Some(next) = next_open_month(state, tenant).filter(|next| *next != month) {
+                return Err(ChargebackError::NotNext { next });
+            }
+        }
+        // The zone may have changed since, and no record may be billed twice or not at all.
+        if month == last.next() {
+            start = TimestampMs(*ends_at_ms);
+        }
+    }
+    if start < state.retention.costs_expired_before {
+        return Err(ChargebackError::RecordsExpired { month });
+    }
+    Ok((start, end))
+}
+
+/// Returns the last rate before `end`, or else the first one after it, because superseded rates are deleted. `None` for USD.
+fn rate<'a>(
+    state: &'a State,
+    currency: &str,
+    end: TimestampMs,
+) -> Result<Option<&'a ExchangeRate>, ChargebackError> {
+    let code = Currency::parse(currency).map_err(ChargebackError::malformed)?;
+    if code == Currency::USD {
+        return Ok(None);
+    }
+    let rates = || {
+        state.rates.range((code, TimestampMs(0))..=(code, TimestampMs(u64::MAX))).map(|(_, rate)| &rate.value)
+    };
+    let found = rates().take_while(|rate| rate.valid_from < end).last().or_else(|| rates().next());
+    found.map(Some).ok_or_else(|| ChargebackError::NoRate { currency: currency.to_owned() })
+}

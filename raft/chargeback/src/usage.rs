@@ -1,0 +1,109 @@
+//! What cost records used, and how much of it had no price.
+
+use std::collections::BTreeMap;
+
+use only1mcp_domain::cost::{Cost, CostKind, CostRecord, PricedLine};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::FREE_CALLS;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{CostHistory, Source};
+use serde::{Deserialize, Serialize};
+
+use crate::error::ChargebackError;
+use crate::statement::is_default;
+
+/// Is called with the number of records that have been read.
+pub type Progress<'a> = &'a (dyn Fn(u64) + Sync);
+
+const PROGRESS_RECORDS: u64 = 20_000;
+
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Usage {
+    /// Calls, or corrections of calls.
+    #[serde(skip_serializing_if = "is_default")]
+    pub calls: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub tokens: u64,
+    /// Calls that were charged their hold, because their usage is unknown.
+    #[serde(skip_serializing_if = "is_default")]
+    pub estimated_calls: u64,
+    /// Calls with any usage that had no price.
+    #[serde(skip_serializing_if = "is_default")]
+    pub unpriced_calls: u64,
+    /// Those of them in which nothing had a price.
+    #[serde(skip_serializing_if = "is_default")]
+    pub wholly_unpriced_calls: u64,
+    /// The units without a price, by meter.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub unpriced: BTreeMap<String, u64>,
+}
+
+impl Usage {
+    /// Whether nothing had a price. The cost is then unknown, not zero.
+    pub fn is_unpriced(&self) -> bool {
+        self.calls > 0 && self.wholly_unpriced_calls == self.calls
+    }
+
+    pub(crate) fn of_call(cost: Option<&Cost>) -> Self {
+        let lines = cost.map_or(&[][..], |cost| &cost.lines);
+        // The price that every cluster begins with only keeps limits from refusing calls. Nobody decided that they are free.
+        let has_set_price = |line: &PricedLine| {
+            line.pico_usd != PicoUsd::ZERO || line.price.as_ref().is_some_and(|id| id.as_str() != FREE_CALLS)
+        };
+        let is_priced = lines.iter().any(has_set_price);
+        let mut usage = Self { calls: 1, ..Self::default() };
+        for line in lines.iter().filter(|line| line.units > 0) {
+            if line.meter.is_token() {
+                usage.tokens = usage.tokens.saturating_add(line.units);
+            }
+            if line.price.is_none() || !is_priced {
+                usage.unpriced.insert(line.meter.code().to_owned(), line.units);
+            }
+        }
+        usage.estimated_calls = u64::from(is_priced && cost.is_some_and(|cost| cost.at_hold));
+        usage.unpriced_calls = u64::from(!is_priced || !usage.unpriced.is_empty());
+        usage.wholly_unpriced_calls = u64::from(!is_priced);
+        usage
+    }
+
+    pub(crate) fn add(&mut self, other: Self) {
+        let add = |sum: &mut u64, more: u64| *sum = sum.saturating_add(more);
+        add(&mut self.calls, other.calls);
+        add(&mut self.tokens, other.tokens);
+        add(&mut self.estimated_calls, other.estimated_calls);
+        add(&mut self.unpriced_calls, other.unpriced_calls);
+        add(&mut self.wholly_unpriced_calls, other.wholly_unpriced_calls);
+        for (meter, units) in other.unpriced {
+            add(self.unpriced.entry(meter).or_default(), units);
+        }
+    }
+}
+
+/// Visits the calls of `from..to`, and its other records with an amount of money. `visit` also gets the cost of the call
+/// that the record is about, and the record's amount.
+pub(crate) async fn each_record<S: Source<Error: From<ChargebackError>>>(
+    history: &CostHistory<'_, S>,
+    (from, to): (TimestampMs, TimestampMs),
+    progress: Progress<'_>,
+    mut visit: impl FnMut(&CostRecord, Option<&Cost>, PicoUsd) -> Result<(), ChargebackError>,
+) -> Result<(), S::Error> {
+    let (mut scan, mut read) = (history.scan(from, to), 0_u64);
+    while let Some(records) = scan.page().await? {
+        for record in &records {
+            let original = match record.corrects {
+                Some(position) => history.find(position).await?,
+                None => None,
+            };
+            let amount = record.amount().map_err(ChargebackError::from)?;
+            if record.kind == CostKind::Call || amount != PicoUsd::ZERO {
+                visit(record, original.as_ref().unwrap_or(record).cost.as_deref(), amount)?;
+            }
+            read += 1;
+            if read.is_multiple_of(PROGRESS_RECORDS) {
+                progress(read);
+            }
+        }
+    }
+    Ok(())
+}
