@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use only1mcp_chargeback::ChargebackError;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CommandId, DecisionId, Revision, TenantId};
 use only1mcp_domain::model::Permission;
@@ -109,6 +110,8 @@ pub enum AdminError {
         "several changes at once need feature level 9: once every node has this version, run `ctl cluster upgrade finish`"
     )]
     TooOld,
+    #[error(transparent)]
+    Chargeback(#[from] ChargebackError),
     #[error("this node has stopped")]
     Stopped,
     #[error("a rule of this server does not hold: {detail}")]
@@ -173,6 +176,7 @@ impl AdminError {
             Self::PastNotKept { .. } => "PAST_NOT_KEPT",
             Self::CostsExpired => "COSTS_EXPIRED",
             Self::PeriodTooLong | Self::ReportUnfinished => "PERIOD_TOO_LONG",
+            Self::Chargeback(error) => error.code(),
             Self::Stopped => "STOPPED",
             Self::Internal { .. } => "INTERNAL",
         };
@@ -185,6 +189,7 @@ impl AdminError {
             Self::Denied { .. } | Self::NotEntitled { .. } => Code::PermissionDenied,
             Self::Rejected(rejection) => rejection_code(rejection),
             Self::InRecord { error, .. } => error.grpc_code(),
+            Self::Chargeback(error) => chargeback_code(error),
             Self::NotFound { .. } => Code::NotFound,
             Self::Invalid { .. } | Self::PageTokenInvalid => Code::InvalidArgument,
             Self::Unavailable | Self::DiskLow | Self::Stale | Self::Stopped | Self::AuditFetching { .. } => {
@@ -211,7 +216,7 @@ impl AdminError {
     }
 
     /// Returns when to repeat the same request, if that can help.
-    fn retry_after(&self) -> Option<Duration> {
+    pub(crate) fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Unavailable | Self::Stale | Self::Overloaded | Self::Stopped => {
                 Some(Duration::from_millis(500))
@@ -233,6 +238,7 @@ impl AdminError {
             | Self::Denied { .. }
             | Self::NotEntitled { .. }
             | Self::Rejected(_)
+            | Self::Chargeback(_)
             | Self::NotFound { .. }
             | Self::Invalid { .. }
             | Self::MembershipRefused { .. }
@@ -312,6 +318,24 @@ fn rejection_code(rejection: &Rejection) -> Code {
         | Rejection::OtherSource { .. }
         | Rejection::JobFenced { .. } => Code::FailedPrecondition,
         Rejection::PartRefused { by, .. } => rejection_code(by),
+    }
+}
+
+fn chargeback_code(error: &ChargebackError) -> Code {
+    match error {
+        ChargebackError::NotAMonth { .. }
+        | ChargebackError::UnknownZone { .. }
+        | ChargebackError::TooLarge => Code::InvalidArgument,
+        ChargebackError::NotEnded { .. }
+        | ChargebackError::NotNext { .. }
+        | ChargebackError::TooEarly { .. }
+        | ChargebackError::Closed { .. }
+        | ChargebackError::Open { .. }
+        | ChargebackError::RecordsExpired { .. }
+        | ChargebackError::StatementsExpired { .. }
+        | ChargebackError::NoRate { .. } => Code::FailedPrecondition,
+        ChargebackError::TooManyCostCenters => Code::ResourceExhausted,
+        ChargebackError::LedgerMismatch { .. } | ChargebackError::Malformed { .. } => Code::Internal,
     }
 }
 

@@ -67,6 +67,11 @@ impl LongRead {
 pub(crate) struct ResponseSender<M>(mpsc::Sender<Result<M, Status>>);
 
 impl<M> ResponseSender<M> {
+    /// Sends a message about progress, unless the caller is behind.
+    pub(crate) fn offer(&self, message: M) {
+        drop(self.0.try_send(Ok(message)));
+    }
+
     /// Errors: `NotRead`.
     pub(crate) async fn send(&self, message: M) -> Result<(), AdminError> {
         let sent = timeout(UNREAD_MAX, self.0.send(Ok(message))).await;

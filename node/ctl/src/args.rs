@@ -13,8 +13,8 @@ use crate::identity::{key, login, principal, provider, subject, whoami};
 use crate::integrations::{alert, sink, webhook};
 use crate::output::Output;
 use crate::{
-    approval, audit, backup, budget, cluster, connect, cost, decide, error, import, price, records, tenant,
-    upstream,
+    approval, audit, backup, budget, cluster, connect, cost, decide, error, import, price, records,
+    statement, tenant, upstream,
 };
 
 /// Administer a cluster.
@@ -85,6 +85,9 @@ enum Command {
     /// Cost reports, records and corrections.
     #[command(subcommand)]
     Cost(Box<cost::Command>),
+    /// Chargeback: close months, and get a statement for each cost center.
+    #[command(subcommand)]
+    Statement(statement::Command),
     /// MCP servers behind the gateway.
     #[command(subcommand)]
     Upstream(upstream::Command),
@@ -141,6 +144,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
             return Box::pin(backup::run(&args.connection, args.output, command)).await;
         }
         Command::Records(records::Command::Schema) => return records::print_schema(),
+        Command::Statement(statement::Command::Template) => return statement::print_template(),
         Command::Import(file) => return import::run(args.output, &file),
         Command::Login(args_of_login) => {
             return Box::pin(login::login(&args.connection, &args_of_login)).await;
@@ -176,6 +180,7 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Webhook(command) => Box::pin(webhook::run(&session, command)).await,
         Command::Price(command) => Box::pin(price::run(&session, command)).await,
         Command::Cost(command) => Box::pin(cost::run(&session, *command)).await,
+        Command::Statement(command) => Box::pin(statement::run(&session, command)).await,
         Command::Upstream(command) => Box::pin(upstream::run(&args.connection, &session, command)).await,
         Command::Decide(command) => decide::run(&session, command).await,
         Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,

@@ -28,6 +28,7 @@ mod policy;
 mod price;
 mod record;
 mod records;
+mod statement;
 mod tenant;
 mod upstream;
 mod variable;

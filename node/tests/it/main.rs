@@ -84,6 +84,7 @@ mod scrub;
 mod session_quota;
 mod sessions;
 mod shared_clusters;
+mod statements;
 mod steps;
 mod tokens;
 mod torn_files;

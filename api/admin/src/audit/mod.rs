@@ -104,7 +104,7 @@ pub(crate) async fn scan_matching(
     if events.is_empty() { Err(AdminError::AuditUnreadable) } else { Ok(Candidates { events, skip_cost }) }
 }
 
-fn read_error(failure: AuditReadError, from: u64, to: u64) -> AdminError {
+pub(crate) fn read_error(failure: AuditReadError, from: u64, to: u64) -> AdminError {
     match failure {
         AuditReadError::Fetching { code, detail } => {
             tracing::info!(code, detail, from, to, "a part of the audit trail is not on this node yet");

@@ -4,6 +4,7 @@ use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::model::NodeRole;
 use only1mcp_proto::admin as pb;
+use tokio::time::Instant;
 
 use super::read_record::{range_text, record_trail_read};
 use super::retention::expired_payload;
@@ -20,12 +21,12 @@ fn path_bytes(hashes: Vec<Digest>) -> Vec<bytes::Bytes> {
 
 /// Returns the newest checkpoint of at least `size_min` events, and its size.
 /// Errors: `CHECKPOINT_PENDING` if a majority has signed none of that size by the deadline.
-async fn newest_checkpoint(
+pub(crate) async fn signed_checkpoint(
     core: &Core,
-    call: &AdminCall,
     size_min: u64,
+    deadline: Instant,
 ) -> Result<(String, u64), AdminError> {
-    let found = core.ports.proofs.checkpoint(size_min, call.deadline).await;
+    let found = core.ports.proofs.checkpoint(size_min, deadline).await;
     found.ok_or_else(|| AdminError::AuditFetching {
         code: "CHECKPOINT_PENDING",
         detail: format!("no checkpoint of {size_min} events or more is signed by a majority yet"),
@@ -38,7 +39,8 @@ pub(crate) async fn checkpoint(
     message: pb::GetCheckpointRequest,
 ) -> Result<pb::GetCheckpointResponse, AdminError> {
     core.read(call, None, &call.identity.tenant).await?;
-    let (checkpoint, size) = newest_checkpoint(core, call, message.size_min.max(message.old_size)).await?;
+    let (checkpoint, size) =
+        signed_checkpoint(core, message.size_min.max(message.old_size), call.deadline).await?;
     let proven = core.ports.proofs.consistency(message.old_size, size).await;
     let proven = proven.map_err(|failure| read_error(failure, message.old_size, size))?;
     Ok(pb::GetCheckpointResponse { checkpoint, size, path: path_bytes(proven) })
@@ -70,7 +72,7 @@ pub(crate) async fn event(
         }
     };
     record_trail_read(core, call, AuditReadKind::Verify, &trail, range_text(index, index), 1)?;
-    let (checkpoint, size) = newest_checkpoint(core, call, index).await?;
+    let (checkpoint, size) = signed_checkpoint(core, index, call.deadline).await?;
     let proven = core.ports.proofs.inclusion(AuditIndex(index), size).await;
     let proven = proven.map_err(|failure| read_error(failure, index, size))?;
     Ok(pb::ProveAuditResponse {

@@ -8,6 +8,6 @@ mod cost_record;
 pub(crate) mod export;
 mod id;
 pub(crate) mod maintain;
-mod period;
+pub(crate) mod period;
 pub(crate) mod report;
-mod source;
+pub(crate) mod source;

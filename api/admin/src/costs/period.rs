@@ -9,7 +9,7 @@ use crate::ports::View;
 
 /// Checks that a period is not empty.
 /// Errors: `to` is not after `from`.
-pub(super) fn check(from: TimestampMs, to: TimestampMs) -> Result<(), AdminError> {
+pub(crate) fn check(from: TimestampMs, to: TimestampMs) -> Result<(), AdminError> {
     if from < to { Ok(()) } else { Err(AdminError::invalid("to_ms", "is not after from_ms")) }
 }
 

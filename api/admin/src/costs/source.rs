@@ -24,10 +24,10 @@ impl From<TotalsError> for AdminError {
     }
 }
 
-pub(super) struct PortSource<'a> {
-    pub(super) ports: &'a Ports,
+pub(crate) struct PortSource<'a> {
+    pub(crate) ports: &'a Ports,
     /// The time at which a report gives up.
-    pub(super) deadline: Option<Instant>,
+    pub(crate) deadline: Option<Instant>,
 }
 
 impl PortSource<'_> {

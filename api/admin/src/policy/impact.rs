@@ -103,6 +103,7 @@ impl Impact {
             | AnyRecord::Price(_)
             | AnyRecord::Sender(_)
             | AnyRecord::Sink(_)
+            | AnyRecord::StatementPolicy(_)
             | AnyRecord::VirtualServer(_)
             | AnyRecord::Webhook(_) => {}
             _ => self.everything = true,

@@ -86,6 +86,9 @@ impl RecordContext<'_> {
             super::sink_defaults::fill(sink, &self.view.state);
         }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
+        if let AnyRecord::StatementPolicy(policy) = &record {
+            crate::statements::check_policy(policy, &*self.core.ports.zones, self.view.now)?;
+        }
         if let AnyRecord::LoginPolicy(policy) = &record {
             only1mcp_identity::check_jwt_secret(&policy.jwt_secret)
                 .map_err(|why| AdminError::invalid("jwt_secret", why))?;

@@ -23,7 +23,7 @@ use crate::core::Core;
 use crate::write::impl_write;
 use crate::{
     approvals, audit, backup, budgets, cluster, costs, decisions, people, policy, prices, principals,
-    records, roles, sinks, subjects, tenants, upstreams, webhooks,
+    records, roles, sinks, statements, subjects, tenants, upstreams, webhooks,
 };
 
 /// The largest request that carries records. A gRPC server accepts 4 MiB by default.
@@ -225,6 +225,13 @@ services! {
         unary SET_RETENTION: InSystem(GlobalAdmin) => audit::retention::set, conditional(SetRetentionRequest);
         unary RUN_RETENTION: InSystem(AuditDelete) => audit::retention::run, write(RunRetentionRequest);
         unary PLAN_RETENTION: InSystem(AuditDelete) => audit::retention::plan;
+    }
+
+    Statements in statements_methods {
+        stream CLOSE_MONTH: InTenant(CostBudgetSet) => statements::handlers::close_month;
+        stream PREVIEW_MONTH: InTenant(CostView) => statements::handlers::preview;
+        stream GET_STATEMENTS: InTenant(CostView) => statements::handlers::get;
+        stream SUM_PROVIDER_USAGE: InTenant(CostView) => statements::provider::sum_usage;
     }
 
     Backups in backups_methods {

@@ -38,7 +38,7 @@ fn charge(limit: &str, measure: Measure, amount: i128) -> CostCharge {
 }
 
 /// The cost record of a call, at audit index `index` and `hours` hours after `START`.
-fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> CostRecord {
+pub fn call(index: u64, hours: u64, principal: &str, tool: &str, pico: i128) -> CostRecord {
     let line = PricedLine {
         meter: Meter::Output,
         units: 10 * index,

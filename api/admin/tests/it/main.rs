@@ -35,6 +35,8 @@ mod records;
 mod retention;
 mod samples;
 mod sink_defaults;
+mod statements;
+mod statements_apply;
 mod transport;
 mod upstreams;
 mod watch;

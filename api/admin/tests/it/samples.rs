@@ -246,6 +246,10 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             reason: "refunded".into(),
             ..Default::default()
         },
+        "Statements/CloseMonth" => pb::CloseMonthRequest { tenant: t(), month: "last-month".into() },
+        "Statements/PreviewMonth" => pb::GetStatementsRequest { tenant: t(), ..Default::default() },
+        "Statements/GetStatements" => pb::GetStatementsRequest { tenant: t(), ..Default::default() },
+        "Statements/SumProviderUsage" => pb::SumProviderUsageRequest { tenant: t(), from_ms: 0, to_ms: 1_000 },
         "Audit/QueryAudit" => pb::QueryAuditRequest {
             filter: Some(pb::AuditFilter { tenant: t(), ..Default::default() }), ..Default::default()
         },

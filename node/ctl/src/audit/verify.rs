@@ -1,4 +1,4 @@
-//! `only1mcp audit verify`: checks exported files, proofs and checkpoints without a server.
+//! `only1mcp audit verify`: checks exported files, proofs, statements and checkpoints without a server.
 
 use std::fs::File;
 use std::io::BufReader;
@@ -12,10 +12,12 @@ use only1mcp_proofs::exported::{ExportError, Head, Report, Verification, VerifyO
 use only1mcp_proofs::{
     Bundle, Consistency, Origin, Pinned, Proven, Receipt, Signed, SignerHistory, VerifierKey,
 };
+use only1mcp_statements::StatementProof;
 use serde_json::{Value, json};
 
 use super::progress::{Progress, cannot_resume, read_state, remove_state, write_state};
 use super::prove::read_receipt;
+use crate::statement;
 
 /// Events between two looks at the clock.
 const STEP_EVENTS: u64 = 4_096;
@@ -30,18 +32,21 @@ pub struct AuditArgs {
 
 #[derive(Subcommand, Debug)]
 enum AuditCommand {
-    /// Checks an exported file, a proof, or that one checkpoint continues another. Needs no server.
+    /// Checks an exported file, a proof, a statement, or that one checkpoint continues another. Needs no server.
     Verify(Box<VerifyArgs>),
 }
 
 #[derive(Args, Debug)]
 struct VerifyArgs {
     /// The file, as `only1mcp ctl audit export` writes it.
-    #[arg(long, required_unless_present_any = ["proof", "consistency"])]
+    #[arg(long, required_unless_present_any = ["proof", "consistency", "statement"])]
     file: Option<PathBuf>,
     /// A proof, as `only1mcp ctl audit prove` writes it.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["file", "consistency"], requires = "keys")]
     proof: Option<PathBuf>,
+    /// A PDF, HTML or CSV file, as `only1mcp ctl statement get` writes it. Its proof is beside it, or given by --proof.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["file", "consistency", "receipt"], requires = "keys")]
+    statement: Option<PathBuf>,
     /// Two checkpoints, as `only1mcp ctl audit checkpoint --since` writes them.
     #[arg(long, value_name = "FILE", conflicts_with = "file", requires = "keys")]
     consistency: Option<PathBuf>,
@@ -147,6 +152,12 @@ fn check(args: VerifyArgs) -> Result<(Value, String), Failure> {
         }
         (None, _) => None,
     };
+    if let (Some(path), Some(followed)) = (&args.statement, &followed) {
+        let (document, proof) = statement::verify::read(path, args.proof.as_deref())?;
+        let verified = StatementProof::parse(&proof)?.verify(&document, followed, &args.witness)?;
+        let (record, words) = statement::verify::describe(&verified);
+        return Ok((record, format!("{words}\n{}", by(&verified.proven.signed))));
+    }
     if let (Some(path), Some(followed)) = (&args.proof, &followed) {
         let proven = Bundle::parse(&text(path)?)?.verify(followed, &args.witness, receipts.first())?;
         return Ok(describe_proof(&proven));

@@ -6,6 +6,7 @@ use pb::correct_cost_request::Refund;
 use serde_json::json;
 
 use super::export::{self, ExportArgs};
+use super::reconcile::{self, ReconcileArgs};
 use super::report::{self, ReportArgs};
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
@@ -31,6 +32,9 @@ pub(crate) enum Command {
     /// Refunds the charge of one record, or a part of it.
     #[command(after_help = CORRECT_EXAMPLE)]
     Correct(CorrectArgs),
+    /// Compares a provider's bill with the cost records, model by model.
+    #[command(after_help = reconcile::EXAMPLE)]
+    Reconcile(ReconcileArgs),
 }
 
 #[derive(Args, Debug)]
@@ -59,6 +63,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::Report(args) => report::run(session, args).await,
         Command::Export(args) => export::run(session, args).await,
         Command::Correct(args) => correct(session, args).await,
+        Command::Reconcile(args) => reconcile::run(session, args).await,
     }
 }
 

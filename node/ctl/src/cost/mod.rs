@@ -4,6 +4,7 @@ mod command;
 mod export;
 mod money;
 mod period;
+mod reconcile;
 mod record_line;
 mod report;
 

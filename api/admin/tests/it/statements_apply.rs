@@ -1,0 +1,135 @@
+//! What `apply` demands of the commands that close a month, whichever node proposes them.
+
+use only1mcp_domain::Rejection;
+use only1mcp_domain::command::{Command, Entry};
+use only1mcp_domain::ids::{NodeId, RecordId, TenantId};
+use only1mcp_domain::limits::{
+    EVENT_STATE_BYTES_MAX, STATEMENT_PART_BYTES_MAX, STATEMENT_PARTS_MAX, STATEMENTS_PER_MONTH_MAX,
+};
+use only1mcp_domain::model::{CloseMonth, ClosedMonth, IssuedStatement};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_proto::admin as pb;
+
+use crate::budgets::by_node;
+use crate::costs::DAY_MS;
+use crate::memory::NOW_MS;
+use crate::statements::{DECEMBER, close, world};
+use crate::world::{World, code};
+
+fn acme() -> TenantId {
+    TenantId::new("acme").unwrap()
+}
+
+/// Issues the first of two statements, of a month that is one millisecond long.
+fn first_part(id: &str, starts_at_ms: u64) -> CloseMonth {
+    let [currency, usd_per_unit, markup_percent, cost_usd, total, issued_usd] =
+        ["USD", "1", "0", "0.000000000002", "0.00", ""].map(str::to_owned);
+    let month = ClosedMonth {
+        tenant: acme(),
+        id: RecordId::new(id).unwrap(),
+        starts_at_ms,
+        ends_at_ms: starts_at_ms + 1,
+        closed_at_ms: NOW_MS,
+        currency,
+        usd_per_unit,
+        markup_percent,
+        cost_usd,
+        total,
+        statements: 2,
+        issued_usd,
+        part_starts: Vec::new(),
+        part_sizes: Vec::new(),
+        template_events: 0,
+    };
+    let statements = vec![IssuedStatement { cost: 1, content: "{}".into() }];
+    CloseMonth { month, issued_before: 0, template: String::new(), statements }
+}
+
+fn apply(
+    world: &World,
+    mut command: CloseMonth,
+    change: impl FnOnce(&mut CloseMonth),
+) -> Result<(), Rejection> {
+    change(&mut command);
+    let before = world.memory.state();
+    let outcome = world.memory.apply(&by_node(Command::CloseMonth(Box::new(command)))).outcome;
+    if outcome.is_err() {
+        let after = world.memory.state();
+        assert_eq!(
+            (&before.plain, before.chain.index.0 + 1),
+            (&after.plain, after.chain.index.0),
+            "only the refusal is recorded"
+        );
+    }
+    outcome.map(drop)
+}
+
+#[tokio::test]
+async fn statements_must_add_up_and_months_must_follow_one_another() {
+    let world = world(&[]).await;
+    let refusal =
+        |command, change: fn(&mut CloseMonth)| apply(&world, command, change).unwrap_err().to_string();
+    let first = || first_part("2026-01", DECEMBER);
+    let second = || CloseMonth { issued_before: 1, ..first() };
+    assert!(refusal(first_part("2027-01", NOW_MS), |_| ()).contains("has not ended"));
+    assert!(refusal(second(), |_| ()).contains("issued_before"));
+    assert!(refusal(first(), |command| command.statements.clear()).contains("are none"));
+    assert!(
+        refusal(first(), |command| command.statements[0].content = "x".repeat(EVENT_STATE_BYTES_MAX + 1))
+            .contains("bytes")
+    );
+    apply(&world, first(), |command| command.statements[0].content = "x".repeat(EVENT_STATE_BYTES_MAX))
+        .unwrap();
+    assert!(matches!(apply(&world, first(), |_| ()), Err(Rejection::AlreadyExists { .. })));
+    assert!(refusal(first_part("2026-02", DECEMBER + 1), |_| ()).contains("does not follow"));
+    assert!(refusal(second(), |command| command.month.markup_percent = "5".into()).contains("other terms"));
+    assert!(refusal(second(), |command| command.statements[0].cost = 2).contains("do not add up"));
+    apply(&world, second(), |_| ()).unwrap();
+    for (id, start) in [("2026-02", DECEMBER), ("2026-02", DECEMBER + 2), ("2025-12", DECEMBER + 1)] {
+        assert!(refusal(first_part(id, start), |_| ()).contains("does not follow"), "{id} {start}");
+    }
+    apply(&world, first_part("2026-02", DECEMBER + 1), |_| ()).unwrap();
+}
+
+#[tokio::test]
+async fn statements_and_parts_of_a_month_are_bounded() {
+    const {
+        assert!(
+            STATEMENT_PART_BYTES_MAX / EVENT_STATE_BYTES_MAX * STATEMENT_PARTS_MAX
+                >= STATEMENTS_PER_MONTH_MAX
+        )
+    };
+    let world = world(&[]).await;
+    let part = |issued_before: usize, statements: usize| {
+        let command = CloseMonth { issued_before: issued_before as u32, ..first_part("2026-01", DECEMBER) };
+        apply(&world, command, |command| command.month.statements = statements as u32)
+    };
+    assert!(matches!(part(0, STATEMENTS_PER_MONTH_MAX + 1), Err(Rejection::LimitReached { .. })));
+    (0..STATEMENT_PARTS_MAX).for_each(|issued| part(issued, STATEMENTS_PER_MONTH_MAX).unwrap());
+    assert!(matches!(
+        part(STATEMENT_PARTS_MAX, STATEMENTS_PER_MONTH_MAX),
+        Err(Rejection::LimitReached { .. })
+    ));
+}
+
+#[tokio::test]
+async fn closed_month_cannot_be_deleted_and_ends_with_its_retention() {
+    let world = world(&[]).await;
+    close(&world, "2026-10").await.unwrap();
+    let name =
+        Some(pb::RecordName { kind: "closed_month".into(), tenant: "acme".into(), name: "2026-10".into() });
+    let refused =
+        world.records(&world.root_key).delete_record(pb::DeleteRecordRequest { options: None, name }).await;
+    assert_eq!(code(&refused.unwrap_err()), "INVALID");
+
+    let end = NOW_MS + u64::from(world.memory.state().retention.days.compliance) * DAY_MS;
+    for (now, month, kept) in
+        [(end - 1, "2026-11", ["2026-10", "2026-11"]), (end, "2026-12", ["2026-11", "2026-12"])]
+    {
+        let tick = Entry { observed_at: TimestampMs(now), ..by_node(Command::Tick { node: NodeId(1) }) };
+        world.memory.apply(&tick).outcome.unwrap();
+        close(&world, month).await.unwrap();
+        let (state, tenant) = (world.memory.state(), acme());
+        assert_eq!(state.closed_months(&tenant).map(|month| month.id.as_str()).collect::<Vec<_>>(), kept);
+    }
+}

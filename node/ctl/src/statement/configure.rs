@@ -1,0 +1,119 @@
+//! `ctl statement configure`: shows and changes the tenant's statement policy.
+
+use std::path::PathBuf;
+
+use anyhow::{Context as _, ensure};
+use clap::Args;
+use only1mcp_proto::{admin as pb, model as m};
+use only1mcp_statements::Template;
+use serde_json::json;
+
+use crate::client::session::Session;
+use crate::client::write::WriteArgs;
+use crate::price::text::decimal;
+use crate::records;
+
+pub(super) const EXAMPLE: &str = "Examples:
+  Bill in euros with a markup of 5 %, by months in Berlin:
+    only1mcp ctl statement configure --currency EUR --markup 5 --zone Europe/Berlin
+  Replace the HTML template:
+    only1mcp ctl statement template > statement.html
+    only1mcp ctl statement configure --template statement.html
+
+Settings that you leave out stay as they are, and '' restores a default. Closed months keep their settings.";
+
+#[derive(Args, Debug)]
+pub(crate) struct ConfigureArgs {
+    /// The time zone in which months begin, as Europe/Berlin; UTC at first.
+    #[arg(long)]
+    zone: Option<String>,
+    /// As EUR; USD at first. It needs an exchange rate: see `ctl price rate set`.
+    #[arg(long, value_name = "CODE")]
+    currency: Option<String>,
+    /// The percentage that is added to the cost, as 7.5.
+    #[arg(long, value_name = "PERCENT", value_parser = percent)]
+    markup: Option<String>,
+    /// The heading; "Chargeback statement" at first.
+    #[arg(long)]
+    title: Option<String>,
+    /// Who issues the statements; the tenant's name at first. Repeat it for more lines.
+    #[arg(long, value_name = "LINE")]
+    issuer: Vec<String>,
+    /// A note below the total, such as whom to ask. Repeat it for more lines.
+    #[arg(long, value_name = "LINE")]
+    note: Vec<String>,
+    /// The template of HTML statements.
+    #[arg(long, value_name = "FILE")]
+    template: Option<PathBuf>,
+    /// Return to the built-in template.
+    #[arg(long, conflicts_with = "template")]
+    built_in_template: bool,
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    #[command(flatten)]
+    write: WriteArgs,
+}
+
+fn percent(text: &str) -> Result<String, String> {
+    if text.is_empty() { Ok(String::new()) } else { decimal(text.trim_end_matches('%').trim()) }
+}
+
+pub(super) async fn run(session: &Session, args: ConfigureArgs) -> anyhow::Result<()> {
+    let mut template = args.built_in_template.then(String::new);
+    if let Some(path) = &args.template {
+        let text = only1mcp_text::read(path)?.to_string();
+        ensure!(!text.trim().is_empty(), "{} is empty", path.display());
+        Template::parse(&text).with_context(|| path.display().to_string())?;
+        template = Some(text);
+    }
+    let stored = stored(session, &args.tenant).await?;
+    let mut policy = stored.clone();
+    let lines = |lines: &[String]| (!lines.is_empty()).then(|| lines.join("\n"));
+    for (field, value) in [
+        (&mut policy.zone, args.zone),
+        (&mut policy.currency, args.currency.map(|code| code.to_uppercase())),
+        (&mut policy.markup_percent, args.markup),
+        (&mut policy.title, args.title),
+        (&mut policy.issuer, lines(&args.issuer)),
+        (&mut policy.note, lines(&args.note)),
+        (&mut policy.template, template),
+    ] {
+        if let Some(value) = value {
+            *field = value;
+        }
+    }
+    let or = |text: &str, default: &str| if text.is_empty() { default } else { text }.to_owned();
+    let shown = json!({
+        "zone": or(&policy.zone, "UTC"),
+        "currency": or(&policy.currency, "USD"),
+        "markup_percent": or(&policy.markup_percent, "0"),
+        "title": policy.title,
+        "issuer": policy.issuer,
+        "note": policy.note,
+        "template": if policy.template.is_empty() { "built-in" } else { "custom" },
+    });
+    if policy == stored {
+        return session.printer.record(&shown);
+    }
+    let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::StatementPolicy(policy)) };
+    let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
+    let records = vec![pb::WantedRecord { record, only_if_missing: false }];
+    let request = pb::ApplyRequest { options: args.write.options(), records, ..Default::default() };
+    match session.send(|| async { session.records().apply(request.clone()).await }).await?.result {
+        None => session.printer.record(&shown),
+        result => {
+            session.report_write("the settings apply to months that are closed from now on", result, shown)
+        }
+    }
+}
+
+async fn stored(session: &Session, tenant: &str) -> anyhow::Result<m::StatementPolicy> {
+    let known = records::list(session, "statement_policy", tenant).await?.pop();
+    if let Some(pb::record::Kind::Plain(plain)) = known.and_then(|known| known.record?.kind)
+        && let Some(m::plain_record::Kind::StatementPolicy(policy)) = plain.kind
+    {
+        return Ok(policy);
+    }
+    Ok(m::StatementPolicy { tenant: tenant.to_owned(), id: "default".to_owned(), ..Default::default() })
+}
