@@ -29,6 +29,7 @@ mod price;
 mod record;
 mod records;
 mod sql;
+mod statement;
 mod tenant;
 mod upstream;
 mod variable;

@@ -87,6 +87,7 @@ mod sessions;
 mod shared_clusters;
 #[cfg(feature = "sql")]
 mod sql;
+mod statements;
 mod steps;
 mod tokens;
 mod torn_files;

@@ -359,6 +359,16 @@ pub const CORRECTIONS_PER_TENANT_MAX: usize = 10_000;
 pub const CONTEXT_BYTES_PER_TOKEN: u64 = 4;
 /// The shortest retention of cost records, in days. A report of the last month stays complete.
 pub const COST_RETENTION_DAYS_MIN: u32 = 90;
+/// Cost centers with usage in one month of one tenant.
+pub const STATEMENTS_PER_MONTH_MAX: usize = 50_000;
+/// The statements in one entry that closes a month.
+pub const STATEMENT_PART_BYTES_MAX: usize = 1 << 20;
+/// Entries that close one month. The most statements of the largest size fit.
+pub const STATEMENT_PARTS_MAX: usize = 1_024;
+pub const STATEMENT_TEMPLATE_BYTES_MAX: usize = 48 << 10;
+/// More months than the longest retention has.
+pub const CLOSED_MONTHS_PER_TENANT_MAX: usize = 2_000;
+pub const MARKUP_PERCENT_MAX: u64 = 1_000;
 /// Marks of corrected records that one expiry of cost records removes. The next expiry removes the others.
 pub const CORRECTIONS_SWEPT_MAX: usize = 10_000;
 /// Groups that a cost report lists by default.

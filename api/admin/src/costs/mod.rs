@@ -9,7 +9,7 @@ pub(crate) mod export;
 pub(crate) mod forecast;
 mod id;
 pub(crate) mod maintain;
-mod period;
+pub(crate) mod period;
 pub(crate) mod report;
 mod scope;
 pub(crate) mod source;

@@ -38,6 +38,8 @@ mod samples;
 mod scripted_engine;
 mod sink_defaults;
 mod sql;
+mod statements;
+mod statements_apply;
 mod transport;
 mod upstreams;
 mod watch;

@@ -23,6 +23,7 @@ use only1mcp_proto::admin::records_client::RecordsClient;
 use only1mcp_proto::admin::roles_client::RolesClient;
 use only1mcp_proto::admin::sinks_client::SinksClient;
 use only1mcp_proto::admin::sql_client::SqlClient;
+use only1mcp_proto::admin::statements_client::StatementsClient;
 use only1mcp_proto::admin::subjects_client::SubjectsClient;
 use only1mcp_proto::admin::tenants_client::TenantsClient;
 use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
@@ -162,6 +163,7 @@ clients! {
     forecasts ForecastsClient;
     sql SqlClient;
     audit AuditClient;
+    statements StatementsClient;
     backups BackupsClient;
 }
 

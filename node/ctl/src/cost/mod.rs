@@ -9,6 +9,7 @@ mod export_file;
 mod forecast;
 mod money;
 mod period;
+mod reconcile;
 mod record_line;
 mod report;
 

@@ -123,3 +123,5 @@ access_offers:
 attributions:
   - { id: project/alpha, cost_center: '4711', team: search }
   - { id: tenant, team_attribute: department }
+statement_policies:
+  - { zone: Europe/Berlin, currency: EUR, markup_percent: 7.5, issuer: "Acme\nIT services" }
