@@ -4,6 +4,7 @@ use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Catalogue, Credential, Link, LoginPolicy, Mask, Note, Project,
     Provider, ScimGroup, ScimUser, Sender, Sink, ToolPin, UpstreamLogin, VirtualServer,
 };
+use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
 
 use super::error::DecodeError;
 use super::parts::{Text as _, required, text};
@@ -17,8 +18,8 @@ type Matter = only1mcp_domain::model::AlertInstance;
 /// list of messages (in brackets). The kinds in the first line have conversions of their own.
 macro_rules! plain_records {
     ([$($own:ident),*] $($kind:ident in { $($id:ident),* } { $($field:ident),* } $(+ $sealed:ident)? $([$list:ident])?)*) => {
-        /// Returns the record's message; `None` for kinds with a message of their own in log and rows.
-        pub(super) fn write_plain(record: &AnyRecord) -> Option<model::PlainRecord> {
+        /// Returns the record's message, with its secrets; `None` for kinds with a message of their own in log and rows.
+        pub fn write_plain(record: &AnyRecord) -> Option<model::PlainRecord> {
             let kind = match record {
                 $(AnyRecord::$kind(record) => Kind::$kind(model::$kind {
                     $($id: record.$id.to_wire(),)*
@@ -90,6 +91,12 @@ plain_records! {
     Catalogue in { tenant, id } { address, namespace, published, tools_max, most_used, pin_tools, unpinned, sessions_only }
     ToolPin in { tenant, id, upstream } { tool, approved, seen, marks }
     UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
+    Schedule in { tenant, id } {
+        enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant, report, title, format, by,
+        focus_version, layout, query, params, dashboard
+    }
+    ScheduleState in { tenant, id } { request, requested_at_ms, request_from_ms, request_to_ms } [deliveries]
+    Dashboard in { tenant, id } { title, params } [widgets]
     Sink in { tenant, id } {
         r#type, enabled, url, user, secret, certificate_authority, tenants, filter, severity_min, form,
         ocsf_version, personal, from_start, index, header, acknowledge, query_url, query_secret, bytes_max,
@@ -146,6 +153,9 @@ impl model::PlainRecord {
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)
                 | Kind::ScimGroup(_)
+                | Kind::Schedule(_)
+                | Kind::ScheduleState(_)
+                | Kind::Dashboard(_)
                 | Kind::VirtualServer(_)
                 | Kind::Catalogue(_)
                 | Kind::Alert(_)

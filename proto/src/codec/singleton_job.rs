@@ -19,6 +19,9 @@ impl From<&JobId> for log::DutyId {
                 Kind::Webhook(log::WebhookDuty { tenant: tenant.to_wire(), webhook: webhook.to_wire() })
             }
             JobId::Retention => Kind::Retention(log::RetentionDuty {}),
+            JobId::Schedule { tenant, schedule } => {
+                Kind::Schedule(log::RecordDuty { tenant: tenant.to_wire(), id: schedule.to_wire() })
+            }
             JobId::Sink { tenant, sink } => {
                 Kind::Sink(log::RecordDuty { tenant: tenant.to_wire(), id: sink.to_wire() })
             }
@@ -40,6 +43,10 @@ impl TryFrom<log::DutyId> for JobId {
                 webhook: text("WebhookDuty.webhook", &job.webhook)?,
             },
             Kind::Retention(_) => Self::Retention,
+            Kind::Schedule(job) => Self::Schedule {
+                tenant: text("RecordDuty.tenant", &job.tenant)?,
+                schedule: text("RecordDuty.id", &job.id)?,
+            },
             Kind::Sink(job) => Self::Sink {
                 tenant: text("RecordDuty.tenant", &job.tenant)?,
                 sink: text("RecordDuty.id", &job.id)?,

@@ -94,6 +94,7 @@ impl Gen {
         entries.push(self.handling_entry());
         entries.extend(self.catalogue_entries());
         entries.push(self.findings_entry());
+        entries.extend(self.schedule_entries());
         let mut separate = self.separate(16);
         let (node, replaces) = (separate.register_node(), separate.option(Gen::node_id));
         entries.push(separate.entry(Command::AdmitListed { node, replaces }));

@@ -38,6 +38,7 @@ impl Gen {
         all.extend(self.catalogue_rows());
         all.extend(self.alone_rows());
         all.extend(self.sink_rows());
+        all.push(self.schedule_job_row());
         all.extend(self.past_rows());
         all.extend(self.policy_rows());
         all.extend(self.interop_rows());

@@ -10,7 +10,9 @@ mod notes;
 mod personal;
 mod proposals;
 mod reads;
+mod reports;
 mod sinks;
+mod statements;
 mod upstream_tokens;
 
 pub use background::Background;
@@ -19,5 +21,9 @@ pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
+pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
 pub use sinks::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
+pub use statements::{
+    ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,
+};
 pub use upstream_tokens::{Challenge, NoToken, TokenRequest};

@@ -220,6 +220,10 @@ pub enum Command {
     // apply/kinds/alert_instance.rs; feature level 15
     ReportAlertEvaluation(Box<crate::model::AlertEvaluation>),
 
+    // apply/kinds/schedule_state.rs; feature level 20
+    RequestRun(crate::model::RunRequest),
+    RecordRun(Box<crate::model::RunResult>),
+
     // apply/approvals/; feature level 17
     Approval(Box<crate::model::ApprovalChange>),
     // apply/force_close.rs

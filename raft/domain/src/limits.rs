@@ -233,7 +233,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 19;
+pub const FEATURE_LEVEL_MAX: u32 = 20;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -298,6 +298,8 @@ pub const FEATURE_LEVEL_INTEROP: u32 = 18;
 /// The level from which cost records are stored in segments and can expire, segments can be archived, and expired
 /// records do not count against limits.
 pub const FEATURE_LEVEL_GROWTH: u32 = 19;
+/// The level from which costs are attributed to teams, and dashboards, schedules and statements exist.
+pub const FEATURE_LEVEL_ANALYTICS: u32 = 20;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.
@@ -381,6 +383,18 @@ pub const RECORDS_PER_TENANT_MAX: usize = 1_000;
 pub const SINKS_PER_TENANT_MAX: usize = 32;
 /// Alerts of one tenant.
 pub const ALERTS_PER_TENANT_MAX: usize = 64;
+/// Schedules of one tenant.
+pub const SCHEDULES_PER_TENANT_MAX: usize = 1_000;
+/// Sinks of one schedule, and dimensions of its report.
+pub const SCHEDULE_LIST_MAX: usize = 16;
+/// How far in the past a schedule can start.
+pub const BACKFILL_MS_MAX: u64 = 400 * 24 * 3_600_000;
+/// Dashboards of one tenant.
+pub const DASHBOARDS_PER_TENANT_MAX: usize = 1_000;
+/// Widgets of one dashboard.
+pub const WIDGETS_MAX: usize = 50;
+/// The query of a widget or a schedule.
+pub const SAVED_QUERY_BYTES_MAX: usize = 16 << 10;
 /// First-use alerts of one tenant.
 pub const FIRST_USE_ALERTS_PER_TENANT_MAX: usize = 2;
 /// Firing instances of one alert. Further ones are aggregated.

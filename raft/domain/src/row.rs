@@ -249,6 +249,9 @@ impl RowKey {
             }
             // Sorts after the singleton jobs of webhooks, in the order of the kinds.
             JobId::Retention => Self::of(Table::SingletonJobs).text("work").text("retention"),
+            JobId::Schedule { tenant, schedule } => {
+                Self::of(Table::SingletonJobs).text("work").text("schedule").text(tenant).text(schedule)
+            }
             JobId::Sink { tenant, sink } => {
                 Self::of(Table::SingletonJobs).text("work").text("sink").text(tenant).text(sink)
             }

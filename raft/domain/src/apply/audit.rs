@@ -98,8 +98,9 @@ pub(super) fn tenant_of(command: &Command) -> TenantId {
 /// Appends the command's event, if it leaves one. INVARIANT: P3
 pub(super) fn record(change: &mut Change<'_>, result: Result<&Report, &Rejection>) {
     let command = &change.entry.command;
-    // A notification that was proposed twice must not appear twice.
-    let is_repeated = result.is_err() && matches!(command, Command::ReportAlertEvaluation(_));
+    // A notification or the result of a run that was proposed twice must not appear twice.
+    let is_repeated =
+        result.is_err() && matches!(command, Command::ReportAlertEvaluation(_) | Command::RecordRun(_));
     if leaves_no_event(command) || is_repeated || result.is_ok_and(|report| report.silent) {
         return;
     }
@@ -336,8 +337,8 @@ fn target_of_change(write: &RecordWrite) -> Target {
 
 fn target_of(command: &Command) -> Target {
     use EventKind::{
-        BackupCreated, BackupRestored, ConfigurationChange, DataDeletion, DataModification, LoginSuccess,
-        LogoutUser, PermissionChanged, SecurityAlert, ServerModified,
+        BackupCreated, BackupRestored, ConfigurationChange, DataDeletion, DataExport, DataModification,
+        LoginSuccess, LogoutUser, PermissionChanged, SecurityAlert, ServerModified,
     };
     let of = |kind, action: &str, tenant: &TenantId, resource: &str, id: &dyn std::fmt::Display| Target {
         kind,
@@ -400,6 +401,10 @@ fn target_of(command: &Command) -> Target {
             let step = found.notice.as_ref().map_or("report", |(step, _)| step.name());
             of(SecurityAlert, &format!("alert.{step}"), &found.tenant, "alert", &found.alert)
         }
+        Command::RequestRun(run) => {
+            of(DataExport, "schedule.request", &run.tenant, "schedule", &run.schedule)
+        }
+        Command::RecordRun(run) => of(DataExport, "schedule.run", &run.tenant, "schedule", &run.schedule),
         Command::Approval(request) => {
             let step = request.step.name();
             let kind = if step == "break_glass" { SecurityAlert } else { PermissionChanged };

@@ -97,6 +97,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::RenewLogin(_)
         | Command::AdmitListed { .. }
         | Command::ReportAlertEvaluation(_)
+        | Command::RecordRun(_)
         | Command::RecordTools(_)
         | Command::KeepTokens(_)
         | Command::Prove(_)
@@ -105,6 +106,7 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
         | Command::OfferGeneration(_)
         | Command::BeginGeneration { .. }
         | Command::RewrapSubjects(_) => Node { node: None },
+        Command::RequestRun(request) => within(&request.tenant, Permission::GlobalAdmin),
         Command::ResetCredential(reset) => within(&reset.tenant, Permission::UserModify),
         // The provider record names the authorized principal.
         Command::Provision(request) => Member { tenant: request.tenant.clone() },

@@ -4,7 +4,9 @@
 use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
-use crate::apply::kinds::{alert_instance, api_key, tenant, tool_pin, upstream, upstream_login, webhook};
+use crate::apply::kinds::{
+    alert_instance, api_key, schedule_state, tenant, tool_pin, upstream, upstream_login, webhook,
+};
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{
     activity, approvals, authority, cluster, cost, cost_retention, epoch, force_close, ledger, member,
@@ -79,9 +81,9 @@ fn run_or_roll_back(change: &mut Change<'_>) -> Result<Report, Rejection> {
     let tenant = audit::tenant_of(command);
     let stored = change.state.storage_bytes(&tenant);
     let result = run(change, command).and_then(|report| {
-        // Deprovisioning, alert notifications and approval decisions bypass quotas.
+        // Deprovisioning, alert notifications, results of runs and approval decisions bypass quotas.
         if !matches!(command, Command::Provision(request) if request.deactivates())
-            && !matches!(command, Command::ReportAlertEvaluation(_))
+            && !matches!(command, Command::ReportAlertEvaluation(_) | Command::RecordRun(_))
             && !matches!(command, Command::Approval(request) if request.step.name() != "ask")
         {
             storage::within_quota(change, &tenant, stored)?;
@@ -135,6 +137,8 @@ fn run(change: &mut Change<'_>, command: &Command) -> Result<Report, Rejection> 
         Command::LogIn(login) => login::log_in(change, login),
         Command::RenewLogin(renewal) => login::renew(change, renewal),
         Command::ReportAlertEvaluation(found) => alert_instance::report(change, found),
+        Command::RequestRun(request) => schedule_state::request_run(change, request),
+        Command::RecordRun(result) => schedule_state::record_result(change, result),
         Command::Approval(request) => approvals::take_step(change, request),
         Command::RecordTools(sighting) => tool_pin::see(change, sighting),
         Command::KeepTokens(request) => upstream_login::keep(change, request),

@@ -10,6 +10,7 @@ use crate::model::{
     Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink,
     Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
 };
+use crate::model::{Dashboard, Schedule, ScheduleState};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -48,6 +49,8 @@ macro_rules! for_all_kinds {
                 Catalogue(Catalogue) in catalogues;
                 /// A user's password and second factors.
                 Credential(Credential) in credentials;
+                /// Queries with the charts that show them.
+                Dashboard(Dashboard) in dashboards;
                 /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.
@@ -62,6 +65,9 @@ macro_rules! for_all_kinds {
                 Project(Project) in projects;
                 /// Identity providers.
                 Provider(Provider) in providers;
+                /// Reports that are delivered regularly, and the progress of each.
+                Schedule(Schedule) in schedules;
+                ScheduleState(ScheduleState) in schedule_states;
                 /// Groups and users provisioned by SCIM.
                 ScimGroup(ScimGroup) in scim_groups;
                 ScimUser(ScimUser) in scim_users;

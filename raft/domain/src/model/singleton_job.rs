@@ -10,6 +10,8 @@ pub enum JobId {
     Webhook { tenant: TenantId, webhook: WebhookId },
     /// Dropping payloads of audit events after their retention time. Feature level 5.
     Retention,
+    /// Running the reports of a schedule. Feature level 20.
+    Schedule { tenant: TenantId, schedule: RecordId },
     /// Delivering events to a sink. Feature level 15.
     Sink { tenant: TenantId, sink: RecordId },
     /// Evaluating an alert. Feature level 15.
@@ -21,6 +23,7 @@ impl std::fmt::Display for JobId {
         match self {
             Self::Webhook { tenant, webhook } => write!(f, "webhook {tenant}/{webhook}"),
             Self::Retention => f.write_str("retention"),
+            Self::Schedule { tenant, schedule } => write!(f, "schedule {tenant}/{schedule}"),
             Self::Sink { tenant, sink } => write!(f, "sink {tenant}/{sink}"),
             Self::Watch { tenant, alert } => write!(f, "alert {tenant}/{alert}"),
         }

@@ -2,6 +2,7 @@
 
 use crate::ids::{RecordId, TenantId};
 use crate::model::{JobId, SinkType};
+use crate::state::{State, Versioned};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -25,7 +26,7 @@ pub struct Sink {
     /// Patterns for fields of events.
     pub filter: BTreeMap<String, String>,
     pub severity_min: String,
-    /// `json`, `ocsf` or `cef`; for S3 `export`, `parquet` or `costs`. Empty: the first.
+    /// `json`, `ocsf` or `cef`; for S3 `export`, `parquet`, `costs` or `reports`. Empty: the first.
     pub form: String,
     pub ocsf_version: String,
     /// How personal data is handled: `omit`, `pseudonym` or `clear`. Empty: `omit`.
@@ -142,5 +143,11 @@ impl Sink {
 
     pub fn job(&self) -> JobId {
         JobId::Sink { tenant: self.tenant.clone(), sink: self.id.clone() }
+    }
+}
+
+impl State {
+    pub fn sink(&self, tenant: &TenantId, id: &str) -> Option<&Versioned<Sink>> {
+        self.plain.sinks.get(&(tenant.clone(), RecordId::new(id).ok()?))
     }
 }

@@ -68,6 +68,7 @@ mod quotas;
 mod residency;
 mod retention;
 mod run_as;
+mod schedules;
 mod scim;
 mod singleton_jobs;
 mod sinks;

@@ -15,7 +15,7 @@ use crate::audit::{FIELDS, FieldFilter, Severity, is_field};
 use crate::ids::{AuditIndex, RecordId, TenantId};
 use crate::limits;
 use crate::lookup::of_tenant;
-use crate::model::{Alert, AlertSource, Permission, TimeWindow, fill_template};
+use crate::model::{Alert, AlertSource, Permission, Sink, TimeWindow, fill_template};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -182,6 +182,9 @@ impl Kind for Alert {
                 .ok()
                 .and_then(|id| state.plain.sinks.get(&(self.tenant.clone(), id)))
                 .ok_or_else(|| not_found("sink", id))?;
+            let takes_notices =
+                state.sink(&self.tenant, id).is_some_and(|sink| sink.value.form != Sink::REPORTS);
+            ensure(takes_notices, "sinks", &format!("{id} receives only scheduled reports"))?;
         }
         self.check_numbers()?;
         self.check_fields_named()

@@ -10,6 +10,7 @@ mod budget;
 mod caller_headers;
 mod catalogue;
 mod credential;
+mod dashboard;
 mod deny;
 mod discount;
 mod exchange_rate;
@@ -27,6 +28,8 @@ mod residency;
 mod restriction;
 pub(in crate::apply) mod role;
 mod role_graph;
+mod schedule;
+pub(in crate::apply) mod schedule_state;
 mod scim_group;
 mod scim_user;
 mod sender;
@@ -54,6 +57,7 @@ use crate::model::{
     Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender,
     Sink, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
+use crate::model::{Dashboard, Schedule, ScheduleState};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
 use crate::state::{State, Versioned};

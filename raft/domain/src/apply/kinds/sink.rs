@@ -20,6 +20,19 @@ use crate::outcome::Rejection;
 use crate::redact;
 use crate::state::State;
 
+impl Sink {
+    fn check_unscheduled(&self, state: &State) -> Check {
+        let user = of_tenant(&state.plain.schedules, &self.tenant)
+            .find(|schedule| schedule.sinks.iter().any(|id| id == self.id.as_str()));
+        user.map_or(Ok(()), |schedule| {
+            Err(invalid(
+                "sink",
+                format!("receives the reports of the schedule {}: change that first", schedule.id),
+            ))
+        })
+    }
+}
+
 impl Kind for Sink {
     const NAME: &'static str = "sink";
     const PERMISSION: Permission = Permission::GlobalAdmin;
@@ -73,7 +86,8 @@ impl Kind for Sink {
     }
 
     fn check(&self, state: &State, old: Option<&Self>, (): &()) -> Check {
-        checks::all(self, old, state.feature_level())
+        checks::all(self, old, state.feature_level())?;
+        if self.takes_reports() { Ok(()) } else { self.check_unscheduled(state) }
     }
 
     fn after_put(
@@ -98,6 +112,7 @@ impl Kind for Sink {
     }
 
     fn check_unused(&self, state: &State) -> Check {
+        self.check_unscheduled(state)?;
         let user = of_tenant(&state.plain.alerts, &self.tenant)
             .find(|alert| alert.sinks.iter().any(|id| id == self.id.as_str()));
         user.map_or(Ok(()), |alert| {

@@ -127,6 +127,19 @@ impl AnyRecord {
         self.visit(LevelVisitor)
     }
 
+    /// The feature level from which there are records of the kind with this name.
+    pub fn first_level_of(kind: &str) -> Option<u32> {
+        struct FirstLevelVisitor;
+        impl KindVisitor for FirstLevelVisitor {
+            type Output = u32;
+
+            fn visit<T: Kind>(self) -> u32 {
+                T::SINCE_LEVEL
+            }
+        }
+        crate::apply::kinds::visit_kind(kind, FirstLevelVisitor)
+    }
+
     /// The key of the record's row.
     pub fn row_key(&self) -> RowKey {
         struct RowKeyVisitor;

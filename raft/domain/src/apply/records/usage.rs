@@ -109,6 +109,12 @@ mod tests {
     }
 
     #[test]
+    fn bounds_of_reports_hold_on_both_sides() {
+        assert_bound::<Schedule>(1_000, 1_000);
+        assert_bound::<Dashboard>(1_000, 1_000);
+    }
+
+    #[test]
     fn settings_and_unbounded_kinds_are_not_reported() {
         let mut state = at_level(FEATURE_LEVEL_GROWTH);
         for kind in [LoginPolicy::NAME, Sender::NAME, Grant::NAME] {

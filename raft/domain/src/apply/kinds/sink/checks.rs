@@ -35,14 +35,22 @@ pub(super) fn all(sink: &Sink, old: Option<&Sink>, level: u32) -> Check {
     }
     selection(&sink.tenant, &sink.tenants, &sink.filter)?;
     one_of("severity_min", &sink.severity_min, &Severity::ALL.map(Severity::name))?;
-    one_of("form", &sink.form, sink.kind().forms())?;
+    let mut forms = sink.kind().forms().to_vec();
+    if sink.kind() == S3 && level >= limits::FEATURE_LEVEL_ANALYTICS {
+        forms.push(Sink::REPORTS);
+    }
+    one_of("form", &sink.form, &forms)?;
     one_of("ocsf_version", &sink.ocsf_version, &["1.1.0", "1.3.0", "1.8.0"])?;
     one_of("personal", &sink.personal, &["omit", "pseudonym", "clear"])?;
     within("retention_days", sink.retention_days.into(), 1..=limits::RETENTION_DAYS_MAX.into())?;
     one_of("framing", &sink.framing, &[Sink::NEWLINE, Sink::OCTET_COUNTING])?;
     ensure(sink.framing.is_empty() || !sink.url.starts_with("udp:"), "framing", "does not apply to UDP")?;
     roles(sink)?;
-    place(sink)?;
+    // A disabled sink can stand in for a channel whose recipients are not known yet.
+    let is_placeholder = !sink.enabled && sink.kind() == Mail && sink.to.is_empty();
+    if !is_placeholder || level < limits::FEATURE_LEVEL_ANALYTICS {
+        place(sink)?;
+    }
     if sink.enabled { credentials(sink, old, takes_token) } else { Ok(()) }
 }
 

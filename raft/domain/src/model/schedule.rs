@@ -1,0 +1,222 @@
+//! Schedules: reports that one node produces after each calendar period and delivers to sinks.
+
+use std::collections::BTreeMap;
+
+use crate::ids::{RecordId, TenantId};
+use crate::model::{JobId, Sink, SinkType, named};
+
+named! {
+    Frequency {
+        Daily = "daily",
+        Weekly = "weekly",
+        Monthly = "monthly",
+        Quarterly = "quarterly",
+        Yearly = "yearly",
+        OnDemand = "on_demand",
+    }
+}
+
+named! {
+    /// What a schedule delivers.
+    ReportKind {
+        CostReport = "cost_report",
+        CostExport = "cost_export",
+        Sql = "sql",
+        Dashboard = "dashboard",
+        Statements = "statements",
+    }
+}
+
+impl ReportKind {
+    /// Returns the file formats. The first is the default.
+    pub fn formats(self) -> &'static [&'static str] {
+        match self {
+            Self::CostReport => &["csv"],
+            Self::CostExport => &["csv", "jsonl", Schedule::FOCUS],
+            Self::Sql => &["csv", "jsonl"],
+            Self::Dashboard => &["html"],
+            Self::Statements => &["pdf", "html", "csv"],
+        }
+    }
+}
+
+/// The fields are documented in `schedules.proto`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Schedule {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    pub enabled: bool,
+    pub frequency: String,
+    pub day: String,
+    pub at: String,
+    pub zone: String,
+    pub start_at_ms: u64,
+    pub period: String,
+    pub sinks: Vec<String>,
+    pub run_as: String,
+    pub run_as_tenant: String,
+    pub report: String,
+    pub title: String,
+    pub format: String,
+    pub by: Vec<String>,
+    pub focus_version: String,
+    pub layout: String,
+    pub query: String,
+    pub params: BTreeMap<String, String>,
+    pub dashboard: String,
+}
+
+impl Schedule {
+    pub const MONTH_TO_DATE: &'static str = "month_to_date";
+    pub const FOCUS: &'static str = "focus";
+    pub const CLOUDABILITY: &'static str = "cloudability";
+    pub const WEEKDAYS: [&'static str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+
+    /// An enabled schedule with default settings.
+    pub fn new(tenant: TenantId, id: RecordId, report: ReportKind, frequency: Frequency) -> Self {
+        Self {
+            tenant,
+            id,
+            enabled: true,
+            frequency: frequency.name().to_owned(),
+            day: String::new(),
+            at: String::new(),
+            zone: String::new(),
+            start_at_ms: 0,
+            period: String::new(),
+            sinks: Vec::new(),
+            run_as: String::new(),
+            run_as_tenant: String::new(),
+            report: report.name().to_owned(),
+            title: String::new(),
+            format: String::new(),
+            by: Vec::new(),
+            focus_version: String::new(),
+            layout: String::new(),
+            query: String::new(),
+            params: BTreeMap::new(),
+            dashboard: String::new(),
+        }
+    }
+
+    /// The frequency. No stored schedule has an unknown one.
+    pub fn frequency(&self) -> Frequency {
+        Frequency::parse(&self.frequency).unwrap_or(Frequency::OnDemand)
+    }
+
+    /// The report. No stored schedule has an unknown one.
+    pub fn report(&self) -> ReportKind {
+        ReportKind::parse(&self.report).unwrap_or(ReportKind::CostReport)
+    }
+
+    pub fn format(&self) -> &str {
+        if self.format.is_empty() { self.report().formats().first().unwrap_or(&"") } else { &self.format }
+    }
+
+    pub fn zone(&self) -> &str {
+        if self.zone.is_empty() { "UTC" } else { &self.zone }
+    }
+
+    pub fn is_month_to_date(&self) -> bool {
+        self.period == Self::MONTH_TO_DATE
+    }
+
+    /// Returns the number of whole days between the end of a period and its run; `None` if `day` is invalid.
+    pub fn delay_days(&self) -> Option<u8> {
+        match self.frequency() {
+            _ if self.day.is_empty() => Some(0),
+            Frequency::Daily | Frequency::OnDemand => None,
+            Frequency::Weekly => {
+                (0..).zip(Self::WEEKDAYS).find(|(_, name)| *name == self.day).map(|day| day.0)
+            }
+            Frequency::Monthly | Frequency::Quarterly | Frequency::Yearly => {
+                self.day.parse::<u8>().ok()?.checked_sub(1).filter(|days| *days < 28)
+            }
+        }
+    }
+
+    /// Returns the hour and minute of a run; `None` if `at` is invalid.
+    pub fn time_of_day(&self) -> Option<(i8, i8)> {
+        if self.at.is_empty() {
+            return Some((6, 0));
+        }
+        let (hour, minute) = self.at.split_once(':').filter(|(_, minute)| minute.len() == 2)?;
+        let (hour, minute) = (hour.parse().ok()?, minute.parse().ok()?);
+        ((0..24).contains(&hour) && (0..60).contains(&minute)).then_some((hour, minute))
+    }
+
+    /// The tenant of the principal `run_as`.
+    pub fn run_as_tenant(&self) -> TenantId {
+        if self.run_as_tenant.is_empty() { self.tenant.clone() } else { TenantId::system() }
+    }
+
+    pub fn job(&self) -> JobId {
+        JobId::Schedule { tenant: self.tenant.clone(), schedule: self.id.clone() }
+    }
+}
+
+impl Sink {
+    /// The form of a bucket that receives the files of schedules, and no events. Feature level 20.
+    pub const REPORTS: &'static str = "reports";
+
+    /// Whether schedules can deliver to it.
+    pub fn takes_reports(&self) -> bool {
+        matches!(self.kind(), SinkType::Mail | SinkType::Slack | SinkType::Teams)
+            || self.form == Self::REPORTS
+    }
+}
+
+/// The progress of the schedule with the same id. The fields are documented in `schedules.proto`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ScheduleState {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    pub request: u64,
+    pub requested_at_ms: u64,
+    pub request_from_ms: u64,
+    pub request_to_ms: u64,
+    pub deliveries: Vec<Delivery>,
+}
+
+/// The progress of a schedule for one sink.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Delivery {
+    pub sink: String,
+    pub since_ms: u64,
+    pub until_ms: u64,
+    pub attempts: u32,
+    pub last_run_at_ms: u64,
+    pub last_from_ms: u64,
+    pub last_to_ms: u64,
+    pub last_error: String,
+    pub last_success_at_ms: u64,
+    pub request: u64,
+    pub request_error: String,
+}
+
+/// An administrator's request for one extra run.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RunRequest {
+    pub tenant: TenantId,
+    pub schedule: RecordId,
+    pub from_ms: u64,
+    pub to_ms: u64,
+}
+
+/// The result of one attempt to deliver a run to one sink.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RunResult {
+    pub tenant: TenantId,
+    pub schedule: RecordId,
+    /// The log index of the job's assignment.
+    pub fence: u64,
+    pub sink: String,
+    /// The log index of the request for a manual run; 0 for a scheduled one.
+    pub request: u64,
+    pub from_ms: u64,
+    pub to_ms: u64,
+    /// Empty if the report was delivered.
+    pub error: String,
+    /// Whether a scheduled run that failed stays due.
+    pub will_retry: bool,
+}
