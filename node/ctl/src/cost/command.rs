@@ -25,7 +25,7 @@ pub(crate) enum Command {
     /// Summarizes the costs of a period by principal, project, tool and so on.
     #[command(after_help = report::EXAMPLE)]
     Report(ReportArgs),
-    /// Writes every cost record of a period, as lines of JSON or CSV.
+    /// Writes every cost record of a period, as lines of JSON or CSV, or their daily sums in FOCUS.
     #[command(after_help = export::EXAMPLE)]
     Export(ExportArgs),
     /// Refunds the charge of one record, or a part of it.

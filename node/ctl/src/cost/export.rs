@@ -8,11 +8,11 @@ use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
+use only1mcp_reports::{ExportFormat, ExportWriter, FocusVersion, Period};
 use pb::export_costs_response::{Footer, Header, Part};
 use serde_json::json;
 
 use super::period::{TimeRange, range, zone};
-use super::record_line::{write_csv, write_csv_header, write_json};
 use super::report::warn_of_expired;
 use crate::audit;
 use crate::client::long_operation::showing_progress;
@@ -25,6 +25,8 @@ pub(crate) const EXAMPLE: &str = "Examples:
     only1mcp ctl cost export --period last-month --file costs.jsonl
   Today's, for a spreadsheet:
     only1mcp ctl cost export --period today --output csv --file costs.csv
+  Daily sums in FOCUS 1.2, for a cost management tool:
+    only1mcp ctl cost export --period last-month --focus --file focus.csv
 
 The file gets its name only when it is complete: when the number of records and their sum are what the server announced.";
 
@@ -42,6 +44,9 @@ pub(crate) struct ExportArgs {
     /// File to write; standard output by default.
     #[arg(long)]
     file: Option<PathBuf>,
+    /// Write CSV in the FinOps Open Cost and Usage Specification, summed by day: version 1.0, 1.1 or 1.2.
+    #[arg(long, value_name = "VERSION", num_args = 0..=1, default_missing_value = "1.2")]
+    focus: Option<FocusVersion>,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
@@ -53,11 +58,14 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let TimeRange { from_ms, to_ms } =
         range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
     let request = pb::ExportCostsRequest { tenant: args.tenant, from_ms, to_ms };
+    let plain = if session.printer.is_csv() { ExportFormat::Csv } else { ExportFormat::JsonLines };
+    let writer =
+        ExportWriter::new(args.focus.map_or(plain, ExportFormat::Focus), &zone, Period { from_ms, to_ms });
     let progress = AtomicU64::new(0);
     let activity = || format!("exported {} records", count(progress.load(Ordering::Relaxed)));
     let Some(file) = args.file else {
         let mut out = BufWriter::with_capacity(BUFFER_BYTES, std::io::stdout());
-        let writing = write(session, request, &mut out, &progress);
+        let writing = write(session, request, writer, &mut out, &progress);
         // On a terminal the records themselves show the progress.
         let written = if std::io::stdout().is_terminal() {
             writing.await
@@ -75,7 +83,8 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let created = std::fs::File::create(&partial);
     let created = created.with_context(|| format!("cannot write {}", partial.display()))?;
     let mut out = BufWriter::with_capacity(BUFFER_BYTES, created);
-    let (header, footer) = showing_progress(activity, write(session, request, &mut out, &progress)).await?;
+    let (header, footer) =
+        showing_progress(activity, write(session, request, writer, &mut out, &progress)).await?;
     out.into_inner().map_err(std::io::IntoInnerError::into_error)?.sync_all()?;
     std::fs::rename(&partial, &file).with_context(|| format!("cannot write {}", file.display()))?;
     let summary = json!({
@@ -98,6 +107,7 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 async fn write(
     session: &Session,
     request: pb::ExportCostsRequest,
+    mut writer: ExportWriter,
     out: &mut (impl Write + Send),
     progress: &AtomicU64,
 ) -> anyhow::Result<(Header, Footer)> {
@@ -108,10 +118,7 @@ async fn write(
         bail!("the export begins without a header");
     };
     warn_of_expired(header.expired_before_ms);
-    let csv = session.printer.is_csv();
-    if csv {
-        write_csv_header(out)?;
-    }
+    writer.header(out)?;
     let (mut records, mut sum) = (0_u64, PicoUsd::ZERO);
     while let Some(part) = parts.message().await? {
         match part.part.context("the server's answer is incomplete")? {
@@ -122,17 +129,14 @@ async fn write(
                 sum = PicoUsd::parse(&record.cost).and_then(|cost| {
                     sum.checked_add(cost).map_err(|_| only1mcp_domain::money::PicoUsdError::TooLarge)
                 })?;
-                if csv {
-                    write_csv(out, &record)?;
-                } else {
-                    write_json(out, &record)?;
-                }
+                writer.record(out, &record)?;
             }
             Part::Footer(footer) => {
                 let (announced, found) = ((footer.records, footer.cost.clone()), (records, sum.to_string()));
                 if announced != found {
                     bail!("the export holds {found:?} and should hold {announced:?}");
                 }
+                writer.finish(out)?;
                 return Ok((header, footer));
             }
         }

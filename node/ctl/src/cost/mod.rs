@@ -3,8 +3,7 @@
 mod command;
 mod export;
 mod money;
-mod period;
-mod record_line;
+pub(crate) mod period;
 mod report;
 
 pub(crate) use command::{Command, run};

@@ -6,11 +6,10 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use only1mcp_files::values::time_text;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::csv_field;
 use serde::Serialize;
-
-use crate::parse::{tags_text, time_text};
 
 #[derive(Serialize)]
 struct Record<'a> {
@@ -163,16 +162,20 @@ impl<'a> Record<'a> {
     }
 }
 
-pub(super) fn write_json(out: &mut impl Write, record: &pb::CostRecord) -> io::Result<()> {
+fn tags_text(tags: &BTreeMap<String, String>) -> String {
+    tags.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" ")
+}
+
+pub(crate) fn write_json(out: &mut impl Write, record: &pb::CostRecord) -> io::Result<()> {
     serde_json::to_writer(&mut *out, &Record::new(record))?;
     out.write_all(b"\n")
 }
 
-pub(super) fn write_csv_header(out: &mut impl Write) -> io::Result<()> {
+pub(crate) fn write_csv_header(out: &mut impl Write) -> io::Result<()> {
     writeln!(out, "{}", Record::new(&pb::CostRecord::default()).columns().map(|(name, _)| name).join(","))
 }
 
-pub(super) fn write_csv(out: &mut impl Write, record: &pb::CostRecord) -> io::Result<()> {
+pub(crate) fn write_csv(out: &mut impl Write, record: &pb::CostRecord) -> io::Result<()> {
     writeln!(out, "{}", Record::new(record).columns().map(|(_, value)| csv_field(value)).join(","))
 }
 

@@ -1,0 +1,145 @@
+//! Renders a dashboard as HTML. `maud` escapes every value.
+
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use only1mcp_domain::model::WidgetType;
+
+use crate::figure::{Chart, Figure, Slice, Table, hidden_note};
+use crate::svg;
+use crate::view::{DashboardView, WidgetView};
+
+/// The style sheet of [`DashboardView::markup`]. All its rules are scoped to the class `dashboard`.
+pub const STYLES: &str = include_str!("dashboard.css");
+const PAGE_STYLES: &str = ":root{color-scheme:light dark}body{margin:0}.dashboard{min-height:100vh}";
+
+impl DashboardView {
+    /// Returns a complete page that needs no other file.
+    pub fn page(&self) -> String {
+        let page = html! {
+            (DOCTYPE)
+            html lang="en" {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'";
+                    title { (self.title) }
+                    style { (PreEscaped(STYLES)) (PreEscaped(PAGE_STYLES)) }
+                }
+                body { main { (self.markup()) } }
+            }
+        };
+        page.into_string()
+    }
+
+    /// Returns the title and the widgets, for a page that includes [`STYLES`].
+    pub fn markup(&self) -> Markup {
+        html! {
+            div.dashboard {
+                header {
+                    h1 { (self.title) }
+                    p.context { @for part in self.context() { span { (part) } } }
+                }
+                div.widgets { @for widget in &self.widgets { (widget.markup()) } }
+            }
+        }
+    }
+}
+
+impl WidgetView {
+    pub fn markup(&self) -> Markup {
+        let size = match self.kind {
+            WidgetType::Metric => "small",
+            WidgetType::PieChart | WidgetType::BarChart => "medium",
+            WidgetType::LineChart | WidgetType::Table => "large",
+        };
+        html! {
+            section class={ "widget " (size) } {
+                h2 { (self.title) }
+                @match Figure::of(self) {
+                    Figure::Failed(error) => div.failed { strong { "This widget could not be loaded" } p { (error) } },
+                    Figure::Empty => p.empty { "No data" },
+                    Figure::Metric(values) => (metric(&values)),
+                    Figure::Pie { slices, total } => (pie(&slices, &total)),
+                    Figure::Bars(chart, hidden) => { (bars(&chart)) (note(hidden)) },
+                    Figure::Lines(chart) => (lines(&chart)),
+                    Figure::Table(rows) => (table(&rows, &self.title)),
+                }
+            }
+        }
+    }
+}
+
+fn note(rows_hidden: u64) -> Markup {
+    html! { @if let Some(note) = hidden_note(rows_hidden) { p.note { (note) } } }
+}
+
+fn metric(values: &[(String, String)]) -> Markup {
+    html! { dl.metric { @for (name, value) in values { div { dt { (name) } dd { (value) } } } } }
+}
+
+fn pie(slices: &[Slice], total: &str) -> Markup {
+    html! {
+        div.pie {
+            (svg::donut(slices, total))
+            table.legend {
+                @for (index, slice) in slices.iter().enumerate() {
+                    tr {
+                        th scope="row" { (svg::swatch(index)) (slice.label) }
+                        td.number { (slice.value) }
+                        td.number.muted { (slice.percent()) }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn bars(chart: &Chart) -> Markup {
+    html! {
+        table.bars {
+            thead { tr { th { (chart.name) } @for series in &chart.series { th.number { (series.name) } td {} } } }
+            tbody {
+                @for (row, label) in chart.labels.iter().enumerate() {
+                    tr {
+                        th scope="row" { (label) }
+                        @for (index, series) in chart.series.iter().enumerate() {
+                            td.number { (series.text(row)) }
+                            td.track { (svg::bar(series, row, index)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn lines(chart: &Chart) -> Markup {
+    let names = std::iter::once((chart.name.clone(), false))
+        .chain(chart.series.iter().map(|one| (one.name.clone(), true)));
+    let rows = chart.labels.iter().enumerate().map(|(row, label)| {
+        std::iter::once(label.clone()).chain(chart.series.iter().map(|series| series.text(row))).collect()
+    });
+    let values = Table { columns: names.collect(), rows: rows.collect(), rows_hidden: 0 };
+    html! {
+        @for (index, series) in chart.series.iter().enumerate() {
+            figure { figcaption { (series.name) } (svg::line(chart, series, index)) }
+        }
+        details { summary { "Show values" } (table(&values, &chart.name)) }
+    }
+}
+
+fn table(table: &Table, name: &str) -> Markup {
+    html! {
+        // It can be scrolled, so it must be reachable by keyboard.
+        div.scroll tabindex="0" role="group" aria-label=(name) {
+            table.rows {
+                thead { tr { @for (name, is_number) in &table.columns { th.number[*is_number] { (name) } } } }
+                tbody {
+                    @for row in &table.rows {
+                        tr { @for (value, (_, is_number)) in row.iter().zip(&table.columns) { td.number[*is_number] { (value) } } }
+                    }
+                }
+            }
+        }
+        (note(table.rows_hidden))
+    }
+}

@@ -1,0 +1,16 @@
+//! Renders dashboards from the results of their queries: as HTML with inline SVG, and as text for a terminal.
+//!
+//! This crate runs no query and does no I/O. Its HTML has no script, no `style` attribute and no external reference, so
+//! it works as a mail attachment and under a strict content security policy. Values stay decimal; floats only position
+//! shapes. Start at `view.rs`, then `figure.rs`, which decides what both outputs show.
+
+mod figure;
+mod format;
+mod html;
+mod svg;
+mod text;
+mod view;
+
+pub use format::money_text;
+pub use html::STYLES;
+pub use view::{Column, DashboardView, QueryResult, Row, WidgetView, parameters};
