@@ -10,7 +10,7 @@ use tonic::Status;
 
 use crate::error::AdminError;
 
-const PLACES: usize = 4;
+pub(crate) const PLACES: usize = 4;
 /// How long a message waits for buffer space.
 const UNREAD_MAX: Duration = Duration::from_mins(10);
 

@@ -99,6 +99,9 @@ pub(crate) async fn reconcile_sink(
         _ if !sink.kind().takes_trail() => {
             return Err(AdminError::invalid("sink", "gets notices, not the trail"));
         }
+        _ if sink.takes_reports() => {
+            return Err(AdminError::invalid("sink", "gets reports: send one again with `ctl schedule run`"));
+        }
         (true, _) => Resend::Nothing,
         (false, false) => Resend::Missing,
         (false, true) => Resend::All,

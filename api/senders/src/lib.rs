@@ -11,7 +11,7 @@ mod sms;
 mod smtp;
 
 pub use error::SendError;
-pub use mail::Mail;
+pub use mail::{ATTACHMENTS_BYTES_MAX, Attachment, Mail};
 pub use oauth::MailClient;
 pub use phone::phone_number;
 pub use sms::Sms;

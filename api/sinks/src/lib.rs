@@ -1,7 +1,7 @@
-//! Delivers the audit trail to sinks and budget webhooks, and evaluates alerts. This crate makes no decisions about the
+//! Delivers the audit trail to sinks and budget webhooks, evaluates alerts, and runs schedules. This crate makes no decisions about the
 //! state, and reaches the cluster only through [`ports`].
 //!
-//! Each sink, webhook and alert is a *singleton job*. The log assigns it to one node ([`plan`], executed by the
+//! Each sink, webhook, alert and schedule is a *singleton job*. The log assigns it to one node ([`plan`], executed by the
 //! leader), and the log index of the assignment fences that node's reports. The node reads its own trail from the
 //! replicated cursor, sends the selected events in order, retries until the receiver accepts them, and then advances
 //! the cursor. An alert sends nothing: its notifications become events, which sinks deliver.
@@ -26,6 +26,7 @@ pub mod ports;
 mod receiver;
 mod retry_after;
 mod runner;
+mod schedule;
 mod selection;
 mod sign;
 mod worker;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use only1mcp_domain::model::{Alert, JobId, Sink, Webhook};
+use only1mcp_cluster::ReportPort;
+use only1mcp_domain::model::{Alert, JobId, Schedule, Sink, Webhook};
 use only1mcp_domain::outcome::Effect;
 use only1mcp_domain::state::State;
 use tokio::task::{AbortHandle, JoinSet};
@@ -34,6 +35,8 @@ pub(crate) struct Shared {
 #[derive(Clone)]
 pub struct Runner {
     pub(crate) shared: Arc<Shared>,
+    /// Not part of `shared`, because it holds a runner itself.
+    reports: Option<Arc<dyn ReportPort>>,
 }
 
 impl std::fmt::Debug for Runner {
@@ -66,7 +69,13 @@ impl Runner {
                 node,
                 request_slots,
             }),
+            reports: None,
         }
+    }
+
+    /// Returns a runner whose [`Runner::run`] also runs schedules.
+    pub fn with_reports(self, reports: Arc<dyn ReportPort>) -> Self {
+        Self { reports: Some(reports), ..self }
     }
 
     /// Reports an entry that this node applied.
@@ -95,13 +104,15 @@ impl Runner {
         loop {
             applied.borrow_and_update();
             let state = self.shared.port.state();
-            let is_unchanged = followed.as_ref().is_some_and(|(jobs, webhooks, sinks, alerts, tenants)| {
-                state.singleton_jobs.ptr_eq(jobs)
-                    && state.webhooks.ptr_eq(webhooks)
-                    && state.plain.sinks.ptr_eq(sinks)
-                    && state.plain.alerts.ptr_eq(alerts)
-                    && state.tenants.ptr_eq(tenants)
-            });
+            let is_unchanged =
+                followed.as_ref().is_some_and(|(jobs, webhooks, sinks, alerts, schedules, tenants)| {
+                    state.singleton_jobs.ptr_eq(jobs)
+                        && state.webhooks.ptr_eq(webhooks)
+                        && state.plain.sinks.ptr_eq(sinks)
+                        && state.plain.alerts.ptr_eq(alerts)
+                        && state.plain.schedules.ptr_eq(schedules)
+                        && state.tenants.ptr_eq(tenants)
+                });
             if !is_unchanged {
                 self.follow(&state, &mut tasks, &mut running);
                 followed = Some((
@@ -109,6 +120,7 @@ impl Runner {
                     state.webhooks.clone(),
                     state.plain.sinks.clone(),
                     state.plain.alerts.clone(),
+                    state.plain.schedules.clone(),
                     state.tenants.clone(),
                 ));
             }
@@ -142,6 +154,10 @@ impl Runner {
                 Work::Sink(sink) => {
                     tasks.spawn(deliver(Target::Sink(Box::new(Connector::new(&self.shared, sink)))))
                 }
+                Work::Schedule(schedule) => {
+                    let Some(reports) = self.reports.clone() else { continue };
+                    tasks.spawn(crate::schedule::run(self.shared.clone(), reports, schedule.clone(), fence))
+                }
                 Work::Alert(alert) => {
                     tasks.spawn(crate::alert::watch(self.shared.clone(), alert.clone(), fence))
                 }
@@ -156,12 +172,17 @@ enum Work<'s> {
     Budgets(&'s Webhook),
     Sink(&'s Sink),
     Alert(&'s Alert),
+    Schedule(&'s Schedule),
 }
 
 /// Returns the enabled record that a singleton job is done for, and its revision.
 fn work_of<'s>(state: &'s State, id: &JobId) -> Option<(u64, Work<'s>)> {
     match id.clone() {
-        JobId::Sink { tenant, .. } | JobId::Watch { tenant, .. } if is_closed(state, &tenant) => None,
+        JobId::Sink { tenant, .. } | JobId::Watch { tenant, .. } | JobId::Schedule { tenant, .. }
+            if is_closed(state, &tenant) =>
+        {
+            None
+        }
         JobId::Webhook { tenant, webhook } => {
             let found = state.webhooks.get(&(tenant, webhook))?;
             found.value.enabled.then_some((found.revision, Work::Budgets(&found.value)))
@@ -173,6 +194,11 @@ fn work_of<'s>(state: &'s State, id: &JobId) -> Option<(u64, Work<'s>)> {
         JobId::Watch { tenant, alert } => {
             let found = state.plain.alerts.get(&(tenant, alert))?;
             found.value.enabled.then_some((found.revision, Work::Alert(&found.value)))
+        }
+        // A disabled schedule can still be run manually.
+        JobId::Schedule { tenant, schedule } => {
+            let found = state.plain.schedules.get(&(tenant, schedule))?;
+            Some((found.revision, Work::Schedule(&found.value)))
         }
         JobId::Retention => None,
     }

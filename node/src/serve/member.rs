@@ -375,7 +375,7 @@ impl Joined {
         let disk = enforcer.clone();
         let ports = Ports {
             cluster,
-            sinks: Arc::new(runner),
+            sinks: Arc::new(runner.clone()),
             backup: Arc::new(NodeBackup(self.handle.clone(), sources.backup.clone())),
             host: Arc::new(AdminHost {
                 enforcer: enforcer.clone(),
@@ -389,6 +389,8 @@ impl Joined {
             personal: self.personal.clone(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
+        let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));
+        self.tasks.spawn(runner.with_reports(reports).run());
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
         let routes = only1mcp_admin::routes(ports)?;
         if let Some(config) = config.apply.clone() {

@@ -85,7 +85,8 @@ fn apply(request: &mut pb::ApplyRequest, to: &mut dyn Visitor) {
             to.definition(one, wanted.only_if_missing);
         }
     }
-    for kind in request.records.iter_mut().filter_map(|wanted| wanted.record.as_mut()?.kind.as_mut()) {
+    let all = request.records.iter_mut().chain(&mut request.optional_records);
+    for kind in all.filter_map(|wanted| wanted.record.as_mut()?.kind.as_mut()) {
         match kind {
             Kind::Grant(one) => grant(one, to, Lookup),
             Kind::Deny(one) => deny(one, to, Lookup),
@@ -107,6 +108,11 @@ fn plain(record: &mut m::PlainRecord, to: &mut dyn Visitor) {
         }
         Some(Kind::Sink(sink)) => field_filter(&sink.tenant, &mut sink.filter, to),
         Some(Kind::Alert(alert)) => field_filter(&alert.tenant, &mut alert.filter, to),
+        Some(Kind::Schedule(schedule))
+            if !schedule.run_as.is_empty() && schedule.run_as_tenant.is_empty() =>
+        {
+            to.name(&schedule.tenant, &mut schedule.run_as, Lookup);
+        }
         _ => {}
     }
 }

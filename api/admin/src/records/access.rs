@@ -10,7 +10,7 @@ pub(super) fn needed_to_read(kind: &str) -> RequiredAuthority {
         "upstream" | "virtual_server" | "tool_pin" | "catalogue" => {
             RequiredAuthority::InTenant(Permission::ServerView)
         }
-        "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" => {
+        "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" | "dashboard" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
         // Alert instances reveal audit events.

@@ -133,7 +133,7 @@ pub(crate) async fn applied_to_copy(
 
 fn check_size(message: &pb::ApplyRequest) -> Result<(), AdminError> {
     let max = limits::APPLIED_RECORDS_MAX;
-    if message.records.len().saturating_add(message.delete.len()) > max {
+    if message.records.len() + message.optional_records.len() + message.delete.len() > max {
         return Err(AdminError::invalid("records", format!("are more than {max} in one request")));
     }
     Ok(())
@@ -165,7 +165,14 @@ impl Applier {
         let context = RecordContext { core, call, view };
         let mut plan = Plan::default();
         let mut named: BTreeMap<RecordName, u32> = BTreeMap::new();
-        for (position, wanted) in (0u32..).zip(&message.records) {
+        let is_supported = view.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
+        if !is_supported && !message.optional_records.is_empty() {
+            let level = limits::FEATURE_LEVEL_ANALYTICS;
+            plan.warnings
+                .push(format!("report schedules are skipped until the cluster has feature level {level}"));
+        }
+        let optional = message.optional_records.iter().filter(|_| is_supported);
+        for (position, wanted) in (0u32..).zip(message.records.iter().chain(optional)) {
             let mut record = wanted.record.clone().unwrap_or_default();
             people.redirect(call, &mut record)?;
             let shown_name = name_in_message(&record);

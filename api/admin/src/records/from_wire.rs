@@ -86,6 +86,14 @@ impl RecordContext<'_> {
             super::sink_defaults::fill(sink, &self.view.state);
         }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
+        if let AnyRecord::Schedule(schedule) = record {
+            return Ok(crate::schedules::defaults::complete(
+                schedule,
+                &self.call.identity,
+                &self.view.state,
+            )?
+            .into());
+        }
         if let AnyRecord::LoginPolicy(policy) = &record {
             only1mcp_identity::check_jwt_secret(&policy.jwt_secret)
                 .map_err(|why| AdminError::invalid("jwt_secret", why))?;

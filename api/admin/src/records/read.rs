@@ -106,6 +106,10 @@ pub(crate) async fn delete(
             let key: ApiKeyId = wire::id("name", &name.name)?;
             return Ok(Command::RevokeApiKey { tenant: name.tenant, key });
         }
+        // Older nodes would record the deletion of a kind that they do not know differently.
+        let level =
+            AnyRecord::first_level_of(&name.kind).filter(|level| *level >= limits::FEATURE_LEVEL_ANALYTICS);
+        wire::check_level(&name.kind, level.unwrap_or(0), view)?;
         let RecordName { kind, tenant, name } = name;
         let write = RecordWrite::Delete { kind, tenant, name, if_revision: draft.if_revision };
         core.authorize_required(call, view, required_for_change(&view.state, &write)?)?;

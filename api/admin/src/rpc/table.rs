@@ -23,7 +23,7 @@ use crate::core::Core;
 use crate::write::impl_write;
 use crate::{
     approvals, audit, backup, budgets, cluster, costs, decisions, people, policy, prices, principals,
-    records, roles, sinks, subjects, tenants, upstreams, webhooks,
+    records, roles, schedules, sinks, subjects, tenants, upstreams, webhooks,
 };
 
 /// The largest request that carries records. A gRPC server accepts 4 MiB by default.
@@ -177,6 +177,11 @@ services! {
         unary LIST_SINKS: InTenant(GlobalRead) => sinks::list_sinks;
         unary TEST_SINK: InTenant(GlobalAdmin) => sinks::test_sink;
         unary RECONCILE_SINK: InTenant(GlobalAdmin) => sinks::reconcile_sink;
+    }
+
+    Schedules in schedules_methods {
+        unary LIST_SCHEDULES: InTenant(GlobalRead) => schedules::service::list;
+        unary RUN_SCHEDULE: InTenant(GlobalAdmin) => schedules::service::run, write(RunScheduleRequest);
     }
 
     Prices in prices_methods {

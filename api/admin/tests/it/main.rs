@@ -34,6 +34,7 @@ mod raw;
 mod records;
 mod retention;
 mod samples;
+mod schedules;
 mod sink_defaults;
 mod transport;
 mod upstreams;

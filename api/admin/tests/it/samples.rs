@@ -215,6 +215,8 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Webhooks/DeleteWebhook" => pb::DeleteWebhookRequest {
             tenant: t(), webhook: "w1".into(), ..Default::default()
         },
+        "Schedules/ListSchedules" => pb::ListSchedulesRequest { tenant: t(), ..Default::default() },
+        "Schedules/RunSchedule" => pb::RunScheduleRequest { tenant: t(), schedule: "s1".into(), ..Default::default() },
         "Sinks/ListSinks" => pb::ListSinksRequest { tenant: t(), ..Default::default() },
         "Sinks/TestSink" => pb::TestSinkRequest { tenant: t(), sink: "s1".into() },
         "Sinks/ReconcileSink" => pb::ReconcileSinkRequest { tenant: t(), sink: "s1".into(), ..Default::default() },

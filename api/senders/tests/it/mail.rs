@@ -3,7 +3,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use only1mcp_senders::{Mail, SendError};
+use only1mcp_senders::{ATTACHMENTS_BYTES_MAX, Attachment, Mail, SendError};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
 use tokio::process::{Child, ChildStdout, Command};
@@ -133,4 +133,25 @@ async fn a_silent_server_is_given_up() {
     let url = format!("smtp://{}", silent.local_addr().unwrap());
     let sent = tokio::spawn(async move { Mail { url: &url, ..PLAIN }.send(TO, "Hi", "Hi").await }).await;
     assert!(matches!(sent.unwrap(), Err(SendError::Unavailable(said)) if said.contains("too long")));
+}
+
+#[tokio::test]
+async fn attachments_arrive_unchanged_up_to_their_limit() {
+    let (mut mailbox, url) = Mailbox::start("smtp", &[]).await;
+    let (mail, text) = (Mail { url: &url, ..PLAIN }, "a,ü\n.\nb\r\n");
+    let file = Attachment {
+        name: "a\r\nBcc: x.csv",
+        media_type: "text/csv; charset=utf-8",
+        content: text.as_bytes(),
+    };
+    mail.send_with(TO, "Report", "Attached", &[file]).await.unwrap();
+    let files = json!({"a  Bcc: x.csv": text});
+    assert_eq!(
+        mailbox.mail().await,
+        json!({"to": TO, "subject": "Report", "text": "Attached", "files": files})
+    );
+    let content = vec![b'x'; ATTACHMENTS_BYTES_MAX];
+    let refused =
+        mail.send_with(TO, "Report", "Attached", &[file, Attachment { content: &content, ..file }]).await;
+    assert!(matches!(refused, Err(SendError::Refused(why)) if why.contains("attachments exceed")));
 }

@@ -1,6 +1,6 @@
 """A real mail server on loopback, so that tests can read what was sent.
 
-Prints `ready` (for port 0: `ready PORT`), then a line of JSON {to, subject, text} for each mail.
+Prints `ready` (for port 0: `ready PORT`), then a line of JSON {to, subject, text} for each mail, with {files} if it has any.
 Mail for unknown@... is refused for good, and for full@... for now.
 """
 
@@ -22,8 +22,10 @@ class Printer:
         if code := {"unknown": 550, "full": 452}.get(to.split("@")[0]):
             return f"{code} nothing for {to}"
         mail = email.message_from_bytes(envelope.content, policy=email.policy.default)
-        text = mail.get_content().replace("\r\n", "\n").rstrip("\n")
-        print(json.dumps({"to": to, "subject": mail["subject"], "text": text}), flush=True)
+        text = mail.get_body().get_content().replace("\r\n", "\n").rstrip("\n")
+        files = {part.get_filename(): part.get_content() for part in mail.iter_attachments()}
+        more = {"files": files} if files else {}
+        print(json.dumps({"to": to, "subject": mail["subject"], "text": text, **more}, default=bytes.hex), flush=True)
         return "250 taken"
 
 

@@ -3,6 +3,7 @@
 use aws_lc_rs::digest::{SHA256, digest};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use http::{HeaderMap, Method};
+use only1mcp_domain::model::Sink;
 
 use super::aws::Signer;
 use super::xml::elements;
@@ -13,7 +14,7 @@ use crate::ports::Credentials;
 
 pub(super) struct Bucket<'l> {
     link: &'l Connector,
-    name: &'l str,
+    pub(super) name: &'l str,
     /// The key prefix of all objects of the sink.
     pub(super) prefix: String,
     pub(super) region: &'l str,
@@ -28,6 +29,7 @@ impl<'l> Bucket<'l> {
         let prefix = match sink.form() {
             // A class follows, and Security Lake allows no further directory.
             "parquet" => format!("{}-", or(directory, "ext/only1mcp")),
+            Sink::REPORTS => format!("{}/{}/{}/", or(directory, "reports"), sink.tenant, sink.id),
             _ => format!("{}/{}/{}/", or(directory, "audit"), sink.tenant, sink.id),
         };
         let credentials = if sink.node_identity {

@@ -91,7 +91,7 @@ impl Connector {
         match self.sink.form() {
             "costs" => Probe::all(),
             "export" => selected.into(),
-            "text" => named.into(),
+            "text" | Sink::REPORTS => named.into(),
             _ => Probe::any_of([selected, named]),
         }
     }
@@ -111,6 +111,7 @@ impl Connector {
             "costs" => true,
             "export" => is_selected(),
             "text" => is_named(),
+            Sink::REPORTS => false,
             _ => is_selected() || is_named(),
         }
     }

@@ -25,6 +25,9 @@ pub(crate) fn guarantee(sink: &Sink) -> &'static str {
         Beats => "at least once, acknowledged into the receiver's queue",
         Otlp => "at least once, but for records that the collector rejects",
         Postgres => "exactly once",
+        S3 if sink.form() == Sink::REPORTS => {
+            "at least once, with checksums; a repeated run replaces its files"
+        }
         S3 => "at least once, with checksums; after a crash two objects may overlap",
         File => "at least once, synced, on the node that delivers it",
         Webhook => "at least once, signed",
@@ -60,7 +63,7 @@ impl Connector {
             S3 => return s3::send(self, batch).boxed().await,
             File => file::send(self, items).boxed(),
             Webhook => webhook::send(self, items).boxed(),
-            Mail | Sms => mail_sms::notify(self, notice()?).boxed(),
+            Mail | Sms => mail_sms::notify(self, notice()?, &[]).boxed(),
             Slack => chat::slack(self, notice()?).boxed(),
             Teams => chat::teams(self, notice()?).boxed(),
             PagerDuty => pagerduty::notify(self, notice()?).boxed(),

@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 use http::{Request, Response, StatusCode};
 use only1mcp_domain::model::Sender;
-use only1mcp_senders::{Mail, MailClient, SendError, Sms};
+use only1mcp_senders::{Attachment, Mail, MailClient, SendError, Sms};
 use tokio::time::{Duration, timeout};
 
 use super::Connector;
@@ -14,7 +14,7 @@ const RECIPIENT_TIMEOUT: Duration = Duration::from_secs(12);
 /// How long a partly delivered notification is retried for the remaining recipients.
 const PARTIAL_RETRY_MS: u64 = 2 * 60_000;
 
-pub(super) async fn notify(link: &Connector, notice: Notice) -> AttemptResult {
+pub(super) async fn notify(link: &Connector, notice: Notice, files: &[Attachment<'_>]) -> AttemptResult {
     let kind = &link.sink.r#type;
     let sender = link.shared.port.state().sender(&link.sink.tenant, kind).cloned();
     let (sender, notice) =
@@ -26,7 +26,7 @@ pub(super) async fn notify(link: &Connector, notice: Notice) -> AttemptResult {
     let tries = link.sink.to.iter().map(|to| async move {
         let entry = format!("{prefix}{to}");
         if !link.memory().done.contains(&entry) {
-            let tried = timeout(RECIPIENT_TIMEOUT, one(link, (sender, token), to, notice)).await;
+            let tried = timeout(RECIPIENT_TIMEOUT, one(link, (sender, token), to, notice, files)).await;
             tried.map_err(|_| SendError::Unavailable("the service takes too long".to_owned()))??;
             link.memory().done.insert(entry);
         }
@@ -65,11 +65,12 @@ async fn one(
     (sender, access_token): (&Sender, Option<&str>),
     to: &str,
     notice: &Notice,
+    files: &[Attachment<'_>],
 ) -> Result<(), SendError> {
     let Sender { url, certificate_authority: authority, user, password, from, .. } = sender;
     if sender.id.as_str() == Sender::MAIL {
         return Mail { url, authority, user, password, access_token, from }
-            .send(to, cut(&notice.title, 500), &notice.text)
+            .send_with(to, cut(&notice.title, 500), &notice.text, files)
             .await;
     }
     let request = Sms { url, account: user, token: password, from }.request(to, &notice.title)?;

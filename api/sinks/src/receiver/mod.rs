@@ -16,6 +16,7 @@ mod mail_sms;
 mod otlp;
 mod pagerduty;
 mod postgres;
+mod report;
 mod s3;
 mod servicenow;
 mod splunk;
@@ -27,3 +28,4 @@ mod xml;
 
 pub(crate) use connector::Connector;
 pub(crate) use kinds::guarantee;
+pub(crate) use report::{ReportDelivery, RunContext};

@@ -1,4 +1,4 @@
-//! Objects in S3. Each is named after its contents and never overwritten, so retries are idempotent.
+//! Objects in S3. Each object of events is named after its contents and never overwritten, so retries are idempotent.
 
 use std::collections::BTreeMap;
 
@@ -94,8 +94,8 @@ fn encrypted(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) ->
     }
 }
 
-async fn put(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> AttemptResult {
-    let mut request = encrypted(link, bucket, key, body).header("if-none-match", "*");
+fn locked(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> Outgoing {
+    let mut request = encrypted(link, bucket, key, body);
     if !link.sink.lock.is_empty() {
         // Uses log time: a lock set by one wrong clock could never be shortened.
         let until = dated(
@@ -106,7 +106,21 @@ async fn put(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) ->
             .header("x-amz-object-lock-mode", link.sink.lock.to_uppercase())
             .header("x-amz-object-lock-retain-until-date", until);
     }
-    match bucket.send(request).await {
+    request
+}
+
+/// Writes the file of a report, which replaces that of an earlier run for the same period.
+pub(super) async fn replace(
+    link: &Connector,
+    bucket: &Bucket<'_>,
+    key: &str,
+    body: Vec<u8>,
+) -> AttemptResult {
+    bucket.send(locked(link, bucket, key, body)).await.map(drop)
+}
+
+async fn put(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> AttemptResult {
+    match bucket.send(locked(link, bucket, key, body).header("if-none-match", "*")).await {
         Err(failure) if failure.status == 412 => Ok(()),
         answer => answer.map(drop),
     }

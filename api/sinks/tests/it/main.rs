@@ -16,6 +16,7 @@ mod memory;
 mod node;
 mod notices;
 mod receiver;
+mod schedules;
 mod sinks;
 mod standard;
 mod takeover;

@@ -82,6 +82,7 @@ pub struct Node {
     pub fresh: AtomicBool,
     /// Whether proposals of this node fail.
     pub cut_off: AtomicBool,
+    pub proposals_failed: AtomicU64,
 }
 
 impl JobPort for Node {
@@ -121,6 +122,7 @@ impl JobPort for Node {
     fn propose(&self, command: Command) -> BoxFuture<'_, Result<Result<Outcome, Rejection>, String>> {
         Box::pin(async move {
             if self.cut_off.load(Ordering::SeqCst) {
+                self.proposals_failed.fetch_add(1, Ordering::SeqCst);
                 return Err("no leader".to_owned());
             }
             Ok(self.cluster.submit(self.node.0, command))
@@ -189,11 +191,17 @@ impl Memory {
 
     pub fn node(self: &Arc<Self>, node: u64) -> Arc<Node> {
         let (fresh, cut_off) = (AtomicBool::new(true), AtomicBool::new(false));
-        let node = Arc::new(Node { cluster: self.clone(), node: NodeId(node), fresh, cut_off });
+        let node = Arc::new(Node {
+            cluster: self.clone(),
+            node: NodeId(node),
+            fresh,
+            cut_off,
+            proposals_failed: AtomicU64::new(0),
+        });
         let http = HttpClient(Outbound::new(Duration::from_secs(5), &[]));
         let runner = Runner::new(node.clone(), Arc::new(http), self.clone());
         self.runners.lock().unwrap().push(runner.clone());
-        tokio::spawn(runner.run());
+        tokio::spawn(runner.with_reports(Arc::new(crate::schedules::Reports)).run());
         node
     }
 

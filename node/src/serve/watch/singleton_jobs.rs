@@ -101,7 +101,7 @@ fn staleness_ms_max(state: &State) -> u64 {
     settings.unwrap_or(limits::STALENESS_MS_DEFAULT)
 }
 
-/// Starts the tasks that assign and run singleton jobs on this node.
+/// Starts the tasks that assign singleton jobs and run retention. The caller starts the returned runner of the other jobs.
 pub fn start(
     handle: &Handle,
     enforcer: &Arc<Enforcer>,
@@ -115,7 +115,6 @@ pub fn start(
     let runner = Runner::new(port, Arc::new(Outside(outside)), Arc::new(node));
     // It is notified of every entry, so it runs on the thread that applies them.
     tasks.spawn_on(forward_notes(notes, runner.clone()), &threads.consensus);
-    tasks.spawn(runner.clone().run());
     tasks.spawn(assign_jobs(handle.clone()));
     tasks.spawn(retention::run(handle.clone(), enforcer.clone()));
     runner

@@ -89,6 +89,10 @@ fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
                 let record = state.webhooks.get(&(tenant.clone(), webhook.clone()))?;
                 ("webhook", tenant, webhook.as_str(), record.value.enabled)
             }
+            JobId::Schedule { tenant, schedule } => {
+                let record = state.plain.schedules.get(&(tenant.clone(), schedule.clone()))?;
+                ("schedule", tenant, schedule.as_str(), record.value.enabled)
+            }
             JobId::Retention | JobId::Watch { .. } => return None,
         };
         let is_due = is_enabled && state.tenants.get(tenant)?.value.status != TenantStatus::Closed;
@@ -96,7 +100,7 @@ fn failing_deliveries(state: &State, writer: &mut Writer<'_>) -> fmt::Result {
             ([("kind", kind), ("tenant", tenant.as_str()), ("id", id)], ConstGauge::new(job.attempts))
         })
     });
-    let help = "Consecutive failures of a failing sink or webhook, as last reported to the cluster";
+    let help = "Consecutive failures of a failing sink, webhook or schedule, as last reported to the cluster";
     writer.series("delivery_failing", help, MetricType::Gauge, failing.take(FAILING_MAX))
 }
 

@@ -1,0 +1,39 @@
+//! Completes a schedule, and makes the checks that need time zone tables or the API's dimensions.
+
+use only1mcp_domain::State;
+use only1mcp_domain::ids::SYSTEM_TENANT;
+use only1mcp_domain::model::Schedule;
+use only1mcp_reports::{Calendar, dimension};
+
+use crate::call::Identity;
+use crate::error::AdminError;
+
+pub(crate) fn complete(
+    mut schedule: Schedule,
+    caller: &Identity,
+    state: &State,
+) -> Result<Schedule, AdminError> {
+    if schedule.run_as.is_empty() {
+        let stored = state.plain.schedules.get(&(schedule.tenant.clone(), schedule.id.clone()));
+        // A tenant's administrator cannot change a schedule that goes on running as an operator.
+        let kept = stored
+            .map(|stored| &stored.value)
+            .filter(|old| old.run_as_tenant.is_empty() || caller.tenant.is_system());
+        let tenant = if caller.tenant.is_system() { SYSTEM_TENANT } else { "" };
+        (schedule.run_as, schedule.run_as_tenant) = match kept {
+            Some(old) => (old.run_as.clone(), old.run_as_tenant.clone()),
+            None => (caller.principal.to_string(), tenant.to_owned()),
+        };
+    }
+    if schedule.run_as_tenant == schedule.tenant.as_str() {
+        schedule.run_as_tenant.clear();
+    }
+    Calendar::of(&schedule).map_err(|problem| AdminError::invalid("zone", problem))?;
+    for name in &schedule.by {
+        dimension(name).map_err(|problem| AdminError::invalid("by", problem))?;
+    }
+    if schedule.by.len() > 1 {
+        return Err(AdminError::invalid("by", "names more than one dimension"));
+    }
+    Ok(schedule)
+}

@@ -1,0 +1,69 @@
+//! The defaults of schedules, and what happens below their feature level.
+
+use only1mcp_domain::limits::FEATURE_LEVEL_ANALYTICS;
+use only1mcp_files::read;
+use only1mcp_proto::admin as pb;
+use tonic::Status;
+
+use crate::records::Nothing;
+use crate::retention::set_level;
+use crate::world::World;
+
+async fn apply(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
+    let request = read("f.yaml", text, "acme", &Nothing).unwrap().request();
+    Ok(world.records(key).apply(request).await?.into_inner())
+}
+
+fn file(fields: &str) -> String {
+    format!(
+        "sinks: [{{id: chat, type: slack, secret: 'https://chat.example/hook'}}]\n\
+         schedules: [{{id: s, report: cost_report, frequency: daily, sinks: [chat], {fields}}}]"
+    )
+}
+
+#[tokio::test]
+async fn schedule_runs_as_its_creator_until_a_tenant_changes_an_operators() {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_ANALYTICS);
+    let (root, admin) = (world.root_key.as_str(), world.key("acme/admin"));
+    for (key, title, tenant) in [(root, "a", "system"), (admin, "b", ""), (root, "c", "")] {
+        apply(&world, key, &file(&format!("title: {title}"))).await.unwrap();
+        let stored = world.memory.state().plain.schedules.values().next().unwrap().value.clone();
+        assert_eq!((stored.run_as_tenant.as_str(), stored.run_as == "admin"), (tenant, tenant.is_empty()));
+    }
+    assert!(apply(&world, admin, &file("title: c")).await.unwrap().differences.is_empty());
+    for (fields, expected) in
+        [("zone: Mars/Base", "not a known time zone"), ("by: [color]", "is not one of principal")]
+    {
+        let refusal = apply(&world, admin, &file(fields)).await.unwrap_err();
+        assert!(refusal.message().contains(expected), "{refusal}");
+    }
+}
+
+#[tokio::test]
+async fn integrations_still_apply_during_an_upgrade() {
+    let world = World::new().await;
+    set_level(&world, FEATURE_LEVEL_ANALYTICS - 1);
+    let text =
+        "integrations: {finops: [apptio: {type: csv_export, s3_bucket: exports, node_identity: true}]}";
+    let answer = apply(&world, &world.root_key, text).await.unwrap();
+    assert_eq!(answer.differences.len(), 1);
+    assert!(
+        answer.warnings[0].contains("skipped until the cluster has feature level 20"),
+        "{:?}",
+        answer.warnings
+    );
+
+    // Older nodes do not know the kind, so not even its deletion may reach the log.
+    let (name, applied) = (
+        pb::RecordName { kind: "schedule".into(), tenant: "acme".into(), name: "s".into() },
+        world.memory.state().last_applied,
+    );
+    let request = pb::DeleteRecordRequest { options: None, name: Some(name) };
+    let refusal = world.records(&world.root_key).delete_record(request).await.unwrap_err();
+    assert!(refusal.message().contains("needs feature level 20"), "{refusal}");
+    assert_eq!(world.memory.state().last_applied, applied);
+
+    set_level(&world, FEATURE_LEVEL_ANALYTICS);
+    assert_eq!(apply(&world, &world.root_key, text).await.unwrap().differences.len(), 2);
+}
