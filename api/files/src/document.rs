@@ -1,9 +1,11 @@
 //! The records of one or several files.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::{PlainRecord, plain_record};
 
 use crate::cases::Case;
 use crate::error::{FileError, Position};
@@ -25,6 +27,20 @@ pub struct DesiredRecord {
     pub at: Position,
     /// Only create it: an existing one stays as it is.
     pub only_if_missing: bool,
+    /// The server skips it while its feature level is too low. Such records come last in a document.
+    pub is_optional: bool,
+}
+
+impl DesiredRecord {
+    /// Returns the tenant and the id, if the record is a sink.
+    fn sink_name(&self) -> Option<(String, String)> {
+        match &self.record.kind {
+            Some(pb::record::Kind::Plain(PlainRecord { kind: Some(plain_record::Kind::Sink(sink)) })) => {
+                Some((sink.tenant.clone(), sink.id.clone()))
+            }
+            _ => None,
+        }
+    }
 }
 
 /// The content of one or more files.
@@ -82,11 +98,28 @@ impl Document {
             (None, Some(source)) => self.source = Some(source),
             _ => {}
         }
+        // A directory can have thousands of files, and few of them affect the records of others.
+        let needs_normalizing = self.records.last().is_some_and(|last| last.is_optional)
+            || other.records.iter().any(|wanted| wanted.sink_name().is_some());
         self.records.extend(other.records);
         self.cases.extend(other.cases);
         self.remarks.extend(other.remarks);
         self.empty_files.extend(other.empty_files);
+        if needs_normalizing {
+            self.normalize();
+        }
         Ok(())
+    }
+
+    /// Moves optional records to the end, so that positions agree with the request. Drops placeholders for sinks that are
+    /// described elsewhere.
+    pub(crate) fn normalize(&mut self) {
+        self.records.sort_by_key(|wanted| wanted.is_optional);
+        let described = self.records.iter().filter(|wanted| !wanted.only_if_missing);
+        let mut known: BTreeSet<_> = described.filter_map(DesiredRecord::sink_name).collect();
+        self.records.retain(|wanted| {
+            !wanted.only_if_missing || wanted.sink_name().is_none_or(|name| known.insert(name))
+        });
     }
 
     /// Checks that pruning by this document is meant. A generator that fails leaves an empty file, and all records that
@@ -105,7 +138,8 @@ impl Document {
         };
         pb::ApplyRequest {
             source: self.source.clone().unwrap_or_default(),
-            records: self.records.iter().map(wanted).collect(),
+            records: self.records.iter().filter(|one| !one.is_optional).map(wanted).collect(),
+            optional_records: self.records.iter().filter(|one| one.is_optional).map(wanted).collect(),
             ..Default::default()
         }
     }

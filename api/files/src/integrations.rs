@@ -1,6 +1,7 @@
-//! Reads the section `integrations` of a file as providers and sinks. Any field of those records may be added to an item.
+//! Reads the section `integrations` of a file as providers, sinks and schedules. Any field of those records may be added to an item.
 //! Source: specification, `enterprise-integrations.yaml`.
 
+use crate::finops;
 use crate::read::Reader;
 use crate::section::{Draft, items, take};
 use crate::tree::{Node, Value};
@@ -59,14 +60,11 @@ fn provider(reader: &mut Reader<'_>, name: &str, mut draft: Draft, address: Opti
 }
 
 fn sink(reader: &mut Reader<'_>, name: &str, mut draft: Draft, tenant: &str) {
+    if name == "cloudhealth" {
+        return finops::cloudhealth(reader, draft, tenant);
+    }
     let theirs = draft.take_text(reader, "type").unwrap_or_default();
     let ours = match (name, theirs.as_str()) {
-        ("cloudhealth", _) => {
-            return reader.remark(
-                draft.at,
-                "nothing is sent to CloudHealth: import the files of a sink with `form: costs` there",
-            );
-        }
         (_, "csv_export") => "s3",
         (_, "" | "api" | "rest_api" | "hec") => name,
         (_, other) => other,
@@ -111,6 +109,12 @@ fn sink(reader: &mut Reader<'_>, name: &str, mut draft: Draft, tenant: &str) {
         draft.set("form", "costs");
         if draft.take_text(reader, "schedule").is_some_and(|schedule| schedule != "daily") {
             reader.report(draft.at, "costs are written daily: there is no other schedule");
+        }
+    }
+    if (name, theirs.as_str()) == ("apptio", "csv_export") {
+        finops::apptio(reader, draft.clone(), tenant);
+        for field in finops::SCHEDULE_FIELDS {
+            draft.take(field);
         }
     }
     draft.keep_sink(reader, name, ours, tenant);

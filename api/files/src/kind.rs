@@ -10,8 +10,17 @@ const RECORD: &str = "only1mcp.admin.v1.Record";
 /// The field of `Record` that holds the kinds of `PlainRecord`.
 const PLAIN: &str = "plain";
 /// Keys are made by the service, which shows their secrets once. The others are written by people, their providers, and nodes.
-const NOT_IN_FILES: [&str; 8] =
-    ["api_key", "approval", "credential", "scim_user", "scim_group", "tool_pin", "upstream_login", "matter"];
+const NOT_IN_FILES: [&str; 9] = [
+    "api_key",
+    "approval",
+    "credential",
+    "scim_user",
+    "scim_group",
+    "tool_pin",
+    "upstream_login",
+    "matter",
+    "schedule_state",
+];
 
 static POOL: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(DESCRIPTORS).unwrap_or_default());
@@ -97,7 +106,7 @@ mod tests {
             groups().join(" "),
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
-             projects masks access_offers"
+             projects masks access_offers schedules dashboards"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

@@ -7,9 +7,11 @@
 mod audit_storage;
 mod authentication;
 mod cases;
+mod cost_reporting;
 mod differences;
 mod document;
 mod error;
+mod finops;
 mod form;
 mod integrations;
 mod json_tree;

@@ -19,7 +19,7 @@ use crate::form::{
 use crate::kind::{Kind, groups, kinds, record_message};
 use crate::nearest::did_you_mean;
 use crate::tree::{Key, Node, Value, parse};
-use crate::{audit_storage, authentication, cases, integrations, rbac, values};
+use crate::{audit_storage, authentication, cases, cost_reporting, integrations, rbac, values};
 
 /// The maximum number of errors reported for one file.
 const FAULTS_MAX: usize = 20;
@@ -62,12 +62,22 @@ fn read_by(
         Reader { file, name: file.into(), sources, faults: Vec::new(), out: Document::default() };
     reader.out.empty_files.extend(documents.is_empty().then(|| file.to_owned()));
     documents.iter().for_each(|document| read(&mut reader, document));
+    reader.out.normalize();
     if reader.faults.is_empty() { Ok(reader.out) } else { Err(reader.faults) }
 }
 
 /// The allowed top-level keys of a file.
 fn known_groups() -> Vec<&'static str> {
-    let others = ["tenant", "source", "rbac", "authentication", "integrations", "audit_storage", "tests"];
+    let others = [
+        "tenant",
+        "source",
+        "rbac",
+        "authentication",
+        "integrations",
+        "audit_storage",
+        "cost_reporting",
+        "tests",
+    ];
     groups().into_iter().chain(others).collect()
 }
 
@@ -95,6 +105,19 @@ impl Reader<'_> {
         self.out.remarks.push(self.fault(at, what).to_string());
     }
 
+    pub(crate) fn remark_once(&mut self, at: Position, what: &str) {
+        if !self.out.remarks.iter().any(|remark| remark.ends_with(what)) {
+            self.remark(at, what);
+        }
+    }
+
+    /// Marks the records that `read` keeps as optional.
+    pub(crate) fn optionally(&mut self, read: impl FnOnce(&mut Self)) {
+        let before = self.out.records.len();
+        read(self);
+        self.out.records.iter_mut().skip(before).for_each(|record| record.is_optional = true);
+    }
+
     fn document(&mut self, document: &Node, tenant: &str) {
         let Value::Map(entries) = &document.value else {
             let problem = format!("is {}; a file holds groups of records, such as `roles:`", document.what());
@@ -110,6 +133,7 @@ impl Reader<'_> {
                 "authentication" => authentication::read(self, node, tenant),
                 "integrations" => integrations::read(self, node, tenant),
                 "audit_storage" => audit_storage::read(self, node, tenant),
+                "cost_reporting" => cost_reporting::read(self, node, tenant),
                 "tests" => self.keep_cases(node, tenant),
                 // For anchors that records share.
                 other if other.starts_with("x-") => {}
@@ -167,6 +191,7 @@ impl Reader<'_> {
                 file: self.name.clone(),
                 at: node.at,
                 only_if_missing,
+                is_optional: false,
             }),
             Err(fault) if self.faults.len() < FAULTS_MAX => self.faults.push(fault),
             Err(_) => {}

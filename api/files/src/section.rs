@@ -35,6 +35,7 @@ pub(crate) fn take<const N: usize>(
 }
 
 /// An item of the specification on its way to a record. Fields that are not taken out pass as they are.
+#[derive(Clone)]
 pub(crate) struct Draft {
     pub(crate) at: Position,
     entries: Vec<(Key, Node)>,
@@ -81,6 +82,15 @@ impl Draft {
         }
     }
 
+    /// Adds a field that the draft does not have.
+    pub(crate) fn put(&mut self, name: &str, value: Node) {
+        self.entries.push((Key { at: value.at, text: name.to_owned() }, value));
+    }
+
+    pub(crate) fn into_node(self) -> Node {
+        Node::new(self.at, Value::Map(self.entries))
+    }
+
     /// Turns the field `theirs` into `ours`.
     pub(crate) fn turn(
         &mut self,
@@ -115,7 +125,7 @@ impl Draft {
     pub(crate) fn keep(mut self, reader: &mut Reader<'_>, of_kind: &str, id: &str, tenant: &str) {
         self.set("id", id);
         if let Some(kind) = kind(of_kind) {
-            reader.record(kind, &Node::new(self.at, Value::Map(self.entries)), tenant, false);
+            reader.record(kind, &self.into_node(), tenant, false);
         }
     }
 }

@@ -10,6 +10,7 @@
 )]
 
 mod authentication;
+mod cost_reporting;
 mod directory;
 mod fuzz;
 mod readers;

@@ -119,3 +119,10 @@ masks:
   - { id: customers, tools: crm__*, except_roles: [admin], remove: [/rows/*/ssn], rows_max: 100 }
 access_offers:
   - { id: look, roles: [viewer], approvers: { roles: [admin] }, for_max: 4h }
+schedules:
+  - {id: costs, report: cost_report, by: [project], frequency: monthly, day: 2, at: '08:00', start_at: 2026-01-01, sinks: [siem]}
+dashboards:
+  - id: spend
+    params: {project_id: alpha}
+    widgets:
+      - {id: total, type: metric, query: "SELECT SUM(total_cost)\nFROM cost_records WHERE project_id = $project_id\n"}
