@@ -12,6 +12,7 @@ use crate::client::wrong_port;
 use crate::identity::{key, login, principal, provider, subject, whoami};
 use crate::integrations::{alert, sink, webhook};
 use crate::output::Output;
+use crate::reports::{dashboard, schedule};
 use crate::{
     approval, audit, backup, budget, cluster, connect, cost, decide, error, import, price, records, tenant,
     upstream,
@@ -85,6 +86,12 @@ enum Command {
     /// Cost reports, records and corrections.
     #[command(subcommand)]
     Cost(Box<cost::Command>),
+    /// Dashboards: charts and tables of SQL queries.
+    #[command(subcommand)]
+    Dashboard(dashboard::Command),
+    /// Schedules: reports that are delivered by mail, chat or to a bucket.
+    #[command(subcommand)]
+    Schedule(schedule::Command),
     /// MCP servers behind the gateway.
     #[command(subcommand)]
     Upstream(upstream::Command),
@@ -176,6 +183,8 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Webhook(command) => Box::pin(webhook::run(&session, command)).await,
         Command::Price(command) => Box::pin(price::run(&session, command)).await,
         Command::Cost(command) => Box::pin(cost::run(&session, *command)).await,
+        Command::Dashboard(command) => Box::pin(dashboard::run(&session, command)).await,
+        Command::Schedule(command) => Box::pin(schedule::run(&session, command)).await,
         Command::Upstream(command) => Box::pin(upstream::run(&args.connection, &session, command)).await,
         Command::Decide(command) => decide::run(&session, command).await,
         Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,

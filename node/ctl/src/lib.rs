@@ -28,6 +28,7 @@ mod policy;
 mod price;
 mod record;
 mod records;
+mod reports;
 mod tenant;
 mod upstream;
 mod variable;

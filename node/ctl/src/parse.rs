@@ -88,11 +88,6 @@ pub(super) fn set_pairs(all: &mut BTreeMap<String, String>, pairs: Vec<(String, 
     }
 }
 
-/// Prints tags as `KEY=VALUE`, separated by spaces.
-pub(super) fn tags_text(tags: &BTreeMap<String, String>) -> String {
-    tags.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" ")
-}
-
 /// Parses a command id: 16 bytes as 32 hexadecimal characters.
 pub(super) fn command_id(text: &str) -> Result<[u8; 16], String> {
     let id = only1mcp_domain::ids::CommandId::parse_hex(text);

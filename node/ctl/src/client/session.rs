@@ -20,6 +20,7 @@ use only1mcp_proto::admin::prices_client::PricesClient;
 use only1mcp_proto::admin::principals_client::PrincipalsClient;
 use only1mcp_proto::admin::records_client::RecordsClient;
 use only1mcp_proto::admin::roles_client::RolesClient;
+use only1mcp_proto::admin::schedules_client::SchedulesClient;
 use only1mcp_proto::admin::sinks_client::SinksClient;
 use only1mcp_proto::admin::subjects_client::SubjectsClient;
 use only1mcp_proto::admin::tenants_client::TenantsClient;
@@ -154,6 +155,7 @@ clients! {
     budgets BudgetsClient;
     webhooks WebhooksClient;
     sinks SinksClient;
+    schedules SchedulesClient;
     subjects SubjectsClient;
     prices PricesClient;
     costs CostsClient;

@@ -1,0 +1,141 @@
+//! `ctl dashboard`.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, bail, ensure};
+use clap::{Args, Subcommand};
+use only1mcp_dashboards::{DashboardView, QueryResult, WidgetView, parameters};
+use only1mcp_domain::model::{AnyRecord, Dashboard};
+use only1mcp_proto::admin as pb;
+use serde_json::{Value, json};
+
+use crate::client::long_operation::showing_progress;
+use crate::client::session::Session;
+use crate::output::line;
+use crate::record::{RecordArgs, TenantArgs};
+
+const HELP: &str = "A dashboard is a record, which `ctl apply -f FILE` creates:
+  dashboards:
+    - id: spend
+      widgets:
+        - {id: total, type: metric, query: 'SELECT SUM(total_cost) AS spend FROM cost_records'}
+
+Widget types: metric, pie_chart, line_chart, bar_chart, table";
+
+const SHOW_EXAMPLE: &str = "Examples:
+  only1mcp ctl dashboard show executive
+  only1mcp ctl dashboard show team_lead --param project_id=alpha --html team.html
+
+The queries run with your permissions. If one fails, the others are still shown, and the exit status is 1.";
+
+#[derive(Subcommand, Debug)]
+#[command(after_help = HELP)]
+pub(crate) enum Command {
+    /// Lists dashboards with their widgets.
+    List(TenantArgs),
+    /// Runs the queries of a dashboard, and prints it or writes it as an HTML page.
+    #[command(after_help = SHOW_EXAMPLE)]
+    Show(ShowArgs),
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct ShowArgs {
+    #[command(flatten)]
+    record: RecordArgs,
+    /// The value of $NAME in the queries. May be repeated.
+    #[arg(long = "param", value_name = "NAME=VALUE", value_parser = parameter)]
+    params: Vec<(String, String)>,
+    /// Write a self-contained HTML page to this file.
+    #[arg(long, value_name = "FILE")]
+    html: Option<PathBuf>,
+}
+
+pub(super) fn parameter(text: &str) -> Result<(String, String), String> {
+    let (name, value) = text.split_once('=').ok_or("write NAME=VALUE, as project_id=alpha")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
+    match command {
+        Command::List(TenantArgs { tenant }) => {
+            let mut rows = Vec::new();
+            for known in crate::records::list(session, "dashboard", &tenant).await? {
+                let Dashboard { id, title, widgets, .. } = decode(known)?;
+                let widgets: Vec<String> = widgets.into_iter().map(|widget| widget.id).collect();
+                rows.push(json!({"id": id.as_str(), "title": title, "widgets": widgets}));
+            }
+            session.printer.list(&[("ID", "id"), ("TITLE", "title"), ("WIDGETS", "widgets")], rows)
+        }
+        Command::Show(args) => show(session, args).await,
+    }
+}
+
+fn decode(known: pb::KnownRecord) -> anyhow::Result<Dashboard> {
+    if let Some(pb::record::Kind::Plain(plain)) = known.record.and_then(|record| record.kind)
+        && let AnyRecord::Dashboard(dashboard) = plain.try_into()?
+    {
+        return Ok(dashboard);
+    }
+    bail!("the server's answer is incomplete")
+}
+
+async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()> {
+    ensure!(
+        !session.printer.is_csv(),
+        "a dashboard has several tables, which do not fit into CSV: use --output json"
+    );
+    let RecordArgs { id, tenant } = args.record;
+    let name = Some(pb::RecordName { kind: "dashboard".to_owned(), tenant, name: id });
+    let found = session
+        .records()
+        .get_record(pb::GetRecordRequest { consistency: session.consistency(), name })
+        .await?;
+    let dashboard = decode(found.into_inner().record.unwrap_or_default())?;
+    let given: BTreeMap<String, String> = args.params.into_iter().collect();
+    let used: Vec<_> =
+        dashboard.widgets.iter().flat_map(|widget| parameters(&widget.query, &given).into_keys()).collect();
+    if let Some(name) = given.keys().find(|name| !used.contains(name)) {
+        bail!("no query of dashboard {} uses ${name}", dashboard.id);
+    }
+    let mut view = DashboardView::new(&dashboard, &given, only1mcp_tls::host::HostClock.now_ms());
+    for widget in &dashboard.widgets {
+        let running =
+            run_query(session, &view.tenant, &widget.query, parameters(&widget.query, &view.params));
+        let result = showing_progress(|| format!("running the query of {}", widget.id), running).await;
+        view.widgets.push(WidgetView::new(widget, result));
+    }
+    match args.html {
+        Some(file) => {
+            std::fs::write(&file, view.page()).with_context(|| format!("cannot write {}", file.display()))?;
+            let sentence = format!("dashboard {} is written to {}", dashboard.id, file.display());
+            session.printer.done(&sentence, &json!({"file": file.display().to_string()}))?;
+        }
+        None if session.printer.is_table() => line(&view.text())?,
+        None => session.printer.record(&to_json(&view))?,
+    }
+    let failed = view.widgets.iter().find_map(|widget| Some((&widget.id, widget.result.as_ref().err()?)));
+    failed.map_or(Ok(()), |(id, error)| bail!("the query of widget {id} has failed: {error}"))
+}
+
+/// Errors: a message for the widget.
+async fn run_query(
+    _session: &Session,
+    _tenant: &str,
+    _query: &str,
+    _parameters: BTreeMap<String, String>,
+) -> Result<QueryResult, String> {
+    Err("this version cannot run SQL queries".to_owned())
+}
+
+fn to_json(view: &DashboardView) -> Value {
+    let widgets = view.widgets.iter().map(|widget| {
+        let result = widget.result.clone().unwrap_or_default();
+        let columns = result.columns.iter().map(|column| json!({"name": column.name, "type": column.r#type}));
+        json!({
+            "id": widget.id, "title": widget.title, "type": widget.kind.name(), "error": widget.result.as_ref().err(),
+            "columns": columns.collect::<Vec<_>>(), "rows": result.rows, "rows_dropped": result.rows_dropped,
+        })
+    });
+    json!({"title": view.title, "tenant": view.tenant, "params": view.params, "widgets": widgets.collect::<Vec<_>>()})
+}
