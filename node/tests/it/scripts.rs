@@ -86,5 +86,10 @@ async fn extended_sinks_deliver_the_trail_through_faults() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn archives_alerts_and_stories() {
-    run(&start(12).await, "sinks", &["stories", "archive", "alerts"]).await;
+    run(&start(12).await, "sinks", &["stories", "archive", "alerts", "schedules"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_focus_export_passes_the_validator() {
+    run(&start(59).await, "sinks", &["focus"]).await;
 }

@@ -7,13 +7,18 @@ use anyhow::{Context, Result};
 use super::kit::Kit;
 use crate::run::{self, Cmd};
 
+/// Returns the conda that is on PATH.
+pub fn program() -> Option<PathBuf> {
+    ["micromamba", "mamba", "conda"].into_iter().find_map(run::which)
+}
+
 /// Returns the executable's path and origin; `None` if it is not on PATH, and neither is a conda. `spec` is `PACKAGE==VERSION`.
 pub fn find(kit: &Kit, name: &str, spec: &str) -> Result<Option<(PathBuf, String)>> {
     if let Some(found) = run::which(name) {
         let origin = format!("system, {}", found.display());
         return Ok(Some((found, origin)));
     }
-    let Some(conda) = ["micromamba", "mamba", "conda"].into_iter().find_map(run::which) else {
+    let Some(conda) = program() else {
         return Ok(None);
     };
     let package = spec.split('=').next().unwrap_or(spec);

@@ -7,6 +7,7 @@ mod bench_peers;
 mod conda;
 mod debian;
 mod envoy;
+mod focus;
 mod identity;
 mod kit;
 mod kubernetes;
@@ -78,6 +79,11 @@ pub fn ensure() -> Result<Vec<Peer>> {
     found.push(receivers::ensure_rotel(&kit).context("rotel")?);
     kit.record(&found)?;
     Ok(found)
+}
+
+/// Finds or installs the peers that only extended tests use.
+pub fn ensure_extended() -> Result<Vec<Peer>> {
+    Ok(vec![focus::ensure(&kit::Kit::open(directory()?)?).context("the FOCUS validator")?])
 }
 
 /// Finds or installs the executable that the named benchmark compares with, if there is one.

@@ -50,6 +50,9 @@ pub fn test(args: &TestArgs) -> Result<ExitCode> {
         fault_tools::ensure()?;
     }
     build_and_install_peers()?;
+    if tiers.contains(&Tier::Extended) {
+        say(&format!("peers of extended tests: {}", peers::summary(&peers::ensure_extended()?)));
+    }
     let runner = Runner::detect();
     let (mut steps, mut durations) = (Vec::new(), Vec::new());
     for tier in tiers {

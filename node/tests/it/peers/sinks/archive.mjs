@@ -81,7 +81,7 @@ const given = readFileSync(new URL('../../../../../api/files/tests/it/files/ente
 for (const [more, providers] of [['', 0], ['  address: https://mcp.example.com\n', 1]]) {
   writeFileSync(`${folder}/integrations.yaml`, given.replaceAll(/\$\{\w+/g, '${SECRET') + more);
   const { changes, warnings } = await acme('apply --dry-run -f', `${folder}/integrations.yaml`);
-  assert.equal(changes.length, 6 + providers);
+  assert.equal(changes.length, 9 + providers);
   assert.match(warnings.join(), /azure_ad is not made.*port 514.*Table API.*jira is disabled.*CloudHealth/);
 }
 process.exit();
