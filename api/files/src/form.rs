@@ -22,6 +22,7 @@ pub(crate) const DEFAULTS: [(&str, &str, &str); 13] = [
     ("StatementPolicy", "id", "default"),
     ("Sink", "enabled", "true"),
     ("Alert", "enabled", "true"),
+    ("Schedule", "enabled", "true"),
 ];
 
 /// The look of one value.

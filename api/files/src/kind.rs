@@ -10,7 +10,7 @@ const RECORD: &str = "only1mcp.admin.v1.Record";
 /// The field of `Record` that holds the kinds of `PlainRecord`.
 const PLAIN: &str = "plain";
 /// Keys are made by the service, which shows their secrets once. The others are written by people, their providers, and nodes.
-const NOT_IN_FILES: [&str; 9] = [
+const NOT_IN_FILES: [&str; 10] = [
     "api_key",
     "approval",
     "closed_month",
@@ -20,6 +20,7 @@ const NOT_IN_FILES: [&str; 9] = [
     "tool_pin",
     "upstream_login",
     "matter",
+    "schedule_state",
 ];
 
 static POOL: LazyLock<DescriptorPool> =
@@ -106,7 +107,7 @@ mod tests {
             groups().join(" "),
             "tenants principals roles grants restrictions denies upstreams budgets prices meterings discounts \
              exchange_rates webhooks notes providers links login_policies senders virtual_servers catalogues sinks alerts \
-             projects masks access_offers attributions statement_policies"
+             projects masks access_offers attributions statement_policies schedules dashboards"
         );
         assert_eq!(kind_named("Denies").unwrap().name, "deny");
         assert_eq!(kind_named("exchange-rate").unwrap().group, "exchange_rates");

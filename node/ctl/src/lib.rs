@@ -28,6 +28,7 @@ mod policy;
 mod price;
 mod record;
 mod records;
+mod reports;
 mod sql;
 mod statement;
 mod tenant;

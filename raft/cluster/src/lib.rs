@@ -10,6 +10,7 @@ mod notes;
 mod personal;
 mod proposals;
 mod reads;
+mod reports;
 mod sinks;
 mod statements;
 mod upstream_tokens;
@@ -20,6 +21,7 @@ pub use notes::{AppliedNote, BatchNote};
 pub use personal::{Encrypting, NoEncryption, NotEncrypted, Opened, PersonalPort, WrappedGenerationKey};
 pub use proposals::{Committed, MembershipError, ProposeError};
 pub use reads::{AuditReadError, ReadError, RetentionDue, Scrub};
+pub use reports::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
 pub use sinks::{Lag, Reconciled, Resend, SinkAnswer, SinksPort};
 pub use statements::{
     ClosedStatements, StatementAnswer, StatementDocument, StatementFailure, StatementFormat, StatementsPort,

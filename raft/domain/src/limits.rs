@@ -401,6 +401,18 @@ pub const RECORDS_PER_TENANT_MAX: usize = 1_000;
 pub const SINKS_PER_TENANT_MAX: usize = 32;
 /// Alerts of one tenant.
 pub const ALERTS_PER_TENANT_MAX: usize = 64;
+/// Schedules of one tenant.
+pub const SCHEDULES_PER_TENANT_MAX: usize = 1_000;
+/// Sinks of one schedule, and dimensions of its report.
+pub const SCHEDULE_LIST_MAX: usize = 16;
+/// How far in the past a schedule can start.
+pub const BACKFILL_MS_MAX: u64 = 400 * 24 * 3_600_000;
+/// Dashboards of one tenant.
+pub const DASHBOARDS_PER_TENANT_MAX: usize = 1_000;
+/// Widgets of one dashboard.
+pub const WIDGETS_MAX: usize = 50;
+/// The query of a widget or a schedule.
+pub const SAVED_QUERY_BYTES_MAX: usize = 16 << 10;
 /// First-use alerts of one tenant.
 pub const FIRST_USE_ALERTS_PER_TENANT_MAX: usize = 2;
 /// Firing instances of one alert. Further ones are aggregated.

@@ -89,6 +89,14 @@ impl RecordContext<'_> {
         if let AnyRecord::StatementPolicy(policy) = &record {
             crate::statements::check_policy(policy, &*self.core.ports.zones, self.view.now)?;
         }
+        if let AnyRecord::Schedule(schedule) = record {
+            return Ok(crate::schedules::defaults::complete(
+                schedule,
+                &self.call.identity,
+                &self.view.state,
+            )?
+            .into());
+        }
         if let AnyRecord::LoginPolicy(policy) = &record {
             only1mcp_identity::check_jwt_secret(&policy.jwt_secret)
                 .map_err(|why| AdminError::invalid("jwt_secret", why))?;

@@ -35,6 +35,7 @@ mod raw;
 mod records;
 mod retention;
 mod samples;
+mod schedules;
 mod scripted_engine;
 mod sink_defaults;
 mod sql;

@@ -34,7 +34,7 @@ pub(crate) enum Command {
     /// The cost centers and teams of principals, projects and keys.
     #[command(subcommand)]
     Attribution(attribution::Command),
-    /// Writes every cost record of a period, as lines of JSON or CSV.
+    /// Writes every cost record of a period, as lines of JSON or CSV, or their daily sums in FOCUS.
     #[command(after_help = export::EXAMPLE)]
     Export(ExportArgs),
     /// Refunds the charge of one record, or a part of it.

@@ -8,9 +8,8 @@ mod export;
 mod export_file;
 mod forecast;
 mod money;
-mod period;
+pub(crate) mod period;
 mod reconcile;
-mod record_line;
 mod report;
 
 pub(crate) use command::{Command, run};

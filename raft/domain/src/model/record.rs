@@ -8,6 +8,7 @@ use crate::ids::{RecordId, TenantId};
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
 };
+use crate::model::{Dashboard, Schedule, ScheduleState};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -50,6 +51,8 @@ macro_rules! for_all_kinds {
                 ClosedMonth(ClosedMonth) in closed_months;
                 /// A user's password and second factors.
                 Credential(Credential) in credentials;
+                /// Queries with the charts that show them.
+                Dashboard(Dashboard) in dashboards;
                 /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.
@@ -64,6 +67,9 @@ macro_rules! for_all_kinds {
                 Project(Project) in projects;
                 /// Identity providers.
                 Provider(Provider) in providers;
+                /// Reports that are delivered regularly, and the progress of each.
+                Schedule(Schedule) in schedules;
+                ScheduleState(ScheduleState) in schedule_states;
                 /// Groups and users provisioned by SCIM.
                 ScimGroup(ScimGroup) in scim_groups;
                 ScimUser(ScimUser) in scim_users;

@@ -125,3 +125,10 @@ attributions:
   - { id: tenant, team_attribute: department }
 statement_policies:
   - { zone: Europe/Berlin, currency: EUR, markup_percent: 7.5, issuer: "Acme\nIT services" }
+schedules:
+  - {id: costs, report: cost_report, by: [project], frequency: monthly, day: 2, at: '08:00', start_at: 2026-01-01, sinks: [siem]}
+dashboards:
+  - id: spend
+    params: {project_id: alpha}
+    widgets:
+      - {id: total, type: metric, query: "SELECT SUM(total_cost)\nFROM cost_records WHERE project_id = $project_id\n"}

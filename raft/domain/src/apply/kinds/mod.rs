@@ -12,6 +12,7 @@ mod caller_headers;
 mod catalogue;
 pub(in crate::apply) mod closed_month;
 mod credential;
+mod dashboard;
 mod deny;
 mod discount;
 mod exchange_rate;
@@ -29,6 +30,8 @@ mod residency;
 mod restriction;
 pub(in crate::apply) mod role;
 mod role_graph;
+mod schedule;
+pub(in crate::apply) mod schedule_state;
 mod scim_group;
 mod scim_user;
 mod sender;
@@ -55,6 +58,7 @@ use crate::ids::{
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
+use crate::model::{Dashboard, Schedule, ScheduleState};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
 use crate::state::{State, Versioned};
