@@ -1,4 +1,4 @@
-//! The stored form of a call's cost center and team, which feature level 20 adds.
+//! The stored form of a call's cost center and team, which feature level 21 adds.
 
 use only1mcp_domain::activity::{Admission, Completion, Record};
 use only1mcp_domain::cost::{Cost, CostOwner};

@@ -132,7 +132,7 @@ pub struct Admission {
     pub counts: Vec<Hold>,
     /// The tags of the call's cost record. Empty if it has no price.
     pub tags: Tags,
-    /// Who pays for the call, fixed before it is sent. `None` if it has no price, and below feature level 20.
+    /// Who pays for the call, fixed before it is sent. `None` if it has no price, and below feature level 21.
     pub owner: Option<Arc<CostOwner>>,
     pub rules: RulesMet,
 }

@@ -220,7 +220,7 @@ pub enum Command {
     // apply/kinds/alert_instance.rs; feature level 15
     ReportAlertEvaluation(Box<crate::model::AlertEvaluation>),
 
-    // apply/kinds/schedule_state.rs; feature level 20
+    // apply/kinds/schedule_state.rs; feature level 21
     RequestRun(crate::model::RunRequest),
     RecordRun(Box<crate::model::RunResult>),
 

@@ -235,7 +235,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 20;
+pub const FEATURE_LEVEL_MAX: u32 = 21;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is

@@ -49,7 +49,7 @@ async fn integrations_still_apply_during_an_upgrade() {
     let answer = apply(&world, &world.root_key, text).await.unwrap();
     assert_eq!(answer.differences.len(), 1);
     assert!(
-        answer.warnings[0].contains("skipped until the cluster has feature level 20"),
+        answer.warnings[0].contains("skipped until the cluster has feature level 21"),
         "{:?}",
         answer.warnings
     );
@@ -61,7 +61,7 @@ async fn integrations_still_apply_during_an_upgrade() {
     );
     let request = pb::DeleteRecordRequest { options: None, name: Some(name) };
     let refusal = world.records(&world.root_key).delete_record(request).await.unwrap_err();
-    assert!(refusal.message().contains("needs feature level 20"), "{refusal}");
+    assert!(refusal.message().contains("needs feature level 21"), "{refusal}");
     assert_eq!(world.memory.state().last_applied, applied);
 
     set_level(&world, FEATURE_LEVEL_ANALYTICS);

@@ -213,7 +213,7 @@ async fn policy_is_checked_when_it_is_written() {
     let early = World::new().await;
     set_level(&early, FEATURE_LEVEL_ANALYTICS - 1);
     assert_eq!(code(&close(&early, "2026-12").await.unwrap_err()), "FEATURE_LEVEL_LOW");
-    assert!(configure(&early, Default::default()).await.unwrap_err().message().contains("feature level 20"));
+    assert!(configure(&early, Default::default()).await.unwrap_err().message().contains("feature level 21"));
 
     let world = world(&[]).await;
     let longest = "x".repeat(STATEMENT_TEMPLATE_BYTES_MAX);

@@ -29,7 +29,7 @@ pub struct Cost {
     pub principal: PrincipalId,
     pub project: Option<ProjectId>,
     pub cost_center: String,
-    /// Empty below feature level 20.
+    /// Empty below feature level 21.
     pub team: String,
     pub kind: ItemKind,
     /// Exposed name.

@@ -92,7 +92,7 @@ pub struct Alert {
     pub created_at_ms: u64,
     /// Notifications are deferred during these windows.
     pub quiet_hours: Vec<TimeWindow>,
-    /// For spikes: how far costs must be above the usual amount, in decimal USD; empty: the default. Feature level 20.
+    /// For spikes: how far costs must be above the usual amount, in decimal USD; empty: the default. Feature level 21.
     pub increase_min: String,
 }
 

@@ -104,7 +104,7 @@ pub enum Permission {
     RoleAssign,
     /// Acts as a user for a while. Feature level 11.
     UserImpersonate,
-    /// Reports and exports the costs of the holder's own calls. Feature level 20.
+    /// Reports and exports the costs of the holder's own calls. Feature level 21.
     CostViewOwn,
 }
 

@@ -156,7 +156,7 @@ impl Schedule {
 }
 
 impl Sink {
-    /// The form of a bucket that receives the files of schedules, and no events. Feature level 20.
+    /// The form of a bucket that receives the files of schedules, and no events. Feature level 21.
     pub const REPORTS: &'static str = "reports";
 
     /// Whether schedules can deliver to it.

@@ -10,7 +10,7 @@ pub enum JobId {
     Webhook { tenant: TenantId, webhook: WebhookId },
     /// Dropping payloads of audit events after their retention time. Feature level 5.
     Retention,
-    /// Running the reports of a schedule. Feature level 20.
+    /// Running the reports of a schedule. Feature level 21.
     Schedule { tenant: TenantId, schedule: RecordId },
     /// Delivering events to a sink. Feature level 15.
     Sink { tenant: TenantId, sink: RecordId },

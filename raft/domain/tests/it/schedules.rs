@@ -105,8 +105,8 @@ fn nothing_changes_below_the_feature_level() {
     for (command, expected) in [
         (put(Sink { form: Sink::REPORTS.into(), ..bucket }), "is none of export, parquet, costs"),
         (put(placeholder.clone()), "names nobody"),
-        (put(schedule()), "needs feature level 20"),
-        (put(dashboard(1, 1)), "needs feature level 20"),
+        (put(schedule()), "needs feature level 21"),
+        (put(dashboard(1, 1)), "needs feature level 21"),
     ] {
         let refusal = earlier.refused(command.clone()).to_string();
         assert!(refusal.ends_with(expected), "{refusal}");

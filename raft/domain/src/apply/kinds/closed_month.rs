@@ -29,7 +29,7 @@ const PART_BYTES: usize = 16;
 pub(in crate::apply) fn close(change: &mut Change<'_>, command: &CloseMonth) -> Result<Report, Rejection> {
     let CloseMonth { month, issued_before, template, statements } = command;
     let is_supported = change.state.feature_level() >= limits::FEATURE_LEVEL_ANALYTICS;
-    ensure(is_supported, ClosedMonth::NAME, "needs feature level 20")?;
+    ensure(is_supported, ClosedMonth::NAME, "needs feature level 21")?;
     let mut record = match change.state.plain.closed_months.get(&month.key()) {
         Some(stored) => continued(&stored.value, command)?,
         None => begun(change.state, command)?,
