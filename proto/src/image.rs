@@ -37,7 +37,8 @@ pub struct Image {
     /// The segments of the audit trail that the image names, in order and without a gap. Its rows hold the later
     /// events.
     pub segments: Vec<wire::Segment>,
-    /// The roots of the Merkle tree's first tiles.
+    /// The roots of the Merkle tree's first blocks, and of the tiles after them.
+    pub blocks: Vec<Digest>,
     pub tiles: Vec<Digest>,
     /// The digest of all frames before the trailer, as the trailer gives it.
     pub content: Digest,
@@ -71,6 +72,7 @@ pub struct ImageCheck {
     rows: u64,
     values: Vec<RowValue>,
     segments: Vec<wire::Segment>,
+    blocks: Vec<Digest>,
     tiles: Vec<Digest>,
     chain: Verifier,
     /// The digest of all frames. Set by the trailer.
@@ -88,6 +90,7 @@ impl ImageCheck {
             rows: 0,
             values: Vec::new(),
             segments: Vec::new(),
+            blocks: Vec::new(),
             tiles: Vec::new(),
             chain: Verifier::default(),
             content: None,
@@ -107,8 +110,13 @@ impl ImageCheck {
                 for segment in named.segments {
                     self.segment(segment)?;
                 }
-                let (roots, []) = named.tiles.as_chunks() else { return Err(problem("a tile is cut off")) };
-                self.tiles.extend(roots.iter().copied().map(Digest));
+                let roots = |bytes: &[u8]| match bytes.as_chunks() {
+                    (roots, []) => Ok(roots.iter().copied().map(Digest).collect::<Vec<_>>()),
+                    _ => Err(problem("a Merkle root is cut off")),
+                };
+                self.blocks.extend(roots(&named.blocks)?);
+                self.tiles.extend(roots(&named.tiles)?);
+                self.tiles.extend(roots(&named.tiles_after_blocks)?);
             }
             wire::frame::Part::Rows(rows) if number > 0 => {
                 for row in rows.rows {
@@ -192,7 +200,7 @@ impl ImageCheck {
         if self.chain.head() != state.chain {
             return Err(ImageError::Mismatch { what: "audit chain" });
         }
-        Ok(Image { header, state, segments: self.segments, tiles: self.tiles, content })
+        Ok(Image { header, state, segments: self.segments, blocks: self.blocks, tiles: self.tiles, content })
     }
 }
 

@@ -60,6 +60,7 @@ impl SnapshotReceiver {
             state: image.state,
             meta,
             segments,
+            blocks: image.blocks,
             tiles: image.tiles,
             content: image.content,
             spool: self.spool,
@@ -73,7 +74,8 @@ pub struct VerifiedSnapshot {
     pub meta: SnapshotMeta,
     /// The segments that the snapshot names, in order. The snapshot itself holds the events after them.
     pub segments: Vec<SegmentEntry>,
-    /// The roots of the Merkle tiles that cover the archived segments.
+    /// The roots of the Merkle blocks that cover the archived segments, and of the tiles after them.
+    pub blocks: Vec<Digest>,
     pub tiles: Vec<Digest>,
     /// The digest in the trailer, over all frames before it.
     content: Digest,

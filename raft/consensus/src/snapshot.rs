@@ -5,8 +5,8 @@
 //! snapshot from another node is kept on disk, up to `limits::SNAPSHOT_BYTES_MAX`, and replaces the rows only once it
 //! is checked: see `received_snapshot.rs`.
 //!
-//! History adds only the names of its segments, about 200 bytes for 8,000 calls. The segments themselves are fetched
-//! afterwards, and only those that are missing.
+//! History adds only the names of its segments and the Merkle roots of archived ones, about 200 bytes for 8,000 calls.
+//! The segments themselves are fetched afterwards, and only those that are missing.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use bytes::Bytes;
 use futures_util::StreamExt as _;
 use futures_util::stream::{self, BoxStream};
 use only1mcp_domain::State;
-use only1mcp_domain::ids::AuditIndex;
+use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::limits;
 use only1mcp_domain::row::RowValue;
 use only1mcp_proto::image::{FORMAT, FORMAT_WITH_FILES, ImageError, encode_frame as encode};
@@ -26,13 +26,11 @@ use tokio::sync::mpsc;
 use crate::convert;
 use crate::received_snapshot::{SnapshotReceiver, VerifiedSnapshot};
 use crate::store::{SideTableRows, rows};
-use crate::trail::{SnapshotCosts, Trail, TrailError, segment_to_wire, stored_tiles};
+use crate::trail::{RootReader, SnapshotCosts, StoredRoots, Trail, TrailError, segment_to_wire};
 use crate::types::SnapshotMeta;
 
 /// Segment names in one frame.
 const NAMES_PER_FRAME: usize = 1_024;
-/// Roots of Merkle tiles in one frame.
-const TILES_PER_FRAME: usize = 4_096;
 
 /// Why received bytes are not a valid snapshot, or why none could be made.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -148,7 +146,7 @@ pub fn frames(point: &SnapshotPoint) -> Result<Frames<'_>, SnapshotError> {
         cost_files: costs.files,
         has_files: costs.files > 0 || point.state.feature_level() >= limits::FEATURE_LEVEL_GROWTH,
         archived: AuditIndex(0),
-        tiles: 0,
+        roots: RootReader::default(),
         segments: 0..segments,
         state: state.peekable(),
         side_rows: SideTableRows::new(Arc::clone(&point.trail), costs, closed, head),
@@ -176,8 +174,7 @@ pub struct Frames<'a> {
     has_files: bool,
     /// The last event of the archived segments that were named so far.
     archived: AuditIndex,
-    /// The number of tiles that were sent.
-    tiles: u64,
+    roots: RootReader,
     state: std::iter::Peekable<Box<dyn Iterator<Item = (Vec<u8>, RowValue)> + Send + 'a>>,
     side_rows: SideTableRows,
     digest: Sha3_256,
@@ -210,7 +207,7 @@ impl Frames<'_> {
             .map(|(key, value)| wire::Row { key: key.into(), value: codec::encode_row(&value).into() }))
     }
 
-    /// Returns the next names of segments, and after the last of them the tiles that cover the archived ones.
+    /// Returns the next names of segments, and after the last of them the Merkle roots that cover the archived ones.
     fn segments_frame(&mut self) -> Result<Option<Bytes>, SnapshotError> {
         let (place, limit) = (self.segments.start, self.segments.len().min(NAMES_PER_FRAME));
         let mut frame = wire::Segments::default();
@@ -223,14 +220,12 @@ impl Frames<'_> {
         }
         self.segments.start = place.saturating_add(frame.segments.len());
         if frame.segments.is_empty() {
-            let engine = self.point.trail.engine();
-            let roots =
-                stored_tiles(engine, self.tiles, self.archived, TILES_PER_FRAME).map_err(TrailError::from)?;
-            if roots.is_empty() {
-                return Ok(None);
+            let bytes = |roots: Vec<Digest>| roots.iter().flat_map(|root| root.0).collect();
+            match self.roots.next(self.point.trail.engine(), self.archived).map_err(TrailError::from)? {
+                Some(StoredRoots::Blocks(roots)) => frame.blocks = bytes(roots),
+                Some(StoredRoots::Tiles(roots)) => frame.tiles_after_blocks = bytes(roots),
+                None => return Ok(None),
             }
-            self.tiles = self.tiles.saturating_add(u64::try_from(roots.len()).unwrap_or(u64::MAX));
-            frame.tiles = roots.iter().flat_map(|root| root.0).collect();
         }
         Ok(Some(encode(wire::frame::Part::Segments(frame))))
     }

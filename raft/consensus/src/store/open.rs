@@ -160,7 +160,7 @@ pub fn install_rows(
     let mut own = vec![rows::applied_row(meta)];
     own.extend(meta.last_log_id.as_ref().map(rows::installed_row));
     own.extend(entries.iter().map(crate::trail::segment_row));
-    own.extend(crate::trail::tile_rows(&verified.tiles));
+    own.extend(crate::trail::root_rows(&verified.blocks, &verified.tiles));
     own.sort();
     engine.replace_with(Box::new(own.into_iter().map(Ok).chain(verified.rows())))?;
     Ok(entries)

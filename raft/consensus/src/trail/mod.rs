@@ -29,6 +29,7 @@ mod names;
 mod retention_due;
 mod store;
 mod tree;
+mod tree_roots;
 mod unstored;
 
 pub use archive::{ArchiveOptions, HistoryStatus};
@@ -39,7 +40,8 @@ pub use error::{ArchiveProblem, TrailError};
 pub(crate) use index::IndexState;
 pub use manifest::Trail;
 pub use names::{segment_from_wire, segment_row, segment_to_wire, segments};
-pub use tree::{Tree, TreeError, stored_tiles, tile_rows};
+pub use tree::{Tree, TreeError};
+pub use tree_roots::{RootReader, StoredRoots, root_rows};
 pub use unstored::Produced;
 
 use only1mcp_storage::{SegmentCheck, SegmentCopy, SegmentName, Segments, StorageError, StoredFile};

@@ -1,6 +1,5 @@
-//! The Merkle tree over the audit trail. The root of each complete tile of 1,024 leaves is kept in memory and as a row
-//! of this node, so a proof reads at most two tiles of events. Everything is derived from the events, so whatever is
-//! missing is computed again.
+//! The Merkle tree over the audit trail. `tree_roots.rs` keeps the roots of complete tiles of 1,024 leaves, so a proof
+//! reads at most three tiles of events. Everything is derived from the events, so whatever is missing is computed again.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use only1mcp_cluster::AuditReadError;
 use only1mcp_domain::audit::merkle::{self, Complete, Frontier, Nodes, TreeHead};
 use only1mcp_domain::ids::{AuditIndex, Digest};
-use only1mcp_storage::{Engine, Row, Rows, StorageError};
+use only1mcp_storage::StorageError;
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::{Duration, sleep};
@@ -16,25 +15,18 @@ use tokio::time::{Duration, sleep};
 use super::catalog::Location;
 use super::error::TrailError;
 use super::manifest::Trail;
+use super::tree_roots::{Roots, Subtree, TILE, TILE_LEVEL};
 use crate::handle::{Handle, WeakHandle};
-use crate::store::rows::{self, LoadError};
+use crate::store::rows::LoadError;
 
-/// The height of a tile: it has 2^10 leaves.
-const TILE_LEVEL: u32 = 10;
-const TILE: u64 = 1 << TILE_LEVEL;
 /// Tiles whose leaves stay in memory.
 const RECENT_TILES: usize = 32;
 /// Events added at a time.
 const EVENTS_PER_READ: usize = 256;
-/// Tiles taken from their rows at a time.
-const TILES_PER_READ: usize = 4_096;
 /// How long new events are gathered before they are added, so that not each entry wakes a thread.
 const GATHER_PAUSE: Duration = Duration::from_millis(500);
 /// The delay after a failure, in which a missing segment may arrive.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// The beginning of a tile's key. The tile's number follows, 8 bytes, big-endian. Table 0 is this crate's.
-const KEY: [u8; 2] = [0, b'm'];
-const KEY_END: [u8; 2] = [0, b'n'];
 
 /// Why no proof could be made.
 #[derive(Debug, Clone, thiserror::Error)]
@@ -65,9 +57,7 @@ pub struct Tree {
 
 #[derive(Default)]
 struct Tiles {
-    tiles: Complete,
-    /// How many of them have a row.
-    stored: u64,
+    roots: Roots,
     /// Leaves of the tile that is not complete yet.
     open: Complete,
     /// The leaves of the tiles that were last completed or needed for a proof, with their numbers. Checkpoints are
@@ -82,30 +72,8 @@ impl Tiles {
     }
 
     fn size(&self) -> u64 {
-        self.tiles.len().saturating_mul(TILE).saturating_add(self.open.len())
+        self.roots.tile_count().saturating_mul(TILE).saturating_add(self.open.len())
     }
-}
-
-fn key(tile: u64) -> Vec<u8> {
-    [KEY.as_slice(), &tile.to_be_bytes()].concat()
-}
-
-/// Returns the rows of the first tiles.
-pub fn tile_rows(roots: &[Digest]) -> impl Iterator<Item = Row> + '_ {
-    (0..).zip(roots).map(|(tile, root)| (key(tile), root.0.to_vec()))
-}
-
-/// Returns the roots of at most `limit` consecutive tiles from `first` on that end at or before the event `last`.
-pub fn stored_tiles(
-    engine: &dyn Engine,
-    first: u64,
-    last: AuditIndex,
-    limit: usize,
-) -> Result<Vec<Digest>, StorageError> {
-    let rows = engine.scan(&key(first), &key(first.max(last.0 / TILE)), limit)?;
-    let root =
-        |(tile, (found, value)): (u64, Row)| value.try_into().ok().filter(|_| found == key(tile)).map(Digest);
-    Ok((first..).zip(rows).map_while(root).collect())
 }
 
 impl Handle {
@@ -121,19 +89,10 @@ impl Handle {
 }
 
 impl Tree {
-    /// Loads the complete tiles from their rows.
+    /// Loads the roots from their rows. Those after a gap are computed again.
     pub fn load(trail: Arc<Trail>) -> Result<Self, LoadError> {
-        let mut tiles = Complete::default();
-        rows::each_row(trail.engine(), KEY.to_vec(), &KEY_END, |found, value| {
-            // Tiles after a gap are ignored and computed again.
-            if found == key(tiles.len())
-                && let Ok(root) = value.as_slice().try_into()
-            {
-                tiles.push(Digest(root));
-            }
-            Ok(())
-        })?;
-        let kept = Tiles { stored: tiles.len(), tiles, ..Tiles::default() };
+        let mut kept = Tiles::default();
+        kept.roots.load(trail.engine(), AuditIndex(u64::MAX))?;
         let size = watch::Sender::new(kept.size());
         Ok(Self { trail, kept: Mutex::new(kept), size })
     }
@@ -150,7 +109,7 @@ impl Tree {
     /// Adds more events to the tree. Returns false when there are none.
     fn add_events(&self) -> Result<bool, TrailError> {
         let next = AuditIndex(self.kept().size().saturating_add(1));
-        if self.adopt_tiles(next)? {
+        if self.adopt_roots(next)? {
             return Ok(true);
         }
         let (events, _) = self.trail.shared_events(next, self.trail.within_segment(next, EVENTS_PER_READ))?;
@@ -161,32 +120,30 @@ impl Tree {
             }
             kept.open.push(merkle::leaf(event.index, event.digest));
             if let Some(root) = kept.open.get(TILE_LEVEL, 0) {
-                let (tile, leaves) = (kept.tiles.len(), std::mem::take(&mut kept.open));
-                kept.tiles.push(root);
+                let (tile, leaves) = (kept.roots.tile_count(), std::mem::take(&mut kept.open));
+                kept.roots.push(root);
                 kept.remember(tile, leaves);
             }
         }
-        self.store_tiles(&mut kept)?;
+        kept.roots.store(self.trail.engine(), self.trail.unstored().stored.1)?;
         let size = kept.size();
         self.size.send_replace(size);
         Ok(size >= next.0)
     }
 
-    /// Takes the tiles that a snapshot brought, if the event `next` would have to be downloaded. Returns whether there
+    /// Takes the roots that a snapshot brought, if the event `next` would have to be downloaded. Returns whether there
     /// were any.
-    fn adopt_tiles(&self, next: AuditIndex) -> Result<bool, StorageError> {
+    fn adopt_roots(&self, next: AuditIndex) -> Result<bool, StorageError> {
         let segment = self.trail.name_at(next).and_then(|name| self.trail.locate(name.first, &name.address));
         if !matches!(segment, Some((_, Location::Archived))) {
             return Ok(false);
         }
         let closed = self.trail.closed().index;
         let mut kept = self.kept();
-        let roots = stored_tiles(self.trail.engine(), kept.tiles.len(), closed, TILES_PER_READ)?;
-        if roots.is_empty() {
+        if !kept.roots.load(self.trail.engine(), closed)? {
             return Ok(false);
         }
-        roots.into_iter().for_each(|root| kept.tiles.push(root));
-        (kept.open, kept.stored) = (Complete::default(), kept.tiles.len());
+        kept.open = Complete::default();
         self.size.send_replace(kept.size());
         Ok(true)
     }
@@ -197,27 +154,6 @@ impl Tree {
         let open_range = self.trail.closed().index.0..head.0;
         let size = || self.kept().size();
         while open_range.contains(&size()) && self.add_events().unwrap_or(false) {}
-    }
-
-    /// Writes the rows of new tiles, or of all if a snapshot has replaced the rows. A tile waits until its events are on
-    /// disk, so that no start finds a tree that is ahead of the trail.
-    fn store_tiles(&self, kept: &mut Tiles) -> Result<(), StorageError> {
-        let end = kept.tiles.len().min(self.trail.unstored().stored.1.0 / TILE);
-        if end <= kept.stored {
-            return Ok(());
-        }
-        let engine = self.trail.engine();
-        let lost = match kept.stored.checked_sub(1) {
-            Some(before) => engine.get(&key(before))?.is_none(),
-            None => false,
-        };
-        let from = if lost { 0 } else { kept.stored };
-        let parts =
-            (from..end).zip(kept.tiles.parts().iter().skip(usize::try_from(from).unwrap_or(usize::MAX)));
-        let rows: Rows = parts.map(|(tile, root)| (key(tile), Some(root.0.to_vec()))).collect();
-        engine.write(rows, false)?;
-        kept.stored = end;
-        Ok(())
     }
 
     fn with<T>(
@@ -262,20 +198,46 @@ struct NodeReader<'a> {
     kept: &'a mut Tiles,
 }
 
+fn missing(level: u32, index: u64) -> TrailError {
+    LoadError::State { problem: format!("the tree has no node {index} at level {level}") }.into()
+}
+
 impl Nodes for NodeReader<'_> {
     type Error = TrailError;
 
     fn node(&mut self, level: u32, index: u64) -> Result<Digest, TrailError> {
-        let missing = || {
-            let problem = format!("the tree has no node {index} at level {level}");
-            TrailError::from(LoadError::State { problem })
-        };
-        if let Some(above) = level.checked_sub(TILE_LEVEL) {
-            return self.kept.tiles.get(above, index).ok_or_else(missing);
+        let Some(above) = level.checked_sub(TILE_LEVEL) else { return self.within_tile(level, index) };
+        if let Some(root) = self.kept.roots.get(above, index) {
+            return Ok(root);
         }
+        if self.kept.roots.tile_count().checked_shr(above).is_none_or(|count| index >= count) {
+            return Err(missing(level, index));
+        }
+        if above == 0 {
+            return self.old_tile(index);
+        }
+        let (below, left) = (level.saturating_sub(1), index.saturating_mul(2));
+        Ok(merkle::parent(self.node(below, left)?, self.node(below, left.saturating_add(1))?))
+    }
+}
+
+impl NodeReader<'_> {
+    /// Returns the root of a tile from its row. A node that got only the block's root in a snapshot computes it once.
+    fn old_tile(&mut self, tile: u64) -> Result<Digest, TrailError> {
+        let (engine, key) = (self.trail.engine(), Subtree::Tile.key(tile));
+        if let Some(root) = engine.get(&key)?.and_then(|row| row.try_into().ok()) {
+            return Ok(Digest(root));
+        }
+        let root = self.within_tile(TILE_LEVEL, tile)?;
+        engine.write(vec![(key, Some(root.0.to_vec()))], false)?;
+        Ok(root)
+    }
+
+    fn within_tile(&mut self, level: u32, index: u64) -> Result<Digest, TrailError> {
+        let missing = || missing(level, index);
         let shift = TILE_LEVEL.saturating_sub(level);
         let (tile, within) = (index >> shift, index & ((1 << shift) - 1));
-        if tile == self.kept.tiles.len() {
+        if tile == self.kept.roots.tile_count() {
             return self.kept.open.get(level, within).ok_or_else(missing);
         }
         if self.kept.recent.iter().all(|(cached, _)| *cached != tile) {
@@ -342,9 +304,70 @@ mod tests {
     use only1mcp_domain::audit::merkle::{is_consistent, leaf, root_by_inclusion};
     use only1mcp_domain::row::{RowKey, RowValue};
     use only1mcp_proto::codec;
-    use only1mcp_storage::{Engine as _, MemDisk, MemOptions};
+    use only1mcp_storage::{Engine as _, MemDisk, MemOptions, Rows};
 
     use super::*;
+    use crate::trail::tree_roots::{BLOCK_TILES, RootReader, StoredRoots, root_rows};
+
+    fn key(tile: u64) -> Vec<u8> {
+        Subtree::Tile.key(tile)
+    }
+
+    #[test]
+    fn snapshot_needs_one_root_per_block_and_proofs_compute_the_rest() {
+        let size = (2 * BLOCK_TILES + 3) * TILE + 5;
+        let (mut head, mut events, mut plain) = (ChainHead::default(), Rows::new(), Frontier::default());
+        let (mut roots, mut leaves) = (Vec::new(), Vec::new());
+        for number in 0..size {
+            let event = head.append(number.to_be_bytes().to_vec());
+            leaves.push(leaf(event.index, event.digest));
+            plain.append(leaf(event.index, event.digest));
+            roots.push((number % 5_000 == 0).then(|| plain.root()));
+            events.push((RowKey::audit(event.index).0, Some(codec::encode_row(&RowValue::Audit(event)))));
+        }
+        let start = |rows: Vec<(Vec<u8>, Vec<u8>)>| {
+            let disk = MemDisk::new(MemOptions::default());
+            let engine = Arc::new(disk.engine());
+            let rows = rows.into_iter().map(|(key, value)| (key, Some(value)));
+            engine.write(rows.chain(events.clone()).collect(), true).unwrap();
+            let trail = Arc::new(Trail::new(engine, Arc::new(disk.segments()), 100_000, Vec::new()));
+            trail.begin_at(&Default::default(), head.index);
+            let tree = Tree::load(trail).unwrap();
+            let loaded = *tree.size().borrow();
+            while tree.add_events().unwrap() {}
+            (tree, loaded)
+        };
+        let stored = |tree: &Tree| {
+            let (mut reader, mut blocks, mut tiles) = (RootReader::default(), Vec::new(), Vec::new());
+            while let Some(roots) = reader.next(tree.trail.engine(), head.index).unwrap() {
+                match roots {
+                    StoredRoots::Blocks(roots) => blocks.extend(roots),
+                    StoredRoots::Tiles(roots) => tiles.extend(roots),
+                }
+            }
+            (blocks, tiles)
+        };
+        let (first, _) = start(Vec::new());
+        let (blocks, tiles) = stored(&first);
+        assert_eq!((blocks.len(), tiles.len()), (2, 3));
+
+        let (joined, loaded) = start(root_rows(&blocks, &tiles).collect());
+        assert_eq!(loaded, size - 5);
+        // Earlier versions stored only tiles.
+        let (upgraded, loaded) = start(first.trail.engine().scan(&key(0), &key(u64::MAX), 100).unwrap());
+        assert_eq!((loaded, stored(&upgraded)), (size - 5, (blocks, tiles)));
+        for tree in [&first, &joined, &upgraded] {
+            let (new, _) = tree.at(size).unwrap();
+            assert_eq!(new.root, plain.root());
+            for ((at, own), root) in (1..).zip(&leaves).zip(&roots).filter(|(_, root)| root.is_some()) {
+                let (old, _) = tree.at(at).unwrap();
+                assert_eq!(Some(old.root), *root);
+                assert!(is_consistent(old, new, &tree.consistency(at, size).unwrap()));
+                let path = tree.inclusion(AuditIndex(at), size).unwrap();
+                assert_eq!(root_by_inclusion(at - 1, size, *own, &path), Some(new.root));
+            }
+        }
+    }
 
     #[test]
     fn proofs_use_stored_tiles_and_events() {

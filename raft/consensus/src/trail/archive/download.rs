@@ -12,8 +12,8 @@ use crate::trail::{ArchiveProblem, Location, Trail, TrailError};
 const UNREACHABLE_PAUSE: Duration = Duration::from_secs(2);
 /// The number of files that the cache keeps whatever their size, because one read can need several.
 const CACHED_FILES_MIN: usize = 4;
-/// The most downloads for one read. A proof needs the most: the segments of three tiles of 1,024 events.
-const DOWNLOADS_PER_READ_MAX: usize = 3 * 1_024;
+/// The most downloads for one read. A proof needs the most: the segments of three blocks of 16,384 events.
+const DOWNLOADS_PER_READ_MAX: usize = 3 * 16_384;
 
 /// Serves the requests of readers that cannot wait. Runs until Raft stops.
 pub(in crate::trail) async fn run(weak: WeakHandle) {
