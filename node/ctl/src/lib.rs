@@ -24,6 +24,7 @@ mod integrations;
 mod names;
 mod output;
 mod parse;
+mod partial_file;
 mod policy;
 mod price;
 mod record;

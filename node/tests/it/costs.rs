@@ -101,6 +101,8 @@ async fn extended_interrupted_export_resumes() {
     let other_zone = [&export[..], &["--zone", "Asia/Tokyo"]].concat();
     let refused = cluster.try_ctl(2, &cluster.root_key(), &other_zone).await.unwrap_err();
     assert!(refused.contains("CANNOT_RESUME"), "{refused}");
+    let other_caller = cluster.try_ctl(2, &cluster.key("admin"), &export).await.unwrap_err();
+    assert!(other_caller.contains("CANNOT_RESUME"), "{other_caller}");
 
     // The mark shows that the lines before the interruption are not written again.
     let partial = cluster.path("costs.partial");

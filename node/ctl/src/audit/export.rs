@@ -15,9 +15,10 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use tonic::Streaming;
 
 use super::command::{digest, personal, sealed, without_deadline};
-use super::export_file::{ExportFile, Lines, ResumePoint, state_path};
-use super::progress::{Progress, cannot_resume};
+use super::export_file::{ExportFile, Lines, ResumePoint};
+use super::progress::Progress;
 use crate::client::session::Session;
+use crate::partial_file::refuse_resume;
 
 /// A batch ends with a resume token. Older nodes send none, so it also ends at this size.
 const BATCH_RECORDS_MAX: usize = 1_024;
@@ -40,7 +41,7 @@ pub(super) async fn run(
     let mut file = match point {
         None => ExportFile::create(path, &asked, &header_line(&header)?, header.start_index)?,
         Some(point) if header.resumed_after == point.written.last_index => ExportFile::reopen(path, point)?,
-        Some(_) => return Err(cannot_resume(&state_path(path), "this node is too old: ask an upgraded one")),
+        Some(_) => return Err(refuse_resume(path, "this node is too old: ask an upgraded one")),
     };
     let progress = Progress::new("exporting", file.written.last_index, header.end_index);
     let trailer = match receive(&mut stream, &mut file, progress).await {

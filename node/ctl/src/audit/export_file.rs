@@ -1,16 +1,12 @@
-//! The file of an export in progress. It gets its name only when it is complete. Until then, a state file beside it says
-//! how much of it is durable, and with which token the export continues.
+//! The file of an audit export, and the token with which an interrupted one continues.
 
-use std::fs::{File, OpenOptions};
-use std::io::{Seek as _, SeekFrom, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use anyhow::Context as _;
 use only1mcp_proofs::{hex, unhex};
 use only1mcp_proto::admin as pb;
 use serde::{Deserialize, Serialize};
 
-use super::progress::{cannot_resume, read_state, remove_state, write_state};
+use crate::partial_file::{PartialFile, refuse_resume, saved_state};
 
 /// How much of an export is written.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -48,18 +44,11 @@ impl ResumePoint {
         path: &Path,
         request: &pb::ExportAuditRequest,
     ) -> anyhow::Result<Option<(Self, Vec<u8>)>> {
-        let state_path = state_path(path);
-        let Some(text) = read_state(&state_path)? else { return Ok(None) };
-        let refused = |why| cannot_resume(&state_path, why);
-        let point: Self =
-            serde_json::from_str(&text).map_err(|_| refused("it is not the state of an export"))?;
+        let Some(point) = saved_state::<Self>(path)? else { return Ok(None) };
+        let refused = |why| refuse_resume(path, why);
         let token = unhex(&point.token).ok_or_else(|| refused("its token is damaged"))?;
         if point.arguments != arguments(path, request) {
             return Err(refused("that export had another file, tenant or range"));
-        }
-        let length = std::fs::metadata(partial_path(path)).map_or(0, |file| file.len());
-        if length < point.written.bytes {
-            return Err(refused("the partial file is missing or too short"));
         }
         Ok(Some((point, token)))
     }
@@ -70,17 +59,8 @@ fn arguments(path: &Path, request: &pb::ExportAuditRequest) -> (String, String, 
     (name, request.tenant.clone(), request.from_index, request.to_index)
 }
 
-fn partial_path(path: &Path) -> PathBuf {
-    path.with_extension("partial")
-}
-
-pub(super) fn state_path(path: &Path) -> PathBuf {
-    path.with_extension("partial.state")
-}
-
 pub(super) struct ExportFile {
-    path: PathBuf,
-    file: File,
+    file: PartialFile,
     pub(super) written: Written,
     /// The newest point to resume at. It has no token before the first one arrives.
     point: ResumePoint,
@@ -94,37 +74,26 @@ impl ExportFile {
         header: &str,
         start: u64,
     ) -> anyhow::Result<Self> {
-        remove_state(&state_path(path))?;
-        let partial = partial_path(path);
-        let file = File::create(&partial).with_context(|| format!("cannot write {}", partial.display()))?;
+        let file = PartialFile::create(path)?;
         let written = Written { last_index: start, ..Written::default() };
         let point = ResumePoint {
             arguments: arguments(path, request),
             token: String::new(),
             written: written.clone(),
         };
-        let mut created = Self { path: path.to_owned(), file, written, point };
+        let mut created = Self { file, written, point };
         created.write(format!("{header}\n").as_bytes())?;
         Ok(created)
     }
 
     /// Opens the partial file, and discards what was written after `point`.
     pub(super) fn reopen(path: &Path, point: ResumePoint) -> anyhow::Result<Self> {
-        let partial = partial_path(path);
-        let open = || -> std::io::Result<File> {
-            let mut file = OpenOptions::new().write(true).open(&partial)?;
-            file.set_len(point.written.bytes)?;
-            file.seek(SeekFrom::End(0))?;
-            Ok(file)
-        };
-        let file = open().with_context(|| format!("cannot write {}", partial.display()))?;
-        Ok(Self { path: path.to_owned(), file, written: point.written.clone(), point })
+        let file = PartialFile::reopen(path, point.written.bytes)?;
+        Ok(Self { file, written: point.written.clone(), point })
     }
 
     fn write(&mut self, text: &[u8]) -> anyhow::Result<()> {
-        self.file
-            .write_all(text)
-            .with_context(|| format!("cannot write {}", partial_path(&self.path).display()))?;
+        self.file.append(text)?;
         self.written.bytes += text.len() as u64;
         Ok(())
     }
@@ -145,17 +114,13 @@ impl ExportFile {
         if self.point.token.is_empty() {
             return Ok(false);
         }
-        self.file.sync_data()?;
-        write_state(&state_path(&self.path), &serde_json::to_string(&self.point)?).map(|()| true)
+        self.file.save(&self.point).map(|()| true)
     }
 
     /// Writes the last line, if the node sent one, and gives the file its name.
     pub(super) fn finish(mut self, trailer: Option<String>) -> anyhow::Result<Written> {
         trailer.map_or(Ok(()), |line| self.write(format!("{line}\n").as_bytes()))?;
-        self.file.sync_all()?;
-        let renamed = std::fs::rename(partial_path(&self.path), &self.path);
-        renamed.with_context(|| format!("cannot write {}", self.path.display()))?;
-        remove_state(&state_path(&self.path))?;
+        self.file.finish()?;
         Ok(self.written)
     }
 }
@@ -205,7 +170,8 @@ mod tests {
         let mut file = ExportFile::create(&path, &request, "header", 0).unwrap();
         file.append(&lines(1, b"one")).unwrap();
         file.save().unwrap();
-        file.file.set_len(file.written.bytes - 1).unwrap();
-        assert!(ResumePoint::read(&path, &request).err().unwrap().to_string().contains("too short"));
+        std::fs::write(path.with_extension("partial"), "header\n1").unwrap();
+        let (point, _) = ResumePoint::read(&path, &request).unwrap().unwrap();
+        assert!(ExportFile::reopen(&path, point).err().unwrap().to_string().contains("too short"));
     }
 }

@@ -8,17 +8,18 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use clap::Args;
 use only1mcp_domain::money::{PicoUsd, PicoUsdError};
 use only1mcp_proto::admin as pb;
+use only1mcp_reports::{ExportFormat, ExportWriter, FocusVersion, Period};
 use pb::export_costs_response::{Header, Part};
 use serde_json::json;
 
+use super::dimension::ScopeArgs;
 use super::export_file::{ExportFile, Position};
 use super::period::{TimeRange, range, zone};
-use super::record_line::{write_csv, write_csv_header, write_json};
 use super::report::warn_of_expired;
 use crate::audit;
 use crate::client::long_operation::showing_progress;
 use crate::client::session::Session;
-use crate::parse::time_text;
+use crate::parse::{duration, time_text};
 use crate::price::text::count;
 
 pub(crate) const EXAMPLE: &str = "Examples:
@@ -26,6 +27,8 @@ pub(crate) const EXAMPLE: &str = "Examples:
     only1mcp ctl cost export --period last-month --file costs.jsonl
   Today's, for a spreadsheet:
     only1mcp ctl cost export --period today --output csv --file costs.csv
+  Daily sums in FOCUS 1.2, for a cost management tool:
+    only1mcp ctl cost export --period last-month --focus --file focus.csv
 
 The file gets its name only when it is complete: when the number of records and their sum are what the server announced.";
 
@@ -40,12 +43,17 @@ pub(crate) struct ExportArgs {
     /// Time zone of the period, as Europe/Berlin.
     #[arg(long, default_value = "UTC")]
     zone: String,
+    #[command(flatten)]
+    scope: ScopeArgs,
     /// File to write; standard output by default.
     #[arg(long)]
     file: Option<PathBuf>,
     /// Continue an interrupted export to the same file, if there is one.
-    #[arg(long, requires = "file")]
+    #[arg(long, requires = "file", conflicts_with = "focus")]
     resume: bool,
+    /// Write CSV in the FinOps Open Cost and Usage Specification, summed by day: version 1.0, 1.1 or 1.2.
+    #[arg(long, value_name = "VERSION", num_args = 0..=1, default_missing_value = "1.2")]
+    focus: Option<FocusVersion>,
     /// The tenant; your own by default.
     #[arg(long, default_value = "")]
     tenant: String,
@@ -57,19 +65,29 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let TimeRange { from_ms, to_ms } =
         range(&args.period, &zone, now_ms).map_err(|problem| anyhow!(problem))?;
     let start = Position { from_ms, to_ms, records: 0, cost: 0 };
-    let export = Export { session, tenant: &args.tenant, progress: AtomicU64::new(0) };
+    let plain = if session.printer.is_csv() { ExportFormat::Csv } else { ExportFormat::JsonLines };
+    let format = args.focus.map_or(plain, ExportFormat::Focus);
+    let export = Export { session, args: &args, format, zone, progress: AtomicU64::new(0) };
     let Some(path) = &args.file else { return export.to_stdout(start).await };
 
-    let format = if session.printer.is_csv() { "csv" } else { "json" };
+    // What the options leave open, such as the tenant or the days of `this-month`, must be the same too.
+    let caller = session.principals().who_am_i(pb::WhoAmIRequest {}).await?.into_inner();
+    // A period such as `7d` moves with the clock, and continues as it began.
+    let begins_ms = if duration(&args.period).is_ok() { 0 } else { from_ms };
     let name = path.file_name().unwrap_or_default().display().to_string();
-    let arguments =
-        vec![name, args.tenant.clone(), args.period.clone(), args.zone.clone(), format.to_owned()];
+    let arguments = vec![
+        name,
+        format!("{}/{}", caller.tenant, caller.principal),
+        args.tenant.clone(),
+        format!("{} {} {begins_ms}", args.period, args.zone),
+        format!("{:?} {format:?}", args.scope),
+    ];
     let resumed = if args.resume { ExportFile::resume(path, &arguments)? } else { None };
     let mut file = resumed.map_or_else(|| ExportFile::create(path, arguments, start), Ok)?;
     let exported = match export.to_file(&mut file).await {
         Ok(exported) => exported,
         Err(error) => {
-            if file.save().unwrap_or(false) {
+            if args.focus.is_none() && file.save().unwrap_or(false) {
                 eprintln!("the export is incomplete; to continue it, run the same command with --resume");
             }
             return Err(error);
@@ -87,7 +105,9 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
 
 struct Export<'a> {
     session: &'a Session,
-    tenant: &'a str,
+    args: &'a ExportArgs,
+    format: ExportFormat,
+    zone: jiff::tz::TimeZone,
     /// The number of records so far.
     progress: AtomicU64,
 }
@@ -122,7 +142,11 @@ impl Export<'_> {
     }
 
     async fn to_file(&self, file: &mut ExportFile) -> anyhow::Result<Exported> {
-        let reading = self.read(file.position(), |lines, position| file.append(lines, position));
+        let start = file.position();
+        let reading = self.read(start, |lines, position| {
+            // FOCUS holds sums back, so its file has no position at which to continue.
+            file.append(lines, if self.args.focus.is_some() { start } else { position })
+        });
         let exported = showing_progress(|| self.activity(), reading).await?;
         file.finish(&exported.last_lines)?;
         Ok(exported)
@@ -136,23 +160,30 @@ impl Export<'_> {
         mut write: impl FnMut(&[u8], Position) -> anyhow::Result<()> + Send,
     ) -> anyhow::Result<Exported> {
         let Position { from_ms, to_ms, .. } = start;
-        let mut request =
-            tonic::Request::new(pb::ExportCostsRequest { tenant: self.tenant.to_owned(), from_ms, to_ms });
+        let (tenant, scope) = (self.args.tenant.clone(), &self.args.scope);
+        let asked = pb::ExportCostsRequest { tenant, from_ms, to_ms, filter: scope.filter.clone(), own: scope.mine };
+        let mut request = tonic::Request::new(asked);
         audit::without_deadline(&mut request);
-        let mut parts = self.session.costs().export_costs(request).await?.into_inner();
-        let Some(Part::Header(Header { expired_before_ms, .. })) =
+        let parts = self.session.costs().export_costs(request).await;
+        let mut parts = parts.map_err(|status| scope.explain(status))?.into_inner();
+        let Some(Part::Header(Header { expired_before_ms, supports_filter, .. })) =
             parts.message().await?.and_then(|part| part.part)
         else {
             bail!("the export begins without a header");
         };
         ensure!(
+            supports_filter || scope.is_everything(),
+            "this node is too old for --where and --mine; upgrade it or use another"
+        );
+        ensure!(
             start.records == 0 || expired_before_ms == 0,
             "records that the file lacks have expired meanwhile; export again without --resume (CANNOT_RESUME)"
         );
         warn_of_expired(expired_before_ms);
-        let (csv, mut lines) = (self.session.printer.is_csv(), Vec::with_capacity(2 * BUFFER_BYTES));
-        if csv && start.records == 0 {
-            write_csv_header(&mut lines)?;
+        let mut writer = ExportWriter::new(self.format, &self.zone, Period { from_ms, to_ms });
+        let mut lines = Vec::with_capacity(2 * BUFFER_BYTES);
+        if start.records == 0 {
+            writer.header(&mut lines)?;
         }
         let (mut end, mut sum) = (start, PicoUsd::ZERO);
         while let Some(part) = parts.message().await? {
@@ -171,16 +202,13 @@ impl Export<'_> {
                     end.cost = start.cost.checked_add(sum.0).ok_or(PicoUsdError::TooLarge)?;
                     end.records += 1;
                     self.progress.store(end.records, Ordering::Relaxed);
-                    if csv {
-                        write_csv(&mut lines, &record)?;
-                    } else {
-                        write_json(&mut lines, &record)?;
-                    }
+                    writer.record(&mut lines, &record)?;
                 }
                 Part::Footer(footer) => {
                     let announced = (footer.records, footer.cost);
                     let found = (end.records - start.records, sum.to_string());
                     ensure!(announced == found, "the export holds {found:?} and should hold {announced:?}");
+                    writer.finish(&mut lines)?;
                     return Ok(Exported { last_lines: lines, end, expired_before_ms });
                 }
             }

@@ -1,0 +1,77 @@
+//! The file of an export in progress. It gets its name only when it is complete. Until then, a state file beside it says
+//! how much of it is durable, and where the export continues.
+
+use std::fs::{File, OpenOptions};
+use std::io::{Seek as _, SeekFrom, Write as _};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::audit::progress::{cannot_resume, read_state, remove_state, write_state};
+
+pub(crate) struct PartialFile {
+    path: PathBuf,
+    file: File,
+}
+
+fn partial_path(path: &Path) -> PathBuf {
+    path.with_extension("partial")
+}
+
+fn state_path(path: &Path) -> PathBuf {
+    path.with_extension("partial.state")
+}
+
+/// The error for an interrupted export to `path` that does not fit this run.
+pub(crate) fn refuse_resume(path: &Path, why: &str) -> anyhow::Error {
+    cannot_resume(&state_path(path), why)
+}
+
+/// Returns the state of an interrupted export to `path`; `None` if there is none.
+pub(crate) fn saved_state<S: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<S>> {
+    let state = read_state(&state_path(path))?.map(|text| serde_json::from_str(&text)).transpose();
+    state.map_err(|_| refuse_resume(path, "it is not the state of such an export"))
+}
+
+impl PartialFile {
+    /// Begins a new file, in place of an interrupted one.
+    pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
+        remove_state(&state_path(path))?;
+        Self::reopen(path, 0)
+    }
+
+    /// Opens the file of an interrupted export, and discards what follows its first `bytes`.
+    pub(crate) fn reopen(path: &Path, bytes: u64) -> anyhow::Result<Self> {
+        let partial = partial_path(path);
+        if std::fs::metadata(&partial).map_or(0, |file| file.len()) < bytes {
+            return Err(refuse_resume(path, "the partial file is missing or too short"));
+        }
+        let open = || -> std::io::Result<File> {
+            let mut file = OpenOptions::new().create(true).truncate(false).write(true).open(&partial)?;
+            file.set_len(bytes)?;
+            file.seek(SeekFrom::End(0))?;
+            Ok(file)
+        };
+        let file = open().with_context(|| format!("cannot write {}", partial.display()))?;
+        Ok(Self { path: path.to_owned(), file })
+    }
+
+    pub(crate) fn append(&mut self, text: &[u8]) -> anyhow::Result<()> {
+        self.file.write_all(text).with_context(|| format!("cannot write {}", partial_path(&self.path).display()))
+    }
+
+    /// Makes what was appended durable, and then `state`.
+    pub(crate) fn save(&self, state: &impl Serialize) -> anyhow::Result<()> {
+        self.file.sync_data()?;
+        write_state(&state_path(&self.path), &serde_json::to_string(state)?)
+    }
+
+    /// Gives the file its name.
+    pub(crate) fn finish(&self) -> anyhow::Result<()> {
+        let renamed = self.file.sync_all().and_then(|()| std::fs::rename(partial_path(&self.path), &self.path));
+        renamed.with_context(|| format!("cannot write {}", self.path.display()))?;
+        remove_state(&state_path(&self.path))
+    }
+}
