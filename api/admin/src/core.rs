@@ -36,7 +36,6 @@ pub struct Core {
     pub(crate) long_reads: LongReads,
     pub(crate) watches: std::sync::Arc<Semaphore>,
     pub(crate) sink_checks: Semaphore,
-    pub(crate) sql_slots: crate::sql::Slots,
     pub(crate) mail_index: MailIndex,
     credentials: Credentials,
 }
@@ -52,7 +51,6 @@ impl Core {
             long_reads: LongReads::new(),
             watches: std::sync::Arc::new(Semaphore::new(WATCHES_MAX)),
             sink_checks: Semaphore::new(SINK_CHECKS_MAX),
-            sql_slots: crate::sql::Slots::new(),
             credentials: Credentials::new(),
         }
     }

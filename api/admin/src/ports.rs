@@ -31,7 +31,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::backup::BackupPort;
-pub use crate::sql::{EngineExit, EngineProcess, SqlPort};
+pub use crate::sql::{EngineExit, EngineProcess, SqlPort, SqlSlots};
 
 /// The principal that the caller's client certificate names. The listener puts it into the request's extensions.
 /// Without it only an API key identifies a caller.
@@ -419,4 +419,6 @@ pub struct Ports {
     pub sinks: Arc<dyn only1mcp_cluster::SinksPort>,
     /// `None` in a binary without the SQL engine.
     pub sql: Option<Arc<dyn SqlPort>>,
+    /// Shared by the queries of requests and of schedules.
+    pub sql_slots: Arc<SqlSlots>,
 }

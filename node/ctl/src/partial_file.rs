@@ -59,7 +59,9 @@ impl PartialFile {
     }
 
     pub(crate) fn append(&mut self, text: &[u8]) -> anyhow::Result<()> {
-        self.file.write_all(text).with_context(|| format!("cannot write {}", partial_path(&self.path).display()))
+        self.file
+            .write_all(text)
+            .with_context(|| format!("cannot write {}", partial_path(&self.path).display()))
     }
 
     /// Makes what was appended durable, and then `state`.
@@ -70,7 +72,8 @@ impl PartialFile {
 
     /// Gives the file its name.
     pub(crate) fn finish(&self) -> anyhow::Result<()> {
-        let renamed = self.file.sync_all().and_then(|()| std::fs::rename(partial_path(&self.path), &self.path));
+        let renamed =
+            self.file.sync_all().and_then(|()| std::fs::rename(partial_path(&self.path), &self.path));
         renamed.with_context(|| format!("cannot write {}", self.path.display()))?;
         remove_state(&state_path(&self.path))
     }

@@ -390,6 +390,7 @@ impl Joined {
             zones: Arc::new(SystemZones),
             personal: self.personal.clone(),
             sql: super::ports::sql::engine(),
+            sql_slots: Arc::default(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));

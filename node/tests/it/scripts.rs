@@ -93,3 +93,8 @@ async fn archives_alerts_and_stories() {
 async fn extended_focus_export_passes_the_validator() {
     run(&start(59).await, "sinks", &["focus"]).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_parquet_export_has_our_totals_in_duckdb_and_clickhouse() {
+    run(&start(60).await, "sinks", &["lake"]).await;
+}

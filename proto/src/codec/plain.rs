@@ -1,7 +1,9 @@
 //! The kinds of records without a table of their own, and their secrets.
 
 use only1mcp_domain::model::{
-    AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link, LoginPolicy, Mask, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
+    AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
+    LoginPolicy, Mask, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin,
+    UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
 
@@ -93,7 +95,7 @@ plain_records! {
     UpstreamLogin in { tenant, id, principal, upstream } { claimed_at_ms } + secrets
     Schedule in { tenant, id } {
         enabled, frequency, day, at, zone, start_at_ms, period, sinks, run_as, run_as_tenant, report, title, format, by,
-        focus_version, layout, query, params, dashboard
+        focus_version, layout, query, params, dashboard, tables
     }
     ScheduleState in { tenant, id } { request, requested_at_ms, request_from_ms, request_to_ms } [deliveries]
     Dashboard in { tenant, id } { title, params } [widgets]

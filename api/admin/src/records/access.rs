@@ -13,7 +13,9 @@ pub(super) fn needed_to_read(kind: &str) -> RequiredAuthority {
         "budget" | "price" | "metering" | "discount" | "exchange_rate" | "webhook" | "attribution" => {
             RequiredAuthority::InTenant(Permission::CostView)
         }
-        "dashboard" | "statement_policy" | "closed_month" => RequiredAuthority::InTenant(Permission::CostView),
+        "dashboard" | "statement_policy" | "closed_month" => {
+            RequiredAuthority::InTenant(Permission::CostView)
+        }
         // Alert instances reveal audit events.
         "matter" => RequiredAuthority::InTenant(Permission::AuditView),
         _ => RequiredAuthority::InTenant(Permission::GlobalRead),

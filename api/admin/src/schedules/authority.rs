@@ -33,11 +33,15 @@ pub(super) fn call_of(schedule: &Schedule, method: &'static str) -> Result<Admin
 }
 
 /// Queries also need the permissions of each table that they read.
-fn permissions(report: ReportKind) -> Vec<Permission> {
-    match report {
+fn permissions(schedule: &Schedule) -> Vec<Permission> {
+    match schedule.report() {
         ReportKind::CostReport | ReportKind::CostExport | ReportKind::Dashboard => vec![Permission::CostView],
         ReportKind::Statements => vec![Permission::CostView, Permission::CostBudgetSet],
         ReportKind::Sql => Vec::new(),
+        ReportKind::Tables => {
+            let tables = super::tables::selected(schedule).unwrap_or_default();
+            tables.iter().flat_map(|table| table.permissions).cloned().collect()
+        }
     }
 }
 
@@ -48,14 +52,14 @@ pub(super) fn authorize(
     view: &View,
     schedule: &Schedule,
 ) -> Result<(), AdminError> {
-    permissions(schedule.report()).into_iter().try_for_each(|permission| {
+    permissions(schedule).into_iter().try_for_each(|permission| {
         core.authorize_need(call, view, &schedule.tenant, &RequiredAuthority::InTenant(permission))
     })
 }
 
 /// Describes why [`authorize`] would fail. Nothing is recorded.
 pub(super) fn refusal(core: &Core, call: &AdminCall, view: &View, schedule: &Schedule) -> Option<String> {
-    permissions(schedule.report()).iter().find_map(|permission| {
+    permissions(schedule).iter().find_map(|permission| {
         let Decision::Deny(denial) = core.decide(call, view, &schedule.tenant, permission) else {
             return None;
         };

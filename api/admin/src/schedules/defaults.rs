@@ -29,6 +29,7 @@ pub(crate) fn complete(
         schedule.run_as_tenant.clear();
     }
     Calendar::of(&schedule).map_err(|problem| AdminError::invalid("zone", problem))?;
+    super::tables::selected(&schedule)?;
     for name in &schedule.by {
         dimension(name).map_err(|problem| AdminError::invalid("by", problem))?;
     }

@@ -3,7 +3,9 @@
 
 mod authority;
 pub(crate) mod defaults;
+mod queries;
 mod reports;
 pub(crate) mod service;
+mod tables;
 
 pub use reports::ScheduledReports;

@@ -9,6 +9,7 @@ use only1mcp_domain::model::{ReportKind, Schedule};
 use only1mcp_proto::admin as pb;
 use only1mcp_reports::{
     Calendar, CostReport, ExportFormat, ExportWriter, Parts, caveats, dimension, export_summary,
+    statements_report,
 };
 use pb::export_costs_response::Part;
 
@@ -17,11 +18,13 @@ use crate::core::Core;
 use crate::costs;
 use crate::error::AdminError;
 use crate::ports::Ports;
+use crate::statements::NodeStatements;
 
 /// It has its own limit on concurrent long reads, so schedules that are due at the same time do not crowd out
 /// administrators.
 pub struct ScheduledReports {
     core: Arc<Core>,
+    statements: NodeStatements,
     /// Runs wait here instead of being refused.
     turns: tokio::sync::Semaphore,
 }
@@ -29,6 +32,7 @@ pub struct ScheduledReports {
 impl ScheduledReports {
     pub fn new(ports: Ports) -> Self {
         Self {
+            statements: NodeStatements::new(ports.clone()),
             core: Arc::new(Core::new(ports)),
             turns: tokio::sync::Semaphore::new(crate::long_read::PLACES - 1),
         }
@@ -51,28 +55,28 @@ impl ReportPort for ScheduledReports {
             match schedule.report() {
                 ReportKind::CostReport => run.cost_report(files).await,
                 ReportKind::CostExport => run.cost_export(files).await,
-                ReportKind::Sql | ReportKind::Dashboard | ReportKind::Statements => {
-                    Err(ReportFailure::retryable(format!(
-                        "this node cannot produce the report {}",
-                        schedule.report
-                    )))
+                ReportKind::Sql => run.sql(files).await,
+                ReportKind::Dashboard => run.dashboard(files).await,
+                ReportKind::Tables => run.tables(files).await,
+                ReportKind::Statements => {
+                    statements_report(&self.statements, schedule, &run.calendar, period, files).await
                 }
             }
         })
     }
 }
 
-fn failed(error: AdminError) -> ReportFailure {
+pub(super) fn failed(error: AdminError) -> ReportFailure {
     ReportFailure::retryable(format!("{error} ({})", error.code()))
 }
 
-struct Run<'r> {
-    core: &'r Arc<Core>,
-    schedule: &'r Schedule,
+pub(super) struct Run<'r> {
+    pub(super) core: &'r Arc<Core>,
+    pub(super) schedule: &'r Schedule,
     calendar: Calendar,
-    period: Period,
+    pub(super) period: Period,
     /// The name of its files, without an extension.
-    name: String,
+    pub(super) name: String,
 }
 
 impl Run<'_> {

@@ -11,7 +11,10 @@ mod port;
 mod query;
 mod slots;
 mod source;
+mod table_reader;
 
 pub use error::SqlError;
 pub use port::{EngineExit, EngineProcess, SqlPort};
-pub(crate) use slots::Slots;
+pub(crate) use query::{Query, RunningQuery};
+pub use slots::SqlSlots;
+pub(crate) use table_reader::TableReader;

@@ -74,7 +74,7 @@ impl RunningQuery {
         let (view, caller_tenant) = (core.view(&call, None).await?, call.identity.tenant.clone());
         let access = Access::new(&core, &view, call, tenant, describe(&text, &parameters))?;
         let engine = core.ports.sql.as_ref().ok_or(SqlError::NotBuilt)?;
-        let slot = timeout_at(deadline, core.sql_slots.acquire(&caller_tenant)).await;
+        let slot = timeout_at(deadline, core.ports.sql_slots.acquire(&caller_tenant)).await;
         let slot = slot.map_err(|_| SqlError::Busy { limit_ms })?;
         let process = engine.start(Duration::from_millis(limit_ms));
         let process = process

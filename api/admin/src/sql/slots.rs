@@ -8,7 +8,7 @@ use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::limits::{SQL_QUERIES_MAX, SQL_TENANT_QUERIES_MAX};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-pub(crate) struct Slots {
+pub struct SqlSlots {
     node: Arc<Semaphore>,
     /// The tenants whose queries run or wait.
     tenants: Mutex<BTreeMap<TenantId, Arc<Semaphore>>>,
@@ -21,13 +21,15 @@ pub(super) struct Slot {
     _permits: [Option<OwnedSemaphorePermit>; 2],
 }
 
-impl Slots {
-    pub(crate) fn new() -> Self {
+impl Default for SqlSlots {
+    fn default() -> Self {
         let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
         let readers = Semaphore::new(cpus.div_ceil(4));
         Self { node: Arc::new(Semaphore::new(SQL_QUERIES_MAX)), tenants: Mutex::default(), readers }
     }
+}
 
+impl SqlSlots {
     /// Waits until a query of a caller from `tenant` may run.
     pub(super) async fn acquire(&self, tenant: &TenantId) -> Slot {
         let own = self.of_tenant(tenant).acquire_owned().await.ok();

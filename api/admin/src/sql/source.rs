@@ -94,7 +94,7 @@ impl TableScan {
         loop {
             // Also lets the query's deadline fire if no read ever waits.
             tokio::task::yield_now().await;
-            let reader = core.sql_slots.readers.acquire().await;
+            let reader = core.ports.sql_slots.readers.acquire().await;
             access.authorize(core, self.table, &self.columns)?;
             let read = match self.ahead.take() {
                 Some(batch) => Ok(Some(batch)),
@@ -116,7 +116,7 @@ impl TableScan {
     /// repeated. Other tables do not read ahead, because they may hold personal data that is erased meanwhile.
     pub(super) async fn read_ahead(&mut self, core: &Core, view: &View, access: &Access) {
         if matches!(self.source, Source::Costs(_)) {
-            let _reader = core.sql_slots.readers.acquire().await;
+            let _reader = core.ports.sql_slots.readers.acquire().await;
             self.ahead = self.read(core, view, &access.tenant).await.ok().flatten();
         }
     }

@@ -180,6 +180,7 @@ impl World {
             personal: Arc::new(only1mcp_cluster::NoEncryption),
             sinks: Arc::new(crate::no_sinks::NoSinks),
             sql: Some(Arc::new(crate::scripted_engine::ScriptedEngine)),
+            sql_slots: Arc::default(),
         };
         let routes = only1mcp_admin::routes(ports.clone()).unwrap();
         tokio::spawn(

@@ -1,9 +1,11 @@
 //! Delivers one run of a schedule to a sink: files to a bucket, attachments by mail, and the summary to a chat.
 
+use std::collections::BTreeSet;
+
 use jiff::civil::Date;
 use only1mcp_cluster::{Period, ReportFile};
 use only1mcp_domain::audit::Severity;
-use only1mcp_domain::model::{AlertStep, Schedule, SinkType};
+use only1mcp_domain::model::{AlertStep, ReportKind, Schedule, SinkType};
 use only1mcp_reports::Calendar;
 use only1mcp_senders::{ATTACHMENTS_BYTES_MAX, Attachment};
 use serde_json::{Value, json};
@@ -51,8 +53,13 @@ impl<'d> ReportDelivery<'d> {
                 if self.keys.is_empty() {
                     bucket.maintain().await?;
                 }
-                let name = file.name.replace(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c), "_");
-                let key = format!("{}/{name}", self.directory());
+                let key = if self.is_of_tables() {
+                    format!("{}/{}", self.run.schedule.id, file.name)
+                } else {
+                    let name =
+                        file.name.replace(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c), "_");
+                    format!("{}/{name}", self.directory())
+                };
                 s3::replace(self.link, &bucket, &key, file.content.clone()).await?;
                 self.keys.push(key);
             }
@@ -66,7 +73,10 @@ impl<'d> ReportDelivery<'d> {
     pub(crate) async fn finish(&self, summary: &str) -> AttemptResult<String> {
         let (link, mut notice) = (self.link, self.notice(summary));
         match link.kind {
-            SinkType::S3 => self.write_manifest().await?,
+            SinkType::S3 => {
+                self.remove_earlier_parts().await?;
+                self.write_manifest().await?;
+            }
             SinkType::Slack => in_time(chat::slack(link, notice)).await?,
             SinkType::Teams => in_time(chat::teams(link, notice)).await?,
             SinkType::Mail if self.bytes > ATTACHMENTS_BYTES_MAX => {
@@ -108,6 +118,25 @@ impl<'d> ReportDelivery<'d> {
         }
     }
 
+    /// The files of tables are named by their partition, not by the run.
+    fn is_of_tables(&self) -> bool {
+        self.run.schedule.report() == ReportKind::Tables
+    }
+
+    /// Engines read every file of a partition, so the further parts of an earlier run would duplicate rows.
+    async fn remove_earlier_parts(&self) -> AttemptResult {
+        if !self.is_of_tables() {
+            return Ok(());
+        }
+        let bucket = Bucket::of(self.link).await?;
+        let partitions: BTreeSet<&str> =
+            self.keys.iter().filter_map(|key| Some(key.rsplit_once('/')?.0)).collect();
+        for partition in partitions {
+            s3::remove_except(&bucket, &format!("{partition}/part-"), &self.keys).await?;
+        }
+        Ok(())
+    }
+
     /// Source: `VENDORS.md`, "Cost data".
     fn directory(&self) -> String {
         let RunContext { schedule, calendar, period, due_ms } = self.run;
@@ -116,6 +145,7 @@ impl<'d> ReportDelivery<'d> {
             Some((first, next)) => {
                 format!("{}/Only1MCP/{}-{}/{}", schedule.id, day(first), day(next), due_ms / 1_000)
             }
+            None if self.is_of_tables() => format!("{}/_runs/{}", schedule.id, calendar.file_label(*period)),
             None => format!("{}/{}", schedule.id, calendar.file_label(*period)),
         }
     }

@@ -119,6 +119,19 @@ pub(super) async fn replace(
     bucket.send(locked(link, bucket, key, body)).await.map(drop)
 }
 
+/// Deletes the objects whose keys begin with `start`, except for those in `kept`. Both are below the sink's prefix.
+pub(super) async fn remove_except(bucket: &Bucket<'_>, start: &str, kept: &[String]) -> AttemptResult {
+    let start = format!("{}{start}", bucket.prefix);
+    let asked = query(&[("list-type", "2"), ("prefix", &start)]);
+    let listed = bucket.send(bucket.request(Method::GET, &format!("?{asked}"))).await?;
+    for key in elements(&listed, "Key").into_iter().filter(|key| key.starts_with(&start)) {
+        if !kept.iter().any(|kept| key.strip_prefix(&bucket.prefix) == Some(kept)) {
+            bucket.send(bucket.request(Method::DELETE, key)).await?;
+        }
+    }
+    Ok(())
+}
+
 async fn put(link: &Connector, bucket: &Bucket<'_>, key: &str, body: Vec<u8>) -> AttemptResult {
     match bucket.send(locked(link, bucket, key, body).header("if-none-match", "*")).await {
         Err(failure) if failure.status == 412 => Ok(()),

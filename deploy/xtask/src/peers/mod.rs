@@ -11,6 +11,7 @@ mod focus;
 mod identity;
 mod kit;
 mod kubernetes;
+mod lake;
 mod linters;
 mod monitoring;
 mod node;
@@ -83,7 +84,11 @@ pub fn ensure() -> Result<Vec<Peer>> {
 
 /// Finds or installs the peers that only extended tests use.
 pub fn ensure_extended() -> Result<Vec<Peer>> {
-    Ok(vec![focus::ensure(&kit::Kit::open(directory()?)?).context("the FOCUS validator")?])
+    let kit = kit::Kit::open(directory()?)?;
+    Ok(vec![
+        focus::ensure(&kit).context("the FOCUS validator")?,
+        lake::ensure(&kit).context("DuckDB and ClickHouse")?,
+    ])
 }
 
 /// Finds or installs the executable that the named benchmark compares with, if there is one.

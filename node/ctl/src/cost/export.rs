@@ -161,7 +161,8 @@ impl Export<'_> {
     ) -> anyhow::Result<Exported> {
         let Position { from_ms, to_ms, .. } = start;
         let (tenant, scope) = (self.args.tenant.clone(), &self.args.scope);
-        let asked = pb::ExportCostsRequest { tenant, from_ms, to_ms, filter: scope.filter.clone(), own: scope.mine };
+        let asked =
+            pb::ExportCostsRequest { tenant, from_ms, to_ms, filter: scope.filter.clone(), own: scope.mine };
         let mut request = tonic::Request::new(asked);
         audit::without_deadline(&mut request);
         let parts = self.session.costs().export_costs(request).await;

@@ -45,7 +45,10 @@ impl ExportFile {
     pub(super) fn resume(path: &Path, arguments: &[String]) -> anyhow::Result<Option<Self>> {
         let Some(point) = saved_state::<ResumePoint>(path)? else { return Ok(None) };
         if point.arguments != arguments {
-            return Err(refuse_resume(path, "that export had another file, caller, tenant, period, filter or format"));
+            return Err(refuse_resume(
+                path,
+                "that export had another file, caller, tenant, period, filter or format",
+            ));
         }
         Ok(Some(Self { file: PartialFile::reopen(path, point.bytes)?, point, saved: Instant::now() }))
     }

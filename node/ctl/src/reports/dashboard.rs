@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
 use clap::{Args, Subcommand};
-use only1mcp_dashboards::{DashboardView, QueryResult, WidgetView, parameters};
+use only1mcp_dashboards::{Column, DashboardView, QueryResult, WidgetView, parameters};
 use only1mcp_domain::model::{AnyRecord, Dashboard};
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
@@ -120,12 +120,42 @@ async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()> {
 
 /// Errors: a message for the widget.
 async fn run_query(
-    _session: &Session,
-    _tenant: &str,
-    _query: &str,
-    _parameters: BTreeMap<String, String>,
+    session: &Session,
+    tenant: &str,
+    query: &str,
+    parameters: BTreeMap<String, String>,
 ) -> Result<QueryResult, String> {
-    Err("this version cannot run SQL queries".to_owned())
+    use pb::run_query_response::Part;
+    let failed = |status: tonic::Status| status.message().to_owned();
+    let request = pb::RunQueryRequest {
+        tenant: tenant.to_owned(),
+        query: query.to_owned(),
+        parameters,
+        time_limit_ms: 0,
+    };
+    let mut request = tonic::Request::new(request);
+    crate::audit::without_deadline(&mut request);
+    let mut parts = session.sql().run_query(request).await.map_err(failed)?.into_inner();
+    let mut result = QueryResult::default();
+    while let Some(part) = parts.message().await.map_err(failed)? {
+        match part.part {
+            Some(Part::Header(header)) => {
+                result.columns = header
+                    .columns
+                    .into_iter()
+                    .map(|one| Column { name: one.name, r#type: one.r#type })
+                    .collect();
+            }
+            Some(Part::Rows(rows)) => {
+                for row in rows.rows {
+                    result.push(row.values.into_iter().map(|value| value.text).collect());
+                }
+            }
+            Some(Part::Footer(_)) => return Ok(result),
+            None => {}
+        }
+    }
+    Err("the result ended early".to_owned())
 }
 
 fn to_json(view: &DashboardView) -> Value {

@@ -28,7 +28,7 @@ Each run covers the period that has just ended. Runs that are missed during down
 pub(crate) struct CreateArgs {
     #[command(flatten)]
     record: RecordArgs,
-    /// What to deliver: cost-report, cost-export, sql, dashboard or statements.
+    /// What to deliver: cost-report, cost-export, sql, dashboard, statements or tables.
     #[arg(long, value_parser = choice)]
     report: String,
     /// daily, weekly, monthly, quarterly, yearly or on-demand.
@@ -88,6 +88,9 @@ struct ReportOptions {
     /// For sql and dashboard: the value of $NAME in queries. May be repeated.
     #[arg(long = "param", value_name = "NAME=VALUE", value_parser = super::dashboard::parameter)]
     params: Vec<(String, String)>,
+    /// For tables: an SQL table to write as Parquet, such as cost_records; all by default. May be repeated.
+    #[arg(long = "table", value_name = "TABLE", value_delimiter = ',')]
+    tables: Vec<String>,
 }
 
 /// Records write `cost_report`, and command lines `cost-report`. The server checks the value.
@@ -121,6 +124,7 @@ pub(super) async fn run(session: &Session, args: CreateArgs) -> anyhow::Result<(
         query: args.options.query.unwrap_or_default(),
         params: args.options.params.into_iter().collect(),
         dashboard: args.options.dashboard.unwrap_or_default(),
+        tables: args.options.tables,
     };
     let plain = m::PlainRecord { kind: Some(m::plain_record::Kind::Schedule(schedule)) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });

@@ -71,7 +71,11 @@ pub enum StoredRoots {
 
 impl RootReader {
     /// Returns the next roots that end at or before the event `last`, and `None` at the first gap.
-    pub fn next(&mut self, engine: &dyn Engine, last: AuditIndex) -> Result<Option<StoredRoots>, StorageError> {
+    pub fn next(
+        &mut self,
+        engine: &dyn Engine,
+        last: AuditIndex,
+    ) -> Result<Option<StoredRoots>, StorageError> {
         if self.tiles == 0 {
             let roots = Subtree::Block.read(engine, self.blocks, last)?;
             if !roots.is_empty() {

@@ -5,7 +5,8 @@ use crate::apply::audit::{self, Report};
 use crate::apply::change::Change;
 use crate::apply::holdings::has_administrator;
 use crate::apply::kinds::{
-    alert_instance, api_key, closed_month, schedule_state, tenant, tool_pin, upstream, upstream_login, webhook,
+    alert_instance, api_key, closed_month, schedule_state, tenant, tool_pin, upstream, upstream_login,
+    webhook,
 };
 use crate::apply::people::{administrators, expiry, login, proof, provision};
 use crate::apply::{

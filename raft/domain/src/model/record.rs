@@ -6,7 +6,10 @@ use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook,
+    AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
+    Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
+    ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
+    UpstreamLogin, VirtualServer, Webhook,
 };
 use crate::model::{Dashboard, Schedule, ScheduleState};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};

@@ -24,6 +24,7 @@ named! {
         Sql = "sql",
         Dashboard = "dashboard",
         Statements = "statements",
+        Tables = "tables",
     }
 }
 
@@ -36,6 +37,7 @@ impl ReportKind {
             Self::Sql => &["csv", "jsonl"],
             Self::Dashboard => &["html"],
             Self::Statements => &["pdf", "html", "csv"],
+            Self::Tables => &["parquet"],
         }
     }
 }
@@ -64,6 +66,7 @@ pub struct Schedule {
     pub query: String,
     pub params: BTreeMap<String, String>,
     pub dashboard: String,
+    pub tables: Vec<String>,
 }
 
 impl Schedule {
@@ -96,6 +99,7 @@ impl Schedule {
             query: String::new(),
             params: BTreeMap::new(),
             dashboard: String::new(),
+            tables: Vec::new(),
         }
     }
 

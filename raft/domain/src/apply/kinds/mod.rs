@@ -56,7 +56,10 @@ use crate::ids::{
     TenantId, UpstreamId, WebhookId,
 };
 use crate::model::{
-    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream, UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
+    AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
+    ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider,
+    Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
+    UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
 use crate::model::{Dashboard, Schedule, ScheduleState};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};

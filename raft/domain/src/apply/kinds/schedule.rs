@@ -12,7 +12,7 @@ use crate::apply::singleton_job;
 use crate::apply::validate::{Check, distinct, ensure, filled, invalid, list_of, one_of, text, zone};
 use crate::ids::{PrincipalId, RecordId, SYSTEM_TENANT, TenantId};
 use crate::limits;
-use crate::model::{Frequency, Permission, ReportKind, Schedule, ScheduleState};
+use crate::model::{Frequency, Permission, ReportKind, Schedule, ScheduleState, Sink};
 use crate::outcome::Rejection;
 use crate::state::State;
 
@@ -69,16 +69,17 @@ impl Schedule {
     }
 
     fn check_report(&self, state: &State) -> Check {
-        use ReportKind::{CostExport, CostReport, Dashboard, Sql, Statements};
+        use ReportKind::{CostExport, CostReport, Dashboard, Sql, Statements, Tables};
         let reports: Vec<&str> = ReportKind::ALL.iter().map(|report| report.name()).collect();
         required_choice("report", &self.report, &reports)?;
         let report = self.report();
         one_of("format", &self.format, report.formats())?;
-        let options: [(&str, bool, &[ReportKind]); 4] = [
+        let options: [(&str, bool, &[ReportKind]); 5] = [
             ("by", self.by.is_empty(), &[CostReport]),
             ("query", self.query.is_empty(), &[Sql]),
             ("params", self.params.is_empty(), &[Sql, Dashboard]),
             ("dashboard", self.dashboard.is_empty(), &[Dashboard]),
+            ("tables", self.tables.is_empty(), &[Tables]),
         ];
         for (field, is_empty, reports) in options {
             let problem = format!("does not apply to the report {}", self.report);
@@ -103,6 +104,15 @@ impl Schedule {
             Statements => {
                 let is_monthly = matches!(self.frequency(), Frequency::Monthly | Frequency::OnDemand);
                 ensure(is_monthly, "frequency", "must be monthly or on_demand for statements")
+            }
+            Tables => {
+                // Each run writes the partition of one UTC day.
+                let is_daily = self.frequency() == Frequency::Daily && !self.is_month_to_date();
+                ensure(is_daily, "frequency", "must be daily, with the period previous, for tables")?;
+                ensure(self.zone() == "UTC", "zone", "must be UTC for tables")?;
+                list_of("tables", self.tables.len(), limits::SCHEDULE_LIST_MAX)?;
+                distinct("tables", &self.tables)?;
+                self.tables.iter().try_for_each(|name| filled("tables", name, limits::NAME_BYTES_MAX))
             }
         }
     }
@@ -138,7 +148,9 @@ impl Schedule {
             let sink = state.sink(&self.tenant, id).ok_or_else(|| not_found("sink", id))?;
             let problem =
                 format!("{id} cannot receive reports: use mail, slack, teams, or s3 with `form: reports`");
-            ensure(sink.value.takes_reports(), "sinks", &problem)
+            ensure(sink.value.takes_reports(), "sinks", &problem)?;
+            let problem = format!("{id} cannot receive tables: use s3 with `form: reports`");
+            ensure(self.report() != ReportKind::Tables || sink.value.form == Sink::REPORTS, "sinks", &problem)
         })
     }
 
@@ -172,7 +184,7 @@ impl Kind for Schedule {
         sum([
             texts([self.tenant.as_str(), self.id.as_str()]),
             texts(self.text_fields().map(|(_, value)| value)),
-            texts(self.sinks.iter().chain(&self.by)),
+            texts(self.sinks.iter().chain(&self.by).chain(&self.tables)),
             texts(self.params.iter().flat_map(|(name, value)| [name, value])),
         ])
     }
@@ -184,6 +196,7 @@ impl Kind for Schedule {
             .number("start_at_ms", self.start_at_ms)
             .texts("sinks", &self.sinks)
             .texts("by", &self.by)
+            .texts("tables", &self.tables)
             .object("params", texts_by_name(&self.params))
             .bounded()
     }
