@@ -101,7 +101,7 @@ fn write<T: DataType>(
 mod tests {
     use bytes::Bytes;
     use only1mcp_domain::ids::{PrincipalId, TenantId};
-    use only1mcp_domain::model::Principal;
+    use only1mcp_domain::model::{Principal, PrincipalKind};
     use only1mcp_tables::{BatchBuilder, PRINCIPALS, TABLES};
     use parquet::file::reader::{FileReader as _, SerializedFileReader};
 
@@ -117,7 +117,19 @@ mod tests {
         let columns = exported_columns(&PRINCIPALS).filter_map(|column| PRINCIPALS.position(column.name));
         let mut batch = BatchBuilder::new(&columns.collect::<Vec<_>>()).unwrap();
         for id in ids {
-            batch.push(&Principal::person(TenantId::system(), PrincipalId::new(id).unwrap()));
+            batch.push(&Principal {
+                tenant: TenantId::system(),
+                id: PrincipalId::new(id).unwrap(),
+                kind: PrincipalKind::Person,
+                display_name: String::new(),
+                email: String::new(),
+                personal: None,
+                projects: Vec::new(),
+                attributes: Default::default(),
+                enabled: true,
+                created_at: Default::default(),
+                updated_at: Default::default(),
+            });
         }
         batch.finish()
     }

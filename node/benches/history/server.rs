@@ -82,10 +82,18 @@ impl<'a> Server<'a> {
 
     /// Runs a `ctl` command in the site's directory, and returns its JSON output.
     pub fn ctl(&self, line: &str) -> Result<Value, String> {
+        self.ctl_words(&line.split(' ').collect::<Vec<_>>(), STEP_SECONDS)
+    }
+
+    pub fn mcp_url(&self) -> String {
+        format!("http://{}/mcp", self.config.http_address())
+    }
+
+    pub fn ctl_words(&self, words: &[&str], timeout_seconds: u64) -> Result<Value, String> {
         let output = Command::new(self.program)
             .arg("ctl")
-            .args(line.split(' '))
-            .args(["--output", "json", "--timeout", &format!("{STEP_SECONDS}s")])
+            .args(words)
+            .args(["--output", "json", "--timeout", &format!("{timeout_seconds}s")])
             .env("ONLY1MCP_ENDPOINT", format!("https://{}", self.config.admin_address()))
             .env("ONLY1MCP_CA", self.site.ca_file())
             .env("ONLY1MCP_KEY", self.key)
@@ -93,7 +101,7 @@ impl<'a> Server<'a> {
             .stdin(Stdio::null())
             .output()
             .unwrap();
-        let failure = |why: &dyn std::fmt::Display| format!("ctl {line}: {why}");
+        let failure = |why: &dyn std::fmt::Display| format!("ctl {}: {why}", words.join(" "));
         if !output.status.success() {
             return Err(failure(&String::from_utf8_lossy(&output.stderr).trim()));
         }

@@ -6,7 +6,7 @@ use anyhow::Result;
 use super::Peer;
 use super::debian::{self, Program};
 use super::kit::Kit;
-use super::redis;
+use super::{lake, python, redis};
 
 // Since Debian 12 this package contains the executable itself. Packages such as nginx-light only add modules.
 const NGINX: Program = Program { name: "nginx", package: "nginx", path: "usr/sbin/nginx" };
@@ -18,6 +18,10 @@ pub fn ensure(kit: &Kit, bench: &str) -> Result<Option<Peer>> {
         "gateway" => (NGINX.name, debian::ensure(kit, &NGINX)?, "-V"),
         "commit" => (ETCD.name, debian::ensure(kit, &ETCD)?, "--version"),
         "budgets" => (redis::NAME, redis::ensure(kit)?, "--version"),
+        "analytics" => {
+            python::ensure_moto(kit)?;
+            return lake::ensure(kit).map(Some);
+        }
         _ => return Ok(None),
     };
     // Starting the executable now shows missing libraries before anything is built. An unpacked package brings no
