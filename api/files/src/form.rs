@@ -8,7 +8,7 @@ const SET_BY_SERVICE: [&str; 8] =
     ["created_at_ms", "created_by", "updated_at_ms", "version", "personal", "key", "secrets", "status"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
-pub(crate) const DEFAULTS: [(&str, &str, &str); 13] = [
+pub(crate) const DEFAULTS: [(&str, &str, &str); 14] = [
     ("Tenant", "name", "id"),
     ("Principal", "kind", "person"),
     ("Principal", "display_name", "id"),

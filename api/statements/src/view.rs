@@ -144,7 +144,8 @@ pub fn total_text(statement: &Statement) -> String {
 /// A correction can give back the markup of a month that had one.
 pub(crate) fn has_markup(statement: &Statement) -> bool {
     let is_zero = |number: &str| number.chars().all(|c| matches!(c, '0' | '.'));
-    !statement.is_unpriced() && !(is_zero(&statement.terms.markup_percent) && is_zero(&statement.markup))
+    let has_markup = !is_zero(&statement.terms.markup_percent) || !is_zero(&statement.markup);
+    has_markup && !statement.is_unpriced()
 }
 
 /// Returns the visible stand-in for a character.

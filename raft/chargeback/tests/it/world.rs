@@ -147,6 +147,7 @@ impl World {
 
     pub fn call(&mut self, at: u64, cost_center: &str, project: &str, pico: i128) -> &mut Cost {
         self.post(at, CostKind::Call, pico).cost.insert(Box::new(Cost {
+            team: String::new(),
             caller_tenant: acme(),
             principal: PrincipalId::new("person-ann").unwrap(),
             project: ProjectId::new(project).ok(),
