@@ -157,6 +157,7 @@ pub enum AdminError {
     TooOld,
     #[error(transparent)]
     Sql(#[from] SqlError),
+    #[error(transparent)]
     Chargeback(#[from] ChargebackError),
     #[error("this node has stopped")]
     Stopped,
