@@ -81,6 +81,10 @@ async fn costs_stay_with_the_team_that_made_the_call() {
     let exported = ctl(&cluster, "cost export --period 1d --where team=search").await;
     assert_eq!((&exported["principal"], &exported["team"]), (&json!(id), &json!("search")));
 
+    let long = format!("project/{}", "p".repeat(128));
+    ctl(&cluster, &format!("cost attribution set {long} --team lab")).await;
+    ctl(&cluster, &format!("cost attribution delete {long}")).await;
+
     let own = cluster.try_ctl(1, &ann, &["cost", "report", "--period", "1d", "--mine"]).await.unwrap();
     assert_eq!(groups(&own), [format!("{id} 3")]);
     let refused = cluster.try_ctl(1, &ann, &["cost", "report"]).await.unwrap_err();

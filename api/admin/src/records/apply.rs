@@ -463,7 +463,9 @@ pub(super) fn read_name(call: &AdminCall, name: Option<pb::RecordName>) -> Resul
     check_kind(&name.kind)?;
     // A tenant is its own, wherever it is looked for.
     let tenant = if name.kind == "tenant" { wire::id("name", &name.name)? } else { tenant };
-    Ok(RecordName { kind: name.kind, tenant, name: name.name })
+    let id =
+        if name.kind == "attribution" { super::from_wire::attribution_id(&name.name) } else { name.name };
+    Ok(RecordName { kind: name.kind, tenant, name: id })
 }
 
 pub(super) fn check_kind(kind: &str) -> Result<(), AdminError> {

@@ -6,7 +6,7 @@ use base64::prelude::BASE64_STANDARD;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::hash::Sha3;
 use only1mcp_domain::limits;
-use only1mcp_domain::model::{AnyRecord, Grant, Tenant, Upstream};
+use only1mcp_domain::model::{AnyRecord, AttributionTarget, Grant, Tenant, Upstream};
 use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
@@ -19,6 +19,12 @@ use crate::{budgets, hex, prices, principals, roles, tenants, upstreams, webhook
 
 /// A record, and the text of a secret that was made for it.
 pub(super) type Built = (AnyRecord, Option<String>);
+
+/// Returns the id under which an attribution is stored. Invalid text is left for validation to refuse.
+pub(super) fn attribution_id(text: &str) -> String {
+    let id = AttributionTarget::parse(text).and_then(AttributionTarget::id);
+    id.map_or_else(|| text.to_owned(), |id| id.to_string())
+}
 
 impl RecordContext<'_> {
     pub(super) fn build(&self, record: pb::Record) -> Result<Built, AdminError> {
@@ -84,6 +90,9 @@ impl RecordContext<'_> {
         }
         if let Some(m::plain_record::Kind::Sink(sink)) = &mut message.kind {
             super::sink_defaults::fill(sink, &self.view.state);
+        }
+        if let Some(m::plain_record::Kind::Attribution(attribution)) = &mut message.kind {
+            attribution.id = attribution_id(&attribution.id);
         }
         let record: AnyRecord = wire::record("record", Some(message.clone()))?;
         if let AnyRecord::StatementPolicy(policy) = &record {

@@ -1,11 +1,12 @@
 //! Attributions: the cost center and team that pay for the calls of a principal, a project or an API key.
 
 use crate::ids::{RecordId, TenantId};
+use crate::limits::NAME_BYTES_MAX;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Attribution {
     pub tenant: TenantId,
-    /// The text of its [`AttributionTarget`].
+    /// See [`AttributionTarget::id`].
     pub id: RecordId,
     /// Empty: the next source decides, like for `team`.
     pub cost_center: String,
@@ -25,6 +26,9 @@ pub enum AttributionTarget<'a> {
 }
 
 impl<'a> AttributionTarget<'a> {
+    /// The bytes of a shortened id that are a slash and a digest.
+    pub(crate) const DIGEST_BYTES: usize = 1 + 64;
+
     /// Parses `key/ID`, `project/ID`, `principal/ID` or `tenant`.
     pub fn parse(text: &'a str) -> Option<Self> {
         match text.split_once('/') {
@@ -35,14 +39,25 @@ impl<'a> AttributionTarget<'a> {
         }
     }
 
-    /// Returns the key of the target's attribution; `None` if the target's id is too long to have one.
-    pub fn key(self, tenant: &TenantId) -> Option<(TenantId, RecordId)> {
-        let id = match self {
-            Self::Key(id) => RecordId::new(format!("key/{id}")),
-            Self::Project(id) => RecordId::new(format!("project/{id}")),
-            Self::Principal(id) => RecordId::new(format!("principal/{id}")),
-            Self::Tenant => RecordId::new("tenant"),
+    /// Returns the id of the target's attribution: its text, of which a digest replaces the end if it is too long for a
+    /// record. `None` if the target's own id is invalid.
+    pub fn id(self) -> Option<RecordId> {
+        let (kind, id) = match self {
+            Self::Key(id) => ("key", id),
+            Self::Project(id) => ("project", id),
+            Self::Principal(id) => ("principal", id),
+            Self::Tenant => return RecordId::new("tenant").ok(),
         };
-        Some((tenant.clone(), id.ok()?))
+        let text = format!("{kind}/{id}");
+        if text.len() <= NAME_BYTES_MAX {
+            return RecordId::new(text).ok();
+        }
+        RecordId::new(id).ok()?;
+        Some(RecordId::under(&text.get(..NAME_BYTES_MAX - Self::DIGEST_BYTES)?, &text))
+    }
+
+    /// Returns the key of the target's attribution.
+    pub fn key(self, tenant: &TenantId) -> Option<(TenantId, RecordId)> {
+        Some((tenant.clone(), self.id()?))
     }
 }

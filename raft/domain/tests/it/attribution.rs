@@ -4,7 +4,7 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::cost::{CostOwner, Spender};
 use only1mcp_domain::ids::{ProjectId, RecordId};
 use only1mcp_domain::limits::*;
-use only1mcp_domain::model::{Alert, AlertSource, Attribution, Tags, Tenant};
+use only1mcp_domain::model::{Alert, AlertSource, Attribution, AttributionTarget, Tags, Tenant};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
@@ -86,6 +86,30 @@ fn attribution_follows_a_rotated_key_and_ends_with_its_key_or_principal() {
     world.must(Command::Record(RecordCommand::DeletePrincipal { tenant, principal, if_revision: None }));
     assert_eq!(ids(&world), ["project/apollo"]);
     world.assert_mirrored();
+}
+
+#[test]
+fn ids_of_every_length_can_have_an_attribution() {
+    let (mut world, acme) = (at_level(FEATURE_LEVEL_ANALYTICS), tenant_id("acme"));
+    for bytes in [NAME_BYTES_MAX - 10, NAME_BYTES_MAX - 9, NAME_BYTES_MAX] {
+        let name = "p".repeat(bytes);
+        let id = AttributionTarget::Principal(&name).id().unwrap();
+        assert_eq!(id.as_str().ends_with(&name), bytes == NAME_BYTES_MAX - 10);
+        let (record, caller) = (attribution(id.as_str(), "", &bytes.to_string()), principal_id(&name));
+        world.refused(put(record.clone()));
+        world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", &name))));
+        world.must(put(record));
+        let spender = Spender { tenant: &acme, principal: &caller, project: None, key: None };
+        assert_eq!(CostOwner::of(&world.state, &acme, spender, || None).team, bytes.to_string());
+    }
+    let principal = principal_id(&"p".repeat(NAME_BYTES_MAX));
+    world.must(Command::Record(RecordCommand::DeletePrincipal {
+        tenant: acme,
+        principal,
+        if_revision: None,
+    }));
+    assert_eq!(ids(&world).len(), 2);
+    assert_eq!(AttributionTarget::Project(&"p".repeat(NAME_BYTES_MAX + 1)).id(), None);
 }
 
 #[test]

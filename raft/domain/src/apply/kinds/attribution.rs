@@ -23,6 +23,17 @@ impl Attribution {
         if target == AttributionTarget::Tenant { [names, values] } else { [values, names] }
     }
 
+    /// Whether `shortened` stands for a principal whose id is too long for that of an attribution.
+    fn is_of_long_principal(&self, state: &State, shortened: &str) -> bool {
+        let end = shortened.len().saturating_sub(AttributionTarget::DIGEST_BYTES);
+        let start = shortened.get(..end).filter(|_| self.id.as_str().len() == limits::NAME_BYTES_MAX);
+        let Some(start) = start.and_then(|start| PrincipalId::new(start).ok()) else { return false };
+        let following = state.principals.range((self.tenant.clone(), start.clone())..).map(|(key, _)| key);
+        following
+            .take_while(|(tenant, id)| *tenant == self.tenant && id.as_str().starts_with(start.as_str()))
+            .any(|(_, id)| AttributionTarget::Principal(id.as_str()).id().as_ref() == Some(&self.id))
+    }
+
     fn check_target(&self, state: &State, target: AttributionTarget<'_>) -> Check {
         match target {
             AttributionTarget::Key(id) => {
@@ -35,6 +46,7 @@ impl Attribution {
             }
             // A project needs no record.
             AttributionTarget::Project(id) => ProjectId::new(id).map(drop).map_err(|_| malformed_id()),
+            AttributionTarget::Principal(id) if self.is_of_long_principal(state, id) => Ok(()),
             AttributionTarget::Principal(id) => {
                 let id = PrincipalId::new(id).map_err(|_| malformed_id())?;
                 principal::find(state, &self.tenant, &id).map(drop)
