@@ -68,6 +68,7 @@ impl Holdings {
             Permission::ServerView | Permission::AuditView | Permission::CostView => {
                 any(&[Permission::GlobalRead])
             }
+            Permission::CostViewOwn => self.has(&Permission::CostView),
             Permission::ToolExecute(_) | Permission::ToolAll => self.has_every_tool(),
             Permission::ToolView(glob) => {
                 let execute = Permission::ToolExecute(glob.clone());

@@ -196,7 +196,7 @@ impl<'t> GrantSimulation<'t> {
             self.reached(id).into_iter().flat_map(|role| &role.permissions).collect();
         let is_wide = |permission: &&Permission| match permission {
             Permission::ToolExecute(glob) | Permission::ToolView(glob) => glob.as_str() == "*",
-            Permission::ServerView | Permission::CostView => false,
+            Permission::ServerView | Permission::CostView | Permission::CostViewOwn => false,
             other => self.request.action != Action::Administer(other),
         };
         RoleBreadth {

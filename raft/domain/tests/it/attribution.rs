@@ -136,6 +136,18 @@ fn invalid_attributions_are_refused_with_the_reason() {
     assert!(by_developer.outcome.is_err());
 }
 
+#[test]
+fn seeing_all_costs_is_enough_to_let_others_see_their_own() {
+    for (held, may) in [("CostView", true), ("GlobalRead", true), ("ServerView", false)] {
+        let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+        world.must(put_role("acme", "manager", &["RoleAssign", held], &[]));
+        world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "manager"))));
+        world.must(Command::Record(RecordCommand::CreateGrant(grant("acme", "g-m", "manager", "manager"))));
+        let role = put_role("acme", "own", &["CostViewOwn"], &[]);
+        assert_eq!(world.submit(&by_certificate("acme", "manager"), role).outcome.is_ok(), may, "{held}");
+    }
+}
+
 fn spike() -> Alert {
     Alert::new(tenant_id("acme"), RecordId::new("a").unwrap(), AlertSource::Spike)
 }
