@@ -1,11 +1,11 @@
 //! The file of an export in progress. It gets its name only when it is complete. Until then, a state file beside it says
 //! how much of it is durable, and where the export continues.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -38,24 +38,37 @@ pub(crate) fn saved_state<S: DeserializeOwned>(path: &Path) -> anyhow::Result<Op
 impl PartialFile {
     /// Begins a new file, in place of an interrupted one.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
+        let locked = Self::lock(path)?;
         remove_state(&state_path(path))?;
-        Self::reopen(path, 0)
+        locked.truncated(0)
     }
 
     /// Opens the file of an interrupted export, and discards what follows its first `bytes`.
     pub(crate) fn reopen(path: &Path, bytes: u64) -> anyhow::Result<Self> {
-        let partial = partial_path(path);
-        if std::fs::metadata(&partial).map_or(0, |file| file.len()) < bytes {
+        if std::fs::metadata(partial_path(path)).map_or(0, |file| file.len()) < bytes {
             return Err(refuse_resume(path, "the partial file is missing or too short"));
         }
-        let open = || -> std::io::Result<File> {
-            let mut file = OpenOptions::new().create(true).truncate(false).write(true).open(&partial)?;
-            file.set_len(bytes)?;
-            file.seek(SeekFrom::End(0))?;
-            Ok(file)
-        };
-        let file = open().with_context(|| format!("cannot write {}", partial.display()))?;
+        Self::lock(path)?.truncated(bytes)
+    }
+
+    /// Names that differ only in their extension share a partial file, in which two exports would mix their lines. A file
+    /// system without locks is not an error.
+    fn lock(path: &Path) -> anyhow::Result<Self> {
+        let partial = partial_path(path);
+        let file = OpenOptions::new().create(true).truncate(false).write(true).open(&partial);
+        let file = file.with_context(|| format!("cannot write {}", partial.display()))?;
+        ensure!(
+            !matches!(file.try_lock(), Err(TryLockError::WouldBlock)),
+            "another export is writing {}; wait for it, or choose a name that differs before its extension",
+            partial.display()
+        );
         Ok(Self { path: path.to_owned(), file })
+    }
+
+    fn truncated(mut self, bytes: u64) -> anyhow::Result<Self> {
+        let end = self.file.set_len(bytes).and_then(|()| self.file.seek(SeekFrom::End(0)));
+        end.with_context(|| format!("cannot write {}", partial_path(&self.path).display()))?;
+        Ok(self)
     }
 
     pub(crate) fn append(&mut self, text: &[u8]) -> anyhow::Result<()> {
@@ -76,5 +89,25 @@ impl PartialFile {
             self.file.sync_all().and_then(|()| std::fs::rename(partial_path(&self.path), &self.path));
         renamed.with_context(|| format!("cannot write {}", self.path.display()))?;
         remove_state(&state_path(&self.path))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn second_export_does_not_write_into_the_file_of_the_first() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("costs.csv");
+        let mut first = PartialFile::create(&path).unwrap();
+        first.append(b"a\n").unwrap();
+        first.save(&1).unwrap();
+        for second in [PartialFile::create(&path.with_extension("jsonl")), PartialFile::reopen(&path, 0)] {
+            assert!(second.err().unwrap().to_string().starts_with("another export"));
+        }
+        assert_eq!(saved_state::<u32>(&path).unwrap(), Some(1));
+        first.finish().unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "a\n");
     }
 }

@@ -148,6 +148,7 @@ mod tests {
         file.append(&lines(1, b"one")).unwrap();
         file.append(&lines(2, b"")).unwrap();
         assert!(file.save().unwrap());
+        drop(file);
 
         let refusal = |path: &Path, request| ResumePoint::read(path, request).err().unwrap().to_string();
         let other = pb::ExportAuditRequest { from_index: 2, ..request.clone() };
