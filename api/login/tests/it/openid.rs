@@ -3,7 +3,10 @@
 use aws_lc_rs::hmac;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use only1mcp_domain::model::Provider;
+use only1mcp_domain::cost::{CostOwner, Spender};
+use only1mcp_domain::ids::RecordId;
+use only1mcp_domain::model::{Attribution, Provider};
+use only1mcp_login::LoginPort as _;
 use serde_json::{Value, json};
 
 use crate::idp::{IDP, Key, NOW_S, SECRET, Setup, provider};
@@ -173,6 +176,35 @@ async fn failing_userinfo_does_not_remove_a_mapped_attribute() {
     setup.script().respond("/userinfo", 503, "");
     setup.fails("HTTP status 503").await;
     assert_eq!(setup.world.person().attributes["contract"], "external");
+}
+
+#[tokio::test]
+async fn cost_center_and_team_follow_the_claims_of_each_login() {
+    let mapping = [("unit", "costCenter"), ("team", "org.team")];
+    let attribute_mapping = mapping.map(|(ours, theirs)| (ours.to_owned(), theirs.to_owned())).into();
+    let setup = Setup::with(Provider { attribute_mapping, ..provider() }).await;
+    let tenant = provider().tenant;
+    setup.world.cluster.put(Attribution {
+        tenant: tenant.clone(),
+        id: RecordId::new("tenant").unwrap(),
+        cost_center: String::new(),
+        team: String::new(),
+        cost_center_attribute: "unit".to_owned(),
+        team_attribute: "team".to_owned(),
+    });
+    setup.script().respond("/userinfo", 200, json!({"sub": "u1"}));
+    for (claims, expected) in [
+        (json!({"costCenter": 4711, "org": {"team": "search"}}), ("4711", "search")),
+        (json!({"costCenter": "4800", "org": {"team": ["ads", "search"]}}), ("4800", "ads")),
+        (json!({"costCenter": "4800"}), ("4800", "")),
+    ] {
+        setup.script().claims = claims;
+        setup.succeeds().await;
+        let ((state, _), person) = (setup.world.cluster.state(), setup.world.person());
+        let spender = Spender { tenant: &tenant, principal: &person.id, project: None, key: None };
+        let owner = CostOwner::of(&state, &tenant, spender, || Some(person.attributes.clone()));
+        assert_eq!((owner.cost_center.as_str(), owner.team.as_str()), expected);
+    }
 }
 
 #[tokio::test]
