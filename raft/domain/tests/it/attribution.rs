@@ -4,7 +4,7 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::cost::{CostOwner, Spender};
 use only1mcp_domain::ids::{ProjectId, RecordId};
 use only1mcp_domain::limits::*;
-use only1mcp_domain::model::{Alert, AlertSource, Attribution, Tags, Tenant};
+use only1mcp_domain::model::{Alert, AlertSource, Attribution, AttributionTarget, Tags, Tenant};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
@@ -89,6 +89,30 @@ fn attribution_follows_a_rotated_key_and_ends_with_its_key_or_principal() {
 }
 
 #[test]
+fn ids_of_every_length_can_have_an_attribution() {
+    let (mut world, acme) = (at_level(FEATURE_LEVEL_ANALYTICS), tenant_id("acme"));
+    for bytes in [NAME_BYTES_MAX - 10, NAME_BYTES_MAX - 9, NAME_BYTES_MAX] {
+        let name = "p".repeat(bytes);
+        let id = AttributionTarget::Principal(&name).id().unwrap();
+        assert_eq!(id.as_str().ends_with(&name), bytes == NAME_BYTES_MAX - 10);
+        let (record, caller) = (attribution(id.as_str(), "", &bytes.to_string()), principal_id(&name));
+        world.refused(put(record.clone()));
+        world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", &name))));
+        world.must(put(record));
+        let spender = Spender { tenant: &acme, principal: &caller, project: None, key: None };
+        assert_eq!(CostOwner::of(&world.state, &acme, spender, || None).team, bytes.to_string());
+    }
+    let principal = principal_id(&"p".repeat(NAME_BYTES_MAX));
+    world.must(Command::Record(RecordCommand::DeletePrincipal {
+        tenant: acme,
+        principal,
+        if_revision: None,
+    }));
+    assert_eq!(ids(&world).len(), 2);
+    assert_eq!(AttributionTarget::Project(&"p".repeat(NAME_BYTES_MAX + 1)).id(), None);
+}
+
+#[test]
 fn invalid_attributions_are_refused_with_the_reason() {
     let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
     let longest = "x".repeat(LABEL_BYTES_MAX);
@@ -110,6 +134,18 @@ fn invalid_attributions_are_refused_with_the_reason() {
     }
     let by_developer = world.submit(&by_key("acme", "dev"), put(attribution("principal/dev", "other", "")));
     assert!(by_developer.outcome.is_err());
+}
+
+#[test]
+fn seeing_all_costs_is_enough_to_let_others_see_their_own() {
+    for (held, may) in [("CostView", true), ("GlobalRead", true), ("ServerView", false)] {
+        let mut world = at_level(FEATURE_LEVEL_ANALYTICS);
+        world.must(put_role("acme", "manager", &["RoleAssign", held], &[]));
+        world.must(Command::Record(RecordCommand::CreatePrincipal(principal("acme", "manager"))));
+        world.must(Command::Record(RecordCommand::CreateGrant(grant("acme", "g-m", "manager", "manager"))));
+        let role = put_role("acme", "own", &["CostViewOwn"], &[]);
+        assert_eq!(world.submit(&by_certificate("acme", "manager"), role).outcome.is_ok(), may, "{held}");
+    }
 }
 
 fn spike() -> Alert {
