@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use jiff::tz::TimeZone;
 use only1mcp_cluster::ReportFile;
 use only1mcp_dashboards::money_text;
+use only1mcp_domain::limits::REPORT_DIMENSIONS_MAX;
 use only1mcp_domain::model::is_tag_key;
 use only1mcp_domain::price::Meter;
 use only1mcp_files::values::time_text;
@@ -19,9 +20,26 @@ use crate::parts::media_type;
 const SUMMARY_GROUPS: usize = 10;
 const ENUM_PREFIX: &str = "COST_DIMENSION_";
 
-/// Parses the name of a dimension, such as `cost-center` or `tag:team`. Returns it with the key of the tag.
-/// Errors: the known names.
-pub fn dimension(name: &str) -> Result<(CostDimension, &str), String> {
+/// Parses the names of a report's dimensions, such as `cost-center` or `tag:team`.
+/// Errors: a name is unknown or repeated, or there are too many.
+pub fn dimensions(names: &[String]) -> Result<Vec<pb::CostGrouping>, String> {
+    if names.len() > REPORT_DIMENSIONS_MAX {
+        return Err(format!("has more than {REPORT_DIMENSIONS_MAX} dimensions"));
+    }
+    let mut all = Vec::new();
+    for name in names {
+        let (by, tag) = dimension(name)?;
+        let one = pb::CostGrouping { by: by.into(), tag: tag.to_owned() };
+        if all.contains(&one) {
+            return Err(format!("names {name} twice"));
+        }
+        all.push(one);
+    }
+    Ok(all)
+}
+
+/// Returns the dimension with the key of the tag.
+fn dimension(name: &str) -> Result<(CostDimension, &str), String> {
     if let Some(key) = name.strip_prefix("tag:").filter(|key| is_tag_key(key)) {
         return Ok((CostDimension::Tag, key));
     }
@@ -53,8 +71,8 @@ pub fn caveats(is_open: bool, expired_before_ms: u64) -> String {
 }
 
 pub struct CostReport<'r> {
-    /// The name of the dimension.
-    pub by: &'r str,
+    /// The names of the dimensions.
+    pub by: &'r [String],
     pub zone: &'r TimeZone,
     pub response: &'r pb::ReportCostsResponse,
 }
@@ -63,12 +81,15 @@ impl CostReport<'_> {
     /// Returns the exact amounts. They add up to the total, which has no row of its own.
     pub fn file(&self, name: &str) -> ReportFile {
         let meters = Meter::ALL.map(Meter::code);
-        let heading = csv_field(&self.by.replace('-', "_"));
+        let heading = csv_cells(self.by.iter().map(|by| heading(by, "_")).collect());
         let mut text = format!("{heading},records,cost_usd,corrected_usd,{}\n", meters.join(","));
-        let groups = self.response.groups.iter().map(|group| (self.name(group), group));
-        let rest =
-            self.response.rest.iter().map(|rest| (format!("{} others", self.response.rest_groups), rest));
-        for (name, group) in groups.chain(rest) {
+        let groups = self.response.groups.iter().map(|group| (self.names(group), group));
+        let rest = self.response.rest.iter().map(|rest| {
+            let mut names = vec![format!("{} others", self.response.rest_groups)];
+            names.resize(self.by.len(), String::new());
+            (names, rest)
+        });
+        for (names, group) in groups.chain(rest) {
             let units = meters.map(|meter| {
                 group
                     .units
@@ -77,8 +98,8 @@ impl CostReport<'_> {
                     .map_or(0, |units| units.units)
                     .to_string()
             });
-            let (name, units) = (csv_field(&name), units.join(","));
-            let _ = writeln!(text, "{name},{},{},{},{units}", group.records, group.cost, group.corrected);
+            let (names, units) = (csv_cells(names), units.join(","));
+            let _ = writeln!(text, "{names},{},{},{},{units}", group.records, group.cost, group.corrected);
         }
         ReportFile { name: format!("{name}.csv"), media_type: media_type("csv"), content: text.into_bytes() }
     }
@@ -87,28 +108,48 @@ impl CostReport<'_> {
         let total = self.response.total.clone().unwrap_or_default();
         let mut text = export_summary(&total.cost, total.records);
         if !self.response.groups.is_empty() {
-            let _ = writeln!(text, "\nBy {}:", self.by.replace(['-', '_'], " "));
+            let by: Vec<String> = self.by.iter().map(|by| heading(by, " ")).collect();
+            let _ = writeln!(text, "\nBy {}:", by.join(" / "));
         }
         for group in self.response.groups.iter().take(SUMMARY_GROUPS) {
-            let name = if group.key.is_empty() { "(none)".to_owned() } else { visible(&self.name(group)) };
-            let _ = writeln!(text, "  {name}: {}", money_text(&group.cost));
+            let shown = |name: &String| if name.is_empty() { "(none)".to_owned() } else { visible(name) };
+            let names: Vec<String> = self.names(group).iter().map(shown).collect();
+            let _ = writeln!(text, "  {}: {}", names.join(" / "), money_text(&group.cost));
         }
         let unlisted =
             self.response.groups.len().saturating_sub(SUMMARY_GROUPS) as u64 + self.response.rest_groups;
         if unlisted > 0 {
             let _ = writeln!(text, "  and {unlisted} more");
         }
+        if self.response.too_many_groups {
+            text += "\nThere are too many groups to rank them all, so one with high costs may be among the others.\n";
+        }
         text
     }
 
+    /// Returns the group's name in each dimension.
+    fn names(&self, group: &pb::CostGroup) -> Vec<String> {
+        let keys = std::iter::once(&group.key).chain(&group.then_keys);
+        self.by.iter().zip(keys).map(|(by, key)| self.name(by, key)).collect()
+    }
+
     /// The key of a day or a month is the time at which it begins.
-    fn name(&self, group: &pb::CostGroup) -> String {
-        let format = match self.by {
+    fn name(&self, by: &str, key: &str) -> String {
+        let format = match by {
             "day" => "%F",
             "month" => "%Y-%m",
-            _ => return group.key.clone(),
+            _ => return key.to_owned(),
         };
-        let start = group.key.parse().ok().and_then(|ms| local(ms, self.zone));
-        start.map_or_else(|| group.key.clone(), |start| start.strftime(format).to_string())
+        let start = key.parse().ok().and_then(|ms| local(ms, self.zone));
+        start.map_or_else(|| key.to_owned(), |start| start.strftime(format).to_string())
     }
+}
+
+/// Joins the words of a dimension's name by `separator`. The key of a tag stays as it is.
+fn heading(by: &str, separator: &str) -> String {
+    if by.starts_with("tag:") { by.to_owned() } else { by.replace(['-', '_'], separator) }
+}
+
+fn csv_cells(cells: Vec<String>) -> String {
+    cells.into_iter().map(|cell| csv_field(&cell)).collect::<Vec<_>>().join(",")
 }

@@ -13,7 +13,7 @@ mod record_line;
 mod statements;
 
 pub use calendar::{Calendar, Run};
-pub use cost_report::{CostReport, caveats, dimension, export_summary};
+pub use cost_report::{CostReport, caveats, dimensions, export_summary};
 pub use export::{ExportFormat, ExportWriter};
 pub use focus::FocusVersion;
 pub use only1mcp_cluster::Period;

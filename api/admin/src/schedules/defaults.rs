@@ -3,7 +3,7 @@
 use only1mcp_domain::State;
 use only1mcp_domain::ids::SYSTEM_TENANT;
 use only1mcp_domain::model::Schedule;
-use only1mcp_reports::{Calendar, dimension};
+use only1mcp_reports::{Calendar, dimensions};
 
 use crate::call::Identity;
 use crate::error::AdminError;
@@ -30,11 +30,6 @@ pub(crate) fn complete(
     }
     Calendar::of(&schedule).map_err(|problem| AdminError::invalid("zone", problem))?;
     super::tables::selected(&schedule)?;
-    for name in &schedule.by {
-        dimension(name).map_err(|problem| AdminError::invalid("by", problem))?;
-    }
-    if schedule.by.len() > 1 {
-        return Err(AdminError::invalid("by", "names more than one dimension"));
-    }
+    dimensions(&schedule.by).map_err(|problem| AdminError::invalid("by", problem))?;
     Ok(schedule)
 }

@@ -8,7 +8,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{ReportKind, Schedule};
 use only1mcp_proto::admin as pb;
 use only1mcp_reports::{
-    Calendar, CostReport, ExportFormat, ExportWriter, Parts, caveats, dimension, export_summary,
+    Calendar, CostReport, ExportFormat, ExportWriter, Parts, caveats, dimensions, export_summary,
     statements_report,
 };
 use pb::export_costs_response::Part;
@@ -92,20 +92,23 @@ impl Run<'_> {
 
     async fn cost_report(&self, files: &mut dyn FileReceiver) -> Result<String, ReportFailure> {
         let call = call_of(self.schedule, pb::costs_methods::REPORT_COSTS.name).map_err(failed)?;
-        let name = self.schedule.by.first().map_or("principal", String::as_str);
-        let (by, tag) = dimension(name).map_err(ReportFailure::retryable)?;
+        let names =
+            if self.schedule.by.is_empty() { vec!["principal".to_owned()] } else { self.schedule.by.clone() };
+        let mut by = dimensions(&names).map_err(ReportFailure::retryable)?.into_iter();
+        let first = by.next().unwrap_or_default();
         let request = pb::ReportCostsRequest {
             tenant: self.schedule.tenant.to_string(),
             from_ms: self.period.from_ms,
             to_ms: self.period.to_ms,
-            by: by.into(),
-            tag: tag.to_owned(),
+            by: first.by,
+            tag: first.tag,
+            then_by: by.collect(),
             zone: self.schedule.zone.clone(),
             groups_max: u32::try_from(limits::REPORT_GROUPS_MAX).unwrap_or(u32::MAX),
             ..Default::default()
         };
         let response = costs::report::report(self.core, &call, request).await.map_err(failed)?;
-        let report = CostReport { by: name, zone: self.calendar.zone(), response: &response };
+        let report = CostReport { by: &names, zone: self.calendar.zone(), response: &response };
         files.receive(report.file(&self.name)).await?;
         Ok(report.summary() + &self.caveats(response.expired_before_ms))
     }

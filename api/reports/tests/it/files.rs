@@ -6,7 +6,7 @@ use only1mcp_dashboards::{Column, DashboardView, QueryResult, WidgetView};
 use only1mcp_domain::model::{Frequency, WidgetType};
 use only1mcp_proto::admin as pb;
 use only1mcp_reports::{
-    CostReport, Parts, Period, QueryFiles, dashboard_report, dimension, query_parameters,
+    CostReport, Parts, Period, QueryFiles, dashboard_report, dimensions, query_parameters,
 };
 
 #[derive(Default)]
@@ -52,7 +52,8 @@ fn cost_report_is_exact_in_the_file_and_rounded_in_the_summary() {
         total: Some(group("", "1235.567000000001")),
         ..Default::default()
     };
-    let report = CostReport { by: "cost-center", zone: &TimeZone::UTC, response: &response };
+    let by = ["cost-center".to_owned()];
+    let report = CostReport { by: &by, zone: &TimeZone::UTC, response: &response };
     let text = String::from_utf8(report.file("r").content).unwrap();
     let (header, rows) = text.split_once('\n').unwrap();
     assert!(header.starts_with("cost_center,records,cost_usd,corrected_usd,uncached_input,"), "{header}");
@@ -67,12 +68,45 @@ fn cost_report_is_exact_in_the_file_and_rounded_in_the_summary() {
 }
 
 #[test]
+fn cost_report_has_a_column_for_each_dimension() {
+    let sums = pb::CostGroup { records: 1, cost: "2".into(), corrected: "0".into(), ..Default::default() };
+    let then_keys = vec![String::new(), "86400000".into()];
+    let response = pb::ReportCostsResponse {
+        groups: vec![pb::CostGroup { key: "a,b".into(), then_keys, ..sums.clone() }],
+        rest: Some(sums),
+        rest_groups: 3,
+        too_many_groups: true,
+        ..Default::default()
+    };
+    let by = ["team", "tag:cost-type", "day"].map(str::to_owned);
+    let report = CostReport { by: &by, zone: &TimeZone::UTC, response: &response };
+    let text = String::from_utf8(report.file("r").content).unwrap();
+    let starts = ["team,tag:cost-type,day,records,", "\"a,b\",,1970-01-02,1,2,", "3 others,,,1,2,"];
+    assert_eq!(text.lines().count(), starts.len());
+    assert!(text.lines().zip(starts).all(|(line, start)| line.starts_with(start)), "{text}");
+    let summary = report.summary();
+    assert!(
+        summary.contains("By team / tag:cost-type / day:\n  a,b / (none) / 1970-01-02: $2.00\n"),
+        "{summary}"
+    );
+    assert!(summary.contains("too many groups"), "{summary}");
+}
+
+#[test]
 fn dimensions_have_the_names_of_the_command_line() {
-    assert_eq!(dimension("cost-center"), Ok((pb::CostDimension::CostCenter, "")));
-    assert_eq!(dimension("tag:env"), Ok((pb::CostDimension::Tag, "env")));
-    for wrong in ["", "tag", "tag:", "unspecified", "color"] {
-        assert!(dimension(wrong).unwrap_err().contains("principal, project"), "{wrong}");
+    let parse = |names: &str| dimensions(&names.split(',').map(str::to_owned).collect::<Vec<_>>());
+    let parsed = parse("cost-center,tag:env").unwrap();
+    assert_eq!(
+        parsed.iter().map(|one| (one.by(), one.tag.as_str())).collect::<Vec<_>>(),
+        [(pb::CostDimension::CostCenter, ""), (pb::CostDimension::Tag, "env")]
+    );
+    for wrong in ["", "tag", "tag:", "unspecified", "team,color"] {
+        assert!(parse(wrong).unwrap_err().contains("principal, project"), "{wrong}");
     }
+    assert_eq!(parse("cost-center,cost_center").unwrap_err(), "names cost_center twice");
+    let eight = "team,tool,model,day,project,principal,tag:a,tag:b";
+    assert_eq!(parse(eight).unwrap().len(), 8);
+    assert_eq!(parse(&format!("{eight},kind")).unwrap_err(), "has more than 8 dimensions");
 }
 
 #[tokio::test]

@@ -70,7 +70,7 @@ struct ReportOptions {
     /// The file format: csv, jsonl or focus for cost-export; csv or jsonl for sql; pdf, html or csv for statements.
     #[arg(long)]
     format: Option<String>,
-    /// For cost-report: how to group the costs, as in `cost report`; by principal by default.
+    /// For cost-report: how to group the costs, as in `cost report`; by principal by default. Separate several with commas.
     #[arg(long, value_name = "DIM", value_delimiter = ',')]
     by: Vec<String>,
     /// For the format focus: 1.0, 1.1 or 1.2 (the default).
