@@ -140,7 +140,11 @@ impl FocusWriter {
 
     fn key_of(&self, record: &pb::CostRecord) -> Key {
         // Cost tools allocate by tags, and most ignore custom columns.
-        let own = [("only1mcp/cost_center", &record.cost_center), ("only1mcp/project", &record.project)];
+        let own = [
+            ("only1mcp/cost_center", &record.cost_center),
+            ("only1mcp/project", &record.project),
+            ("only1mcp/team", &record.team),
+        ];
         let tags = record.tags.iter().map(|(key, value)| (key.as_str(), value));
         let tags: BTreeMap<&str, &String> =
             tags.chain(own.into_iter().filter(|(_, value)| !value.is_empty())).collect();

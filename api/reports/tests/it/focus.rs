@@ -115,3 +115,15 @@ fn text_never_becomes_a_formula() {
     assert_eq!(columns(&csv, &["x_CostCenter", "x_Model"]), ["'=1+1|'@x"]);
     assert!(csv.contains(r#","{""only1mcp/cost_center"":""=1+1""}","#), "{csv}");
 }
+
+#[test]
+fn teams_have_their_own_rows() {
+    let records = ["search", "ads", "search"].map(|team| pb::CostRecord {
+        team: team.into(),
+        ..call("2026-11-04T00:00Z", &[("call", 1, "1", "p")])
+    });
+    assert_eq!(
+        columns(&export(FocusVersion::V1_2, &records), &["BilledCost", "Tags"]),
+        [r#"1.0|"{""only1mcp/team"":""ads""}""#, r#"2.0|"{""only1mcp/team"":""search""}""#]
+    );
+}
