@@ -13,6 +13,8 @@ use crate::parts::media_type;
 
 /// The statements that a summary lists.
 const SUMMARY_STATEMENTS: u32 = 20;
+/// The month's records have expired, or a later month is closed. Waiting would hold up all following months.
+const NEVER_CLOSABLE: [&str; 2] = ["MONTH_EXPIRED", "MONTH_OUT_OF_ORDER"];
 
 /// Sends each statement with its proof, and returns the summary. The caller has checked the permissions.
 pub async fn statements_report(
@@ -31,8 +33,11 @@ pub async fn statements_report(
         "csv" => StatementFormat::Csv,
         _ => StatementFormat::Pdf,
     };
-    // A month is never skipped: even a failure that needs an administrator can be fixed.
-    let failed = |failure: StatementFailure| ReportFailure::retryable(failure);
+    // A run waits for whatever an administrator can fix, such as a missing exchange rate.
+    let failed = |failure: StatementFailure| ReportFailure {
+        is_permanent: NEVER_CLOSABLE.contains(&failure.code.as_str()),
+        message: failure.to_string(),
+    };
     let count = port.close_month(&schedule.tenant, &month).await.map_err(failed)?.statements;
     let mut summary = format!("The month {month} is closed. Statements: {count}\n");
     for position in (1..=count).filter(|_| !schedule.sinks.is_empty()) {
