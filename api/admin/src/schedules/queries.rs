@@ -53,10 +53,11 @@ impl Run<'_> {
             key.and_then(|key| view.state.plain.dashboards.get(&key)).map(|found| found.value.clone());
         let dashboard = found.ok_or_else(|| ReportFailure::retryable("the dashboard is deleted"))?;
         let mut page = DashboardView::new(&dashboard, &self.schedule.params, view.now.0);
-        let mut all = page.params.clone();
-        all.extend(query_parameters(self.schedule, self.period));
+        let of_run = query_parameters(self.schedule, self.period);
         for widget in &dashboard.widgets {
-            let result = self.collect(&widget.query, &all).await;
+            // The page shows the period of the run, not the dashboard's default for it.
+            page.params.extend(parameters(&widget.query, &of_run));
+            let result = self.collect(&widget.query, &page.params).await;
             page.widgets.push(WidgetView::new(widget, result.map_err(|error| error.to_string())));
         }
         dashboard_report(&page, &self.name, files).await
