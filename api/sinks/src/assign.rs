@@ -1,5 +1,5 @@
 //! Assigns singleton jobs to nodes. A job goes to the live node with the fewest jobs and stays there while that node is
-//! up, so a node that rejoins causes no reassignment.
+//! up, so a node that rejoins causes no reassignment. Only a schedule moves, into its tenant's data region.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -40,18 +40,33 @@ pub fn plan(state: &State, alive: &BTreeSet<NodeId>) -> Vec<Assignment> {
         unassigned.push((&retention, &new_job));
     }
     for (id, job) in &state.singleton_jobs {
-        match job.node.and_then(|node| load.get_mut(&node)) {
+        let holder = job.node.filter(|node| may_hold(state, alive, id, *node));
+        match holder.and_then(|node| load.get_mut(&node)) {
             Some(count) => *count += 1,
             None => unassigned.push((id, job)),
         }
     }
     let mut assignments = Vec::new();
     for (id, job) in unassigned.into_iter().take(ROUND_MAX) {
-        let Some((node, count)) = load.iter_mut().min_by_key(|(_, count)| **count) else { break };
+        let candidates = load.iter_mut().filter(|(node, _)| may_hold(state, alive, id, **node));
+        let Some((node, count)) = candidates.min_by_key(|(_, count)| **count) else { break };
         *count += 1;
         assignments.push(Assignment { job: id.clone(), node: *node, after: job.assigned_at });
     }
     assignments
+}
+
+/// The queries of a schedule can read personal data, which only nodes in the tenant's data region can decrypt. So it runs
+/// elsewhere only while none of those is alive.
+fn may_hold(state: &State, alive: &BTreeSet<NodeId>, job: &JobId, node: NodeId) -> bool {
+    let JobId::Schedule { tenant, .. } = job else { return true };
+    let Some(tenant) = state.tenants.get(tenant).filter(|tenant| tenant.value.key.is_some()) else {
+        return true;
+    };
+    let is_in_region = |node: &NodeId| {
+        state.nodes.get(node).is_some_and(|record| record.value.region == tenant.value.data_region)
+    };
+    is_in_region(&node) || !alive.iter().any(is_in_region)
 }
 
 #[cfg(test)]

@@ -6,9 +6,11 @@ use std::sync::atomic::Ordering;
 
 use only1mcp_cluster::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
 use only1mcp_domain::command::Command;
-use only1mcp_domain::ids::{RecordId, TenantId};
+use only1mcp_domain::ids::{NodeId, RecordId, SubjectKeyId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_ANALYTICS;
-use only1mcp_domain::model::{Delivery, Frequency, ReportKind, RunRequest, Schedule, Sink, SinkType};
+use only1mcp_domain::model::{
+    Delivery, Frequency, ReportKind, RunRequest, Schedule, Sink, SinkType, TenantKey,
+};
 
 use crate::memory::{Memory, NOW_MS, Node, eventually};
 use crate::node::{HOUR_MS, sink};
@@ -175,4 +177,27 @@ async fn disabled_schedule_runs_only_on_request_and_a_bucket_gets_no_events() {
     let expected =
         ["a_b.csv", "_manifest.json"].map(|name| format!("/bucket/reports/system/s/daily/2027-01-15/{name}"));
     assert_eq!((written.collect::<Vec<_>>(), delivery(&memory, 0).until_ms), (expected.to_vec(), 0));
+}
+
+#[tokio::test]
+async fn schedule_runs_in_the_data_region_of_its_tenant_while_a_node_there_is_alive() {
+    let memory = Memory::new();
+    memory.set_level(FEATURE_LEVEL_ANALYTICS);
+    memory.keep(Schedule { enabled: false, ..schedule(&[]) });
+    let (mut state, job) = ((*memory.state()).clone(), schedule(&[]).job());
+    let tenant = &mut state.tenants.get_mut(&TenantId::system()).unwrap().value;
+    tenant.data_region = "eu".into();
+    tenant.key = Some(TenantKey { id: SubjectKeyId([1; 16]), by: "key".into(), bytes: Vec::new() });
+    state.nodes.get_mut(&NodeId(2)).unwrap().value.region = "eu".into();
+    for (holder, alive, expected) in [
+        (None, vec![1, 2], Some(2)),
+        (Some(2), vec![1, 2], None),
+        (Some(2), vec![1], Some(1)),
+        (Some(1), vec![1], None),
+        (Some(1), vec![1, 2], Some(2)),
+    ] {
+        state.singleton_jobs.get_mut(&job).unwrap().node = holder.map(NodeId);
+        let planned = only1mcp_sinks::plan(&state, &alive.into_iter().map(NodeId).collect());
+        assert_eq!(planned.iter().find(|one| one.job == job).map(|one| one.node.0), expected, "{holder:?}");
+    }
 }
