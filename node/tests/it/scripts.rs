@@ -86,7 +86,19 @@ async fn extended_sinks_deliver_the_trail_through_faults() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn archives_alerts_and_stories() {
-    run(&start(12).await, "sinks", &["stories", "archive", "alerts", "schedules"]).await;
+    run(&start(12).await, "sinks", &["stories", "archive", "alerts", "schedules", "dashboards"]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_chargeback_schedule_closes_a_month_that_ended_during_downtime() {
+    let mut cluster = start(66).await;
+    run(&cluster, "sinks", &["dashboards"]).await;
+    (1..=3).for_each(|number| cluster.kill(number));
+    (1..=3).for_each(|number| cluster.spawn_in(number, &[("ONLY1MCP_TEST_DAYS_AHEAD", "40")]));
+    for number in 1..=3 {
+        cluster.wait_ready(number).await;
+    }
+    run(&cluster, "sinks", &["statements"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
