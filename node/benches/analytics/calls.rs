@@ -24,7 +24,9 @@ impl Caller {
             std::thread::sleep(Duration::from_millis(20));
         }
         let ctl = |line: &str| server.ctl(&format!("{line} --tenant bench --wait")).unwrap();
-        server.ctl("tenant create bench --tier enterprise --quota max_requests_per_minute=unlimited").unwrap();
+        server
+            .ctl("tenant create bench --tier enterprise --quota max_requests_per_minute=unlimited")
+            .unwrap();
         ctl(&format!("upstream add demo --url http://127.0.0.1:{port}/mcp"));
         ctl("principal create caller");
         ctl("grant create --principal caller --role admin");
@@ -43,7 +45,10 @@ impl Caller {
                 let began = Instant::now();
                 let answer = client.call("demo__echo", json!({"text": "x"})).await.unwrap().answer;
                 latencies.add(began.elapsed());
-                assert!(answer["result"]["content"].is_array() && answer["result"]["isError"] != true, "{answer}");
+                assert!(
+                    answer["result"]["content"].is_array() && answer["result"]["isError"] != true,
+                    "{answer}"
+                );
             }
         };
         std::thread::scope(|scope| {

@@ -21,8 +21,11 @@ impl Lake {
         let port = pick_ports(1);
         let mut moto = Command::new(program("moto-server"));
         moto.args(["-H", "127.0.0.1", "-p", &port.to_string()]).stdout(Stdio::null()).stderr(Stdio::null());
-        let lake =
-            Self { url: format!("http://127.0.0.1:{port}"), files: site.root().join("lake"), _store: Guard::start(&mut moto) };
+        let lake = Self {
+            url: format!("http://127.0.0.1:{port}"),
+            files: site.root().join("lake"),
+            _store: Guard::start(&mut moto),
+        };
         while std::net::TcpStream::connect(("127.0.0.1", port)).is_err() {
             std::thread::sleep(Duration::from_millis(100));
         }

@@ -76,6 +76,7 @@ columns! { row: CostRow;
     project_id: Text, "The project that the caller named."
         => row.call().and_then(|cost| cost.project.as_ref()).map(|project| project.as_str());
     cost_center: Text, "The cost center at the time of the call." => row.call().map(|cost| cost.cost_center.as_str());
+    team: Text, "The team at the time of the call." => row.call().map(|cost| cost.team.as_str());
     tags: Json, "The call's tags, as an object of strings." => row.call().map(|cost| Value::object(&cost.tags));
     request_type: Text, "tool, prompt or resource." => row.call().map(|cost| request_type(cost.kind));
     backend_server: Text, "The upstream." => row.call().map(|cost| cost.upstream.as_str());

@@ -24,20 +24,29 @@ pub const MEASURES: [&str; 9] = [
     "total_cost",
 ];
 
-/// The smallest comes first.
-pub(super) const SUMMARIES: [Summary; 3] = [
+const TOTALS: [&str; 2] = ["total_tokens", "total_cost"];
+
+/// A scan reads the first that has its columns. The first three are subsets of later ones: in a large company, the
+/// combinations of projects, teams and models are too many for a dashboard to read them all.
+pub(super) const SUMMARIES: [Summary; 6] = [
+    Summary { keys: &["tenant_id", "cost_center", "team", "kind", "unpriced"], sums: &MEASURES },
+    Summary { keys: &["project_id", "model_provider", "model_name", "kind"], sums: &MEASURES },
+    Summary { keys: &["request_type", "backend_server", "tool_name", "kind"], sums: &TOTALS },
+    Summary { keys: &["project_id", "cost_center", "team", "user_id", "kind"], sums: &TOTALS },
     Summary {
-        keys: &["tenant_id", "project_id", "cost_center", "model_provider", "model_name", "kind", "unpriced"],
+        keys: &[
+            "tenant_id",
+            "project_id",
+            "cost_center",
+            "team",
+            "model_provider",
+            "model_name",
+            "kind",
+            "unpriced",
+        ],
         sums: &MEASURES,
     },
-    Summary {
-        keys: &["project_id", "request_type", "backend_server", "tool_name", "kind"],
-        sums: &["total_tokens", "total_cost"],
-    },
-    Summary {
-        keys: &["project_id", "cost_center", "user_id", "kind"],
-        sums: &["total_tokens", "total_cost"],
-    },
+    Summary { keys: &["project_id", "request_type", "backend_server", "tool_name", "kind"], sums: &TOTALS },
 ];
 
 pub(super) struct Summary {

@@ -55,6 +55,7 @@ fn call(number: u64, at: TimestampMs) -> CostRecord {
         principal: PrincipalId::new(pick(0, &PEOPLE)).unwrap(),
         project: ProjectId::new(pick(5, &["alpha", "alpha", "beta", ""])).ok(),
         cost_center: pick(9, &["research", "sales", ""]).into(),
+        team: pick(25, &["search", "ads"]).into(),
         kind: ItemKind::Tool,
         item: pick(13, &["llm__ask", "llm__embed"]).into(),
         upstream: UpstreamId::new("llm").unwrap(),

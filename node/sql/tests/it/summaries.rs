@@ -1,6 +1,10 @@
 //! Aggregations give the same result over summaries as over single records, and others never see a summary.
 
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_totals::{DAY_MS, round_down};
+
 use crate::node::Node;
+use crate::sample::NOW_MS;
 use crate::specification;
 
 #[test]
@@ -10,6 +14,10 @@ fn summaries_give_the_result_of_the_records() {
         ["total_spend_mtd", "spend_by_department", "trend_analysis", "team_spend", "model_usage"];
     let others = [
         "SELECT count(*), count(1), sum(input_tokens), min(model_name) FROM cost_records",
+        "SELECT team, count(*), sum(total_cost) FROM cost_records GROUP BY 1",
+        "SELECT user_id, sum(total_cost) FROM cost_records WHERE team = 'search' GROUP BY 1",
+        "SELECT team, project_id, model_name, sum(output_tokens) FROM cost_records GROUP BY 1, 2, 3",
+        "SELECT backend_server, sum(total_cost) FROM cost_records GROUP BY 1",
         "SELECT count(DISTINCT user_id), sum(total_cost), sum(total_tokens) FROM cost_records",
         "SELECT c.timestamp::date, count(DISTINCT user_id), count(*) FILTER (WHERE kind = 'correction')
          FROM cost_records c GROUP BY 1 HAVING count(*) > 50",
@@ -25,6 +33,20 @@ fn summaries_give_the_result_of_the_records() {
         let exact = node.query(query);
         assert_eq!(summarized.sorted_lines(), exact.sorted_lines(), "{query}");
         assert!(!exact.rows.is_empty() && summarized.rows_received() < exact.rows_received(), "{query}");
+    }
+}
+
+/// A day has 36 combinations of project, cost center, team and model, and more with corrections.
+#[test]
+fn dashboards_read_only_the_combinations_that_they_need() {
+    let mut node = Node::new(30_000);
+    let yesterday = round_down(TimestampMs(NOW_MS), DAY_MS).0 - DAY_MS;
+    node.records.retain(|record| (yesterday..yesterday + DAY_MS).contains(&record.log_time.0));
+    let by_team = "SELECT team, sum(total_cost) FROM cost_records GROUP BY 1";
+    let dashboards = ["total_spend_mtd", "spend_by_department", "trend_analysis", "model_usage"];
+    for query in dashboards.map(specification::query).into_iter().chain([by_team]) {
+        let rows = node.query(query).rows_received();
+        assert!((1..=12).contains(&rows), "{query}: {rows} rows");
     }
 }
 
