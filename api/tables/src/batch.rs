@@ -113,7 +113,10 @@ impl Batch {
     pub(crate) fn keep_rows_with(mut self, text: &str) -> Result<Self, Malformed> {
         let key = self.vectors.pop().ok_or(Malformed)?;
         let rows = usize::try_from(self.rows).map_err(|_| Malformed)?;
-        let keep = key.map(rows, |number| number.and_then(|number| key.text(number)) == Some(text))?;
+        let Some(position) = key.dictionary.iter().position(|known| known == text) else {
+            return Ok(Self::default());
+        };
+        let keep = key.map(rows, |number| number == Some(position as i128))?;
         let vectors = self.vectors.iter().map(|vector| vector.filter(&keep)).collect::<Result<_, _>>()?;
         Ok(Self { rows: keep.iter().filter(|keep| **keep).count() as u64, vectors })
     }
@@ -218,6 +221,7 @@ mod tests {
         let batch =
             Batch { rows: 3, vectors: vec![texts(["secret", "own", ""]), texts(["bob", "ann", "ann"])] };
         let expected = Batch { rows: 2, vectors: vec![vector(["own", ""].map(Value::from))] };
-        assert_eq!(batch.keep_rows_with("ann"), Ok(expected));
+        assert_eq!(batch.clone().keep_rows_with("ann"), Ok(expected));
+        assert_eq!(batch.keep_rows_with("cem"), Ok(Batch::default()));
     }
 }

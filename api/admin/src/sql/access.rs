@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::audit::PERSONAL_FIELDS;
-use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Permission;
 use only1mcp_tables::{COST_RECORDS, Table};
+use only1mcp_totals::principal_key;
 
 use crate::audit::read_record::record_read;
 use crate::authority::RequiredAuthority::InTenant;
@@ -16,7 +17,8 @@ use crate::error::AdminError;
 use crate::ports::View;
 
 /// A caller needs one of these before a process is started for the query.
-const ANY_OF: [Permission; 3] = [Permission::CostView, Permission::AuditView, Permission::GlobalRead];
+const ANY_OF: [Permission; 4] =
+    [Permission::CostView, Permission::CostViewOwn, Permission::AuditView, Permission::GlobalRead];
 
 pub(super) struct Access {
     call: AdminCall,
@@ -24,12 +26,14 @@ pub(super) struct Access {
     /// The query as its audit events show it.
     description: String,
     recorded: BTreeSet<AuditReadKind>,
+    /// The caller's `user_id`, if `cost_records` holds only the caller's rows.
+    own_costs: Option<String>,
 }
 
 /// The rows of a table that a caller may read.
 pub(super) struct AllowedRows {
-    /// `None`: all rows of the tenant.
-    pub(super) only_principal: Option<PrincipalId>,
+    /// The `user_id` of the rows. `None`: all rows of the tenant.
+    pub(super) only_principal: Option<String>,
 }
 
 impl Access {
@@ -44,7 +48,23 @@ impl Access {
         if !ANY_OF.into_iter().any(|permission| core.may(&call, view, &tenant, &InTenant(permission))) {
             core.authorize_need(&call, view, &tenant, &InTenant(Permission::CostView))?;
         }
-        Ok(Self { call, tenant, description, recorded: BTreeSet::new() })
+        Ok(Self { call, tenant, description, recorded: BTreeSet::new(), own_costs: None })
+    }
+
+    /// Limits `cost_records` to the caller's rows, if the caller has `CostViewOwn` and not `CostView`. This is decided
+    /// once for a query, so a caller who loses `CostView` meanwhile is refused and does not get a partial result.
+    pub(super) fn allow_own_costs(&mut self, core: &Core, view: &View) {
+        let may = |permission| core.may(&self.call, view, &self.tenant, &InTenant(permission));
+        if !may(Permission::CostView) && may(Permission::CostViewOwn) {
+            let caller = &self.call.identity;
+            self.own_costs =
+                Some(principal_key(&self.tenant, &caller.tenant, &caller.principal).into_owned());
+        }
+    }
+
+    /// Whether the query has read `cost_records`, and got only the caller's rows.
+    pub(super) fn has_read_own_costs(&self) -> bool {
+        self.own_costs.is_some() && self.recorded.contains(&AuditReadKind::CostExport)
     }
 
     /// Authorizes reading columns of a table, by the newest state.
@@ -56,11 +76,14 @@ impl Access {
         columns: &[String],
     ) -> Result<AllowedRows, AdminError> {
         let view = core.ports.cluster.view();
+        let only_principal = self.own_costs.clone().filter(|_| table.name == COST_RECORDS.name);
+        let own = [Permission::CostViewOwn];
+        let of_table = if only_principal.is_some() { own.as_slice() } else { table.permissions };
         let of_columns = columns.iter().filter_map(|column| table.permission_of(column));
-        for permission in table.permissions.iter().chain(of_columns) {
-            core.authorize_need(&self.call, &view, &self.tenant, &InTenant(permission.clone()))?;
+        for permission in of_table.iter().cloned().chain(of_columns.cloned()) {
+            core.authorize_need(&self.call, &view, &self.tenant, &InTenant(permission))?;
         }
-        Ok(AllowedRows { only_principal: None })
+        Ok(AllowedRows { only_principal })
     }
 
     /// Records the query as an export of costs or of the trail, once for each. Exports are never combined into one event.

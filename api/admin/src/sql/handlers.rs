@@ -10,7 +10,7 @@ use pb::run_query_response::{Footer, Header, Part, Rows};
 use tokio::time::timeout_at;
 
 use super::error::SqlError;
-use super::query::{Query, RunningQuery};
+use super::query::{OwnCosts, Query, RunningQuery};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -23,7 +23,7 @@ pub(crate) async fn run(
 ) -> Result<ResponseStream<pb::RunQueryResponse>, AdminError> {
     let pb::RunQueryRequest { tenant, query, parameters, time_limit_ms } = message;
     let query = Query { tenant: call.tenant(&tenant)?, text: query, parameters, time_limit_ms };
-    let running = RunningQuery::start(core.clone(), call, query).await?;
+    let running = RunningQuery::start_with(core.clone(), call, query, OwnCosts::Allowed).await?;
     // The time limit also covers a caller who reads slowly, because the query keeps its slot meanwhile.
     let (deadline, limit_ms) = (running.deadline, running.limit_ms);
     Ok(stream(1, move |outlet| async move {
@@ -49,8 +49,9 @@ async fn send(
         count += rows.len() as u64;
         outlet.send(part(Part::Rows(Rows { rows: rows.into_iter().map(row_to_wire).collect() }))).await?;
     }
+    let footer = Footer { rows: count, own_costs_only: query.access.has_read_own_costs() };
     drop(query);
-    outlet.send(part(Part::Footer(Footer { rows: count }))).await
+    outlet.send(part(Part::Footer(footer))).await
 }
 
 fn row_to_wire(row: ResultRow) -> pb::SqlRow {

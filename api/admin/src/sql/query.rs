@@ -32,6 +32,13 @@ pub(crate) struct Query {
     pub(crate) time_limit_ms: u64,
 }
 
+/// Whether a caller who may view only their own costs gets those rows of `cost_records`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OwnCosts {
+    Allowed,
+    Refused,
+}
+
 /// A query whose result has begun. Dropping it ends its process.
 pub(crate) struct RunningQuery {
     pub(crate) columns: Vec<ResultColumn>,
@@ -39,8 +46,8 @@ pub(crate) struct RunningQuery {
     pub(crate) view: View,
     pub(super) deadline: Instant,
     pub(super) limit_ms: u64,
+    pub(super) access: Access,
     core: Arc<Core>,
-    access: Access,
     process: EngineProcess,
     scans: BTreeMap<u32, TableScan>,
     rows: u64,
@@ -56,8 +63,18 @@ enum Output {
 }
 
 impl RunningQuery {
-    /// Runs a query with the permissions of the caller, until its columns are known.
+    /// Runs a query with the permissions of the caller, until its columns are known. `CostViewOwn` does not open
+    /// `cost_records`, so a report cannot shrink unnoticed when its principal loses `CostView`.
     pub(crate) async fn start(core: Arc<Core>, call: AdminCall, query: Query) -> Result<Self, AdminError> {
+        Self::start_with(core, call, query, OwnCosts::Refused).await
+    }
+
+    pub(super) async fn start_with(
+        core: Arc<Core>,
+        call: AdminCall,
+        query: Query,
+        own_costs: OwnCosts,
+    ) -> Result<Self, AdminError> {
         let Query { tenant, text, parameters, time_limit_ms } = query;
         let limit_ms = if time_limit_ms == 0 { limits::SQL_TIME_MS_DEFAULT } else { time_limit_ms };
         if limit_ms > limits::SQL_TIME_MS_MAX {
@@ -72,7 +89,10 @@ impl RunningQuery {
         }
         let deadline = Instant::now() + Duration::from_millis(limit_ms);
         let (view, caller_tenant) = (core.view(&call, None).await?, call.identity.tenant.clone());
-        let access = Access::new(&core, &view, call, tenant, describe(&text, &parameters))?;
+        let mut access = Access::new(&core, &view, call, tenant, describe(&text, &parameters))?;
+        if own_costs == OwnCosts::Allowed {
+            access.allow_own_costs(&core, &view);
+        }
         let engine = core.ports.sql.as_ref().ok_or(SqlError::NotBuilt)?;
         let slot = timeout_at(deadline, core.ports.sql_slots.acquire(&caller_tenant)).await;
         let slot = slot.map_err(|_| SqlError::Busy { limit_ms })?;

@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     fn sql_queries_max_and_sql_tenant_queries_max() {
-        let slots = Slots::new();
+        let slots = SqlSlots::default();
         let acquire = |tenant: &str| slots.acquire(&TenantId::new(tenant).unwrap()).now_or_never();
         let mut held: Vec<Slot> = (0..SQL_TENANT_QUERIES_MAX).map(|_| acquire("acme").unwrap()).collect();
         assert!(acquire("acme").is_none());

@@ -7,12 +7,13 @@ use only1mcp_domain::ids::CallId;
 use only1mcp_domain::limits::*;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
-use pb::run_query_response::Part;
+use pb::run_query_response::{Footer, Part};
 use tonic::Status;
 
 use crate::audit_calls::{Journal, admitted, ended};
 use crate::memory::NOW_MS;
 use crate::memory_indexes::SEGMENT_EVENTS;
+use crate::retention::set_level;
 use crate::world::{World, code};
 
 fn request(query: &str) -> pb::RunQueryRequest {
@@ -25,13 +26,13 @@ async fn stream(
     key: &str,
     request: pb::RunQueryRequest,
     mut take: impl FnMut(pb::SqlRow),
-) -> Result<(), Status> {
+) -> Result<Footer, Status> {
     let mut parts = world.sql(key).run_query(request).await?.into_inner();
     loop {
         match parts.message().await?.unwrap().part.unwrap() {
             Part::Header(_) => {}
             Part::Rows(rows) => rows.rows.into_iter().for_each(&mut take),
-            Part::Footer(_) => return Ok(()),
+            Part::Footer(footer) => return Ok(footer),
         }
     }
 }
@@ -109,6 +110,45 @@ async fn each_table_and_column_needs_its_permission() {
         let recorded = world.memory.refusals.lock().unwrap().pop().map(|refusal| refusal.permission.text());
         assert_eq!((result.is_ok(), recorded.as_deref()), (missing.is_none(), missing), "{scan}: {result:?}");
     }
+}
+
+#[tokio::test]
+async fn cost_view_own_opens_only_the_callers_cost_records() {
+    let world = crate::costs::world().await;
+    set_level(&world, FEATURE_LEVEL_ANALYTICS);
+    let role = m::Role {
+        tenant: "acme".into(),
+        id: "own".into(),
+        name: "own".into(),
+        permissions: vec!["CostViewOwn".into()],
+        ..Default::default()
+    };
+    let put = pb::PutRoleRequest { role: Some(role), ..Default::default() };
+    world.roles(&world.root_key).put_role(put).await.unwrap();
+    let mut keys = Vec::new();
+    // The costs also have a call by a `guest` of another tenant.
+    for principal in ["ann", "guest"] {
+        world.make_principal("acme", principal).await;
+        world.grant("acme", principal, "own").await;
+        keys.push(world.make_key("acme", principal).await);
+    }
+    let costs = "scan cost_records team,total_cost 0 end";
+    assert_eq!(run(&world, &keys[0], costs).await.unwrap(), ["search 700", "search 50", "search -700"]);
+    assert!(run(&world, &keys[1], costs).await.unwrap().is_empty());
+    for scan in ["scan calls role 0 end", "scan audit_log id 0 end", "scan principals email 0 end"] {
+        assert_eq!(code(&run(&world, &keys[0], scan).await.unwrap_err()), "NO_PERMISSION", "{scan}");
+    }
+    for (key, query, expected) in [
+        (keys[0].as_str(), costs, true),
+        (keys[0].as_str(), "SELECT 1", false),
+        (world.key("acme/admin"), costs, false),
+    ] {
+        let footer = stream(&world, key, request(query), drop).await.unwrap();
+        assert_eq!(footer.own_costs_only, expected, "{query}");
+    }
+
+    world.grant("acme", "ann", "developer").await;
+    assert_eq!(run(&world, &keys[0], costs).await.unwrap().len(), 6, "CostView opens all rows");
 }
 
 #[tokio::test]

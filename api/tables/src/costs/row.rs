@@ -13,7 +13,8 @@ use crate::value::Value;
 
 pub static COST_RECORDS: Table = Table {
     name: "cost_records",
-    description: "One row per cost record. A correction has a negative cost and the attributes of what it corrects.",
+    description: "One row per cost record. A correction has a negative cost and the attributes of what it corrects. \
+                  With only CostViewOwn, it holds your own calls.",
     permissions: &[Permission::CostView],
     columns: CostRow::COLUMNS,
     restricted: &[],

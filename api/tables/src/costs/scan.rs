@@ -2,7 +2,6 @@
 //! the records themselves for the current hour and for parts that are not stored yet.
 
 use only1mcp_domain::cost::CostPosition;
-use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{CostHistory, DAY_MS, HOUR_MS, Source, TotalsError, first_position, round_down};
 
@@ -29,7 +28,7 @@ pub struct CostScan {
     /// The positions of those columns in the table, without [`COUNT_COLUMN`].
     positions: Vec<usize>,
     summary: Option<usize>,
-    only_principal: Option<PrincipalId>,
+    only_principal: Option<String>,
     from: TimestampMs,
     to: TimestampMs,
     next: CostPosition,
@@ -44,12 +43,12 @@ struct Decoded {
 }
 
 impl CostScan {
-    /// Starts a scan. With `only_principal`, nothing about other principals is returned.
+    /// Starts a scan. With `only_principal`, a value of `user_id`, nothing about other principals is returned.
     /// Errors: the scan names an unknown column.
     pub fn new<S: Source>(
         history: &CostHistory<'_, S>,
         scan: &Scan,
-        only_principal: Option<PrincipalId>,
+        only_principal: Option<String>,
     ) -> Result<Self, Malformed> {
         let mut columns = scan.columns.clone();
         columns.extend(only_principal.is_some().then(|| "user_id".to_owned()));
@@ -85,7 +84,7 @@ impl CostScan {
         self.next = next;
         match &self.only_principal {
             Some(principal) if batch.rows > 0 => {
-                Ok(Some(batch.keep_rows_with(principal.as_str()).map_err(TotalsError::from)?))
+                Ok(Some(batch.keep_rows_with(principal).map_err(TotalsError::from)?))
             }
             _ if batch.rows == 0 => Ok(Some(Batch::default())),
             _ => Ok(Some(batch)),

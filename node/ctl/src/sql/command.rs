@@ -111,7 +111,13 @@ async fn query(session: &Session, request: pb::RunQueryRequest) -> anyhow::Resul
     while let Some(part) = parts.message().await? {
         match part.part {
             Some(Part::Rows(rows)) => rows.rows.into_iter().try_for_each(|row| writer.write(row))?,
-            Some(Part::Footer(footer)) if footer.rows == writer.rows => return writer.finish(),
+            Some(Part::Footer(footer)) if footer.rows == writer.rows => {
+                writer.finish()?;
+                if footer.own_costs_only {
+                    eprintln!("cost_records held only your own calls, because you do not have CostView");
+                }
+                return Ok(());
+            }
             Some(Part::Header(_) | Part::Footer(_)) | None => break,
         }
     }

@@ -2,7 +2,6 @@
 
 use std::sync::atomic::Ordering;
 
-use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::limits::SQL_COLUMN_DAYS;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{DAY_MS, HOUR_MS, is_obsolete, round_down};
@@ -91,7 +90,7 @@ fn restricted_scan_returns_one_principal() {
     for query in ["SELECT count(*), sum(total_cost) FROM cost_records", "SELECT * FROM cost_records"] {
         node.only_principal = None;
         let expected = node.query(&format!("{query} WHERE user_id = 'ann'"));
-        node.only_principal = Some(PrincipalId::new("ann").unwrap());
+        node.only_principal = Some("ann".to_owned());
         let own = node.query(query);
         assert_eq!(own.lines(), expected.lines());
         let mut texts =

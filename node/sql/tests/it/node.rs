@@ -9,7 +9,7 @@ use futures_util::FutureExt as _;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
-use only1mcp_domain::ids::{AuditIndex, Digest, PrincipalId, TenantId};
+use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_tables::costs::CostScan;
 use only1mcp_tables::protocol::{Event, Failure, FromEngine, NextBatch, Scan, Start, frame};
@@ -28,7 +28,7 @@ pub struct Node {
     pub files: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
     pub records_read: AtomicUsize,
     pub uses_summaries: bool,
-    pub only_principal: Option<PrincipalId>,
+    pub only_principal: Option<String>,
     pub part_rows: u64,
 }
 

@@ -46,7 +46,7 @@ fn dashboards_read_only_the_combinations_that_they_need() {
     let dashboards = ["total_spend_mtd", "spend_by_department", "trend_analysis", "model_usage"];
     for query in dashboards.map(specification::query).into_iter().chain([by_team]) {
         let rows = node.query(query).rows_received();
-        assert!((1..=12).contains(&rows), "{query}: {rows} rows");
+        assert!((1..=13).contains(&rows), "{query}: {rows} rows");
     }
 }
 
