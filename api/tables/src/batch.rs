@@ -59,9 +59,9 @@ impl Vector {
             }
         };
         let mut codes = Vec::with_capacity(numbers.len() * usize::from(width));
-        for number in numbers {
+        for number in numbers.iter().filter(|_| width > 0) {
             let code = if *number == NULL { 0 } else { number.abs_diff(base) + 1 };
-            codes.extend(code.to_le_bytes().into_iter().take(width.into()));
+            codes.extend_from_slice(code.to_le_bytes().get(..usize::from(width)).unwrap_or_default());
         }
         let base = Bytes::copy_from_slice(&base.to_le_bytes());
         Self { dictionary, base, width: width.into(), codes: codes.into(), has_nulls }
@@ -141,7 +141,7 @@ impl VectorBuilder {
         });
     }
 
-    fn finish(self) -> Vector {
+    pub(crate) fn finish(self) -> Vector {
         Vector::encode(&self.numbers, self.dictionary.into_iter().collect())
     }
 }

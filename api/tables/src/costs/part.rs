@@ -10,6 +10,7 @@ use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{CostHistory, Lifetime, Source, TotalsError, TotalsKey};
 use prost::Message;
+use tokio::task::yield_now;
 
 use super::row::{COST_RECORDS, CostRow};
 use super::summary::{SUMMARIES, Summary};
@@ -93,7 +94,8 @@ pub(super) struct Part {
 
 impl Part {
     /// Returns a part that holds all its pieces. `rows` must have all columns of the table.
-    pub(super) fn new(
+    /// It yields after each piece, because calls are served by the same threads. INVARIANT: P7
+    pub(super) async fn new(
         address: Address,
         rows: BatchBuilder<CostRow>,
         (first, last): (TimestampMs, TimestampMs),
@@ -104,10 +106,12 @@ impl Part {
         if count > 0 {
             for (position, summary) in SUMMARIES.iter().enumerate() {
                 pieces.insert(Piece::Summary(position).name(), summary.build(&rows)?.encode_to_vec());
+                yield_now().await;
             }
-            for (position, vector) in rows.finish().vectors.into_iter().enumerate() {
-                let column = Batch { rows: count, vectors: vec![vector] };
+            for (position, vector) in rows.vectors.into_iter().enumerate() {
+                let column = Batch { rows: count, vectors: vec![vector.finish()] };
                 pieces.insert(Piece::Column(position).name(), column.encode_to_vec());
+                yield_now().await;
             }
         }
         let (next_ms, next_index, next_part) = (next.at.0, next.index.0, next.part);

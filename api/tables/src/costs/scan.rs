@@ -172,7 +172,7 @@ impl CostScan {
         if rows.rows() == 0 && !address.is_hourly {
             next = first_position(history.next_day_with_records(end, history.now()).await?);
         }
-        Ok(Part::new(address, rows, times, next)?)
+        Ok(Part::new(address, rows, times, next).await?)
     }
 
     /// Reads the next records before `end`, as many as one part holds.

@@ -5,7 +5,6 @@ use std::io::{Read as _, Write as _};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use futures_util::FutureExt as _;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
@@ -180,7 +179,8 @@ impl Node {
         let scan = Scan { allows_summaries: scan.allows_summaries && self.uses_summaries, ..scan.clone() };
         let scan = CostScan::new(&history, &scan, self.only_principal.clone()).unwrap();
         let mut scan = scan.with_part_rows(self.part_rows);
-        std::iter::from_fn(|| scan.next(&history).now_or_never().unwrap().unwrap()).collect()
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        std::iter::from_fn(|| runtime.block_on(scan.next(&history)).unwrap()).collect()
     }
 }
 
