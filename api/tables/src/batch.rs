@@ -59,9 +59,9 @@ impl Vector {
             }
         };
         let mut codes = Vec::with_capacity(numbers.len() * usize::from(width));
-        for number in numbers {
+        for number in numbers.iter().filter(|_| width > 0) {
             let code = if *number == NULL { 0 } else { number.abs_diff(base) + 1 };
-            codes.extend(code.to_le_bytes().into_iter().take(width.into()));
+            codes.extend_from_slice(code.to_le_bytes().get(..usize::from(width)).unwrap_or_default());
         }
         let base = Bytes::copy_from_slice(&base.to_le_bytes());
         Self { dictionary, base, width: width.into(), codes: codes.into(), has_nulls }
@@ -113,7 +113,10 @@ impl Batch {
     pub(crate) fn keep_rows_with(mut self, text: &str) -> Result<Self, Malformed> {
         let key = self.vectors.pop().ok_or(Malformed)?;
         let rows = usize::try_from(self.rows).map_err(|_| Malformed)?;
-        let keep = key.map(rows, |number| number.and_then(|number| key.text(number)) == Some(text))?;
+        let Some(position) = key.dictionary.iter().position(|known| known == text) else {
+            return Ok(Self::default());
+        };
+        let keep = key.map(rows, |number| number == Some(position as i128))?;
         let vectors = self.vectors.iter().map(|vector| vector.filter(&keep)).collect::<Result<_, _>>()?;
         Ok(Self { rows: keep.iter().filter(|keep| **keep).count() as u64, vectors })
     }
@@ -138,7 +141,7 @@ impl VectorBuilder {
         });
     }
 
-    fn finish(self) -> Vector {
+    pub(crate) fn finish(self) -> Vector {
         Vector::encode(&self.numbers, self.dictionary.into_iter().collect())
     }
 }
@@ -218,6 +221,7 @@ mod tests {
         let batch =
             Batch { rows: 3, vectors: vec![texts(["secret", "own", ""]), texts(["bob", "ann", "ann"])] };
         let expected = Batch { rows: 2, vectors: vec![vector(["own", ""].map(Value::from))] };
-        assert_eq!(batch.keep_rows_with("ann"), Ok(expected));
+        assert_eq!(batch.clone().keep_rows_with("ann"), Ok(expected));
+        assert_eq!(batch.keep_rows_with("cem"), Ok(Batch::default()));
     }
 }
