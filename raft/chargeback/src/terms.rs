@@ -54,14 +54,20 @@ pub fn zone_of<'a>(state: &'a State, tenant: &'a TenantId) -> &'a str {
     setting(state.statement_policy(tenant), |policy| &policy.zone, "UTC")
 }
 
-/// Returns the month that must be closed next; `None` if any after the last closed one may be.
+/// Returns the month that must be closed next, which is never one whose records have expired. `None` if none is closed.
 pub fn next_open_month(state: &State, tenant: &TenantId) -> Option<Month> {
     let last = state.closed_months(tenant).last()?;
     let month = Month::parse(last.id.as_str()).ok()?;
     if state.is_closing(last) {
         return Some(month);
     }
-    (last.ends_at_ms >= state.retention.costs_expired_before.0).then(|| month.next())
+    let (kept_from, zone) = (state.retention.costs_expired_before, zone_of(state, tenant));
+    if last.ends_at_ms >= kept_from.0 {
+        return Some(month.next());
+    }
+    let oldest = Month::containing(kept_from, zone).ok()?;
+    let oldest_complete = if oldest.start(zone).ok()? < kept_from { oldest.next() } else { oldest };
+    Some(oldest_complete.max(month.next().next()))
 }
 
 fn setting<'a>(
@@ -131,13 +137,8 @@ fn period(
     }
     if let Some(ClosedMonth { id, ends_at_ms, .. }) = state.closed_months(tenant).last() {
         let last = Month::parse(id.as_str())?;
-        if purpose == Purpose::Close {
-            if month <= last {
-                return Err(ChargebackError::TooEarly { month, last });
-            }
-            if let Some(next) = next_open_month(state, tenant).filter(|next| *next != month) {
-                return Err(ChargebackError::NotNext { next });
-            }
+        if purpose == Purpose::Close && month <= last {
+            return Err(ChargebackError::TooEarly { month, last });
         }
         // The zone may have changed since, and no record may be billed twice or not at all.
         if month == last.next() {
@@ -147,7 +148,10 @@ fn period(
     if start < state.retention.costs_expired_before {
         return Err(ChargebackError::RecordsExpired { month });
     }
-    Ok((start, end))
+    match next_open_month(state, tenant) {
+        Some(next) if purpose == Purpose::Close && next != month => Err(ChargebackError::NotNext { next }),
+        _ => Ok((start, end)),
+    }
 }
 
 /// Returns the last rate before `end`, or else the first one after it, because superseded rates are deleted. `None` for USD.

@@ -58,6 +58,19 @@ fn months_are_closed_in_order_unless_their_records_have_expired() {
 }
 
 #[test]
+fn expired_month_lets_no_complete_one_be_skipped() {
+    let mut world = World::new();
+    world.close("2026-08");
+    for kept_from in [NOVEMBER - DAY_MS, NOVEMBER] {
+        world.state.retention.costs_expired_before = TimestampMs(kept_from);
+        assert_eq!(world.terms("2026-12"), Err(ChargebackError::NotNext { next: month("2026-11") }));
+    }
+    world.state.retention.costs_expired_before = TimestampMs(NOVEMBER + 1);
+    assert_eq!(world.terms("2026-11").unwrap_err().code(), "MONTH_EXPIRED");
+    assert_eq!(world.terms("2026-12").unwrap().starts_at_ms, DECEMBER);
+}
+
+#[test]
 fn rate_is_the_last_of_the_month_or_else_the_first_after_it() {
     let mut world = World::new();
     world.set_policy("", "EUR", "");
