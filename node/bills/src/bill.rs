@@ -120,9 +120,10 @@ fn is_charge(row: &StringRecord, columns: &Columns) -> bool {
     // A spreadsheet labels a subtotal "NAME Total".
     let is_sum =
         is_total(model) || model.ends_with(" Total") || (model.is_empty() && row.iter().any(is_total));
-    // A name beside an empty cell may be a charge whose amount is missing, unless it is a sentence.
-    let is_remark = filled == 0
-        || (cost.is_empty() && filled == 1 && (row.len() == 1 || model.is_empty() || model.contains(' ')));
+    // Some providers write a row with only a date for a day without usage. A name beside an empty cell may be a charge
+    // whose amount is missing, unless it is a sentence.
+    let is_remark =
+        cost.is_empty() && (model.is_empty() || (filled == 1 && (row.len() == 1 || model.contains(' '))));
     let is_remark = is_remark && !has_open_quote(row, columns);
     !is_remark && !is_sum && cost != cell(&columns.header, columns.cost)
 }

@@ -79,21 +79,25 @@ pub fn compare(
 ) -> Result<Comparison, Overflow> {
     let (mut rows, mut all) = (BTreeMap::<&str, Row>::new(), Comparison::default());
     let add = |sum: Option<PicoUsd>, more: PicoUsd| sum.unwrap_or_default().checked_add(more).map(Some);
-    for one in recorded {
-        let row = rows.entry(&one.model).or_default();
-        row.calls = row.calls.saturating_add(one.calls);
-        row.unpriced_calls = row.unpriced_calls.saturating_add(one.unpriced_calls);
-        row.estimated_calls = row.estimated_calls.saturating_add(one.estimated_calls);
-        if let Some(cost) = one.cost {
-            (row.recorded, all.recorded) = (add(row.recorded, cost)?, all.recorded.checked_add(cost)?);
-        }
-    }
     let models = models_by_name(recorded, provider, mapped);
     for (name, amount) in &bill.items {
         let model = readings(name).into_iter().find_map(|reading| models.get(&normalized(reading)).copied());
         let row = rows.entry(model.unwrap_or(name)).or_default();
         row.billed_as.push(name.clone());
         (row.billed, all.billed) = (add(row.billed, *amount)?, all.billed.checked_add(*amount)?);
+    }
+    for one in recorded {
+        // Calls that asked for an alias are billed under the name of the model that answered.
+        let answered = one.answered_models.iter().filter_map(|name| models.get(&normalized(name)).copied());
+        let mut names = std::iter::once(one.model.as_str()).chain(answered);
+        let billed = names.find(|name| rows.get(name).is_some_and(|row| row.billed.is_some()));
+        let row = rows.entry(billed.unwrap_or(&one.model)).or_default();
+        row.calls = row.calls.saturating_add(one.calls);
+        row.unpriced_calls = row.unpriced_calls.saturating_add(one.unpriced_calls);
+        row.estimated_calls = row.estimated_calls.saturating_add(one.estimated_calls);
+        if let Some(cost) = one.cost {
+            (row.recorded, all.recorded) = (add(row.recorded, cost)?, all.recorded.checked_add(cost)?);
+        }
     }
     for (model, mut row) in rows {
         model.clone_into(&mut row.model);

@@ -33,7 +33,8 @@ pub(crate) fn parse(cell: &str, order: DateOrder) -> Option<Date> {
         [year, month] if year.len() == 4 => date(year, month, "1"),
         [year, month, day, ..] if year.len() == 4 => date(year, month, day),
         [number, ..] if number.len() > 4 => from_number(number),
-        [month, year] if year.len() == 4 => date(year, month, "1"),
+        // Beside the name of a month in another language, the number is the day.
+        [month, year] if year.len() == 4 && words().all(str::is_empty) => date(year, month, "1"),
         // No locale puts the month first in a date with dots.
         [day, month, year, ..] if order == DateOrder::DayFirst || text.starts_with(&format!("{day}.")) => {
             date(year, month, day)

@@ -34,6 +34,18 @@ fn names_on_a_bill_find_their_model() {
 }
 
 #[test]
+fn aliases_of_one_billed_model_are_added_up() {
+    let alias = |name| Recorded { answered_models: vec!["big-0806".to_owned()], ..recorded(name, Some("1")) };
+    for records in [[alias("big"), alias("big-0806")], [alias("big"), alias("big-latest")]] {
+        let rows = compared("big-0806;2", &records).rows;
+        let rows: Vec<_> = rows.iter().map(|row| (row.calls, row.status.name())).collect();
+        assert_eq!(rows, [(2, "matches")]);
+    }
+    // A bill that tells them apart is compared name by name.
+    assert_eq!(compared("big;1\nbig-0806;1", &[alias("big"), alias("big-0806")]).rows.len(), 2);
+}
+
+#[test]
 fn each_kind_of_difference_has_its_status() {
     let records = [
         recorded("a", Some("99")),

@@ -36,6 +36,7 @@ fn layouts_and_number_formats_give_the_same_bill() {
         "BilledCost\tSkuId\r\"$1,234.50\"\tbig\r($0.25)\tsmall\rBilledCost\tSkuId\r$ -\tbig\r",
         "line_item|amount_value|amount_currency\nbig|1.2345E+3|usd\nsmall|0.25-|usd\nbig Total|1234.5|usd",
         "model;cost_in_usd\nbig;1\u{a0}234,5000000000000004\nsmall;−,25",
+        "start_time,end_time,amount_value,line_item\n1793491200,1793577600,,\n1793577600,1793664000,1234.5,big\n,,-0.25,small",
         "model,cost\nbig,1'234.50 USD\nsmall,-$.25\n",
         "model,cost\nbig,\"1,234\"\nbig,0.500\nsmall,-0.250",
     ] {
@@ -104,6 +105,7 @@ fn faults_are_named_with_their_line() {
         ("model,cost\nbig,€1", "line 2: it is in \"EUR\": pass its exchange rate"),
         ("model,cost,currency\nbig,1,USD\nbig,1,CZK", "line 3: it is in \"CZK\", and earlier rows"),
         ("date,model,cost\nsoon,big,1", "line 2: \"soon\" is not a date"),
+        ("date,model,cost\n11. Okt 2026,big,1", "line 2: \"11. Okt 2026\" is not a date"),
         ("date,model,cost\n2026-10-01,big,1", "no row has a date from 2026-11-01 to 2026-11-30"),
     ] {
         assert!(read(file, &november()).starts_with(expected), "{file}: {}", read(file, &november()));
