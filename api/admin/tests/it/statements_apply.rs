@@ -1,12 +1,15 @@
 //! What `apply` demands of the commands that close a month, whichever node proposes them.
 
 use only1mcp_domain::Rejection;
-use only1mcp_domain::command::{Command, Entry};
-use only1mcp_domain::ids::{NodeId, RecordId, TenantId};
+use only1mcp_domain::apply::statement;
+use only1mcp_domain::audit::{DropRule, RetentionClass};
+use only1mcp_domain::command::{Command, Entry, Signed};
+use only1mcp_domain::ids::{AuditIndex, Digest, NodeId, RecordId, TenantId};
 use only1mcp_domain::limits::{
-    EVENT_STATE_BYTES_MAX, STATEMENT_PART_BYTES_MAX, STATEMENT_PARTS_MAX, STATEMENTS_PER_MONTH_MAX,
+    CLOSED_MONTHS_PER_TENANT_MAX, EVENT_STATE_BYTES_MAX, STATEMENT_PART_BYTES_MAX, STATEMENT_PARTS_MAX,
+    STATEMENTS_PER_MONTH_MAX,
 };
-use only1mcp_domain::model::{CloseMonth, ClosedMonth, IssuedStatement};
+use only1mcp_domain::model::{CloseMonth, ClosedMonth, IssuedStatement, JobId, PayloadDrop};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 
@@ -132,4 +135,43 @@ async fn closed_month_cannot_be_deleted_and_ends_with_its_retention() {
         let (state, tenant) = (world.memory.state(), acme());
         assert_eq!(state.closed_months(&tenant).map(|month| month.id.as_str()).collect::<Vec<_>>(), kept);
     }
+}
+
+#[tokio::test]
+async fn extended_closed_months_of_a_tenant_are_bounded() {
+    let world = world(&[]).await;
+    let close_month = |number: usize| {
+        let command = first_part(&format!("month-{number:04}"), DECEMBER + number as u64);
+        apply(&world, command, |command| (command.month.statements, command.statements[0].cost) = (1, 2))
+    };
+    (0..CLOSED_MONTHS_PER_TENANT_MAX).for_each(|number| close_month(number).unwrap());
+    assert!(matches!(close_month(CLOSED_MONTHS_PER_TENANT_MAX), Err(Rejection::LimitReached { .. })));
+}
+
+#[tokio::test]
+async fn statements_whose_payloads_were_dropped_have_expired() {
+    let world = world(&["research"]).await;
+    assert_eq!(close(&world, "2026-12").await.unwrap().1.len(), 1);
+    let node = NodeId(1);
+    let assign = by_node(Command::AssignJob { job: JobId::Retention, node, after: 0 });
+    world.memory.apply(&assign).outcome.unwrap();
+    let state = world.memory.state();
+    let drop = Box::new(PayloadDrop {
+        first: AuditIndex(1),
+        last: state.chain.index,
+        number: 1,
+        from: Digest([1; 32]),
+        address: Digest([2; 32]),
+        bytes: 1,
+        rule: DropRule { classes: vec![RetentionClass::Compliance], held: Vec::new() },
+        newest: TimestampMs(0),
+        dropped: 1,
+        digest: Digest([3; 32]),
+    });
+    let fence = state.singleton_jobs[&JobId::Retention].assigned_at;
+    let mut entry = by_node(Command::DropPayloads { fence, drop });
+    let content = statement(&state, &entry, node, || Digest([0; 32])).unwrap().proposed.digest();
+    entry.signature = Some(Signed { node, content, signature: [7; 64] });
+    world.memory.apply(&entry).outcome.unwrap();
+    assert_eq!(code(&close(&world, "2026-12").await.unwrap_err()), "MONTH_EXPIRED");
 }
