@@ -266,7 +266,7 @@ impl AdminError {
     }
 
     /// Returns when to repeat the same request, if that can help.
-    pub(crate) fn retry_after(&self) -> Option<Duration> {
+    fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Unavailable | Self::Stale | Self::Overloaded | Self::Stopped => {
                 Some(Duration::from_millis(500))

@@ -42,8 +42,6 @@ pub struct StatementDocument {
 pub struct StatementFailure {
     pub code: String,
     pub message: String,
-    /// Whether the same request can succeed later without anybody's action.
-    pub is_transient: bool,
 }
 
 pub trait StatementsPort: Send + Sync + 'static {

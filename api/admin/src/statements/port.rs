@@ -62,10 +62,8 @@ impl NodeStatements {
     }
 }
 
-fn failure(error: AdminError) -> StatementFailure {
-    let code = error.code();
-    let is_transient = error.retry_after().is_some() || code == "MONTH_NOT_ENDED";
-    StatementFailure { code, message: error.to_string(), is_transient }
+fn failure(error: &AdminError) -> StatementFailure {
+    StatementFailure { code: error.code(), message: error.to_string() }
 }
 
 impl StatementsPort for NodeStatements {
@@ -74,7 +72,7 @@ impl StatementsPort for NodeStatements {
         tenant: &'a TenantId,
         month: &'a str,
     ) -> StatementAnswer<'a, ClosedStatements> {
-        Box::pin(async move { self.close_through(tenant, month).await.map_err(failure) })
+        Box::pin(async move { self.close_through(tenant, month).await.map_err(|error| failure(&error)) })
     }
 
     fn render<'a>(
@@ -84,6 +82,8 @@ impl StatementsPort for NodeStatements {
         position: u32,
         format: StatementFormat,
     ) -> StatementAnswer<'a, StatementDocument> {
-        Box::pin(async move { self.document(tenant, month, position, format).await.map_err(failure) })
+        Box::pin(async move {
+            self.document(tenant, month, position, format).await.map_err(|error| failure(&error))
+        })
     }
 }
