@@ -24,9 +24,7 @@ const KINDS_WITHOUT_TENANT: [&str; 5] = ["account", "duty", "exchange rate", "no
 #[derive(Clone, PartialEq, Debug, thiserror::Error)]
 pub enum AdminError {
     #[error("no valid credentials: {}", reason.ask())]
-    Unauthenticated {
-        reason: Reason,
-    },
+    Unauthenticated { reason: Reason },
     #[error("no valid credentials: send `authorization: Bearer <API key>` or use a client certificate")]
     NoCredentials,
     #[error("{method} needs {} in tenant {tenant}: {}; decision {decision}", permission.text(), reason.ask())]
@@ -40,24 +38,13 @@ pub enum AdminError {
     },
     /// No permission would help: a rule or an offer names who may.
     #[error("{detail}; decision {decision}")]
-    NotEntitled {
-        code: &'static str,
-        detail: String,
-        decision: DecisionId,
-    },
+    NotEntitled { code: &'static str, detail: String, decision: DecisionId },
     #[error(transparent)]
     Rejected(#[from] Rejection),
     #[error("there is no {kind} {id:?} in tenant {tenant}")]
-    NotFound {
-        kind: String,
-        id: String,
-        tenant: TenantId,
-    },
+    NotFound { kind: String, id: String, tenant: TenantId },
     #[error("{field}: {problem}")]
-    Invalid {
-        field: String,
-        problem: String,
-    },
+    Invalid { field: String, problem: String },
     #[error("no quorum is reachable: nothing was changed")]
     Unavailable,
     #[error(
@@ -65,23 +52,15 @@ pub enum AdminError {
     )]
     DiskLow,
     #[error("the tenant's data stays in region {region}: ask a node there")]
-    WrongRegion {
-        region: String,
-    },
+    WrongRegion { region: String },
     #[error("no key for the tenant's data: {detail}")]
-    TenantKey {
-        detail: String,
-    },
+    TenantKey { detail: String },
     #[error("this node's state is older than asked for")]
     Stale,
     #[error("the outcome is unknown: retry with the same command_id {command_id}")]
-    OutcomeUnknown {
-        command_id: CommandId,
-    },
+    OutcomeUnknown { command_id: CommandId },
     #[error("consensus refuses: {detail}")]
-    MembershipRefused {
-        detail: String,
-    },
+    MembershipRefused { detail: String },
     #[error("the leader did not change in time")]
     TransferUnknown,
     #[error("the page token does not belong to this list: start the list again")]
@@ -91,31 +70,21 @@ pub enum AdminError {
     #[error("too many requests of this kind at once")]
     Overloaded,
     #[error("nothing more of this answer was read for {minutes} minutes, so the response is truncated")]
-    NotRead {
-        minutes: u64,
-    },
+    NotRead { minutes: u64 },
     #[error("the audit trail could not be read on this node")]
     AuditUnreadable,
     #[error("{detail}; try again, or ask another node")]
-    AuditFetching {
-        code: &'static str,
-        detail: String,
-    },
+    AuditFetching { code: &'static str, detail: String },
     #[error(
         "payloads were dropped from the segment that begins with event {first}, and its file is another now: make the \
          backup from a new image; what was sent already is not sent again"
     )]
-    SegmentReplaced {
-        first: AuditIndex,
-    },
+    SegmentReplaced { first: AuditIndex },
     #[error(
         "the payload of event {index} was dropped, which event {record} records: without it the export cannot be \
          verified; export up to {record} or further"
     )]
-    RecordOutside {
-        index: AuditIndex,
-        record: AuditIndex,
-    },
+    RecordOutside { index: AuditIndex, record: AuditIndex },
     #[error("the cost records could not be read on this node")]
     CostsUnreadable,
     #[error("cost records expired while they were being read: repeat the request")]
@@ -127,30 +96,17 @@ pub enum AdminError {
     #[error(
         "{feature} needs feature level {level}: once every node has this version, run `ctl cluster upgrade finish`"
     )]
-    FeatureLevelLow {
-        feature: &'static str,
-        level: u32,
-    },
+    FeatureLevelLow { feature: &'static str, level: u32 },
     #[error("the period has more policy changes than one query can cover: ask for a shorter one")]
     PeriodTooLong,
     #[error("the policy of that time is not known: {detail}")]
-    PastNotKept {
-        detail: String,
-    },
+    PastNotKept { detail: String },
     #[error("{kind} {name:?}: {error}")]
-    InRecord {
-        position: u32,
-        kind: String,
-        name: String,
-        error: Box<AdminError>,
-    },
+    InRecord { position: u32, kind: String, name: String, error: Box<AdminError> },
     #[error(
         "the changes need {bytes} bytes in the log, and one entry has {max}: apply them in parts, with --in-parts"
     )]
-    ChangesTooLarge {
-        bytes: usize,
-        max: usize,
-    },
+    ChangesTooLarge { bytes: usize, max: usize },
     #[error(
         "several changes at once need feature level 9: once every node has this version, run `ctl cluster upgrade finish`"
     )]
@@ -162,9 +118,7 @@ pub enum AdminError {
     #[error("this node has stopped")]
     Stopped,
     #[error("a rule of this server does not hold: {detail}")]
-    Internal {
-        detail: &'static str,
-    },
+    Internal { detail: &'static str },
 }
 
 impl AdminError {
