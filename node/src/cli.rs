@@ -30,6 +30,9 @@ struct Cli {
 enum Command {
     /// Start a cluster of real processes on this machine, with a demo MCP server behind it.
     Dev(dev::DevArgs),
+    /// Write the history of `dev --sample-data`. Started by `dev`.
+    #[command(hide = true)]
+    FillSampleData(dev::FillArgs),
     /// Run one node.
     Serve(ServeArgs),
     /// Bootstrap the cluster on this host's node, and print the first administrator key once.
@@ -160,6 +163,7 @@ pub fn main() -> ExitCode {
 async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode> {
     match command {
         Command::Dev(args) => dev::run(args).await,
+        Command::FillSampleData(args) => dev::fill_sample_data(args).await,
         Command::Serve(args) if args.check => Ok(serve::check(&args.config).await),
         Command::Serve(args) => {
             let mut config = NodeConfig::load(&args.config)?;

@@ -3,6 +3,7 @@
 //! This crate contains no policy. Start at `cli.rs` (the commands) and `serve/` (how a node is composed). `offline/`
 //! works on the data directory of a stopped node.
 
+pub mod accelerated;
 pub mod cli;
 pub mod config;
 mod confine;

@@ -36,7 +36,7 @@ pub struct ArchiveProgress(VecDeque<(TimestampMs, usize)>);
 impl ArchiveProgress {
     /// Waits until the segments that are known to be old enough are archived. An accelerated workload outruns the uploads.
     pub async fn catch_up(&mut self, cluster: &Cluster) -> Result<()> {
-        if cluster.environment.archive.is_none() {
+        if cluster.archive.is_none() {
             return Ok(());
         }
         let now = cluster.node.handle.state().log_time;
@@ -56,7 +56,7 @@ impl ArchiveProgress {
 
 /// Returns the addresses of all objects.
 pub fn objects(cluster: &Cluster) -> BTreeSet<Digest> {
-    let archive = cluster.environment.archive.as_ref();
+    let archive = cluster.archive.as_ref();
     archive.map(|archive| archive.content().objects.keys().copied().collect()).unwrap_or_default()
 }
 

@@ -9,13 +9,13 @@ use only1mcp_consensus::Handle;
 use only1mcp_domain::command::{BackupNote, Command};
 use only1mcp_domain::ids::{AuditIndex, Digest};
 use only1mcp_domain::row::Table;
+use only1mcp_node::accelerated::deadline;
 use only1mcp_proto::image::{ImageCheck, decode_frame};
 use only1mcp_proto::snapshot::frame::Part;
 
 use crate::archive;
 use crate::cluster::Cluster;
 use crate::growth::{SEGMENT_NAMES, Size};
-use crate::node::deadline;
 
 /// The addresses of the files that earlier backups have read.
 #[derive(Default)]

@@ -1,31 +1,24 @@
-//! Priced tool calls. They pass the real enforcer, which decides, holds allowances, encrypts and batches them.
+//! The sessions and priced tool calls of the company's people.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use futures_util::future::join_all;
-use only1mcp_cluster::{Refused, ReportedUsage};
-use only1mcp_domain::activity::{CallOutcome, ItemKind};
-use only1mcp_domain::decide::Reason;
+use only1mcp_cluster::ReportedUsage;
+use only1mcp_domain::activity::CallOutcome;
 use only1mcp_domain::ids::{CommandId, Digest, McpSessionId, UpstreamId};
 use only1mcp_domain::price::{Counted, Meter};
 use only1mcp_enforcer::{CallFacts, Enforcer};
+use only1mcp_node::accelerated::Call;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::clock::Clock;
 use crate::cluster::Cluster;
-use crate::node::deadline;
 use crate::records::TOKENS_MAX;
 use crate::staff::Person;
 
-/// Sessions that call at the same time. Their calls fit into the enforcer's queue for one tenant.
-pub const SESSIONS_AT_ONCE: usize = 500;
 const UPSTREAMS_PER_SESSION: usize = 3;
-/// Attempts of a call that is refused because the machine was too slow, in real time.
-const ATTEMPTS_MAX: usize = 5;
 
 const VERBS: [&str; 5] = ["get", "list", "search", "create", "update"];
 const NOUNS: [&str; 4] = ["item", "document", "comment", "report"];
@@ -42,19 +35,6 @@ pub struct Calls {
 struct Session {
     facts: CallFacts,
     upstreams: Vec<UpstreamId>,
-}
-
-struct Call {
-    facts: CallFacts,
-    upstream: UpstreamId,
-    item: String,
-    /// The time since the call before it, in any session.
-    gap_ms: u64,
-    argument_digest: Digest,
-    result_digest: Digest,
-    result_bytes: u64,
-    outcome: CallOutcome,
-    used: ReportedUsage,
 }
 
 impl Calls {
@@ -77,7 +57,12 @@ impl Calls {
         for _ in 0..count {
             let calls = sessions.iter().map(|session| self.draw(session, gap_ms_max));
             let calls = calls.collect::<Result<Vec<_>>>()?;
-            for result in join_all(calls.iter().map(|call| call.make(&enforcer, &clock))).await {
+            let (enforcer, clock) = (&enforcer, &clock);
+            let made = calls.iter().map(|(call, gap_ms)| async move {
+                clock.advance(*gap_ms);
+                call.make(enforcer).await
+            });
+            for result in join_all(made).await {
                 match result {
                     Ok(()) => self.made += 1,
                     Err(refused) => {
@@ -86,8 +71,7 @@ impl Calls {
                 }
             }
         }
-        // Otherwise the last costs would be posted after the clock's next jump.
-        cluster.node.wait_until("all calls are settled", |_| enforcer.held().is_empty()).await
+        cluster.node.wait_for_calls(&cluster.service).await
     }
 
     fn open(&mut self, enforcer: &Enforcer, Person { account, number, .. }: &Person) -> Result<Session> {
@@ -120,7 +104,8 @@ impl Calls {
         Ok(Session { facts, upstreams: upstreams.collect() })
     }
 
-    fn draw(&mut self, session: &Session, gap_ms_max: u64) -> Result<Call> {
+    /// Returns a call, and the time since the call before it in any session.
+    fn draw(&mut self, session: &Session, gap_ms_max: u64) -> Result<(Call, u64)> {
         let random = &mut self.random;
         let upstream = session.upstreams.choose(random).context("there is no upstream")?.clone();
         let (verb, noun) = VERBS.choose(random).zip(NOUNS.choose(random)).context("there is no tool")?;
@@ -129,7 +114,7 @@ impl Calls {
         let amounts = (Counted { duration, result_bytes }.amounts())
             .with(Meter::UncachedInput, random.random_range(50..=TOKENS_MAX))
             .with(Meter::Output, random.random_range(10..=TOKENS_MAX / 4));
-        Ok(Call {
+        let call = Call {
             facts: CallFacts {
                 request_id: CommandId(random.random()).to_string(),
                 input_bytes: random.random_range(20..2_000),
@@ -137,32 +122,12 @@ impl Calls {
             },
             item: format!("{upstream}__{verb}_{noun}"),
             upstream,
-            gap_ms: random.random_range(0..=gap_ms_max),
             argument_digest: Digest(random.random()),
             result_digest: Digest(random.random()),
             result_bytes,
             outcome: if random.random_ratio(1, 50) { CallOutcome::ToolError } else { CallOutcome::Success },
             used: ReportedUsage { amounts, model: None },
-        })
-    }
-}
-
-impl Call {
-    async fn make(&self, enforcer: &Arc<Enforcer>, clock: &Clock) -> Result<(), Refused> {
-        clock.advance(self.gap_ms);
-        let mut attempt = 1;
-        let admitted = loop {
-            let Self { facts, item, upstream, argument_digest, .. } = self;
-            match enforcer.admit(facts, ItemKind::Tool, item, upstream, *argument_digest, deadline()).await {
-                Err(Refused { reason: Reason::Stale | Reason::BudgetUnavailable, .. })
-                    if attempt < ATTEMPTS_MAX =>
-                {
-                    attempt += 1;
-                }
-                answer => break answer?,
-            }
         };
-        admitted.sealed().await?;
-        admitted.settle(self.outcome, self.result_digest, self.result_bytes, &self.used).await
+        Ok((call, random.random_range(0..=gap_ms_max)))
     }
 }

@@ -8,13 +8,12 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{PrincipalId, TenantId};
 use only1mcp_domain::model::PrincipalKind;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_node::accelerated::{Account, Call};
 use only1mcp_storage::archive::MemArchive;
 
-use crate::calls::{Calls, SESSIONS_AT_ONCE};
-use crate::clock::{Clock, DAY_MS, HOUR_MS};
-use crate::cluster::{Account, Cluster};
-use crate::network::Network;
-use crate::node::Environment;
+use crate::calls::Calls;
+use crate::clock::{DAY_MS, HOUR_MS};
+use crate::cluster::Cluster;
 use crate::records::{self, TENANT};
 use crate::site::Site;
 use crate::staff::{Person, Staff, due};
@@ -55,9 +54,7 @@ impl Company {
         segment_events: usize,
         archive: Option<Arc<MemArchive>>,
     ) -> Result<Self> {
-        let environment =
-            Environment { clock: Clock::at(start), network: Network::default(), segment_events, archive };
-        let mut cluster = Box::pin(Cluster::form(site, environment)).await?;
+        let mut cluster = Box::pin(Cluster::form(site, start, segment_events, archive)).await?;
         let (operator, tenant, url) = (cluster.operator.clone(), TenantId::new(TENANT)?, site.outside_url()?);
         // The quota leaves room for 2 % more people than the company ever has.
         let users_max = workload.people + workload.people / 50 + SERVICE_ACCOUNTS + 1;
@@ -90,7 +87,7 @@ impl Company {
         self.cluster.refusals.day = days.start + 1;
         self.cluster.advance_to(midnight.plus_ms((WORKING_HOURS.start - 1) * HOUR_MS)).await?;
         self.administer(&days).await?;
-        self.cluster.node.run_jobs().await?;
+        self.cluster.run_jobs().await?;
         for job in self.cluster.node.handle.state().singleton_jobs.values().filter(|job| job.attempts > 0) {
             self.cluster.refusals.record("run a singleton job", "JOB_FAILED", &job.last_error);
         }
@@ -117,7 +114,7 @@ impl Company {
         let people: Vec<&Person> =
             self.staff.people.iter().cycle().skip(first).take(sessions_per_day).collect();
         self.sessions += sessions_per_day;
-        let groups = people.chunks(SESSIONS_AT_ONCE);
+        let groups = people.chunks(Call::AT_ONCE);
         let per_hour = (groups.len() as u64).div_ceil(WORKING_HOURS.end - WORKING_HOURS.start).max(1);
         let slot_ms = HOUR_MS / per_hour;
         for (number, group) in (0..).zip(groups) {

@@ -1,6 +1,6 @@
 //! A simulated company that uses the product for years, on an accelerated clock.
 //!
-//! Its node is real: enforcement, consensus, `apply`, encrypted stores, personal keys and retention. Only the clock and
+//! Its node (`only1mcp_node::accelerated`) is real: enforcement, consensus, `apply`, encrypted stores, personal keys and retention. Only the clock and
 //! the connections between nodes are replaced, and calls enter at the enforcer, not over HTTP. No fault is injected;
 //! `only1mcp-chaos` does that.
 //!
@@ -15,8 +15,6 @@ mod cluster;
 mod company;
 mod fill;
 mod growth;
-mod network;
-mod node;
 mod records;
 mod refusals;
 mod replacement;

@@ -3,22 +3,22 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
-use only1mcp_domain::command::{Changes, Command, RecordChange, RecordCommand, RecordWrite};
+use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{
-    BudgetId, Digest, GrantId, MeteringId, PriceId, PrincipalId, RecordId, RoleId, TenantId, UpstreamId,
+    BudgetId, Digest, MeteringId, PriceId, PrincipalId, RecordId, RoleId, TenantId, UpstreamId,
 };
 use only1mcp_domain::model::{
-    AccessOffer, AnyRecord, ApiKey, Approvers, Budget, Constraints, CostTags, Dimension, Glob, Grant,
-    IsolationMode, Measure, PeriodKind, Permission, Principal, PrincipalKind, Provider, Quota,
-    ResourceQuotas, Role, SealMode, SessionMode, Tenant, TenantStatus, TenantTier, Transport, Upstream,
+    AccessOffer, ApiKey, Approvers, Budget, Constraints, Dimension, Glob, Measure, PeriodKind, Permission,
+    Provider, Quota, Role, Tenant,
 };
 use only1mcp_domain::money::Exact;
 use only1mcp_domain::price::{
     Amounts, Currency, ExchangeRate, Meter, Metering, PriceEntry, PriceLine, PriceSubject, UsageSource,
 };
-use only1mcp_domain::secret;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_node::host::HostEntropy;
+use only1mcp_sample::defaults;
+pub use only1mcp_sample::defaults::{grant, principal, put};
 
 use crate::clock::DAY_MS;
 
@@ -35,96 +35,18 @@ pub const TOKENS_MAX: u64 = 8_000;
 const PRODUCTS: [&str; 8] = ["tickets", "wiki", "billing", "search", "git", "warehouse", "calendar", "crm"];
 const PICO_USD: i128 = 1_000_000_000_000;
 
-pub fn put(record: impl Into<AnyRecord>) -> Command {
-    let write = RecordWrite::Put { record: Box::new(record.into()), if_revision: None };
-    let list = vec![RecordChange { write, signature: None }];
-    Command::Change(Changes { source: None, take_over: false, list })
-}
-
-/// Returns the tenant. It has no hard limit that all callers share: a call that waits for its own allowance would hold
-/// up every other call on that account, and an accelerated day consists of such calls.
+/// Returns the tenant, with a quota of users.
 pub fn tenant(id: &TenantId, users_max: usize, now: TimestampMs) -> Tenant {
-    Tenant {
-        id: id.clone(),
-        name: "Acme".to_owned(),
-        tier: TenantTier::Enterprise,
-        isolation_mode: IsolationMode::Logical { namespace: id.to_string(), database_schema: String::new() },
-        quotas: ResourceQuotas {
-            max_users: Quota::AtMost(users_max as u64),
-            max_requests_per_minute: Quota::Unlimited,
-            max_concurrent_requests: Quota::Unlimited,
-            ..ResourceQuotas::template(TenantTier::Enterprise)
-        },
-        network_config: Default::default(),
-        data_region: String::new(),
-        encryption_key_id: String::new(),
-        key: None,
-        custom_domain: None,
-        branding: None,
-        billing_account: Default::default(),
-        cost_center: "engineering".to_owned(),
-        created_at: now,
-        updated_at: now,
-        status: TenantStatus::Active,
-        seal_mode: SealMode::Sealed,
-        tool_seal_modes: BTreeMap::new(),
-        shared_upstreams: None,
-        cost_tags: CostTags { attributes: vec!["team".to_owned()], ..CostTags::default() },
-        constraints: Constraints::default(),
-    }
-}
-
-pub fn principal(tenant: &TenantId, id: &PrincipalId, kind: PrincipalKind, now: TimestampMs) -> Principal {
-    Principal {
-        tenant: tenant.clone(),
-        id: id.clone(),
-        kind,
-        display_name: format!("Name of {id}"),
-        email: if kind == PrincipalKind::Person { format!("{id}@acme.example") } else { String::new() },
-        personal: None,
-        projects: Vec::new(),
-        attributes: BTreeMap::new(),
-        enabled: true,
-        created_at: now,
-        updated_at: now,
-    }
+    let mut tenant = defaults::tenant(id, "Acme", now);
+    tenant.quotas.max_users = Quota::AtMost(users_max as u64);
+    tenant.cost_center = "engineering".to_owned();
+    tenant.cost_tags.attributes = vec!["team".to_owned()];
+    tenant
 }
 
 pub fn key(tenant: &TenantId, owner: &PrincipalId, now: TimestampMs, days: Option<u64>) -> ApiKey {
-    ApiKey {
-        id: secret::key_id(HostEntropy.bytes()),
-        tenant: tenant.clone(),
-        principal: owner.clone(),
-        mac: Digest(HostEntropy.bytes()),
-        label: "workstation".to_owned(),
-        created_at: now,
-        expires_at: days.map(|days| now.plus_ms(days * DAY_MS)),
-        revoked_at: None,
-        projects: Vec::new(),
-        tools: Vec::new(),
-        last_used_at: None,
-        rotated_from: None,
-        token: None,
-        login: None,
-        run_as: None,
-    }
-}
-
-pub fn grant(tenant: &TenantId, owner: &PrincipalId, role: &str, now: TimestampMs) -> Result<Command> {
-    Ok(Command::Record(RecordCommand::CreateGrant(Grant {
-        tenant: tenant.clone(),
-        id: GrantId::new(format!("{owner}-{role}"))?,
-        principal: owner.clone(),
-        role: RoleId::new(role)?,
-        projects: Vec::new(),
-        conditions: Constraints::default(),
-        waive_mfa: false,
-        starts_at: None,
-        expires_at: None,
-        approves: None,
-        created_at: now,
-        created_by: "system/root".to_owned(),
-    })))
+    let key = defaults::key(tenant, owner, HostEntropy.bytes(), Digest(HostEntropy.bytes()), now);
+    ApiKey { expires_at: days.map(|days| now.plus_ms(days * DAY_MS)), ..key }
 }
 
 pub fn upstream_ids(count: usize) -> Result<Vec<UpstreamId>> {
@@ -133,24 +55,7 @@ pub fn upstream_ids(count: usize) -> Result<Vec<UpstreamId>> {
 }
 
 pub fn upstream(tenant: &TenantId, id: &UpstreamId, url: &str, now: TimestampMs) -> Command {
-    let upstream = Box::new(Upstream {
-        tenant: tenant.clone(),
-        id: id.clone(),
-        description: String::new(),
-        transport: Transport::Http { url: format!("{url}/{id}/mcp") },
-        session_mode: SessionMode::PerSession,
-        headers: Vec::new(),
-        secrets: None,
-        enabled: true,
-        disabled_tools: Vec::new(),
-        concurrency_max: 1_000,
-        call_timeout_ms: 30_000,
-        handling: Default::default(),
-        created_at: now,
-        updated_at: now,
-        environment: Default::default(),
-    });
-    Command::Record(RecordCommand::PutUpstream { upstream, if_revision: None })
+    defaults::upstream(tenant, id, &format!("{url}/{id}/mcp"), now)
 }
 
 /// Returns the identity provider. Everybody it provisions is a `developer`, which has an hourly and a daily limit.

@@ -140,8 +140,9 @@ impl Run<'_> {
         self.company.work(days.clone()).await?;
         let cluster = &mut self.company.cluster;
         if due(1, DATA_KEY_EVERY_DAYS, &days) > 0 {
-            cluster.node.rotation.rotate().await.context("data key rotation")?;
-            cluster.node.rotation.rewrap(true).await.context("key-encryption key renewal")?;
+            let rotation = cluster.node.rotation.as_ref().context("the node is not encrypted")?;
+            rotation.rotate().await.context("data key rotation")?;
+            rotation.rewrap(true).await.context("key-encryption key renewal")?;
         }
         if due(1, BACKUP_EVERY_DAYS, &days) > 0 {
             self.archiving.catch_up(cluster).await.context("archive")?;
@@ -174,11 +175,7 @@ impl Run<'_> {
             events: state.chain.index.0,
             segments: cluster.node.handle.audit_segments().0,
             archived_segments: cluster.node.handle.history().archived,
-            archive_downloads: cluster
-                .environment
-                .archive
-                .as_ref()
-                .map_or(0, |archive| archive.content().downloads),
+            archive_downloads: cluster.archive.as_ref().map_or(0, |archive| archive.content().downloads),
             backups: self.samples.len(),
             replaced_nodes: self.replaced_nodes,
             erased_people: self.company.staff.erased,

@@ -10,10 +10,11 @@ use only1mcp_domain::model::{
     ApprovalChange, ApprovalStep, ApprovalSubject, Confidential, PrincipalKind, Provision, Provisioned,
 };
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_node::accelerated::Account;
 use only1mcp_node::host::HostEntropy;
 
 use crate::clock::{DAY_MS, YEAR_DAYS};
-use crate::cluster::{Account, Cluster};
+use crate::cluster::Cluster;
 use crate::records::{self, PROVIDER, TEMPORARY_ROLE, TEMPORARY_ROLE_DAYS};
 
 /// Everybody stays this long on average, so a fifth leave each year.

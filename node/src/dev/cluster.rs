@@ -13,7 +13,7 @@ use crate::dev::child::Process;
 use crate::dev::plan::{self, Plan};
 use crate::dev::ports::Ports;
 use crate::dev::summary::{self, DevFile, DevNode, SavedKeys};
-use crate::dev::{DevArgs, files, seed};
+use crate::dev::{DevArgs, files, sample, seed};
 use crate::serve::control::{self, ControlAnswer, ControlRequest};
 use crate::{pki, print};
 
@@ -58,14 +58,24 @@ impl Cluster {
             "another `only1mcp dev` runs in {shown}: stop it, or use another --dir"
         );
         let plan = Plan::of(args, &dir)?;
+        let mut saved_keys =
+            if plan.members.is_empty() { SavedKeys::default() } else { SavedKeys::read(&dir)? };
+        ensure!(
+            !args.sample_data || plan.members.is_empty() || saved_keys.has_sample_data,
+            "{shown} holds a cluster without sample data, which only a new cluster can get: use another --dir, or omit \
+             --sample-data to restart this one"
+        );
         plan.ports.wait_free(&dir, plan.nodes, !plan.members.is_empty()).await?;
-        let saved_keys = if plan.members.is_empty() { SavedKeys::default() } else { SavedKeys::read(&dir)? };
         saved_keys.write(&dir)?;
         // Scripts wait for this file, so it must not exist before the nodes are ready.
         summary::remove(&dir)?;
         let demo = demo(&dir, plan.ports.demo())?;
         if plan.members.is_empty() {
             files::make(&dir, &plan)?;
+            sample::remove_partial(&dir)?;
+            if args.sample_data {
+                saved_keys = sample::create(&dir, plan.ports.demo()).await?;
+            }
         }
         let ca = dir.join("pki").join(pki::CA_BUNDLE_FILE);
         let mut cluster = Self {

@@ -31,18 +31,25 @@ pub fn make(dir: &Path, plan: &Plan) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Renames a directory that an interrupted start left incomplete.
+pub fn set_aside(dir: &Path, name: &str) -> anyhow::Result<()> {
+    let path = dir.join(name);
+    let aside =
+        (1..).map(|number| dir.join(format!("{name}-incomplete-{number}"))).find(|aside| !aside.exists());
+    if let Some(aside) = aside {
+        print::progress(format!("{} is incomplete: it is now {}", path.display(), aside.display()));
+        std::fs::rename(&path, aside)?;
+    }
+    Ok(())
+}
+
 /// A CA for this cluster alone, and a certificate for each node.
 fn certificates(dir: &Path, names: &[String]) -> anyhow::Result<()> {
     let validity = pki::Validity::new(TimestampMs(crate::host::HostClock.now_ms()), CERTIFICATE_DAYS)?;
     let path = dir.join("pki");
     let is_whole = [pki::CA_BUNDLE_FILE, pki::CA_KEY_FILE].iter().all(|file| path.join(file).exists());
     if path.exists() && !is_whole {
-        let aside =
-            (1..).map(|number| dir.join(format!("pki-incomplete-{number}"))).find(|aside| !aside.exists());
-        if let Some(aside) = aside {
-            print::progress(format!("{} is incomplete: it is now {}", path.display(), aside.display()));
-            std::fs::rename(&path, aside)?;
-        }
+        set_aside(dir, "pki")?;
     }
     let directory = pki::PkiDirectory::new(&path);
     if !path.exists() {

@@ -4,9 +4,11 @@
 mod child;
 mod cluster;
 mod files;
+mod fill;
 mod mcp_client;
 mod plan;
 mod ports;
+mod sample;
 mod seed;
 mod summary;
 mod tour;
@@ -15,6 +17,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 pub use cluster::Cluster;
+pub use fill::{FillArgs, run as fill_sample_data};
 
 use crate::{print, serve};
 
@@ -36,6 +39,9 @@ pub struct DevArgs {
     /// May be repeated.
     #[arg(long, value_name = "NAME=URL-or-command")]
     upstream: Vec<String>,
+    /// Start a new cluster with 90 days of generated calls and costs: a company of 200 people, in the tenant `sample`.
+    #[arg(long)]
+    sample_data: bool,
     /// Run the README's tour against the cluster, then exit. Fails if any step has an unexpected result.
     #[arg(long)]
     tour: bool,

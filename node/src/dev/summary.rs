@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::dev::Cluster;
+use crate::dev::{Cluster, sample};
 
 /// `DIR/dev.json`, written last.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -49,6 +49,9 @@ pub struct SavedKeys {
     /// Empty until the cluster is formed.
     pub root_key: String,
     pub tenants: Vec<DevTenant>,
+    /// Whether the cluster was created with `--sample-data`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_sample_data: bool,
 }
 
 impl SavedKeys {
@@ -59,7 +62,9 @@ impl SavedKeys {
         }
         // Earlier versions kept the keys in `dev.json` only.
         let file: Option<DevFile> = read(&dir.join(READY))?;
-        Ok(file.map(|file| Self { root_key: file.root_key, tenants: file.tenants }).unwrap_or_default())
+        Ok(file
+            .map(|file| Self { root_key: file.root_key, tenants: file.tenants, has_sample_data: false })
+            .unwrap_or_default())
     }
 
     pub(super) fn write(&self, dir: &Path) -> anyhow::Result<()> {
@@ -136,6 +141,9 @@ pub(super) fn print(cluster: &Cluster) {
         println!("  export ONLY1MCP_ENDPOINT={} ONLY1MCP_CA={}", node.file.admin_url, cluster.ca.display());
         println!("  export ONLY1MCP_KEY={}", cluster.saved_keys.root_key);
         println!("  only1mcp ctl cluster status");
+    }
+    if cluster.saved_keys.has_sample_data {
+        sample::print_summary();
     }
     println!("\nPress Ctrl-C to stop the cluster.");
 }

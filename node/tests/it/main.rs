@@ -79,6 +79,8 @@ mod records;
 mod regions;
 mod residency;
 mod rolling;
+#[cfg(feature = "sql")]
+mod sample_data;
 mod scripts;
 mod scripts_of_policy;
 mod scrub;

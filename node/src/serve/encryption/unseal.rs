@@ -23,6 +23,13 @@ const AGAIN_MAX: Duration = Duration::from_secs(30);
 pub struct Unsealed(Option<(Opened, Source)>);
 
 impl Unsealed {
+    /// Opens the directory's keys in one attempt, without waiting for the key source.
+    pub async fn open(config: &NodeConfig, directory: &DataDirectory) -> anyhow::Result<Self> {
+        let Some(source) = keys::source(&config.keys).await? else { return Ok(Self(None)) };
+        let opened = keys::open(directory, &source, &keys::owner(config), HostClock.now_ms()).await?;
+        Ok(Self(Some((opened, source))))
+    }
+
     pub fn keys(&self) -> stores::Keys<'_> {
         self.0.as_ref().map(|(opened, _)| &opened.encryptor)
     }

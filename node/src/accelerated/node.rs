@@ -1,36 +1,34 @@
-//! One node, composed of the parts of `only1mcp serve` that write state. Its periodic jobs run when the workload asks,
-//! because their timers would miss months of simulated time.
+//! One node, composed of the parts of `only1mcp serve` that write state. It runs no periodic jobs.
 
-use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use only1mcp_cluster::Background;
-use only1mcp_consensus::{Consensus, Handle, Handlers, Options, ProposeError, Seed, Stores};
+use only1mcp_consensus::{ArchiveOptions, Consensus, Handle, Handlers, Options, ProposeError, Seed, Stores};
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
 use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::{Parts, Service, SystemZones};
 use only1mcp_keys::TenantKeys;
-use only1mcp_node::config::NodeConfig;
-use only1mcp_node::host::{HostClock, HostEntropy};
-use only1mcp_node::keys;
-use only1mcp_node::serve::encryption::reencrypt::Reencryptor;
-use only1mcp_node::serve::encryption::rotate::Rotation;
-use only1mcp_node::serve::encryption::unused_keys::Stored;
-use only1mcp_node::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
-use only1mcp_node::serve::{proofs, retention};
 use only1mcp_ports::{ConsensusPort, JournalFile};
-use only1mcp_storage::archive::MemArchive;
 use only1mcp_storage::{DataDirectory, FileSegments, Journal, stores};
 use tokio::time::{Duration, Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use crate::archive;
-use crate::clock::Clock;
-use crate::network::Network;
+use crate::accelerated::clock::Clock;
+use crate::accelerated::network::Network;
+use crate::config::NodeConfig;
+use crate::host::HostEntropy;
+use crate::serve::encryption::reencrypt::Reencryptor;
+use crate::serve::encryption::rotate::Rotation;
+use crate::serve::encryption::unseal::Unsealed;
+use crate::serve::encryption::unused_keys::Stored;
+use crate::serve::erasure::{self, GenerationService, GenerationStore, PersonalKeys};
+use crate::serve::{self, proofs};
 
+/// The first administrator.
+pub(super) const OPERATOR: &str = "root";
 /// The longest that any step may take. It only ends a run that hangs.
 const STEP_TIMEOUT: Duration = Duration::from_secs(600);
 const POLL: Duration = Duration::from_millis(2);
@@ -48,7 +46,7 @@ pub struct Environment {
     pub clock: Clock,
     pub network: Network,
     pub segment_events: usize,
-    pub archive: Option<Arc<MemArchive>>,
+    pub archive: Option<ArchiveOptions>,
 }
 
 pub struct Node {
@@ -56,14 +54,26 @@ pub struct Node {
     pub directory: Arc<DataDirectory>,
     pub handle: Handle,
     pub personal: Arc<PersonalKeys>,
-    pub rotation: Arc<Rotation>,
+    /// `None` if nothing is encrypted.
+    pub rotation: Option<Arc<Rotation>>,
     environment: Environment,
     journal: Arc<dyn Journal>,
     stop: CancellationToken,
 }
 
 impl Node {
-    /// Opens the encrypted stores and starts consensus. `seeds` is empty for the first node.
+    /// Starts the first node and forms a cluster, as `only1mcp init` does. Also returns the operator's API key.
+    pub async fn form(config: NodeConfig, environment: Environment) -> Result<(Self, String)> {
+        let mut identity = serve::first_identity(&config);
+        let node = Self::start(config, NodeId(identity.node), Vec::new(), environment).await?;
+        let (operator_key, _) = serve::form(&node.config, &node.handle, OPERATOR).await?;
+        identity.belong_to(&node.config.name, &node.directory)?;
+        identity.took_part = true;
+        identity.write(&node.directory)?;
+        Ok((node, operator_key))
+    }
+
+    /// Opens the stores and starts consensus. `seeds` is empty for the first node.
     pub async fn start(
         config: NodeConfig,
         id: NodeId,
@@ -71,10 +81,8 @@ impl Node {
         environment: Environment,
     ) -> Result<Self> {
         let directory = Arc::new(DataDirectory::open(&config.data_dir)?);
-        let source = keys::source(&config.keys).await?.context("the node has no key source")?;
-        let opened = keys::open(&directory, &source, &keys::owner(&config), HostClock.now_ms()).await?;
-        let rotation = Arc::new(Rotation::new(directory.clone(), &opened, &source, &config.keys));
-        let data_keys = Some(&opened.encryptor);
+        let unsealed = Unsealed::open(&config, &directory).await?;
+        let (rotation, data_keys) = (unsealed.rotation(&directory, &config), unsealed.keys());
         let journal = stores::journal(directory.journal(), data_keys)?;
         let stores = Stores {
             log: stores::log(directory.log(), data_keys)?,
@@ -95,13 +103,17 @@ impl Node {
         options.signer = Some(proofs::signing_key(&directory, data_keys)?);
         options.background = Background::on(tokio::runtime::Handle::current());
         options.segment_events = environment.segment_events;
-        options.archive = environment.archive.clone().map(archive::options);
+        options.archive = environment.archive.clone();
         (options.snapshot_every_entries, options.keep_entries) = (SNAPSHOT_EVERY_ENTRIES, KEEP_ENTRIES);
         let consensus =
             Consensus::start(options, stores, environment.network.connector(&config.name)).await?;
         let handle = consensus.handle();
 
-        let generations = (GenerationStore::Ring(rotation.clone()), opened.generations.clone());
+        let store = match &rotation {
+            Some(rotation) => GenerationStore::Ring(rotation.clone()),
+            None => GenerationStore::Plain(directory.clone()),
+        };
+        let generations = (store, unsealed.generations(&directory)?);
         let tenants = (TenantKeys::of(&config.keys).await?, config.region.clone());
         let personal = PersonalKeys::new(handle.clone(), generations, tenants);
         let generations = GenerationService(Arc::new(OnceLock::from(personal.clone())));
@@ -109,7 +121,9 @@ impl Node {
         environment.network.attach(&config.name, consensus.peer_service(handlers));
 
         let (stop, bytes_per_second) = (CancellationToken::new(), config.keys.reseal_bytes_per_second);
-        tokio::spawn(Reencryptor { stored, rotation: rotation.clone(), bytes_per_second }.run(stop.clone()));
+        if let Some(rotation) = rotation.clone() {
+            tokio::spawn(Reencryptor { stored, rotation, bytes_per_second }.run(stop.clone()));
+        }
         Ok(Self { config, directory, handle, personal, rotation, environment, journal, stop })
     }
 
@@ -156,22 +170,27 @@ impl Node {
         Ok(self.propose(entry).await??)
     }
 
-    async fn maintain_personal_keys(&self) -> Result<()> {
+    pub async fn maintain_personal_keys(&self) -> Result<()> {
         while erasure::next_step(&self.handle, &self.personal).await? {}
         Ok(())
     }
 
-    /// Runs the jobs that are due: key generations and retention. The node must be the only voter.
-    pub async fn run_jobs(&self) -> Result<()> {
-        self.maintain_personal_keys().await.context("personal keys")?;
-        let alive = BTreeSet::from([self.handle.node()]);
-        for only1mcp_sinks::Assignment { job, node, after } in
-            only1mcp_sinks::plan(&self.handle.state(), &alive)
-        {
-            self.propose_own(Command::AssignJob { job, node, after }).await?;
-        }
-        retention::run_if_due(&self.handle).await;
-        Ok(())
+    /// Moves the clock and log time, and waits until the enforcer decides at the new time.
+    pub async fn advance_to(&self, service: &Service, time: TimestampMs) -> Result<()> {
+        self.environment.clock.advance_to(time);
+        self.propose_own(Command::Tick { node: self.handle.node() }).await?;
+        let applied = *self.handle.applied().borrow();
+        let enforcer = service.enforcer();
+        tokio::time::timeout_at(deadline(), enforcer.wait_view(applied)).await.context("the enforcer stopped")
+    }
+
+    /// Waits until all calls are settled. Otherwise their costs would be posted after the clock's next jump.
+    pub async fn wait_for_calls(&self, service: &Service) -> Result<()> {
+        let enforcer = service.enforcer();
+        self.wait_until("all calls are settled", |handle| {
+            enforcer.held().is_empty() && handle.state().open_calls.is_empty()
+        })
+        .await
     }
 
     /// Waits until `done` is true. Errors: the node stopped, or the step timed out.
@@ -196,6 +215,13 @@ impl Node {
             closed >= full && lacking == 0 && *handle.tree().size().borrow() >= events
         })
         .await
+    }
+
+    /// Stops the node once all its activity is applied and stored.
+    pub async fn finish(self, service: Service) -> Result<()> {
+        service.stop(deadline()).await.map_err(|why| anyhow!(why))?;
+        self.wait_for_trail().await?;
+        self.stop().await
     }
 
     pub async fn stop(self) -> Result<()> {

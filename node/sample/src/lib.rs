@@ -1,0 +1,28 @@
+//! The sample company of `only1mcp dev --sample-data`: its people, tools, prices and budgets, and the calls of its last
+//! 90 days. Everything is generated from a fixed seed and the current time.
+//!
+//! This crate only describes the history. It does no I/O and reads no clock. Start at `history.rs`.
+
+mod budgets;
+mod calls;
+pub mod defaults;
+mod history;
+mod people;
+mod timeline;
+mod tools;
+
+pub use budgets::correction;
+pub use calls::SampleCall;
+pub use history::History;
+pub use timeline::Step;
+
+pub const TENANT: &str = "sample";
+pub const PEOPLE: usize = 200;
+/// The number of whole days before today.
+pub const DAYS: u64 = 90;
+
+pub const HOUR_MS: u64 = 3_600_000;
+pub const DAY_MS: u64 = 24 * HOUR_MS;
+
+/// The `created_by` of records.
+const CREATOR: &str = "system/root";

@@ -1,0 +1,144 @@
+//! The child process of `dev --sample-data`. It plays the sample company's history on an accelerated node, and prints
+//! the operator's key once everything is stored.
+
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use futures_util::future::join_all;
+use only1mcp_cluster::ReportedUsage;
+use only1mcp_domain::cost::CostPosition;
+use only1mcp_domain::ids::{AuditIndex, TenantId};
+use only1mcp_domain::limits;
+use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::time::{TimestampMs, Zones as _};
+use only1mcp_enforcer::{CallFacts, Service, SystemZones};
+use only1mcp_sample::{DAY_MS, DAYS, History, SampleCall, Step};
+
+use crate::accelerated::{Account, Call, Clock, Environment, Network, Node};
+use crate::config::NodeConfig;
+use crate::host::HostClock;
+use crate::{print, serve};
+
+const PROGRESS_EVERY_DAYS: u64 = 10;
+/// The corrected record is chosen among the first records of this period before the correction.
+const CORRECTED_WITHIN_MS: u64 = 4 * DAY_MS;
+const CORRECTION_CANDIDATES: usize = 100;
+
+#[derive(Debug, clap::Args)]
+pub struct FillArgs {
+    /// The configuration of the first node.
+    #[arg(long, value_name = "FILE")]
+    config: PathBuf,
+    /// A new directory that replaces the configuration's `data_dir`.
+    #[arg(long, value_name = "DIR")]
+    data_dir: PathBuf,
+    /// The address of all sample upstreams.
+    #[arg(long, value_name = "URL")]
+    upstream_url: String,
+}
+
+pub async fn run(args: FillArgs) -> Result<ExitCode> {
+    tokio::select! {
+        key = Box::pin(fill(args)) => {
+            println!("{}", key?);
+            Ok(ExitCode::SUCCESS)
+        }
+        () = serve::signals::ended_or_stdin_closed() => Ok(ExitCode::FAILURE),
+    }
+}
+
+/// Returns the operator's key.
+async fn fill(args: FillArgs) -> Result<String> {
+    let mut config = NodeConfig::load(&args.config)?;
+    ensure!(!args.data_dir.exists(), "{} exists already", args.data_dir.display());
+    config.data_dir = args.data_dir;
+    let now = TimestampMs(HostClock.now_ms());
+    let month = SystemZones.period("UTC", PeriodKind::Month, now).context("the clock is out of range")?;
+    let History { tenant, start, setup, steps } = History::until(now, month, &args.upstream_url)?;
+
+    let environment = Environment {
+        clock: Clock::at(start),
+        network: Network::default(),
+        segment_events: limits::SEGMENT_EVENTS,
+        archive: None,
+    };
+    let (node, key) = Box::pin(Node::form(config, environment)).await?;
+    let (service, operator) = (node.serve().await?, Account::operator(&key)?);
+    for commands in setup {
+        for outcome in node.send_all(commands.into_iter().map(|command| (operator.clone(), command))).await? {
+            outcome.context("a record of the sample company was rejected")?;
+        }
+    }
+    let (mut calls, mut reported_day) = (0, 0);
+    for step in &steps {
+        node.advance_to(&service, step.at).await?;
+        if step.has_correction {
+            Box::pin(correct(&node, &operator, &tenant, step.at)).await?;
+        }
+        make_calls(&node, &service, &tenant, step).await?;
+        calls += step.calls.len();
+        let day = step.at.since_ms(start) / DAY_MS;
+        if day >= reported_day + PROGRESS_EVERY_DAYS {
+            reported_day = day;
+            print::progress(format!("  day {day} of {DAYS}: {calls} calls"));
+        }
+    }
+    node.finish(service).await?;
+    Ok(key)
+}
+
+/// Errors: a call was refused that the caller's roles allow.
+async fn make_calls(node: &Node, service: &Service, tenant: &TenantId, step: &Step) -> Result<()> {
+    let enforcer = service.enforcer();
+    for chunk in step.calls.chunks(Call::AT_ONCE) {
+        let calls: Vec<Call> = chunk.iter().map(|sample| to_call(tenant, sample)).collect();
+        let results = join_all(calls.iter().map(|call| call.make(&enforcer))).await;
+        for (sample, result) in chunk.iter().zip(results) {
+            if let Err(refused) = result
+                && sample.is_allowed
+            {
+                bail!("a sample call was refused: {}", refused.message);
+            }
+        }
+    }
+    node.wait_for_calls(service).await
+}
+
+fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
+    Call {
+        facts: CallFacts {
+            tenant: tenant.clone(),
+            caller_tenant: tenant.clone(),
+            principal: sample.principal.clone(),
+            key: Some(sample.key.clone()),
+            session: None,
+            project: sample.project.clone(),
+            server: None,
+            ip: Some(sample.ip),
+            mfa: false,
+            user_agent: sample.user_agent.to_owned(),
+            request_id: sample.request_id.clone(),
+            tags: Default::default(),
+            input_bytes: sample.input_bytes,
+            arguments: None,
+            hints: None,
+        },
+        upstream: sample.upstream.clone(),
+        item: sample.tool.to_owned(),
+        argument_digest: sample.argument_digest,
+        result_digest: sample.result_digest,
+        result_bytes: sample.result_bytes,
+        outcome: sample.outcome,
+        used: ReportedUsage { amounts: sample.used, model: None },
+    }
+}
+
+async fn correct(node: &Node, operator: &Account, tenant: &TenantId, now: TimestampMs) -> Result<()> {
+    let at = TimestampMs(now.0.saturating_sub(CORRECTED_WITHIN_MS));
+    let from = CostPosition { at, index: AuditIndex(0), part: 0 };
+    let records = node.handle.cost_records(tenant, from, now, CORRECTION_CANDIDATES).await?;
+    let correction = only1mcp_sample::correction(&records).context("there is no cost record to correct")?;
+    node.send(operator, correction).await?.context("the sample correction was rejected")?;
+    Ok(())
+}

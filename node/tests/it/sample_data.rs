@@ -1,0 +1,45 @@
+//! `only1mcp dev --sample-data`, checked through `ctl` on a node that joined after the history was written.
+
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, eventually, run};
+
+async fn sql(cluster: &Cluster, query: &str) -> Value {
+    cluster.ctl(2, &["sql", "--tenant", "sample", query]).await
+}
+
+async fn count(cluster: &Cluster, what: &str, from: &str) -> u64 {
+    sql(cluster, &format!("SELECT count({what}) AS n FROM {from}")).await[0]["n"].as_u64().unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
+    let cluster = Cluster::start_with(99, &["--nodes", "2", "--sample-data"]).await;
+    eventually("the summary is printed", async || cluster.log("dev.log").contains("holds sample data")).await;
+    cluster.client(2, &cluster.key("developer")).await;
+    eventually("node 2 has the history", async || {
+        cluster.try_ctl(2, &cluster.root_key(), &["audit", "verify"]).await.is_ok()
+    })
+    .await;
+
+    assert_eq!(count(&cluster, "*", "principals WHERE email LIKE 'sample-user-%@example.com'").await, 200);
+    assert!(count(&cluster, "*", "cost_records").await > 18_000);
+    assert_eq!(count(&cluster, "DISTINCT date_trunc('day', timestamp)", "cost_records").await, 91);
+    assert_eq!(count(&cluster, "DISTINCT cost_center", "cost_records").await, 6);
+    assert_eq!(count(&cluster, "*", "cost_records WHERE total_cost < 0").await, 1);
+    let top = "SELECT user_id FROM cost_records WHERE timestamp > now() - INTERVAL '2 hours' \
+               GROUP BY 1 ORDER BY sum(total_cost) DESC LIMIT 1";
+    assert_eq!(sql(&cluster, top).await, json!([{"user_id": "sample-agent"}]));
+    let unused = "SELECT role FROM user_access_summary GROUP BY 1 HAVING sum(calls) = 0";
+    assert_eq!(sql(&cluster, unused).await, json!([{"role": "release-manager"}]));
+}
+
+#[tokio::test]
+async fn extended_sample_data_is_refused_for_an_existing_cluster() {
+    let directory = tempfile::tempdir().unwrap();
+    let dir = directory.path().to_str().unwrap();
+    let (succeeded, output) = run(&["dev", "--tour", "--base-port", "29950", "--dir", dir]).await;
+    assert!(succeeded, "{output}");
+    let (succeeded, output) = run(&["dev", "--sample-data", "--dir", dir]).await;
+    assert!(!succeeded && output.contains("holds a cluster without sample data"), "{output}");
+}
