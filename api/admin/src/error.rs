@@ -157,6 +157,7 @@ pub enum AdminError {
     TooOld,
     #[error(transparent)]
     Sql(#[from] SqlError),
+    #[error(transparent)]
     Chargeback(#[from] ChargebackError),
     #[error("this node has stopped")]
     Stopped,
@@ -266,7 +267,7 @@ impl AdminError {
     }
 
     /// Returns when to repeat the same request, if that can help.
-    pub(crate) fn retry_after(&self) -> Option<Duration> {
+    fn retry_after(&self) -> Option<Duration> {
         match self {
             Self::Unavailable | Self::Stale | Self::Overloaded | Self::Stopped => {
                 Some(Duration::from_millis(500))

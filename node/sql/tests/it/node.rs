@@ -5,11 +5,10 @@ use std::io::{Read as _, Write as _};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use futures_util::FutureExt as _;
 use only1mcp_domain::State;
 use only1mcp_domain::audit::EventKind;
 use only1mcp_domain::cost::{CostPosition, CostRecord};
-use only1mcp_domain::ids::{AuditIndex, Digest, PrincipalId, TenantId};
+use only1mcp_domain::ids::{AuditIndex, Digest, TenantId};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_tables::costs::CostScan;
 use only1mcp_tables::protocol::{Event, Failure, FromEngine, NextBatch, Scan, Start, frame};
@@ -28,7 +27,7 @@ pub struct Node {
     pub files: Mutex<BTreeMap<TotalsKey, Vec<u8>>>,
     pub records_read: AtomicUsize,
     pub uses_summaries: bool,
-    pub only_principal: Option<PrincipalId>,
+    pub only_principal: Option<String>,
     pub part_rows: u64,
 }
 
@@ -180,7 +179,8 @@ impl Node {
         let scan = Scan { allows_summaries: scan.allows_summaries && self.uses_summaries, ..scan.clone() };
         let scan = CostScan::new(&history, &scan, self.only_principal.clone()).unwrap();
         let mut scan = scan.with_part_rows(self.part_rows);
-        std::iter::from_fn(|| scan.next(&history).now_or_never().unwrap().unwrap()).collect()
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        std::iter::from_fn(|| runtime.block_on(scan.next(&history)).unwrap()).collect()
     }
 }
 
