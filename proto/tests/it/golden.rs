@@ -201,6 +201,10 @@ fn full_message(message: &prost_types::DescriptorProto) -> Vec<u8> {
         let number = u32::try_from(field.number()).unwrap();
         let is_map = field.r#type() == Type::Message;
         let count = if field.label() == Label::Repeated && !is_map { 2 } else { 1 };
+        if count > 1 && matches!(field.r#type(), Type::Uint32 | Type::Uint64) {
+            prost::encoding::uint32::encode_packed(number, &[number, number + 1], &mut bytes);
+            continue;
+        }
         for item in 0..count {
             match field.r#type() {
                 Type::String => {

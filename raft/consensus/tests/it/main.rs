@@ -15,6 +15,7 @@ mod compression;
 mod cost_files;
 mod faults;
 mod fixture;
+mod fixture_analytics;
 mod fixture_growth;
 mod fixture_interop;
 mod fixture_listed;

@@ -30,7 +30,7 @@ await acme('apply --wait -f', `${folder}/lake.yaml`);
 await assert.rejects(acme('schedule create other --report tables --frequency daily --sink lake --table costs'), /not one of cost_records/);
 
 // An amount that no float holds, and a refund.
-await acme('price set echo --tool demo__echo --per-call 1234567.000000000001 --wait');
+await acme('price set echo --tools demo__echo --line call=1234567.000000000001 --wait');
 await apply({ principals: [{ id: 'sample-person', email: 'sample@example.com' }] });
 for (let count = 0; count < 3; count += 1) await call();
 const ids = await eventually(async () => {

@@ -18,7 +18,7 @@ await apply({
     { id: 'channel', type: 'slack', secret: slack.url, ...trusting }, { id: 'team', type: 'teams', secret: teams.url, ...trusting },
   ],
 });
-await acme('price set scheduled --tool demo__echo --per-call 0.25 --wait');
+await acme('price set scheduled --tools demo__echo --line call=0.25 --wait');
 await call();
 await call();
 const today = new Date().toISOString().slice(0, 10), period = `${today}..2100-01-01`;
