@@ -1,19 +1,16 @@
-//! PostgreSQL's `jsonb_build_object`, `jsonb_agg` and `->>`. A JSON value is text whose field is marked as JSON.
+//! PostgreSQL's `jsonb_build_object` and `->>`. A JSON value is text whose field is marked as JSON.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use datafusion::arrow::array::{ArrayRef, AsArray as _, StringViewBuilder};
+use datafusion::arrow::array::{ArrayRef, StringViewBuilder};
 use datafusion::arrow::datatypes::{DataType, Field, FieldRef};
-use datafusion::common::{DFSchema, exec_datafusion_err, exec_err, plan_err};
+use datafusion::common::{DFSchema, exec_err, plan_err};
 use datafusion::error::Result;
-use datafusion::logical_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr};
 use datafusion::logical_expr::{
-    Accumulator, AggregateUDF, AggregateUDFImpl, ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs,
-    ScalarUDF, ScalarUDFImpl, Signature, Volatility,
+    ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
-use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast::BinaryOperator;
 use serde_json::value::RawValue;
 
@@ -136,87 +133,5 @@ impl ScalarUDFImpl for Member {
                     .unwrap_or_else(|_| Some(member.get().to_owned()))
             }))
         })
-    }
-}
-
-pub(crate) fn aggregate() -> AggregateUDF {
-    AggregateUDF::from(Aggregate(Signature::any(1, Volatility::Immutable))).with_aliases(["json_agg"])
-}
-
-#[derive(PartialEq, Eq, Hash, Debug)]
-struct Aggregate(Signature);
-
-impl AggregateUDFImpl for Aggregate {
-    fn name(&self) -> &str {
-        "jsonb_agg"
-    }
-
-    fn signature(&self) -> &Signature {
-        &self.0
-    }
-
-    fn return_type(&self, _: &[DataType]) -> Result<DataType> {
-        Ok(DataType::Utf8View)
-    }
-
-    fn return_field(&self, _: &[FieldRef]) -> Result<FieldRef> {
-        Ok(Arc::new(field(self.name())))
-    }
-
-    fn state_fields(&self, arguments: StateFieldsArgs<'_>) -> Result<Vec<FieldRef>> {
-        Ok(vec![Arc::new(Field::new(format!("{}[items]", arguments.name), DataType::Utf8View, true))])
-    }
-
-    fn accumulator(&self, arguments: AccumulatorArgs<'_>) -> Result<Box<dyn Accumulator>> {
-        if arguments.is_distinct {
-            return plan_err!("jsonb_agg does not support DISTINCT here: use SELECT DISTINCT in a subquery");
-        }
-        let field = arguments
-            .expr_fields
-            .first()
-            .ok_or_else(|| exec_datafusion_err!("jsonb_agg takes one argument"))?;
-        Ok(Box::new(Items { field: field.clone(), items: String::new() }))
-    }
-}
-
-#[derive(Debug)]
-struct Items {
-    field: FieldRef,
-    /// JSON values, separated by commas.
-    items: String,
-}
-
-impl Items {
-    fn separated(&mut self) -> &mut String {
-        self.items.push_str(if self.items.is_empty() { "" } else { "," });
-        &mut self.items
-    }
-}
-
-impl Accumulator for Items {
-    fn update_batch(&mut self, values: &[ArrayRef]) -> Result<()> {
-        let Some(array) = values.first() else { return Ok(()) };
-        let cells = Cells::new(array, &self.field)?;
-        (0..array.len()).try_for_each(|row| cells.write_json(row, self.separated()))
-    }
-
-    fn evaluate(&mut self) -> Result<ScalarValue> {
-        Ok(ScalarValue::Utf8View((!self.items.is_empty()).then(|| format!("[{}]", self.items))))
-    }
-
-    fn size(&self) -> usize {
-        size_of_val(self) + self.items.capacity()
-    }
-
-    fn state(&mut self) -> Result<Vec<ScalarValue>> {
-        Ok(vec![ScalarValue::Utf8View(
-            Some(std::mem::take(&mut self.items)).filter(|items| !items.is_empty()),
-        )])
-    }
-
-    fn merge_batch(&mut self, states: &[ArrayRef]) -> Result<()> {
-        let states = states.first().and_then(|states| states.as_string_view_opt());
-        states.into_iter().flatten().flatten().for_each(|items| self.separated().push_str(items));
-        Ok(())
     }
 }

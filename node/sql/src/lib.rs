@@ -10,6 +10,7 @@ mod cells;
 mod channel;
 mod conditions;
 mod json;
+mod json_agg;
 mod query;
 mod session;
 mod statement;

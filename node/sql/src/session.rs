@@ -19,7 +19,7 @@ use only1mcp_tables::TABLES;
 use crate::arithmetic::CheckedArithmetic;
 use crate::channel::Channel;
 use crate::table::NodeTable;
-use crate::{json, statement, sum};
+use crate::{json, json_agg, statement, sum};
 
 pub(crate) fn new(now_ms: u64, memory_bytes: usize) -> Result<SessionState> {
     let mut config = SessionConfig::new().with_target_partitions(1);
@@ -37,7 +37,7 @@ pub(crate) fn new(now_ms: u64, memory_bytes: usize) -> Result<SessionState> {
     scalars.push(Arc::new(json::build_object()));
     let mut aggregates = SessionStateDefaults::default_aggregate_functions();
     aggregates.retain(|function| function.name() != "sum");
-    aggregates.extend([sum::widening(), json::aggregate()].map(Arc::new));
+    aggregates.extend([sum::widening(), json_agg::aggregate()].map(Arc::new));
     let mut rules = Optimizer::new().rules;
     // It turns a sum into a sum of sums after types are settled, which the widening `sum` does not allow.
     rules.retain(|rule| rule.name() != "single_distinct_aggregation_to_group_by");

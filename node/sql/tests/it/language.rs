@@ -63,7 +63,7 @@ fn everything_but_one_select_is_refused() {
         ("SELECT * FROM information_schema.df_settings".into(), "the tables are cost_records"),
         ("WITH RECURSIVE r AS (SELECT 1 UNION ALL SELECT * FROM r) SELECT * FROM r".into(), "recursive"),
         ("SELECT cost FROM cost_records".into(), "no field named cost"),
-        ("SELECT FROM WHERE".into(), "syntax error"),
+        ("SELECT 1 +".into(), "syntax error"),
         ("SELECT $missing".into(), "--param missing=value"),
     ] {
         assert_fails(&node, &query, FailureKind::Invalid, text);
@@ -132,6 +132,15 @@ fn json_functions_keep_digits_and_nest() {
     assert_eq!((answer.lines(), answer.columns[0].1), (vec![expected], Type::Json));
     let tags = node.query("SELECT DISTINCT tags ->> 'ticket', tags ->> 'absent' FROM cost_records");
     assert_eq!(tags.sorted_lines(), ["t1|NULL", "t2|NULL"]);
+}
+
+#[test]
+fn jsonb_agg_follows_its_order() {
+    let answer = Node::new(1).query(
+        "SELECT jsonb_agg(n), jsonb_agg(n ORDER BY n DESC), jsonb_agg(t ORDER BY t, n), jsonb_agg(n) FILTER (WHERE n > 99)
+         FROM (VALUES (2, NULL, 0), (-1, 'a b', 0), (10, 'a', 0)) AS v (n, t, g) GROUP BY g",
+    );
+    assert_eq!(answer.lines(), [r#"[2,-1,10]|[10,2,-1]|["a","a b",null]|NULL"#]);
 }
 
 #[test]

@@ -25,8 +25,6 @@ fn extended_queries_of_the_specification_match_postgresql() {
     let node = Node { part_rows: 30, ..Node::new(3_000) };
     let mut statements: Vec<String> = [
         "SET timezone = 'UTC'",
-        // Keeps the items of `jsonb_agg` in the order of the table.
-        "SET enable_sort = off",
         "SET search_path = public, pg_catalog",
         "CREATE FUNCTION now() RETURNS timestamptz LANGUAGE sql RETURN timestamptz '2027-01-14 13:20:30.5'",
     ]
@@ -53,6 +51,14 @@ fn extended_queries_of_the_specification_match_postgresql() {
             format!("CREATE TABLE expected AS SELECT *, {position} AS row_position FROM ({bound}) query"),
             "CREATE TABLE actual (LIKE expected)".to_owned(),
             insert("actual", &answer),
+        ]);
+        // The queries do not define the order of the items of `jsonb_agg`.
+        if query.contains("jsonb_agg") {
+            statements.extend(["expected", "actual"].map(|table| {
+                format!("UPDATE {table} SET line_items = (SELECT jsonb_agg(i ORDER BY i) FROM jsonb_array_elements(line_items) i)")
+            }));
+        }
+        statements.extend([
             format!(
                 "SELECT '{name} differs in ' || count(*) || ' rows' FROM
                  ((TABLE expected EXCEPT ALL TABLE actual) UNION ALL (TABLE actual EXCEPT ALL TABLE expected)) rows"
