@@ -43,11 +43,12 @@ async fn execute(
         let statement = statement::parse(&start.query, &start.parameters)?;
         let state = session::new(start.now_ms, memory_bytes)?;
         session::add_tables(&state, &statement, channel).await?;
+        let computed = statement::computed_columns(&statement);
         let plan = state.statement_to_plan(statement).await?;
         let read_only =
             SQLOptions::new().with_allow_ddl(false).with_allow_dml(false).with_allow_statements(false);
         read_only.verify_plan(&plan)?;
-        let header = header(plan.schema());
+        let header = header(plan.schema(), &computed);
         let plan = summaries::rewrite(plan, &state, channel)?;
         Ok((header, state.create_physical_plan(&plan).await?, state.task_ctx()))
     };
@@ -67,11 +68,12 @@ async fn execute(
 }
 
 /// Describes the result. Columns with the same name get that of their table too.
-fn header(schema: &DFSchema) -> Header {
-    let columns = schema.iter().map(|(table, field)| {
+fn header(schema: &DFSchema, computed: &[Option<String>]) -> Header {
+    let columns = schema.iter().enumerate().map(|(position, (table, field))| {
         let is_ambiguous = schema.fields().iter().filter(|other| other.name() == field.name()).count() > 1;
-        let name = match table {
-            Some(table) if is_ambiguous => format!("{table}.{}", field.name()),
+        let name = match (computed.get(position), table) {
+            (Some(Some(text)), _) => text.clone(),
+            (_, Some(table)) if is_ambiguous => format!("{table}.{}", field.name()),
             _ => field.name().clone(),
         };
         ResultColumn { name, kind: result_type(field).into() }

@@ -6,7 +6,9 @@ use std::ops::ControlFlow;
 use datafusion::common::{plan_datafusion_err, plan_err};
 use datafusion::error::Result;
 use datafusion::sql::parser::Statement;
-use datafusion::sql::sqlparser::ast::{self, Query, Select, Value, ValueWithSpan, VisitMut as _, VisitorMut};
+use datafusion::sql::sqlparser::ast::{
+    self, Expr, Query, Select, SelectItem, Value, ValueWithSpan, VisitMut as _, VisitorMut,
+};
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::parser::Parser;
 
@@ -24,6 +26,21 @@ pub(crate) fn parse(text: &str, parameters: &BTreeMap<String, String>) -> Result
         ControlFlow::Continue(()) => Ok(Statement::Statement(Box::new(ast::Statement::Query(query)))),
         ControlFlow::Break(problem) => plan_err!("{problem}"),
     }
+}
+
+/// Returns the text of each computed column that has no alias, by position. DataFusion's own names for them show its
+/// internals, and change with its versions. The list ends at a `*`, after which positions are unknown.
+pub(crate) fn computed_columns(statement: &Statement) -> Vec<Option<String>> {
+    let Statement::Statement(statement) = statement else { return Vec::new() };
+    let ast::Statement::Query(query) = statement.as_ref() else { return Vec::new() };
+    let items = query.body.as_select().into_iter().flat_map(|select| &select.projection);
+    let names = items.map_while(|item| match item {
+        SelectItem::UnnamedExpr(Expr::Identifier(_) | Expr::CompoundIdentifier(_))
+        | SelectItem::ExprWithAlias { .. } => Some(None),
+        SelectItem::UnnamedExpr(expr) => Some(Some(expr.to_string())),
+        _ => None,
+    });
+    names.collect()
 }
 
 /// Replaces placeholders in the syntax tree, so a value is never parsed as SQL.

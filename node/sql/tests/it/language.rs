@@ -72,6 +72,14 @@ fn everything_but_one_select_is_refused() {
 }
 
 #[test]
+fn computed_columns_are_named_as_they_are_written() {
+    let answer = Node::new(50)
+        .query("SELECT c.team, sum(total_cost), count(*) AS calls, 1 + 2 FROM cost_records c GROUP BY 1");
+    let names: Vec<&str> = answer.columns.iter().map(|(name, _)| name.as_str()).collect();
+    assert_eq!(names, ["team", "sum(total_cost)", "calls", "1 + 2"]);
+}
+
+#[test]
 fn parameters_are_values() {
     let node = Node::new(200);
     let run =
