@@ -14,7 +14,7 @@ pub enum SqlError {
     Invalid(String),
     #[error("{0}")]
     Failed(String),
-    #[error("the query did not finish within {limit_ms} ms: read a shorter period, or raise its time limit")]
+    #[error("the query did not finish within {limit_ms} ms")]
     Timeout { limit_ms: u64 },
     #[error("other queries kept this node busy for {limit_ms} ms: try again, or ask another node")]
     Busy { limit_ms: u64 },
