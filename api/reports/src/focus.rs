@@ -139,13 +139,15 @@ impl FocusWriter {
     }
 
     fn key_of(&self, record: &pb::CostRecord) -> Key {
+        // A refund goes to whoever was charged.
+        let call = record.corrected.as_deref().unwrap_or(record);
         // Cost tools allocate by tags, and most ignore custom columns.
         let own = [
-            ("only1mcp/cost_center", &record.cost_center),
-            ("only1mcp/project", &record.project),
-            ("only1mcp/team", &record.team),
+            ("only1mcp/cost_center", &call.cost_center),
+            ("only1mcp/project", &call.project),
+            ("only1mcp/team", &call.team),
         ];
-        let tags = record.tags.iter().map(|(key, value)| (key.as_str(), value));
+        let tags = call.tags.iter().map(|(key, value)| (key.as_str(), value));
         let tags: BTreeMap<&str, &String> =
             tags.chain(own.into_iter().filter(|(_, value)| !value.is_empty())).collect();
         // The id of a record begins with its time.
@@ -153,12 +155,12 @@ impl FocusWriter {
         Key {
             tenant: record.tenant.clone(),
             kind: record.kind.clone(),
-            upstream: record.upstream.clone(),
-            tool: record.tool.clone(),
-            provider: record.provider.clone(),
-            model: record.model.clone(),
-            cost_center: record.cost_center.clone(),
-            project: record.project.clone(),
+            upstream: call.upstream.clone(),
+            tool: call.tool.clone(),
+            provider: call.provider.clone(),
+            model: call.model.clone(),
+            cost_center: call.cost_center.clone(),
+            project: call.project.clone(),
             tags: if tags.is_empty() { String::new() } else { serde_json::json!(tags).to_string() },
             meter: None,
             is_unpriced: false,

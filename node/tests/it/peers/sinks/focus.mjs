@@ -20,6 +20,7 @@ async function failures(file) {
 }
 
 await ctlText('tenant update acme --cost-tag env=prod --cost-center =R&D,"EU" --wait');
+await acme('price metering set echo --tools demo__echo --model sample/echo --usage call --usage second --usage byte --bound second=30s --bound byte=100000 --wait');
 await call();
 await acme('price set echo --tools demo__echo --line call=0.25 --line second=0.001 --line byte=0.000001 --wait');
 await apply({ budgets: [{ id: 'all', amount: 100, period: 'month', measure: 'cost' }] });
@@ -38,7 +39,7 @@ const { cost_usd: total } = await acme('cost export --period 1d --focus --file',
 const csv = readFileSync(file, 'utf8'), pico = (usd) => BigInt(usd.replace(/\.(\d+)$/, (_, digits) => digits.padEnd(12, '0')));
 console.log(csv);
 assert.equal(csv.trim().split('\n').slice(1).reduce((sum, row) => sum + pico(row.split(',')[0]), 0n), pico(total));
-for (const expected of [/,Credit,/, /\(unpriced\)/, /,Seconds,/, /,B,/, /"'=R&D,""EU"""/]) assert.match(csv, expected);
+for (const expected of [/,Credit,.*demo__echo.*R&D/, /\(unpriced\)/, /,Seconds,/, /,B,/, /"'=R&D,""EU"""/]) assert.match(csv, expected);
 assert.deepEqual(await failures(file), []);
 
 // The check can fail.

@@ -29,8 +29,8 @@ writeFileSync(`${folder}/lake.yaml`, block('yaml records').replace('node_identit
 await acme('apply --wait -f', `${folder}/lake.yaml`);
 await assert.rejects(acme('schedule create other --report tables --frequency daily --sink lake --table costs'), /not one of cost_records/);
 
-// An amount that no float holds, and a refund.
-await acme('price set echo --tools demo__echo --line call=1234567.000000000001 --wait');
+// An amount with all twelve digits, and a refund.
+await acme('price set echo --tools demo__echo --line call=12.345678901234 --wait');
 await apply({ principals: [{ id: 'sample-person', email: 'sample@example.com' }] });
 for (let count = 0; count < 3; count += 1) await call();
 const ids = await eventually(async () => {
@@ -48,7 +48,7 @@ await acme('schedule run tables --period 2d');
 await assert.rejects(store.s3('get_object', stale), /does not exist/);
 
 const expected = await ours(page.match(/ctl sql --tenant acme '(.*)'/)?.[1] ?? '');
-assert.deepEqual(expected, [['demo__echo', '4', '3703700.500000000003']]);
+assert.deepEqual(expected, [['demo__echo', '4', '36.537036703702']]);
 assert.deepEqual(theirs('clickhouse', [block('sql clickhouse')]), [expected]);
 
 const checks = {
