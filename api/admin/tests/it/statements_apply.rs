@@ -123,7 +123,7 @@ async fn closed_month_cannot_be_deleted_and_ends_with_its_retention() {
         Some(pb::RecordName { kind: "closed_month".into(), tenant: "acme".into(), name: "2026-10".into() });
     let refused =
         world.records(&world.root_key).delete_record(pb::DeleteRecordRequest { options: None, name }).await;
-    assert_eq!(code(&refused.unwrap_err()), "INVALID");
+    assert!(refused.unwrap_err().message().contains("cannot be reopened"));
 
     let end = NOW_MS + u64::from(world.memory.state().retention.days.compliance) * DAY_MS;
     for (now, month, kept) in

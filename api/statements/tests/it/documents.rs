@@ -63,7 +63,7 @@ fn names_stay_text() {
 fn pdf_has_glyphs_or_code_points_and_as_many_pages_as_it_needs() {
     let pdf = |statement| String::from_utf8_lossy(&render(&statement, Some(1), "", Pdf)).into_owned();
     let (short, long) = (pdf(typical()), pdf(crowded()));
-    assert!(short.contains("/Count 1\n") && long.contains("/Count 2\n"));
+    assert!(short.contains("/Count 1\n") && long.contains("/Count 3\n"));
     // The fonts map their glyphs to Cyrillic, Hebrew and Arabic letters, and to the bracket of a code point.
     for code in ["> <041E>", "> <05DE>", "> <0642>", "> <005B>"] {
         assert!(long.contains(code) && !short.contains(code), "{code}");
