@@ -38,6 +38,7 @@ pub(crate) fn saved_state<S: DeserializeOwned>(path: &Path) -> anyhow::Result<Op
 impl PartialFile {
     /// Begins a new file, in place of an interrupted one.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
+        ensure!(!path.is_dir(), "cannot write {}: it is a directory; name a file", path.display());
         let locked = Self::lock(path)?;
         remove_state(&state_path(path))?;
         locked.truncated(0)
@@ -95,6 +96,12 @@ impl PartialFile {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn directory_is_refused_before_the_export_begins() {
+        let directory = tempfile::tempdir().unwrap();
+        assert!(PartialFile::create(directory.path()).err().unwrap().to_string().contains("is a directory"));
+    }
 
     #[test]
     fn second_export_does_not_write_into_the_file_of_the_first() {
