@@ -14,14 +14,14 @@ assert.deepEqual((await acme('dashboard list')).map(({ id }) => id), ['executive
 
 await apply({
   principals: [{ id: 'analyst', kind: 'service', projects: ['alpha', 'beta'] }],
-  roles: [{ id: 'analyst', permissions: ['CostView'] }],
-  grants: [{ principal: 'analyst', role: 'analyst' }, { principal: 'analyst', role: 'developer' }],
+  roles: [{ id: 'analyst', permissions: ['CostView', 'ToolExecute(demo__echo)'] }],
+  grants: [{ principal: 'analyst', role: 'analyst' }],
   attributions: [{ id: 'project/alpha', cost_center: '=R&D', team: 'search' }, { id: 'project/beta', cost_center: 'Sales' }],
   senders: [{ id: 'mail', url: smtp.url, user: smtp.user, password: smtp.password, from: 'gate@example.com', ...trusting }],
   sinks: [{ id: 'controller', type: 'mail', to: ['controller@example.com'] }],
 });
-const { key } = await acme('key create --principal analyst --name dashboards --wait');
-await acme('price set scheduled --tool demo__echo --per-call 1000.125 --wait');
+const { key } = await acme('key create --principal analyst --wait');
+await acme('price set scheduled --tools demo__echo --line call=1000.125 --wait');
 for (const project of ['alpha', 'alpha', 'alpha', 'beta']) await call('demo__echo', { key, headers: { 'x-only1mcp-project': project } });
 const report = await eventually(async () => {
   const found = await acme('cost report --by project');
@@ -38,7 +38,7 @@ async function widgets(line) {
 const [total, departments, trend] = await widgets('executive');
 assert.deepEqual(total, [[report.total.cost_usd]]);
 assert.deepEqual(departments.filter(([name]) => name).sort(), [['=R&D', '3000.375'], ['Sales', '1000.125']]);
-assert.deepEqual(trend.map(([, spend]) => spend), [report.total.cost_usd]);
+assert.deepEqual(trend.map(([, spend]) => spend), (await acme('cost report --by day')).groups.map((day) => day.cost_usd));
 assert.deepEqual(await widgets('team_lead --param project_id=alpha'), [[['analyst', '3', '0', '3000.375']], [[null, '3', '3000.375']]]);
 await assert.rejects(acme('dashboard show team_lead'), /project_id/);
 assert.match(await ctlText('dashboard show executive --tenant acme'), /=R&D +\$3,000\.38 +75\.0%/);
@@ -62,9 +62,9 @@ await apply({
 
 /** Runs a schedule, and returns the text of its mail with the content of the only attachment. */
 async function deliver(id, period = 'this-month') {
-  const position = smtp.mails().length;
+  const mails = () => smtp.mails().filter(({ to }) => to === 'controller@example.com'), position = mails().length;
   await acme(`schedule run ${id} --period ${period}`);
-  const { text, files } = await eventually(() => smtp.mails()[position] ?? assert.fail('no mail'));
+  const { text, files } = await eventually(() => mails()[position] ?? assert.fail('no mail'));
   assert.equal(Object.keys(files).length, 1);
   return { text, file: Object.values(files)[0] };
 }
@@ -81,4 +81,5 @@ await acme('schedule run months');
 const start = new Date(Date.now() - 100 * 86_400_000).toISOString();
 await acme(`schedule create backlog --report statements --frequency monthly --start-at ${start}`);
 await eventually(async () => assert(new Date((await acme('schedule show backlog')).next_run) > Date.now()));
+await acme('delete schedule backlog');
 process.exit();

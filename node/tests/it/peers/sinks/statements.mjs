@@ -6,8 +6,7 @@ import { acme, apply, binary, ctlText, eventually, folder, place, run, trusting 
 import * as real from './real.mjs';
 
 const smtp = await real.smtp(place), month = new Date().toISOString().slice(0, 7);
-await eventually(async () => assert.match(await ctlText('schedule show department_invoice --tenant acme'), new RegExp(month)));
-await eventually(() => acme(`statement list ${month}`));
+await eventually(async () => assert.match(await ctlText(`statement list ${month} --tenant acme`), /is closed: 2 statements, 4,000\.50 USD/));
 
 await apply({
   senders: [{ id: 'mail', url: smtp.url, user: smtp.user, password: smtp.password, from: 'gate@example.com', ...trusting }],
