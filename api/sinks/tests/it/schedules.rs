@@ -4,7 +4,9 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use only1mcp_cluster::{FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort};
+use only1mcp_cluster::{
+    FileReceiver, Period, ReportAnswer, ReportFailure, ReportFile, ReportPort, SinksPort as _,
+};
 use only1mcp_domain::command::Command;
 use only1mcp_domain::ids::{NodeId, RecordId, SubjectKeyId, TenantId};
 use only1mcp_domain::limits::FEATURE_LEVEL_ANALYTICS;
@@ -169,7 +171,7 @@ async fn disabled_schedule_runs_only_on_request_and_a_bucket_gets_no_events() {
         to_ms: TODAY_MS + DAY_MS,
     }));
     eventually("the manual run is complete", || delivery(&memory, 0).request > 0).await;
-    memory.deliver(&bucket).await;
+    assert_eq!(memory.runner(0).lag(&bucket).await.unwrap().events, 0, "no event waits for the bucket");
     let written = store
         .received()
         .into_iter()
