@@ -5,7 +5,7 @@ use std::sync::Arc;
 use only1mcp_chargeback::{ChargebackError, Month, Purpose, Statement, Terms, zone_of};
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
-use only1mcp_domain::model::ClosedMonth;
+use only1mcp_domain::model::{ClosedMonth, Permission};
 use only1mcp_domain::state::State;
 use only1mcp_proto::admin as pb;
 use only1mcp_statements::StatementFormat;
@@ -15,6 +15,7 @@ use super::close::{self, check_available, closed, compute, find, policy_template
 use super::render::{File, parse_template, render};
 use super::stored;
 use crate::audit::read_record::record_cost_read;
+use crate::authority::RequiredAuthority::InTenant;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -47,6 +48,9 @@ pub(crate) async fn close_month(
     let pb::CloseMonthRequest { tenant, month } = message;
     let (request, _, read) =
         open(core, call, pb::GetStatementsRequest { tenant, month, ..Default::default() }).await?;
+    // The response holds the statements.
+    let Request { core, call, tenant, .. } = &request;
+    core.authorize_need(call, &core.ports.cluster.view(), tenant, &InTenant(Permission::CostView))?;
     Ok(read.stream(BUFFERED, |outlet| async move {
         let Request { core, call, tenant, month, .. } = &request;
         let progress = |records| outlet.offer(response(Part::RecordsRead(records)));

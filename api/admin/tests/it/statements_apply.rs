@@ -175,3 +175,23 @@ async fn statements_whose_payloads_were_dropped_have_expired() {
     world.memory.apply(&entry).outcome.unwrap();
     assert_eq!(code(&close(&world, "2026-12").await.unwrap_err()), "MONTH_EXPIRED");
 }
+
+#[tokio::test]
+async fn closing_needs_the_permission_to_view_costs_too() {
+    let world = world(&[]).await;
+    let role = only1mcp_proto::model::Role {
+        tenant: "acme".into(),
+        id: "closer".into(),
+        name: "closer".into(),
+        permissions: vec!["CostBudgetSet".into()],
+        ..Default::default()
+    };
+    let put = pb::PutRoleRequest { role: Some(role), ..Default::default() };
+    world.roles(&world.root_key).put_role(put).await.unwrap();
+    world.make_principal("acme", "closer").await;
+    world.grant("acme", "closer", "closer").await;
+    let key = world.make_key("acme", "closer").await;
+    let request = pb::CloseMonthRequest { tenant: String::new(), month: "2026-10".into() };
+    assert_eq!(code(&world.statements(&key).close_month(request).await.unwrap_err()), "NO_PERMISSION");
+    assert!(world.memory.state().plain.closed_months.is_empty());
+}
