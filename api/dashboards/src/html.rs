@@ -10,6 +10,8 @@ use crate::view::{DashboardView, WidgetView};
 /// The style sheet of [`DashboardView::markup`]. All its rules are scoped to the class `dashboard`.
 pub const STYLES: &str = include_str!("dashboard.css");
 const PAGE_STYLES: &str = ":root{color-scheme:light dark}body{margin:0}.dashboard{min-height:100vh}";
+/// The rows of a table that surely fit without scrolling.
+const ROWS_IN_VIEW: usize = 12;
 
 impl DashboardView {
     /// Returns a complete page that needs no other file.
@@ -140,6 +142,8 @@ fn table(table: &Table, name: &str) -> Markup {
                 }
             }
         }
+        // Many systems hide scroll bars, so the table could seem to end at the edge.
+        @if table.rows.len() > ROWS_IN_VIEW && table.rows_hidden == 0 { p.note { (table.rows.len()) " rows" } }
         (note(table.rows_hidden))
     }
 }

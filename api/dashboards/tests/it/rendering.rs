@@ -136,3 +136,13 @@ fn query_gets_only_the_parameters_that_it_mentions() {
         ["project_id"]
     );
 }
+
+#[test]
+fn table_that_needs_scrolling_shows_its_number_of_rows() {
+    let page = |count: u32| {
+        let rows = (0..count).map(|row| format!("{row}|1"));
+        view(vec![widget("w", "table", result("a:text,b:bigint", rows))]).page()
+    };
+    assert!(!page(12).contains(" rows</p>"));
+    assert!(page(13).contains(">13 rows</p>"));
+}
