@@ -12,6 +12,7 @@ use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::{PlainRecord, plain_record};
 use pb::record_difference::Action;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout_at;
@@ -499,6 +500,9 @@ fn name_in_message(record: &pb::Record) -> (String, String) {
         Some(Kind::Discount(r)) => ("discount", r.id.clone()),
         Some(Kind::ExchangeRate(r)) => ("exchange_rate", r.currency.clone()),
         Some(Kind::Webhook(r)) => ("webhook", r.id.clone()),
+        Some(Kind::Plain(PlainRecord { kind: Some(plain_record::Kind::Schedule(r)) })) => {
+            ("schedule", r.id.clone())
+        }
         Some(Kind::Plain(_)) | None => ("record", String::new()),
     };
     (kind.to_owned(), name)

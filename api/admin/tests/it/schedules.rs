@@ -37,6 +37,7 @@ async fn schedule_runs_as_its_creator_until_a_tenant_changes_an_operators() {
     {
         let refusal = apply(&world, admin, &file(fields)).await.unwrap_err();
         assert!(refusal.message().contains(expected), "{refusal}");
+        assert!(refusal.message().contains("schedule \"s\""), "{refusal}");
     }
 }
 
