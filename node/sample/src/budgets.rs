@@ -49,9 +49,9 @@ pub fn records(
     let alpha_usd = too_little_usd(steps, &alpha, now, month);
     let alert = Alert::new(tenant.clone(), RecordId::new("cost-spike")?, AlertSource::Spike);
     Ok(vec![
-        budget("company", BudgetScope::default(), 1_500)?,
-        budget("engineering", cost_center("engineering"), 900)?,
-        budget("marketing", cost_center("marketing"), 400)?,
+        budget("company", BudgetScope::default(), 1_100)?,
+        budget("engineering", cost_center("engineering"), 550)?,
+        budget("support", cost_center("support"), 160)?,
         budget("project-alpha", BudgetScope { project: Some(alpha), ..BudgetScope::default() }, alpha_usd)?,
         defaults::put(Alert { created_at_ms: start.0, ..alert }),
     ])

@@ -56,7 +56,7 @@ const TEAMS: [Team; 10] = [
     team("mobile", "engineering", 18, Some("engineer"), &[ALPHA]),
     team("data-science", "research", 16, Some("analyst"), &[ALPHA, "gamma"]),
     team("product", "research", 14, None, &[ALPHA, "beta"]),
-    team("accounts", "sales", 28, Some("account-manager"), &["gamma"]),
+    team("accounts", "sales", 28, Some("account-manager"), &["delta"]),
     team("campaigns", "marketing", 16, Some("account-manager"), &["gamma"]),
     team("helpdesk", "support", 30, None, &["delta"]),
     team("controlling", "finance", 12, Some("analyst"), &[]),

@@ -4,8 +4,8 @@
 use only1mcp_domain::command::{Changes, Command, RecordChange, RecordWrite, Via};
 use only1mcp_domain::ids::{NodeId, RecordId, TenantId};
 use only1mcp_domain::model::{
-    Alert, AlertSource, AnyRecord, Attribution, CloseMonth, ClosedMonth, Dashboard, Frequency, IssuedStatement,
-    ReportKind, RunRequest, RunResult, Schedule, Sink, SinkType, StatementPolicy, Widget,
+    Alert, AlertSource, AnyRecord, Attribution, CloseMonth, ClosedMonth, Dashboard, Frequency,
+    IssuedStatement, ReportKind, RunRequest, RunResult, Schedule, Sink, SinkType, StatementPolicy, Widget,
 };
 
 use crate::world::World;
@@ -24,7 +24,10 @@ fn records(schedule: Schedule) -> [AnyRecord; 7] {
         cost_center_attribute: String::new(),
         team_attribute: String::new(),
     };
-    let chat = Sink { secret: "https://chat.example/hook".into(), ..Sink::new(tenant(), id("finance"), SinkType::Slack) };
+    let chat = Sink {
+        secret: "https://chat.example/hook".into(),
+        ..Sink::new(tenant(), id("finance"), SinkType::Slack)
+    };
     let bucket = Sink {
         url: "s3://lake".into(),
         form: Sink::REPORTS.into(),
@@ -36,9 +39,15 @@ fn records(schedule: Schedule) -> [AnyRecord; 7] {
         increase_min: "25".into(),
         ..Alert::new(tenant(), id("spikes"), AlertSource::Spike)
     };
-    let widget = Widget { id: "total".into(), r#type: "metric".into(), title: "Total".into(), query: "SELECT $n".into() };
+    let widget = Widget {
+        id: "total".into(),
+        r#type: "metric".into(),
+        title: "Total".into(),
+        query: "SELECT $n".into(),
+    };
     let params = [("n".to_owned(), "1".to_owned())].into();
-    let dashboard = Dashboard { tenant: tenant(), id: id("spend"), title: "Spend".into(), params, widgets: vec![widget] };
+    let dashboard =
+        Dashboard { tenant: tenant(), id: id("spend"), title: "Spend".into(), params, widgets: vec![widget] };
     let policy = StatementPolicy {
         tenant: tenant(),
         id: id("default"),
@@ -50,7 +59,15 @@ fn records(schedule: Schedule) -> [AnyRecord; 7] {
         note: String::new(),
         template: String::new(),
     };
-    [attribution.into(), chat.into(), bucket.into(), spikes.into(), dashboard.into(), policy.into(), schedule.into()]
+    [
+        attribution.into(),
+        chat.into(),
+        bucket.into(),
+        spikes.into(),
+        dashboard.into(),
+        policy.into(),
+        schedule.into(),
+    ]
 }
 
 fn closing(now_ms: u64) -> CloseMonth {
@@ -71,8 +88,14 @@ fn closing(now_ms: u64) -> CloseMonth {
         part_sizes: Vec::new(),
         template_events: 0,
     };
-    let statement = |usd: i128| IssuedStatement { cost: usd * 1_000_000_000_000, content: format!("{{\"usd\":{usd}}}") };
-    CloseMonth { month, issued_before: 0, template: "<p>template</p>".into(), statements: [1, 2].map(statement).into() }
+    let statement =
+        |usd: i128| IssuedStatement { cost: usd * 1_000_000_000_000, content: format!("{{\"usd\":{usd}}}") };
+    CloseMonth {
+        month,
+        issued_before: 0,
+        template: "<p>template</p>".into(),
+        statements: [1, 2].map(statement).into(),
+    }
 }
 
 pub async fn add(world: &mut World) {
