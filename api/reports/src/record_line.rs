@@ -189,6 +189,7 @@ mod tests {
     fn record() -> pb::CostRecord {
         let text = str::to_owned;
         pb::CostRecord {
+            corrected: None,
             id: text("1798302561964-51"),
             tenant: text("acme"),
             at_ms: 1_798_302_561_964,

@@ -192,6 +192,7 @@ async fn closing_needs_the_permission_to_view_costs_too() {
     world.grant("acme", "closer", "closer").await;
     let key = world.make_key("acme", "closer").await;
     let request = pb::CloseMonthRequest { tenant: String::new(), month: "2026-10".into() };
-    assert_eq!(code(&world.statements(&key).close_month(request).await.unwrap_err()), "NO_PERMISSION");
+    let mut client = pb::statements_client::StatementsClient::new(world.api(Some(&key)));
+    assert_eq!(code(&client.close_month(request).await.unwrap_err()), "NO_PERMISSION");
     assert!(world.memory.state().plain.closed_months.is_empty());
 }

@@ -6,6 +6,8 @@ import * as real from './real.mjs';
 import * as vendors from './vendors.mjs';
 
 const [smtp, store, slack, teams] = await Promise.all([real.smtp(place), real.moto(place), vendors.slack({ secret, tls }), vendors.teams({ secret, tls })]);
+// Alerts of earlier scripts use the same sender.
+const mails = () => smtp.mails().filter((mail) => String(mail.to) === 'finance@example.com');
 await store.s3('create_bucket', { Bucket: 'reports' });
 const keys = async (Prefix) => (await store.s3('list_objects_v2', { Bucket: 'reports', Prefix })).Contents.map((one) => one.Key);
 const read = async (Key) => (await store.s3('get_object', { Bucket: 'reports', Key })).Body;
@@ -34,12 +36,12 @@ await acme(`schedule create costs --report cost-report --by tool --frequency mon
 await assert.rejects(acme(`schedule create costs --report cost-export --frequency daily ${sinks}`), /already exists/);
 assert.match((await acme('schedule show costs')).problem, /reporting is denied CostView/);
 await assert.rejects(acme('schedule run costs'), (error) => /reporting is denied CostView/.test(error.stdout));
-assert.deepEqual([smtp.mails(), slack.got], [[], []]);
+assert.deepEqual([mails(), slack.got], [[], []]);
 await apply({ grants: [{ principal: 'reporting', role: 'cost-reader' }] });
 console.log(await ctlText(`schedule run costs --tenant acme --period ${period}`));
 console.log(await ctlText('schedule show costs --tenant acme'));
 
-const [mail] = await eventually(() => (assert.equal(smtp.mails().length, 1), smtp.mails()));
+const [mail] = await eventually(() => (assert.equal(mails().length, 1), mails()));
 const [[name, csv]] = Object.entries(mail.files), [manifest, file] = await keys('reports/acme/files/costs/');
 assert.match(csv, new RegExp(`^tool,records,cost_usd,.*\ndemo__echo,\\d+,${total},`));
 assert.deepEqual([await read(file), JSON.parse(await read(manifest)).files, file.endsWith(`/${name}`)], [csv, [file], true]);
