@@ -221,6 +221,8 @@ impl FocusWriter {
             ("ProviderName", PROVIDER),
             ("PublisherName", if key.provider.is_empty() { service } else { &key.provider }),
             ("InvoiceIssuerName", PROVIDER),
+            // Null, because charges are exported before any invoice.
+            ("InvoiceId", ""),
             ("ServiceCategory", "AI and Machine Learning"),
             ("ServiceSubcategory", "Other (AI and Machine Learning)"),
             ("ServiceName", service),
@@ -233,7 +235,11 @@ impl FocusWriter {
             ("x_Meter", meter),
             ("x_Unpriced", if key.is_unpriced { "true" } else { "false" }),
         ];
-        let is_known = |name: &str| name != "ServiceSubcategory" || self.version >= FocusVersion::V1_1;
+        let is_known = |name: &str| match name {
+            "ServiceSubcategory" => self.version >= FocusVersion::V1_1,
+            "InvoiceId" => self.version >= FocusVersion::V1_2,
+            _ => true,
+        };
         all.iter()
             .filter(|(name, _)| is_known(name))
             .map(|(name, value)| (*name, (*value).to_owned()))

@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { dirname } from 'node:path';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { acme, apply, call, ctlText, eventually, folder, place, run } from './kit.mjs';
+import { acme, apply, call, ctlText, eventually, folder, keys, place, run } from './kit.mjs';
 
-// InvoiceId is only recommended, and the export has no invoices. The validator fails these rules without the column, and
-// also with it, because it demands both that it is null and that it is not.
-const ALLOWED = /^(InvoiceId-C-00[0-5]|CostAndUsage-D-033)-/;
+// The validator demands both that InvoiceId is null (C-004) and that it is not (C-005), so no file passes both.
+const ALLOWED = /^InvoiceId-C-005-/;
 const python = `${place.peers}/bin/focus-python`;
 const packages = dirname(dirname((await run(python, ['-c', 'import focus_validator; print(focus_validator.__file__)'])).stdout.trim()));
 
@@ -21,7 +20,7 @@ async function failures(file) {
 
 await ctlText('tenant update acme --cost-tag env=prod --cost-center =R&D,"EU" --wait');
 await acme('price metering set echo --tools demo__echo --model sample/echo --usage call --usage second --usage byte --bound second=30s --bound byte=100000 --wait');
-await call();
+await call('demo__echo', { key: keys.admin });
 await acme('price set echo --tools demo__echo --line call=0.25 --line second=0.001 --line byte=0.000001 --wait');
 await apply({ budgets: [{ id: 'all', amount: 100, period: 'month', measure: 'cost' }] });
 await call();
@@ -43,6 +42,6 @@ for (const expected of [/,Credit,.*demo__echo.*R&D/, /\(unpriced\)/, /,Seconds,/
 assert.deepEqual(await failures(file), []);
 
 // The check can fail.
-writeFileSync(file, csv.replaceAll(',Credit,', ',Refund,'));
-assert.match((await failures(file)).join(), /ChargeCategory/);
+writeFileSync(file, csv.replace('BillingCurrency', 'Currency'));
+assert.match((await failures(file)).join(), /BillingCurrency/);
 process.exit();

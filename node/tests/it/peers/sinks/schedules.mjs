@@ -69,9 +69,9 @@ const apptio = (await keys('reports/acme/apptio-focus/')).filter((key) => key.en
 assert.match(apptio, /\/apptio\/Only1MCP\/\d{6}01-\d{6}01\/\d{10}\/apptio-Manifest.json$/);
 const { all_report_keys: [focus], root_dir: bucket, focus_version: version } = JSON.parse(await read(apptio));
 assert.deepEqual([bucket, version], ['reports', '1.1']);
-const month = today.slice(0, 7), expected = await ctlText('cost export --tenant acme --focus --period', `${month}-01..${new Date(Date.now() + 86_400_000).toISOString().slice(0, 10)}`);
-assert.match(expected, /demo__echo call/);
-assert.deepEqual([await read(focus), await read(`reports/acme/cloudhealth/cloudhealth/${month}/cloudhealth-${month}.csv`)], [expected, expected]);
+const month = today.slice(0, 7), exported = (version) => ctlText(`cost export --tenant acme --focus ${version} --period`, `${month}-01..${new Date(Date.now() + 86_400_000).toISOString().slice(0, 10)}`);
+assert.match(await read(focus), /demo__echo call/);
+assert.deepEqual([await read(focus), await read(`reports/acme/cloudhealth/cloudhealth/${month}/cloudhealth-${month}.csv`)], [await exported('1.1'), await exported('1.2')]);
 
 for (const id of ['costs', 'days', 'apptio', 'cloudhealth']) await acme(`delete schedule ${id}`);
 for (const id of ['finance', 'files', 'channel', 'team', 'apptio', 'apptio-focus', 'cloudhealth']) await acme(`delete sink ${id}`);
