@@ -1,11 +1,15 @@
 //! The background task that builds this node's cost totals as days and hours end, and deletes obsolete ones.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use only1mcp_domain::cost::{CostPosition, CostRecord};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, HOUR_MS, Lane, Source, TotalsError, TotalsKey, is_obsolete};
+use only1mcp_tables::costs::CostScan;
+use only1mcp_tables::protocol::Scan;
+use only1mcp_totals::{
+    CostHistory, DAY_MS, HOUR_MS, Lane, Source, TotalsError, TotalsKey, is_obsolete, round_down,
+};
 use tokio::time::{Duration, Instant, sleep};
 
 use super::source::PortSource;
@@ -18,6 +22,8 @@ const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 const PAUSE_FACTOR: u32 = 4;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 const CHECKED_WITHIN_HOURS: u64 = 48;
+/// This month and the last.
+const DASHBOARD_DAYS: u64 = 62;
 
 /// Runs as long as the node. Reports do not depend on it: they build the totals that they lack.
 pub async fn maintain_cost_totals(ports: Ports) {
@@ -37,15 +43,17 @@ pub async fn maintain_cost_totals(ports: Ports) {
     }
 }
 
-/// Returns the hour of log time and the watermark of expired records. There is new work when either changes.
-fn target(ports: &Ports) -> (u64, TimestampMs) {
+/// The hour of log time, the watermark of expired records, and the number of dashboards. There is new work when one changes.
+type Target = (u64, TimestampMs, usize);
+
+fn target(ports: &Ports) -> Target {
     let state = ports.cluster.view().state;
-    (state.log_time.0 / HOUR_MS, state.retention.costs_expired_before)
+    (state.log_time.0 / HOUR_MS, state.retention.costs_expired_before, state.plain.dashboards.len())
 }
 
 /// Builds recent totals, and then older ones until the target changes. Tenants take turns, one day each.
 /// Errors: the first failure. The other tenants are still served.
-async fn run_round(ports: &Ports, began: (u64, TimestampMs)) -> Result<(), Failure> {
+async fn run_round(ports: &Ports, began: Target) -> Result<(), Failure> {
     let mut result = remove_unusable(ports, began.0).await.map_err(Failure::Store);
     let source = PacedSource(PortSource { ports, deadline: None });
     for lane in [Lane::Recent, Lane::Older] {
@@ -60,8 +68,26 @@ async fn run_round(ports: &Ports, began: (u64, TimestampMs)) -> Result<(), Failu
                 Err(error) => result = result.and(Err(error)),
             }
         }
+        if lane == Lane::Recent && ports.sql.is_some() {
+            result = result.and(prepare_dashboards(ports, &source).await);
+        }
     }
     result
+}
+
+/// Builds the files of `cost_records` that dashboards read, so that no viewer waits for them.
+async fn prepare_dashboards(ports: &Ports, source: &PacedSource<'_>) -> Result<(), Failure> {
+    let tenants: BTreeSet<TenantId> =
+        ports.cluster.view().state.plain.dashboards.keys().map(|(tenant, _)| tenant.clone()).collect();
+    for tenant in &tenants {
+        let history = CostHistory::new(source, &ports.cluster.view().state, tenant);
+        let to_ms = round_down(history.now(), HOUR_MS).0;
+        let from_ms = round_down(history.now(), DAY_MS).0.saturating_sub(DASHBOARD_DAYS * DAY_MS);
+        let scan = Scan { from_ms, to_ms, allows_summaries: true, ..Scan::default() };
+        let mut scan = CostScan::new(&history, &scan, None).map_err(TotalsError::from)?;
+        while Box::pin(scan.next(&history)).await?.is_some() {}
+    }
+    Ok(())
 }
 
 /// Removes obsolete totals, and checks a different part of the others each hour. Damaged ones must go even if no report

@@ -6,7 +6,7 @@ use std::time::Duration;
 use only1mcp_admin::ports::AuditReadError;
 use only1mcp_domain::command::{Command, Entry};
 use only1mcp_domain::ids::NodeId;
-use only1mcp_domain::limits::{COST_RETENTION_DAYS_MIN, FEATURE_LEVEL_GROWTH};
+use only1mcp_domain::limits::{COST_RETENTION_DAYS_MIN, FEATURE_LEVEL_ANALYTICS, FEATURE_LEVEL_GROWTH};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use pb::CostDimension as By;
@@ -115,6 +115,26 @@ async fn background_task_retries_builds_and_deletes_totals() {
     expire_first_day(&world).await;
     let_it_run().await;
     assert_eq!(days(), [START + DAY_MS; 2]);
+}
+
+#[tokio::test]
+async fn background_task_prepares_the_queries_of_dashboards() {
+    let world = world().await;
+    set_level(&world, FEATURE_LEVEL_ANALYTICS);
+    tokio::spawn(only1mcp_admin::maintain_cost_totals(world.ports.clone()));
+    let stored_later = async || {
+        tokio::time::pause();
+        tokio::time::sleep(Duration::from_mins(3)).await;
+        tokio::time::resume();
+        world.memory.totals.stored.lock().unwrap().len()
+    };
+    let totals = stored_later().await;
+    let file = "dashboards: [{id: d, widgets: [{id: w, type: metric, query: SELECT 1}]}]";
+    crate::schedules::apply(&world, &world.root_key, file).await.unwrap();
+    assert!(stored_later().await > totals);
+    fail_reads(&world, fetching());
+    let scan = format!("scan cost_records total_cost {START} {}", START + 2 * DAY_MS);
+    assert_eq!(crate::sql::run(&world, world.key("acme/admin"), &scan).await.unwrap().len(), 6);
 }
 
 #[tokio::test]

@@ -9,7 +9,7 @@ use crate::records::Nothing;
 use crate::retention::set_level;
 use crate::world::World;
 
-async fn apply(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
+pub async fn apply(world: &World, key: &str, text: &str) -> Result<pb::ApplyResponse, Status> {
     let request = read("f.yaml", text, "acme", &Nothing).unwrap().request();
     Ok(world.records(key).apply(request).await?.into_inner())
 }

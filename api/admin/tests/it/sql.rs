@@ -38,7 +38,7 @@ async fn stream(
 }
 
 /// Returns each row as its values separated by spaces.
-async fn run(world: &World, key: &str, query: &str) -> Result<Vec<String>, Status> {
+pub async fn run(world: &World, key: &str, query: &str) -> Result<Vec<String>, Status> {
     let mut lines = Vec::new();
     let line = |row: pb::SqlRow| {
         row.values.into_iter().map(|value| value.text.unwrap_or("-".into())).collect::<Vec<_>>()

@@ -1,4 +1,4 @@
-//! A part: consecutive cost records of one day or hour, as a head and pieces. A piece is one column or one summary.
+//! A part: consecutive cost records of one day, hour or slice, as a head and pieces. A piece is one column or one summary.
 //! Small pieces are stored inside the head, and each other in a file of its own, so a query reads only what it needs.
 
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use bytes::Bytes;
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, Lifetime, Source, TotalsError, TotalsKey};
+use only1mcp_totals::{CostHistory, DAY_MS, HOUR_MS, Lifetime, Source, TotalsError, TotalsKey, round_down};
 use prost::Message;
 use tokio::task::yield_now;
 
@@ -71,19 +71,46 @@ struct Head {
 #[derive(Clone, Copy)]
 pub(super) struct Address {
     pub(super) from: CostPosition,
-    /// Parts of hours are replaced by those of their day.
-    pub(super) is_hourly: bool,
+    pub(super) extent: Extent,
+}
+
+/// The period within which a part lies. The longest one that has ended is used.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    Day,
+    Hour,
+    /// Five minutes, so that a query at the end of a busy hour need not decode all of it.
+    Slice,
+}
+
+impl Extent {
+    /// Returns the extent of the part that holds `at`; `None` if even its slice has not ended.
+    pub(super) fn of(at: TimestampMs, now: TimestampMs) -> Option<Self> {
+        [Self::Day, Self::Hour, Self::Slice]
+            .into_iter()
+            .find(|extent| at < round_down(now, extent.length_ms()))
+    }
+
+    pub(super) fn length_ms(self) -> u64 {
+        match self {
+            Self::Day => DAY_MS,
+            Self::Hour => HOUR_MS,
+            Self::Slice => HOUR_MS / 12,
+        }
+    }
 }
 
 impl Address {
     /// Returns the key of a piece, or of the head. `None` if it is too old to be stored.
     fn key<S>(self, history: &CostHistory<'_, S>, piece: Option<Piece>) -> Option<TotalsKey> {
         let lifetime = match piece {
-            _ if self.is_hourly => Lifetime::Today,
+            _ if self.extent != Extent::Day => Lifetime::Today,
             Some(Piece::Column(_)) => Lifetime::Recent,
             Some(Piece::Summary(_)) | None => Lifetime::UntilExpiry,
         };
-        history.table_key(self.from, lifetime, &piece.map_or_else(|| "head".to_owned(), Piece::name))
+        let name = piece.map_or_else(|| "head".to_owned(), Piece::name);
+        let suffix = if self.extent == Extent::Slice { " of a slice" } else { "" };
+        history.table_key(self.from, lifetime, &(name + suffix))
     }
 }
 

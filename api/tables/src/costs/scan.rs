@@ -1,11 +1,11 @@
 //! Reads `cost_records` part by part: from a summary where the query allows one, otherwise from the columns, and from
-//! the records themselves for the current hour and for parts that are not stored yet.
+//! the records themselves for the last minutes and for parts that are not stored yet.
 
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{CostHistory, DAY_MS, HOUR_MS, Source, TotalsError, first_position, round_down};
 
-use super::part::{Address, Part, Piece};
+use super::part::{Address, Extent, Part, Piece};
 use super::row::{COST_RECORDS, CostRow};
 use super::summary::{COUNT_COLUMN, SUMMARIES};
 use crate::batch::{Batch, BatchBuilder, Malformed, Vector};
@@ -75,8 +75,8 @@ impl CostScan {
         if self.next.at >= self.to {
             return Ok(None);
         }
-        let (batch, next) = if self.next.at < round_down(history.now(), HOUR_MS) {
-            self.read_part(history).await?
+        let (batch, next) = if let Some(extent) = Extent::of(self.next.at, history.now()) {
+            self.read_part(history, Address { from: self.next, extent }).await?
         } else {
             let Decoded { rows, next, .. } = self.decode(history, &self.positions, self.to).await?;
             (self.with_counts(rows.finish()), next)
@@ -94,9 +94,8 @@ impl CostScan {
     async fn read_part<S: Source>(
         &self,
         history: &CostHistory<'_, S>,
+        address: Address,
     ) -> Result<(Batch, CostPosition), S::Error> {
-        let address =
-            Address { from: self.next, is_hourly: self.next.at >= round_down(history.now(), DAY_MS) };
         let mut is_worth_saving = true;
         if let Some(part) = Part::load(history, address).await? {
             match self.select(history, &part).await? {
@@ -165,11 +164,11 @@ impl CostScan {
         history: &CostHistory<'_, S>,
         address: Address,
     ) -> Result<Part, S::Error> {
-        let length_ms = if address.is_hourly { HOUR_MS } else { DAY_MS };
+        let length_ms = address.extent.length_ms();
         let end = round_down(address.from.at, length_ms).plus_ms(length_ms);
         let all: Vec<usize> = (0..COST_RECORDS.columns.len()).collect();
         let Decoded { rows, times, mut next } = self.decode(history, &all, end).await?;
-        if rows.rows() == 0 && !address.is_hourly {
+        if rows.rows() == 0 && address.extent == Extent::Day {
             next = first_position(history.next_day_with_records(end, history.now()).await?);
         }
         Ok(Part::new(address, rows, times, next).await?)

@@ -38,9 +38,12 @@ fn files_are_reused_and_rebuilt() {
     let node = busy_node();
     let (expected, first) = run(&node, IDS);
     let (again, second) = run(&node, IDS);
-    let this_hour =
-        node.records.iter().filter(|record| record.log_time >= round_down(TimestampMs(NOW_MS), HOUR_MS));
-    assert_eq!((&again, second), (&expected, this_hour.count()));
+    let count_since = |length_ms| {
+        let start = round_down(TimestampMs(NOW_MS), length_ms);
+        node.records.iter().filter(|record| record.log_time >= start).count()
+    };
+    assert_eq!((&again, second), (&expected, count_since(HOUR_MS / 12)), "only the last five minutes");
+    assert!(second < count_since(HOUR_MS));
     assert!(first >= node.records.len());
 
     let intact = node.files.lock().unwrap().clone();
