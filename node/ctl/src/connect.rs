@@ -74,7 +74,7 @@ pub(super) async fn run(
         let session = Session::open(connection, output).await?;
         if args.tenant.is_none() {
             args.tenant =
-                Some(session.principals().who_am_i(pb::WhoAmIRequest {}).await?.into_inner().tenant);
+                Some(session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner().tenant);
         }
         if args.address.is_none() {
             let known = known_address(connection, &session, &args).await?;

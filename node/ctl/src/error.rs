@@ -1,5 +1,6 @@
 //! Prints errors of commands: what is wrong, the code to search for, and a hint what to do.
 
+pub(super) use only1mcp_client::error_code as code;
 use tonic::Status;
 use tonic_types::StatusExt as _;
 
@@ -13,12 +14,6 @@ pub(super) fn print(failure: &anyhow::Error) {
             }
         }
     }
-}
-
-/// Returns the stable code, or gRPC's code if the error is not the product's own.
-pub(super) fn code(status: &Status) -> String {
-    let details = status.get_error_details();
-    details.error_info().map_or_else(|| format!("{:?}", status.code()), |info| info.reason.clone())
 }
 
 fn describe(status: &Status) -> String {

@@ -38,6 +38,7 @@ mod variable;
 
 pub use args::{CtlArgs, run};
 pub use audit::verify as audit_verify;
-pub use client::session::{Api, Connection, Session};
+pub use client::session::{Connection, Session};
+pub use only1mcp_client::Api;
 pub use price::map as price_map;
 pub use variable::variable;

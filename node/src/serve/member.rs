@@ -374,7 +374,6 @@ impl Joined {
             backup: LastBackup::read(&config.data_dir),
         };
         let scraped = metrics::router(sources.clone());
-        let _ = later.set((gateway.clone(), gateway.router().merge(login).merge(scraped)));
         let ports = Ports {
             cluster,
             sinks: Arc::new(runner.clone()),
@@ -397,6 +396,8 @@ impl Joined {
         self.tasks.spawn(runner.with_reports(reports).run());
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
         let routes = only1mcp_admin::routes(ports)?;
+        let console = super::ports::console::router(self.handle.clone(), routes.clone());
+        let _ = later.set((gateway.clone(), gateway.router().merge(login).merge(scraped).merge(console)));
         if let Some(config) = config.apply.clone() {
             let (handle, routes) = (self.handle.clone(), routes.clone());
             self.tasks.spawn(Follower { config, handle, routes, status: followed }.run());

@@ -1,33 +1,41 @@
 //! Returns the caller's principal, with its roles and administrative permissions.
 
+use only1mcp_domain::ids::TenantId;
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
+use crate::rpc::AUTHORITY;
 use crate::subjects::open_principal;
 
 pub(crate) async fn who_am_i(
     core: &Core,
     call: &AdminCall,
-    _: pb::WhoAmIRequest,
+    request: pb::WhoAmIRequest,
 ) -> Result<pb::WhoAmIResponse, AdminError> {
     let identity = &call.identity;
     let view = core.read(call, None, &identity.tenant).await?;
     let principal = view.state.principals.get(&(identity.tenant.clone(), identity.principal.clone()));
-    let start = crate::wire::start(&identity.tenant, None)?;
-    let grants = view.state.grants.range((start, std::ops::Bound::Unbounded));
+    let grants = view.state.lookup.grants_of(&identity.tenant, &identity.principal);
     let grants =
-        grants.take_while(|((tenant, _), _)| *tenant == identity.tenant).map(|(_, grant)| &grant.value);
-    let held = grants.filter(|grant| {
-        grant.principal == identity.principal && grant.expires_at.is_none_or(|at| at > view.now)
-    });
+        grants.filter_map(|id| Some(&view.state.grants.get(&(identity.tenant.clone(), id.clone()))?.value));
+    let held = grants.filter(|grant| grant.expires_at.is_none_or(|at| at > view.now));
     let mut roles: Vec<String> = held.map(|grant| grant.role.to_string()).collect();
     roles.sort();
     roles.dedup();
-    let allowed = |permission: &Permission| core.decide(call, &view, &identity.tenant, permission).is_allow();
-    let permissions = Permission::PLAIN.iter().filter(|permission| allowed(permission));
+    let allowed_in = |tenant: &TenantId| -> Vec<&Permission> {
+        let allowed = |permission: &&Permission| core.decide(call, &view, tenant, permission).is_allow();
+        Permission::PLAIN.iter().filter(allowed).collect()
+    };
+    let tenant = call.tenant(&request.tenant)?;
+    let (permissions, in_system) = (allowed_in(&tenant), allowed_in(&TenantId::system()));
+    let methods = AUTHORITY.iter().filter(|(_, need)| match need.resolve(&tenant) {
+        Some((permission, place)) if place == tenant => permissions.contains(&permission),
+        Some((permission, _)) => in_system.contains(&permission),
+        None => true,
+    });
     Ok(pb::WhoAmIResponse {
         tenant: identity.tenant.to_string(),
         principal: identity.principal.to_string(),
@@ -37,7 +45,8 @@ pub(crate) async fn who_am_i(
             .map(|record| open_principal(core, &view.state, &record.value).display_name)
             .unwrap_or_default(),
         roles,
-        permissions: permissions.map(|permission| permission.name().to_owned()).collect(),
+        permissions: permissions.iter().map(|permission| permission.name().to_owned()).collect(),
+        methods: methods.map(|(name, _)| (*name).to_owned()).collect(),
         read: core.read_info(&view),
     })
 }

@@ -10,7 +10,7 @@ async fn key_works_until_revoked() {
     let world = World::new().await;
     let admin = world.key("acme/admin").to_owned();
     let key = world.make_key("acme", "developer").await;
-    let me = world.principals(&key).who_am_i(pb::WhoAmIRequest {}).await.unwrap().into_inner();
+    let me = world.principals(&key).who_am_i(pb::WhoAmIRequest::default()).await.unwrap().into_inner();
     assert_eq!(
         (me.tenant.as_str(), me.principal.as_str(), me.via.as_str()),
         ("acme", "developer", "api_key")
@@ -19,7 +19,7 @@ async fn key_works_until_revoked() {
     assert!(me.permissions.contains(&"ServerView".to_owned()), "{:?}", me.permissions);
     let revoke = pb::RevokeKeyRequest { key_id: key_id(&key).to_string(), ..Default::default() };
     world.principals(&admin).revoke_key(revoke).await.unwrap();
-    let refused = world.principals(&key).who_am_i(pb::WhoAmIRequest {}).await.unwrap_err();
+    let refused = world.principals(&key).who_am_i(pb::WhoAmIRequest::default()).await.unwrap_err();
     assert_eq!((refused.code(), code(&refused).as_str()), (Code::Unauthenticated, "KEY_REVOKED"));
 }
 
@@ -32,8 +32,8 @@ async fn rotated_key_works_only_during_the_overlap() {
         let request =
             pb::RotateKeyRequest { key_id: key_id(&old).to_string(), overlap_ms, ..Default::default() };
         let new = world.principals(&admin).rotate_key(request).await.unwrap().into_inner();
-        world.principals(&new.key).who_am_i(pb::WhoAmIRequest {}).await.unwrap();
-        let answer = world.principals(&old).who_am_i(pb::WhoAmIRequest {}).await;
+        world.principals(&new.key).who_am_i(pb::WhoAmIRequest::default()).await.unwrap();
+        let answer = world.principals(&old).who_am_i(pb::WhoAmIRequest::default()).await;
         assert_eq!(answer.is_ok(), is_valid, "overlap {overlap_ms}");
     }
 }
@@ -76,7 +76,7 @@ async fn keys_of_a_suspended_tenant_are_refused() {
     };
     world.tenants(&world.root_key).set_tenant_status(request).await.unwrap();
     let admin = world.key("acme/admin").to_owned();
-    let refused = world.principals(&admin).who_am_i(pb::WhoAmIRequest {}).await.unwrap_err();
+    let refused = world.principals(&admin).who_am_i(pb::WhoAmIRequest::default()).await.unwrap_err();
     assert_eq!(code(&refused), "TENANT_SUSPENDED");
     let refused =
         world.principals(&admin).list_principals(pb::ListPrincipalsRequest::default()).await.unwrap_err();

@@ -118,7 +118,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/RunAs" => pb::RunAsRequest {
             tenant: t(), principal: "nobody".into(), reason: "a test".into(), ttl_ms: 60_000, ..Default::default()
         },
-        "Principals/WhoAmI" => pb::WhoAmIRequest {},
+        "Principals/WhoAmI" => pb::WhoAmIRequest::default(),
         "Roles/PutRole" => pb::PutRoleRequest {
             role: Some(m::Role {
                 tenant: t(), id: "looker".into(), permissions: vec!["ServerView".into()], ..Default::default()

@@ -24,7 +24,8 @@ const CONFORMANCE: &str = "@modelcontextprotocol/conformance";
 const CONFORMANCE_VERSION: &str = "0.2.0-alpha.12";
 const PROVIDER: &str = "oidc-provider";
 const PROVIDER_VERSION: &str = "9.16.1";
-const BROWSER: [(&str, &str); 2] = [("playwright-core", "1.66.1"), ("@modelcontextprotocol/client", "2.6.0")];
+const BROWSER: [(&str, &str); 3] =
+    [("axe-core", "4.14.1"), ("playwright-core", "1.66.1"), ("@modelcontextprotocol/client", "2.6.0")];
 
 /// Finds or installs Node.js and the packages.
 pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
@@ -48,8 +49,8 @@ pub fn ensure(kit: &Kit) -> Result<Vec<Peer>> {
     Ok(found)
 }
 
-/// Installs the driver of Chromium and the MCP client for TypeScript. Scripts import them from `browser/node_modules`.
-fn browser(kit: &Kit, node: &Path) -> Result<[Peer; 2]> {
+/// Installs axe-core, the driver of Chromium and the MCP client for TypeScript. Scripts import them from `browser/node_modules`.
+fn browser(kit: &Kit, node: &Path) -> Result<[Peer; 3]> {
     let specs = BROWSER.map(|(name, version)| format!("{name}@{version}"));
     kit.install("browser", &specs.join(" "), |dir| npm(dir, &specs, node.parent()))?;
     Ok(BROWSER.map(|(name, version)| Peer {

@@ -6,10 +6,10 @@ use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
 use super::call_conditions::{self, CallArgs};
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{future_time, time_text};
+use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

@@ -7,9 +7,9 @@ use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
 use super::call_conditions::{self, CallArgs};
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
+use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use tonic::Status;
 
 use super::command::ApprovalRef;
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::output::line;
 use crate::parse::{duration_text, time_text};
+use only1mcp_client::PAGE_SIZE;
 
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {

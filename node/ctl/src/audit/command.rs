@@ -13,9 +13,9 @@ use only1mcp_proto::model as m;
 use serde_json::{Map, Value, json};
 
 use super::{check, export, prove, retention, story, verify_chain};
-use crate::client::pager::Pager;
 use crate::client::session::Session;
 use crate::parse::{past_time, time_text};
+use only1mcp_client::Pager;
 use only1mcp_proofs::exported::readable;
 use only1mcp_proofs::hex;
 

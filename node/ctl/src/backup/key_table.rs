@@ -18,9 +18,9 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::codec;
 use serde::{Deserialize, Serialize};
 
-use crate::client::pager::Pager;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
+use only1mcp_client::Pager;
 use only1mcp_proofs::{hex, unhex};
 
 const FORMAT: &str = "only1mcp-key-table-1";

@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 use tonic::Request;
 
 use super::command::amount_text;
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse;
+use only1mcp_client::PAGE_SIZE;
 use only1mcp_proofs::hex;
 
 #[derive(Args, Debug)]

@@ -8,11 +8,11 @@ use serde_json::{Value, json};
 use super::accounts::{self, ForceCloseArgs, ShowArgs};
 use super::forecast::{self, ForecastArgs};
 use super::recall::{self, RecallArgs};
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   A month's budget for all calls, by Berlin's calendar:

@@ -1,8 +1,7 @@
-//! The client of the admin API: connection, failover between nodes, writes and pagination.
+//! The client of the admin API: connection, failover between nodes, and writes.
 
 mod failover;
 pub(crate) mod long_operation;
-pub(crate) mod pager;
 pub(crate) mod session;
 pub(crate) mod write;
 pub(crate) mod wrong_port;

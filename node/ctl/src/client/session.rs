@@ -1,5 +1,6 @@
 //! The connection to the server: endpoint, credentials, and how fresh the state behind an answer must be.
 
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,28 +8,8 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::{Args, ValueEnum};
 use hyper_util::rt::TokioIo;
+use only1mcp_client::{AdminClient, Api};
 use only1mcp_proto::admin as pb;
-use only1mcp_proto::admin::approvals_client::ApprovalsClient;
-use only1mcp_proto::admin::audit_client::AuditClient;
-use only1mcp_proto::admin::backups_client::BackupsClient;
-use only1mcp_proto::admin::budgets_client::BudgetsClient;
-use only1mcp_proto::admin::cluster_client::ClusterClient;
-use only1mcp_proto::admin::costs_client::CostsClient;
-use only1mcp_proto::admin::decisions_client::DecisionsClient;
-use only1mcp_proto::admin::forecasts_client::ForecastsClient;
-use only1mcp_proto::admin::policy_client::PolicyClient;
-use only1mcp_proto::admin::prices_client::PricesClient;
-use only1mcp_proto::admin::principals_client::PrincipalsClient;
-use only1mcp_proto::admin::records_client::RecordsClient;
-use only1mcp_proto::admin::roles_client::RolesClient;
-use only1mcp_proto::admin::schedules_client::SchedulesClient;
-use only1mcp_proto::admin::sinks_client::SinksClient;
-use only1mcp_proto::admin::sql_client::SqlClient;
-use only1mcp_proto::admin::statements_client::StatementsClient;
-use only1mcp_proto::admin::subjects_client::SubjectsClient;
-use only1mcp_proto::admin::tenants_client::TenantsClient;
-use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
-use only1mcp_proto::admin::webhooks_client::WebhooksClient;
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -48,8 +29,6 @@ use crate::variable::variable;
 const ENDPOINT: &str = "https://127.0.0.1:7402";
 const TIMEOUT_DEFAULT: Duration = Duration::from_secs(10);
 const CONNECT: Duration = Duration::from_secs(5);
-/// An answer larger than this is refused; pages stay far below.
-const ANSWER_BYTES_MAX: usize = 32 << 20;
 
 #[derive(Args, Debug, Clone)]
 #[command(next_help_heading = "Connection")]
@@ -124,64 +103,29 @@ impl Interceptor for Credentials {
     }
 }
 
-pub type Api = InterceptedService<Nodes, Credentials>;
-
 /// An open connection, and the printer for its answers.
 pub struct Session {
-    api: Api,
+    client: AdminClient,
     pub(crate) printer: Printer,
-    pub(crate) timeout: Duration,
     pub(crate) given_timeout_ms: Option<u64>,
-    consistency: pb::Consistency,
 }
 
-macro_rules! clients {
-    ($($name:ident $client:ident;)*) => {
-        impl Session {
-            $(pub(crate) fn $name(&self) -> $client<Api> {
-                $client::new(self.api.clone()).max_decoding_message_size(ANSWER_BYTES_MAX)
-            })*
-        }
-    };
-}
+impl Deref for Session {
+    type Target = AdminClient;
 
-clients! {
-    cluster ClusterClient;
-    tenants TenantsClient;
-    principals PrincipalsClient;
-    roles RolesClient;
-    records RecordsClient;
-    decisions DecisionsClient;
-    approvals ApprovalsClient;
-    policy PolicyClient;
-    upstreams UpstreamsClient;
-    budgets BudgetsClient;
-    webhooks WebhooksClient;
-    sinks SinksClient;
-    schedules SchedulesClient;
-    subjects SubjectsClient;
-    prices PricesClient;
-    costs CostsClient;
-    forecasts ForecastsClient;
-    sql SqlClient;
-    audit AuditClient;
-    statements StatementsClient;
-    backups BackupsClient;
+    fn deref(&self) -> &AdminClient {
+        &self.client
+    }
 }
 
 impl Session {
     pub(crate) async fn open(connection: &Connection, output: Output) -> anyhow::Result<Self> {
         Ok(Self {
-            api: connection.api().await?,
+            client: AdminClient::new(connection.api().await?, connection.request_timeout())
+                .with_consistency(connection.read_consistency()?),
             printer: Printer::new(output),
-            timeout: connection.request_timeout(),
             given_timeout_ms: connection.timeout,
-            consistency: connection.read_consistency()?,
         })
-    }
-
-    pub(crate) fn consistency(&self) -> Option<pb::Consistency> {
-        Some(self.consistency)
     }
 }
 
@@ -207,7 +151,7 @@ impl Connection {
     pub async fn api(&self) -> anyhow::Result<Api> {
         let credentials =
             Credentials { bearer: self.bearer().await?, timeout: self.timeout.map(Duration::from_millis) };
-        Ok(InterceptedService::new(Nodes::connect(self).await?, credentials))
+        Ok(Api::new(InterceptedService::new(Nodes::connect(self).await?, credentials)))
     }
 
     pub(crate) fn request_timeout(&self) -> Duration {

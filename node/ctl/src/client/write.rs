@@ -3,13 +3,11 @@
 
 use std::future::Future;
 use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
 
 use anyhow::Context as _;
 use clap::Args;
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
 use tonic::{Code, Response, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
@@ -17,9 +15,6 @@ use super::session::Session;
 use crate::output::line;
 use crate::parse;
 use only1mcp_proofs::hex;
-
-/// The pause before the next attempt if the server names none.
-const RETRY: Duration = Duration::from_millis(250);
 
 /// The id of the latest write. A command sends its writes one after the other.
 static LATEST_COMMAND_ID: Mutex<[u8; 16]> = Mutex::new([0; 16]);
@@ -98,27 +93,6 @@ impl Session {
         F: Future<Output = Result<Response<T>, Status>>,
     {
         self.repeat(attempt).await.map_err(unanswered)
-    }
-
-    /// Repeats a request for as long as the server asks for that, up to the timeout.
-    pub(crate) async fn repeat<T, F>(&self, attempt: impl Fn() -> F) -> Result<T, Status>
-    where
-        F: Future<Output = Result<Response<T>, Status>>,
-    {
-        let until = Instant::now() + self.timeout;
-        loop {
-            let status = match attempt().await {
-                Ok(answer) => return Ok(answer.into_inner()),
-                Err(status) => status,
-            };
-            let details = status.get_error_details();
-            let Some(retry) = details.retry_info() else { return Err(status) };
-            let pause = retry.retry_delay.unwrap_or(RETRY);
-            if Instant::now() + pause >= until {
-                return Err(status);
-            }
-            sleep(pause).await;
-        }
     }
 
     /// Prints the result of a write. Errors: not every node applied it in time, though `--wait` asked for that; the

@@ -71,7 +71,7 @@ pub(crate) async fn run(session: &Session, args: ExportArgs) -> anyhow::Result<(
     let Some(path) = &args.file else { return export.to_stdout(start).await };
 
     // What the options leave open, such as the tenant or the days of `this-month`, must be the same too.
-    let caller = session.principals().who_am_i(pb::WhoAmIRequest {}).await?.into_inner();
+    let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner();
     // A period such as `7d` moves with the clock, and continues as it began.
     let begins_ms = if duration(&args.period).is_ok() { 0 } else { from_ms };
     let name = path.file_name().unwrap_or_default().display().to_string();

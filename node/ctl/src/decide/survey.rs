@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 
 use super::command::{grant, joined, roles};
 use super::question::{ActionArgs, ContextArgs, PrincipalArgs, past_moment};
-use crate::client::pager::Pager;
 use crate::client::session::Session;
 use crate::output::{Column, line};
 use crate::parse::time_text;
+use only1mcp_client::Pager;
 
 const PAGE_SIZE: u32 = 1_000;
 const ABILITY: [Column<'static>; 4] =

@@ -7,10 +7,10 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::TokenRule;
 use serde_json::{Value, json};
 
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse::{lifetime_ms, time_text};
+use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 use tonic::Code;
 
 use crate::audit::to_json as event_to_json;
-use crate::client::pager::{PAGE_SIZE, Pager};
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse::time_text;
 use crate::record::{DeleteArgs, RecordArgs};
+use only1mcp_client::{PAGE_SIZE, Pager};
 use only1mcp_proofs::hex;
 
 const ERASE_EXAMPLE: &str = "The principal, its grants and its keys are removed, and with them the key that the person's names, addresses

@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::client::session::Session;
 
 pub(crate) async fn run(session: &Session) -> anyhow::Result<()> {
-    let answer = session.principals().who_am_i(pb::WhoAmIRequest {}).await?.into_inner();
+    let answer = session.principals().who_am_i(pb::WhoAmIRequest::default()).await?.into_inner();
     session.printer.record(&json!({
         "tenant": answer.tenant,
         "principal": answer.principal,

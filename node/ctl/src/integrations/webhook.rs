@@ -5,11 +5,11 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::parse::{duration_or_seconds, time_text};
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Each event is a POST of JSON with the headers webhook-id, webhook-timestamp and webhook-signature, as the \
 Standard Webhooks specification has them; libraries in most languages check them with the secret that is shown here, once. It is sent \

@@ -10,11 +10,11 @@ use tonic::Code;
 use super::import::ImportArgs;
 use super::text::{Line, count, line, line_text, meter, unit_of_price, units};
 use super::{discount, import, metering, rate};
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use only1mcp_client::PAGE_SIZE;
 
 const EXAMPLE: &str = "From a price to a charge:
   1. A price says what the units of a meter cost, for a model or for the tools of a pattern:

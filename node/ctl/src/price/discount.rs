@@ -6,11 +6,11 @@ use pb::discount::Kind;
 use serde_json::{Value, json};
 
 use super::text::{count, decimal, units};
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::parse;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   A tenth off calls with more than half of their input from a cache:

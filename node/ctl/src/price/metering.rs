@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 
 use super::command::model_name;
 use super::text::{count, meter, units_of};
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::parse::pair;
 use crate::record::{DeleteArgs, RecordArgs, TenantArgs};
+use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   Tools whose answers report their usage. The provider counts cached input as input, too, so it is subtracted:

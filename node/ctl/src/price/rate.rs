@@ -6,10 +6,10 @@ use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
 use super::text::decimal;
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::WriteArgs;
 use crate::parse;
+use only1mcp_client::PAGE_SIZE;
 
 const SET_EXAMPLE: &str = "Examples:
   The value of a euro from now on:

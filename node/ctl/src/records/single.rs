@@ -6,10 +6,10 @@ use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 use tonic::Status;
 
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::ConditionalArgs;
 use crate::output::line;
+use only1mcp_client::PAGE_SIZE;
 
 /// The longest summary of a record in a list.
 const SUMMARY_CHARS: usize = 100;

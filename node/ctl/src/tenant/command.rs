@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use super::isolation::{IsolationArgs, missing_flags};
 use super::{provision, quotas};
 use crate::access::conditions::{self, ConditionArgs};
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{self, pair, time_text};
+use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

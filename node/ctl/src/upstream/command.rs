@@ -10,11 +10,11 @@ use super::oauth::{self, OAuthArgs};
 use super::registry::{self, Overrides, RegistryTarget};
 use super::tools;
 use super::trial::try_upstream;
-use crate::client::pager::PAGE_SIZE;
 use crate::client::session::{Connection, Session};
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::error;
 use crate::parse::{duration_or_seconds, duration_text, pair, time_text};
+use only1mcp_client::PAGE_SIZE;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {

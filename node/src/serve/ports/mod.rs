@@ -3,6 +3,7 @@
 pub mod admin;
 pub mod archive;
 pub mod backup;
+pub mod console;
 pub mod issuers;
 pub mod sinks;
 pub mod sql;

@@ -1,22 +1,22 @@
-//! Pagination of list RPCs. [`Session::pages`] collects a whole list; [`Pager`] is for commands that process each page
+//! Pagination of list RPCs. [`AdminClient::pages`] collects a whole list; [`Pager`] is for callers that process each page
 //! as it arrives or stop early.
 
 use only1mcp_proto::admin as pb;
 use tonic::{Response, Status};
 
-use super::session::Session;
+use crate::AdminClient;
 
-/// The number of records that a command requests per page.
-pub(crate) const PAGE_SIZE: u32 = 500;
+/// The number of records that a client requests per page.
+pub const PAGE_SIZE: u32 = 500;
 
 /// A response that is one page of a list.
-pub(crate) trait Page {
+pub trait Page {
     /// Empty on the last page.
     fn next_page_token(&self) -> &str;
 }
 
 /// A page whose content is a single list of records.
-pub(crate) trait RecordPage: Page {
+pub trait RecordPage: Page {
     type Record;
 
     fn into_records(self) -> Vec<Self::Record>;
@@ -65,39 +65,42 @@ pages! {
 }
 
 /// The position in a list.
-pub(crate) struct Pager {
+pub struct Pager {
     /// `None` after the last page.
     token: Option<String>,
 }
 
+impl Default for Pager {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
 impl Pager {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Self { token: Some(String::new()) }
     }
 
     /// Returns the token of the page to request next, or `None` at the end of the list.
-    pub(crate) fn next_token(&mut self) -> Option<String> {
+    pub fn next_token(&mut self) -> Option<String> {
         self.token.take()
     }
 
     /// Moves past the page in `response`, and returns that page.
-    pub(crate) fn advance<T: Page>(&mut self, response: Response<T>) -> T {
+    pub fn advance<T: Page>(&mut self, response: Response<T>) -> T {
         let page = response.into_inner();
         self.token = Some(page.next_page_token().to_owned()).filter(|token| !token.is_empty());
         page
     }
 
-    pub(crate) fn has_more(&self) -> bool {
+    pub fn has_more(&self) -> bool {
         self.token.is_some()
     }
 }
 
-impl Session {
+impl AdminClient {
     /// Fetches every record of a list. `fetch` requests the page with the given token.
-    pub(crate) async fn pages<T: RecordPage, F>(
-        &self,
-        fetch: impl Fn(String) -> F,
-    ) -> Result<Vec<T::Record>, Status>
+    pub async fn pages<T: RecordPage, F>(&self, fetch: impl Fn(String) -> F) -> Result<Vec<T::Record>, Status>
     where
         F: Future<Output = Result<Response<T>, Status>>,
     {

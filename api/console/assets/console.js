@@ -1,0 +1,184 @@
+// Enhances the console's pages: dialogs, search, copy buttons, deferred content, live rows and keyboard navigation.
+// All markup comes from the server; nothing here builds HTML from data.
+
+const LIVE_ROWS_MAX = 500;
+
+/**
+ * @param {string} selector
+ * @param {ParentNode} [root]
+ * @returns {HTMLElement[]}
+ */
+const all = (selector, root = document) => /** @type {HTMLElement[]} */ (Array.from(root.querySelectorAll(selector)));
+
+/**
+ * @param {Event} event
+ * @param {string} selector
+ * @returns {HTMLElement | null}
+ */
+const source = (event, selector) => (event.target instanceof Element ? event.target.closest(selector) : null);
+
+/** @param {string} id */
+const dialog = (id) => {
+  const element = document.getElementById(id);
+  return element instanceof HTMLDialogElement ? element : null;
+};
+
+/** @param {string} html Markup that the server rendered. */
+const parse = (html) => new DOMParser().parseFromString(html, 'text/html');
+
+/** @param {HTMLElement} button */
+async function copy(button) {
+  const code = button.parentElement?.querySelector('code');
+  if (!code) return;
+  try {
+    await navigator.clipboard.writeText(code.textContent ?? '');
+    button.dataset.copied = '';
+    setTimeout(() => delete button.dataset.copied, 1500);
+  } catch {
+    // The clipboard is unavailable without TLS.
+    getSelection()?.selectAllChildren(code);
+  }
+}
+
+function switchTheme() {
+  const root = document.documentElement;
+  const current = root.dataset.theme ?? (matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light');
+  root.dataset.theme = current === 'dark' ? 'light' : 'dark';
+  document.cookie = `only1mcp-theme=${root.dataset.theme}; Path=/; Max-Age=31536000; SameSite=Lax`;
+}
+
+/** @param {HTMLElement} placeholder */
+async function load(placeholder) {
+  try {
+    const response = await fetch(placeholder.dataset.load ?? '', { headers: { 'x-fragment': 'true' }, redirect: 'error' });
+    const { body } = parse(await response.text());
+    if (body.querySelector('main') || !body.children.length && !response.ok) throw new Error('not a fragment');
+    const nested = all('[data-load]', body);
+    placeholder.replaceWith(...Array.from(body.childNodes));
+    nested.forEach(load);
+  } catch {
+    placeholder.textContent = 'This could not be loaded. Reload the page to try again.';
+  }
+}
+
+/**
+ * Shows the page behind a link in the side panel, or else follows the link.
+ * @param {HTMLAnchorElement} link
+ */
+async function openPanel(link) {
+  const response = await fetch(link.href, { redirect: 'error' }).catch(() => null);
+  const main = response?.ok ? parse(await response.text()).querySelector('main.content') : null;
+  const panel = dialog('panel');
+  if (!main || !panel) return location.assign(link.href);
+  panel.querySelector('[data-panel-link]')?.setAttribute('href', link.href);
+  panel.querySelector('[data-panel-content]')?.replaceChildren(...Array.from(main.childNodes));
+  all('[data-load]', panel).forEach(load);
+  if (!panel.open) panel.showModal();
+}
+
+/** @param {HTMLElement} body A table body whose rows arrive as server-sent events. */
+function follow(body) {
+  const events = new EventSource(body.dataset.live ?? '');
+  /** @param {string} state */
+  const report = (state) => all('[data-live-status]').forEach((status) => (status.textContent = state));
+  events.onopen = () => report('Live');
+  events.onerror = () => report(events.readyState === EventSource.CLOSED ? 'Disconnected' : 'Reconnecting');
+  events.onmessage = (event) => {
+    body.prepend(...all('tr', parse(`<table>${event.data}</table>`)));
+    while (body.children.length > LIVE_ROWS_MAX) body.lastElementChild?.remove();
+  };
+}
+
+/** @param {HTMLDialogElement} palette */
+function setUpSearch(palette) {
+  const input = /** @type {HTMLInputElement} */ (palette.querySelector('input'));
+  const entries = all('.palette-results > *', palette);
+  let position = 0;
+  const update = () => {
+    const text = input.value.trim().toLowerCase();
+    for (const entry of entries) {
+      entry.hidden = entry instanceof HTMLButtonElement ? !text : !entry.textContent?.toLowerCase().includes(text);
+      delete entry.dataset.selected;
+    }
+    const shown = entries.filter((entry) => !entry.hidden);
+    position = (position + shown.length) % shown.length || 0;
+    shown[position]?.setAttribute('data-selected', '');
+    shown[position]?.scrollIntoView({ block: 'nearest' });
+  };
+  input.addEventListener('input', () => {
+    position = 0;
+    update();
+  });
+  input.addEventListener('focus', update);
+  input.addEventListener('keydown', (event) => {
+    if (event.key === 'Enter') entries.find((entry) => 'selected' in entry.dataset)?.click();
+    else if (event.key === 'ArrowDown') position += 1;
+    else if (event.key === 'ArrowUp') position -= 1;
+    else return;
+    event.preventDefault();
+    update();
+  });
+}
+
+/** @param {number} step */
+function focusRow(step) {
+  const links = all('main tbody tr').flatMap((row) => all('a[href]', row).slice(0, 1));
+  const current = links.findIndex((link) => link.closest('tr')?.contains(document.activeElement));
+  links[Math.min(Math.max(current + step, 0), links.length - 1)]?.focus();
+}
+
+document.addEventListener('click', (event) => {
+  const copyButton = source(event, '[data-copy]');
+  if (copyButton) copy(copyButton);
+  if (source(event, '[data-theme-switch]')) switchTheme();
+  const link = source(event, 'a[data-panel]');
+  if (link instanceof HTMLAnchorElement && !(event.ctrlKey || event.metaKey || event.shiftKey)) {
+    event.preventDefault();
+    openPanel(link);
+  }
+  // For browsers without invoker commands.
+  const invoker = 'command' in HTMLButtonElement.prototype ? null : source(event, '[commandfor]');
+  const target = dialog(invoker?.getAttribute('commandfor') ?? '');
+  if (invoker?.getAttribute('command') === 'close') target?.close();
+  else target?.showModal();
+});
+
+document.addEventListener('change', (event) => {
+  source(event, '[data-filters] :is(select, [type=checkbox])')?.closest('form')?.requestSubmit();
+});
+
+document.addEventListener('submit', (event) => {
+  const form = event.target;
+  if (!(form instanceof HTMLFormElement) || form.getAttribute('method') !== 'post') return;
+  // A download leaves the page as it is.
+  if (!event.submitter?.hasAttribute('data-download')) form.setAttribute('aria-busy', 'true');
+});
+
+// Filters that are not set stay out of the URL.
+document.addEventListener('formdata', (event) => {
+  const { formData } = /** @type {FormDataEvent} */ (event);
+  if (!source(event, '[data-filters]')) return;
+  /** @type {string[]} */
+  const unset = [];
+  formData.forEach((value, name) => value === '' && unset.push(name));
+  unset.forEach((name) => formData.delete(name));
+});
+
+document.addEventListener('keydown', (event) => {
+  const isCommand = event.ctrlKey || event.metaKey;
+  if (isCommand && event.key === 'Enter') return source(event, 'textarea')?.closest('form')?.requestSubmit();
+  if (document.querySelector('dialog[open]')) return;
+  const isShortcut = !isCommand && !event.altKey && !source(event, 'input, textarea, select');
+  if (isCommand ? event.key === 'k' : isShortcut && event.key === '/') dialog('palette')?.showModal();
+  else if (isShortcut && (event.key === 'j' || event.key === 'k')) focusRow(event.key === 'j' ? 1 : -1);
+  else return;
+  event.preventDefault();
+});
+
+addEventListener('pageshow', () => all('form[aria-busy]').forEach((form) => form.removeAttribute('aria-busy')));
+
+all('[data-load]').forEach(load);
+all('[data-live]').forEach(follow);
+document.querySelector('.sidebar [aria-current]')?.scrollIntoView({ block: 'nearest' });
+const palette = dialog('palette');
+if (palette) setUpSearch(palette);

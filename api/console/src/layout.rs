@@ -1,0 +1,197 @@
+//! The frame around every page: sidebar, breadcrumbs, search, and the side panel.
+
+use maud::{DOCTYPE, Markup, Render, html};
+use only1mcp_design::{Empty, Tone, callout, icon, icons};
+
+use crate::assets;
+use crate::dispatch::ROOT;
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::port::Appearance;
+use crate::route::{MenuEntry, ROUTES, Section};
+use crate::session::CSRF_FIELD;
+use crate::visit::Visit;
+
+/// Set by the script's theme switch. Without it, the theme follows the operating system.
+const THEME_COOKIE: &str = "only1mcp-theme";
+
+/// A complete HTML document around `body`.
+pub(crate) fn document(
+    title: &str,
+    appearance: &Appearance,
+    theme: Option<&str>,
+    body: impl Render,
+) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" data-theme=[theme.filter(|theme| ["light", "dark"].contains(theme))] {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) " · " @if appearance.name.is_empty() { "Only1MCP" } @else { (appearance.name) } }
+                link rel="icon" href=(assets::url("favicon.svg", &[]));
+                link rel="stylesheet" href=(assets::url("console.css", &[]));
+                @if !appearance.color.is_empty() {
+                    link rel="stylesheet" href=(assets::url("accent.css", &[("color", &appearance.color)]));
+                }
+                script type="module" src=(assets::url("console.js", &[])) {}
+            }
+            body { (body) }
+        }
+    }
+}
+
+/// The page for an error that leaves no frame to show it in.
+pub(crate) fn failure(error: &ConsoleError) -> Markup {
+    let (title, symbol) = error.heading();
+    let next = html! { a.button href={ (ROOT) "/" } { "Go to the start page" } };
+    let body = html! {
+        main.standalone {
+            h1.visually-hidden { (title) }
+            div.card { (Empty::new(symbol, title, &error.sentence()).action(next)) }
+        }
+    };
+    document(title, &Appearance::default(), None, body)
+}
+
+pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup {
+    let appearance = visit.port.appearance(&visit.tenant).unwrap_or_default();
+    let menu = menu(visit);
+    let body = html! {
+        a.skip-link href="#main" { "Skip to content" }
+        div.shell {
+            (sidebar(visit, &appearance, &menu))
+            div.workspace {
+                (top_bar(visit, page, &appearance))
+                main.content.stack #main tabindex="-1" {
+                    (heading(page))
+                    @if let Some(notice) = notice { (callout(Tone::Success, notice)) }
+                    @for block in &page.content { (block) }
+                }
+            }
+        }
+        (palette(visit, &menu))
+        dialog.side-panel #panel aria-label="Details" closedby="any" {
+            div.side-panel-head {
+                a data-panel-link href="#main" { "Open as a page" }
+                button.icon-button type="button" command="close" commandfor="panel" aria-label="Close" { (icon(icons::LuX)) }
+            }
+            div.stack data-panel-content {}
+        }
+    };
+    document(&page.title, &appearance, visit.cookie(THEME_COOKIE), body)
+}
+
+/// Returns the menu entries that the caller may open, with their paths.
+pub(crate) fn menu(visit: &Visit) -> Vec<(&'static str, &'static MenuEntry)> {
+    let open = ROUTES.iter().filter(|route| route.is_open_to(&visit.caller, &visit.tenant));
+    open.filter_map(|route| Some((route.info.path, route.menu.as_ref()?))).collect()
+}
+
+/// The tenant's logo, or else its initial.
+pub(crate) fn logo(appearance: &Appearance) -> Markup {
+    html! {
+        @if let Some(url) = &appearance.logo_url { img.logo src=(url) alt=""; }
+        @else { span.logo.initial aria-hidden="true" { (initial(&appearance.name)) } }
+    }
+}
+
+fn initial(name: &str) -> String {
+    name.chars().take(1).flat_map(char::to_uppercase).collect()
+}
+
+fn sidebar(visit: &Visit, appearance: &Appearance, menu: &[(&'static str, &'static MenuEntry)]) -> Markup {
+    let contains = |path: &&str| {
+        visit.path.strip_prefix(*path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    let current = menu.iter().map(|(path, _)| *path).filter(contains).max_by_key(|path| path.len());
+    let caller = &visit.caller;
+    let name = if caller.display_name.is_empty() { &caller.principal } else { &caller.display_name };
+    html! {
+        aside.sidebar #sidebar popover aria-label="Sidebar" {
+            div.brand {
+                a href=(visit.url("")) { (logo(appearance)) span { (appearance.name) span.subtext { "Only1MCP" } } }
+                @if let Some(url) = visit.link("tenants", &[]) {
+                    a.icon-button href=(url) aria-label="Switch tenant" title="Switch tenant" { (icon(icons::LuChevronsUpDown)) }
+                }
+            }
+            nav aria-label="Main" {
+                @for (section, heading) in Section::ALL {
+                    @let entries: Vec<_> = menu.iter().filter(|(_, entry)| entry.section == section).collect();
+                    @if !entries.is_empty() {
+                        p { (heading) }
+                        ul aria-label=(heading) {
+                            @for (path, entry) in entries {
+                                li { a href=(visit.url(path)) aria-current=[(current == Some(*path)).then_some("page")] {
+                                    (icon(entry.icon)) (entry.label)
+                                } }
+                            }
+                        }
+                    }
+                }
+            }
+            div.account {
+                span.avatar aria-hidden="true" { (initial(name)) }
+                span.account-name title=(caller.principal) { bdi { (name) } span.subtext { (caller.roles.join(", ")) } }
+                form method="post" action={ (ROOT) "/-/logout" } {
+                    input type="hidden" name=(CSRF_FIELD) value=(visit.session.csrf_token());
+                    button.icon-button aria-label="Log out" title="Log out" { (icon(icons::LuLogOut)) }
+                }
+            }
+        }
+    }
+}
+
+fn top_bar(visit: &Visit, page: &Page, appearance: &Appearance) -> Markup {
+    html! {
+        header.top-bar {
+            button.icon-button.menu-button type="button" popovertarget="sidebar" aria-label="Menu" { (icon(icons::LuMenu)) }
+            nav aria-label="Breadcrumbs" {
+                ol.breadcrumbs {
+                    li { a href=(visit.url("")) { (appearance.name) } }
+                    @for (text, url) in &page.breadcrumbs { li { a href=(url) { (text) } } }
+                    li aria-current="page" { (page.title) }
+                }
+            }
+            button.search-button type="button" command="show-modal" commandfor="palette" aria-label="Search" {
+                (icon(icons::LuSearch)) span { "Search" } kbd aria-hidden="true" { "/" }
+            }
+            button.icon-button type="button" data-theme-switch aria-label="Switch theme" title="Switch theme" {
+                (icon(icons::LuSunMoon))
+            }
+        }
+    }
+}
+
+fn heading(page: &Page) -> Markup {
+    html! {
+        div.page-head {
+            div {
+                div.actions { h1 { (page.title) } @for badge in &page.badges { (badge) } }
+                @if !page.description.0.is_empty() { p.muted { (page.description) } }
+            }
+            div.actions { @for action in &page.actions { (action) } }
+        }
+    }
+}
+
+/// The search dialog. The script filters its list of pages; the form searches records.
+fn palette(visit: &Visit, menu: &[(&'static str, &'static MenuEntry)]) -> Markup {
+    html! {
+        dialog.palette #palette aria-label="Search" closedby="any" {
+            form method="get" action=(visit.url("search")) role="search" {
+                input type="search" name="q" aria-label="Search" autocomplete="off"
+                    placeholder="Go to a page, or search for people, tools and records";
+                div.palette-results {
+                    @for (path, entry) in menu { a href=(visit.url(path)) { (icon(entry.icon)) (entry.label) } }
+                    button { (icon(icons::LuSearch)) "Search everything" }
+                }
+            }
+            p.palette-keys {
+                span { kbd { "↑" } " " kbd { "↓" } " select" }
+                span { kbd { "Enter" } " open" }
+                span { kbd { "j" } " " kbd { "k" } " move between rows of a table" }
+            }
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! Shows people by name, where the caller may see names.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use maud::{Markup, html};
+use only1mcp_proto::admin as pb;
+
+use crate::params::segment;
+use crate::visit::Visit;
+
+const NAMES_PER_REQUEST: usize = 1_000;
+
+/// The names of some principals of the visited tenant, by id.
+#[derive(Default)]
+pub(crate) struct Names(BTreeMap<String, String>);
+
+impl Names {
+    /// Looks up `ids`. A name that cannot be read is left out, and the id is shown instead.
+    pub(crate) async fn load(visit: &Visit, ids: BTreeSet<String>) -> Self {
+        let (ids, mut names) = (Vec::from_iter(ids), BTreeMap::new());
+        for batch in ids.chunks(NAMES_PER_REQUEST) {
+            let request = pb::GetNamesRequest { tenant: visit.tenant.clone(), principals: batch.to_vec() };
+            let Ok(response) = visit.admin.principals().get_names(request).await else { break };
+            for name in response.into_inner().names {
+                let text = [name.display_name, name.email].into_iter().find(|text| !text.is_empty());
+                names.extend(text.map(|text| (name.asked, text)));
+            }
+        }
+        if visit.caller.tenant == visit.tenant && !visit.caller.display_name.is_empty() {
+            names.insert(visit.caller.principal.clone(), visit.caller.display_name.clone());
+        }
+        Self(names)
+    }
+
+    pub(crate) fn text<'a>(&'a self, id: &'a str) -> &'a str {
+        self.0.get(id).map_or(id, String::as_str)
+    }
+
+    /// The name, linked to the person's page. People choose their names, so the id is in the tooltip.
+    pub(crate) fn link(&self, visit: &Visit, id: &str) -> Markup {
+        visit.anchor(&format!("people/{}", segment(id)), html! { bdi title=(id) { (self.text(id)) } })
+    }
+}

@@ -1,0 +1,89 @@
+//! The parameters of a query or a form, and URLs built from them.
+
+use std::fmt::Write as _;
+
+use url::form_urlencoded;
+
+/// Name-value pairs, in their order.
+#[derive(Clone, Default)]
+pub(crate) struct Params(Vec<(String, String)>);
+
+impl Params {
+    pub(crate) fn parse(encoded: &[u8]) -> Self {
+        Self(form_urlencoded::parse(encoded).into_owned().collect())
+    }
+
+    /// Returns the first value of `name` without surrounding white space, or an empty text.
+    pub(crate) fn get(&self, name: &str) -> &str {
+        self.raw(name).trim()
+    }
+
+    /// Like [`Params::get`], but as it was sent. Browsers send line breaks as CRLF.
+    pub(crate) fn raw(&self, name: &str) -> &str {
+        self.iter().find(|(key, _)| *key == name).map_or("", |(_, value)| value)
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
+    }
+}
+
+impl FromIterator<(String, String)> for Params {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(pairs: I) -> Self {
+        Self(pairs.into_iter().collect())
+    }
+}
+
+/// Appends a query to `url`. Parameters with an empty value are left out.
+pub(crate) fn with_query<'a>(url: &str, query: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+    let given = query.into_iter().filter(|(_, value)| !value.is_empty());
+    match form_urlencoded::Serializer::new(String::new()).extend_pairs(given).finish() {
+        query if query.is_empty() => url.to_owned(),
+        query => format!("{url}?{query}"),
+    }
+}
+
+/// Encodes any text as one segment of a path.
+pub(crate) fn segment(text: &str) -> String {
+    // Browsers resolve the segments `.` and `..` even when they are percent-encoded.
+    let mut encoded = String::from(if matches!(text, "." | "..") { DOTS_PREFIX } else { "" });
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-_.".contains(&byte) {
+            encoded.push(byte.into());
+        } else {
+            let _ = write!(encoded, "%{byte:02X}");
+        }
+    }
+    encoded
+}
+
+const DOTS_PREFIX: &str = "~";
+
+/// Reverses [`segment`].
+pub(crate) fn decode_segment(encoded: &str) -> String {
+    if let Some(dots @ ("." | "..")) = encoded.strip_prefix(DOTS_PREFIX) {
+        return dots.to_owned();
+    }
+    let pair = format!("value={}", encoded.replace('+', "%2B").replace('&', "%26"));
+    Params::parse(pair.as_bytes()).raw("value").to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_text_survives_as_one_segment() {
+        for text in ["ann", "EUR/1700000000000", "a b+c&d=e?f#g%", "..", "~..", "zoë"] {
+            let encoded = segment(text);
+            assert!(!encoded.contains(['/', '?', '#', ' ']) && encoded != "..", "{encoded}");
+            assert_eq!(decode_segment(&encoded), text);
+        }
+    }
+
+    #[test]
+    fn a_query_leaves_out_empty_values() {
+        assert_eq!(with_query("/a", [("q", "x&y"), ("kind", "")]), "/a?q=x%26y");
+        assert_eq!(with_query("/a", [("kind", "")]), "/a");
+    }
+}

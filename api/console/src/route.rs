@@ -1,0 +1,138 @@
+//! The table of all pages: path, handler, what a caller needs, and the place in the menu.
+
+use std::sync::LazyLock;
+
+use futures_util::future::BoxFuture;
+use http::Method;
+use only1mcp_design::Icon;
+use only1mcp_proto::{admin as pb, grpc};
+
+use crate::params::{Params, decode_segment};
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::{approvals, finance, me, operations, overview, people, records, search, security, upstreams};
+
+pub(crate) type Handler = for<'a> fn(&'a Visit) -> BoxFuture<'a, Outcome>;
+
+/// A group of the menu.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Section {
+    Me,
+    Administration,
+    Security,
+    Finance,
+    Operations,
+}
+
+impl Section {
+    pub(crate) const ALL: [(Self, &'static str); 5] = [
+        (Self::Me, "My workspace"),
+        (Self::Administration, "Administration"),
+        (Self::Security, "Security"),
+        (Self::Finance, "Finance"),
+        (Self::Operations, "Operations"),
+    ];
+}
+
+pub(crate) struct MenuEntry {
+    pub(crate) section: Section,
+    pub(crate) label: &'static str,
+    pub(crate) icon: Icon,
+}
+
+/// What a route is, without its handler.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RouteInfo {
+    pub method: Method,
+    /// Below `/console/TENANT/`. A segment in braces is a parameter.
+    pub path: &'static str,
+    /// The RPCs, as `Service/Method`, that the caller must be allowed to call.
+    pub needs: Vec<&'static str>,
+    /// Whether the page is about the caller, and so exists only in the caller's own tenant.
+    pub is_personal: bool,
+}
+
+pub(crate) struct Route {
+    pub(crate) info: RouteInfo,
+    pub(crate) handler: Handler,
+    pub(crate) menu: Option<MenuEntry>,
+}
+
+impl Route {
+    /// A page. It must change nothing.
+    pub(crate) fn get(path: &'static str, handler: Handler) -> Self {
+        let info = RouteInfo { method: Method::GET, path, needs: Vec::new(), is_personal: false };
+        Self { info, handler, menu: None }
+    }
+
+    /// The target of a form. Its CSRF token is checked before the handler runs.
+    pub(crate) fn post(path: &'static str, handler: Handler) -> Self {
+        let mut route = Self::get(path, handler);
+        route.info.method = Method::POST;
+        route
+    }
+
+    /// Hides the route from callers who may not call `rpc`. The admin services still authorize every call.
+    pub(crate) fn needs<Q, R>(mut self, rpc: &grpc::Method<Q, R>) -> Self {
+        self.info.needs.push(rpc.name);
+        self
+    }
+
+    pub(crate) fn personal(mut self) -> Self {
+        self.info.is_personal = true;
+        self
+    }
+
+    pub(crate) fn menu(self, section: Section, label: &'static str, icon: Icon) -> Self {
+        Self { menu: Some(MenuEntry { section, label, icon }), ..self }
+    }
+
+    pub(crate) fn is_open_to(&self, caller: &pb::WhoAmIResponse, tenant: &str) -> bool {
+        (!self.info.is_personal || caller.tenant == tenant)
+            && self.info.needs.iter().all(|need| caller.methods.iter().any(|method| method == need))
+    }
+
+    fn matches(&self, path: &str) -> Option<Params> {
+        if self.info.path.split('/').count() != path.split('/').count() {
+            return None;
+        }
+        let mut params = Vec::new();
+        for (pattern, given) in self.info.path.split('/').zip(path.split('/')) {
+            match pattern.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
+                Some(name) if !given.is_empty() => params.push((name.to_owned(), decode_segment(given))),
+                None if pattern == given => {}
+                _ => return None,
+            }
+        }
+        Some(params.into_iter().collect())
+    }
+}
+
+/// All routes. Within a section, the menu has this order.
+pub(crate) static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
+    let areas = [
+        me::routes,
+        approvals::routes,
+        overview::routes,
+        upstreams::routes,
+        people::routes,
+        records::routes,
+        security::routes,
+        finance::routes,
+        operations::routes,
+        search::routes,
+    ];
+    areas.into_iter().flat_map(|routes| routes()).collect()
+});
+
+/// Finds the route of a path below the tenant, with its parameters. The one with the fewest parameters wins.
+pub(crate) fn find(method: &Method, path: &str) -> Option<(&'static Route, Params)> {
+    let candidates = ROUTES.iter().filter(|route| route.info.method == *method);
+    let matching = candidates.filter_map(|route| Some((route, route.matches(path)?)));
+    matching.min_by_key(|(_, params)| params.iter().count())
+}
+
+/// Lists every route below `/console/TENANT/`.
+pub fn routes() -> impl Iterator<Item = &'static RouteInfo> {
+    ROUTES.iter().map(|route| &route.info)
+}

@@ -1,0 +1,102 @@
+//! One authenticated request, as a handler sees it.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use http::header::COOKIE;
+use http::{HeaderMap, Method};
+use only1mcp_client::AdminClient;
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::{admin as pb, grpc};
+use sha2::{Digest as _, Sha256};
+
+use crate::dispatch::ROOT;
+use crate::params::{Params, with_query};
+use crate::port::ConsolePort;
+use crate::route;
+use crate::session::Session;
+
+pub(crate) struct Visit {
+    /// Calls the admin services with the person's credentials.
+    pub(crate) admin: AdminClient,
+    /// The tenant in the URL. Only operators can open another one than their own.
+    pub(crate) tenant: String,
+    /// Who is logged in, and what they may do in `tenant`.
+    pub(crate) caller: pb::WhoAmIResponse,
+    pub(crate) now_ms: u64,
+    /// The path below the tenant, still encoded.
+    pub(crate) path: String,
+    /// The decoded values of the route's `{parameters}`.
+    pub(crate) params: Params,
+    pub(crate) query: Params,
+    /// Empty unless this is a POST.
+    pub(crate) form: Params,
+    pub(crate) headers: HeaderMap,
+    pub(crate) session: Session,
+    pub(crate) port: Arc<dyn ConsolePort>,
+    pub(crate) writes: AtomicU32,
+}
+
+impl Visit {
+    /// Returns the URL of a path below the tenant. Variable parts of `path` must be encoded with
+    /// [`crate::params::segment`].
+    pub(crate) fn url(&self, path: &str) -> String {
+        format!("{ROOT}/{}/{path}", self.tenant)
+    }
+
+    /// Like [`Visit::url`], with a query. Parameters with an empty value are left out.
+    pub(crate) fn url_with(&self, path: &str, query: &[(&str, &str)]) -> String {
+        with_query(&self.url(path), query.iter().copied())
+    }
+
+    /// Like [`Visit::url_with`], but `None` unless the caller may open that page.
+    pub(crate) fn link(&self, path: &str, query: &[(&str, &str)]) -> Option<String> {
+        self.may_request(&Method::GET, path).then(|| self.url_with(path, query))
+    }
+
+    /// Returns the URL of this page with some parameters replaced. An empty value removes one.
+    pub(crate) fn here_with(&self, changes: &[(&str, &str)]) -> String {
+        let kept = self.query.iter().filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name));
+        with_query(&self.url(&self.path), kept.chain(changes.iter().copied()))
+    }
+
+    pub(crate) fn may_request(&self, method: &Method, path: &str) -> bool {
+        route::find(method, path).is_some_and(|(route, _)| route.is_open_to(&self.caller, &self.tenant))
+    }
+
+    /// Returns whether the evaluator gives the caller the permission that `rpc` needs.
+    pub(crate) fn may<Q, R>(&self, rpc: &grpc::Method<Q, R>) -> bool {
+        self.caller.methods.iter().any(|method| method == rpc.name)
+    }
+
+    pub(crate) fn has(&self, permission: &Permission) -> bool {
+        self.caller.permissions.iter().any(|name| name == permission.name())
+    }
+
+    /// Returns the options of this request's next write. Its command id is derived from the form, which has a random
+    /// field, so a form that is submitted again after a lost response takes effect once. INVARIANT: P8
+    pub(crate) fn write_options(&self) -> pb::WriteOptions {
+        let mut digest =
+            Sha256::new().chain_update(self.writes.fetch_add(1, Ordering::Relaxed).to_be_bytes());
+        let pairs = [(self.tenant.as_str(), self.path.as_str())].into_iter().chain(self.form.iter());
+        for text in pairs.flat_map(|(name, value)| [name, value]) {
+            digest.update((text.len() as u64).to_be_bytes());
+            digest.update(text);
+        }
+        // Without the random field, the server chooses the id.
+        let length = if self.form.get(crate::widgets::NONCE_FIELD).is_empty() { 0 } else { 16 };
+        let command_id = digest.finalize().into_iter().take(length).collect();
+        pb::WriteOptions { command_id, if_revision: None, wait: false }
+    }
+
+    pub(crate) fn cookie(&self, name: &str) -> Option<&str> {
+        cookie(&self.headers, name)
+    }
+}
+
+pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    let cookies = headers.get_all(COOKIE).iter().filter_map(|header| header.to_str().ok());
+    let mut pairs =
+        cookies.flat_map(|header| header.split(';')).filter_map(|pair| pair.trim().split_once('='));
+    pairs.find(|(key, value)| *key == name && !value.is_empty()).map(|(_, value)| value)
+}
