@@ -6,7 +6,7 @@ use crate::apply::change::Change;
 use crate::apply::holdings::Holdings;
 use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventResource};
-use crate::ids::{ApiKeyId, PrincipalId, Revision};
+use crate::ids::{ApiKeyId, PrincipalId, Revision, TenantId};
 use crate::limits;
 use crate::model::{ApiKey, Permission, Protocol, Provider};
 use crate::state::State;
@@ -30,13 +30,24 @@ pub(super) fn idle_ms(state: &State, provider: &Provider, person: &PrincipalId) 
     if state.feature_level() < limits::FEATURE_LEVEL_PEOPLE || provider.protocol() == Protocol::Tokens {
         return 0;
     }
-    let tenant = &provider.tenant;
-    let own = Some(provider.idle_ms).filter(|ms| *ms > 0);
-    let common = own.or_else(|| state.login_setting(tenant, |policy| policy.idle_ms));
-    let administers = Holdings::of(state, tenant, person, state.log_time).has(&Permission::GlobalAdmin);
-    let stricter = state.login_setting(tenant, |policy| policy.administrator_idle_ms);
-    let stricter = administers.then(|| stricter.unwrap_or(limits::ADMINISTRATOR_IDLE_MS));
-    common.into_iter().chain(stricter).min().unwrap_or(0)
+    state.idle_timeout_ms(&provider.tenant, person, Some(provider)).unwrap_or(0)
+}
+
+impl State {
+    /// Returns the principal's idle timeout by the tenant's login policy, and by the provider at which it logged in.
+    pub fn idle_timeout_ms(
+        &self,
+        tenant: &TenantId,
+        principal: &PrincipalId,
+        provider: Option<&Provider>,
+    ) -> Option<u64> {
+        let own = provider.map(|provider| provider.idle_ms).filter(|ms| *ms > 0);
+        let common = own.or_else(|| self.login_setting(tenant, |policy| policy.idle_ms));
+        let administers = Holdings::of(self, tenant, principal, self.log_time).has(&Permission::GlobalAdmin);
+        let stricter = self.login_setting(tenant, |policy| policy.administrator_idle_ms);
+        let stricter = administers.then(|| stricter.unwrap_or(limits::ADMINISTRATOR_IDLE_MS));
+        common.into_iter().chain(stricter).min()
+    }
 }
 
 /// Runs after every entry; there is at least one per second. INVARIANT: P4
