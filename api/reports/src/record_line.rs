@@ -190,6 +190,7 @@ mod tests {
         let text = str::to_owned;
         pb::CostRecord {
             corrected: None,
+            unpriced: false,
             id: text("1798302561964-51"),
             tenant: text("acme"),
             at_ms: 1_798_302_561_964,

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use only1mcp_domain::cost::{Cost, CostKind, CostRecord, PricedLine};
+use only1mcp_domain::cost::{Cost, CostKind, CostRecord};
 use only1mcp_domain::money::PicoUsd;
-use only1mcp_domain::price::FREE_CALLS;
 use only1mcp_domain::time::TimestampMs;
-use only1mcp_totals::{CostHistory, Source};
+use only1mcp_totals::{CostHistory, Source, has_price};
 use serde::{Deserialize, Serialize};
 
 use crate::error::ChargebackError;
@@ -47,11 +46,7 @@ impl Usage {
 
     pub(crate) fn of_call(cost: Option<&Cost>) -> Self {
         let lines = cost.map_or(&[][..], |cost| &cost.lines);
-        // The price that every cluster begins with only keeps limits from refusing calls. Nobody decided that they are free.
-        let has_set_price = |line: &PricedLine| {
-            line.pico_usd != PicoUsd::ZERO || line.price.as_ref().is_some_and(|id| id.as_str() != FREE_CALLS)
-        };
-        let is_priced = lines.iter().any(has_set_price);
+        let is_priced = cost.is_some_and(has_price);
         let mut usage = Self { calls: 1, ..Self::default() };
         for line in lines.iter().filter(|line| line.units > 0) {
             if line.meter.is_token() {

@@ -46,6 +46,8 @@ pub struct Bounds {
     pub part_records_max: u64,
     /// Totals of an hour with fewer records are not saved, because the records are read as quickly.
     pub hour_records_min: u64,
+    /// The records that are read to fill one page of a list.
+    pub page_records_read_max: usize,
 }
 
 impl Default for Bounds {
@@ -56,6 +58,7 @@ impl Default for Bounds {
             part_bytes_max: 64 << 20,
             part_records_max: 1_000_000,
             hour_records_min: 500,
+            page_records_read_max: 500_000,
         }
     }
 }

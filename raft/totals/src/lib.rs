@@ -7,6 +7,7 @@
 //! This crate does no I/O and reads no clock: records and stored totals come from a [`Source`]. Start at `report.rs`.
 //! `builder.rs` computes totals, `part.rs` is their stored form, and `ahead.rs` builds them before a report needs them.
 //! `breakdown.rs` and `joint.rs` serve reports by several dimensions, and `accounts.rs` forecasts of budgets.
+//! `page.rs` lists the records behind a report.
 
 mod accounts;
 mod ahead;
@@ -17,6 +18,7 @@ mod groups;
 mod history;
 mod joint;
 mod key;
+mod page;
 mod part;
 mod report;
 mod span;
@@ -29,6 +31,7 @@ pub use dimension::{Attribute, Dimension, principal_key, request_type};
 pub use groups::{Groups, Listing};
 pub use history::{Bounds, CostHistory, Scan, Source};
 pub use key::{Lifetime, TotalsKey, is_obsolete};
+pub use page::{RecordPage, Selection};
 pub use report::{Query, Report};
 pub use span::{DAY_MS, HOUR_MS, first_position, round_down};
-pub use sums::{Sums, TotalsError};
+pub use sums::{Sums, TotalsError, has_price, is_unpriced};

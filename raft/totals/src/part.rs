@@ -17,7 +17,7 @@ use crate::dimension::Dimension;
 use crate::sums::Sums;
 
 /// Totals of any other version are computed again, so a change of format or meaning only has to raise it.
-const VERSION: u8 = 2;
+const VERSION: u8 = 3;
 
 /// The two sets of totals of a span. They are stored apart, so that a report by one dimension reads only the small one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -115,6 +115,8 @@ pub(crate) struct Row {
     /// In joint totals, instead of a key.
     #[prost(uint64, repeated, tag = "9")]
     pub codes: Vec<u64>,
+    #[prost(uint64, tag = "10")]
+    unpriced: u64,
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "splits the bits into two halves")]
@@ -131,8 +133,19 @@ impl Row {
         let ((cost_low, cost_high), (corrected_low, corrected_high)) =
             (split(sums.cost), split(sums.corrected));
         let units = sums.units.iter().flat_map(|(meter, units)| [meter.number().into(), units]).collect();
-        let (class, records) = (class as u64, sums.records);
-        Self { class, key, records, cost_low, cost_high, corrected_low, corrected_high, units, codes }
+        let (class, records, unpriced) = (class as u64, sums.records, sums.unpriced);
+        Self {
+            class,
+            key,
+            records,
+            cost_low,
+            cost_high,
+            corrected_low,
+            corrected_high,
+            units,
+            codes,
+            unpriced,
+        }
     }
 
     pub(crate) fn sums(&self) -> Option<Sums> {
@@ -142,7 +155,7 @@ impl Row {
         }
         let (cost, corrected) =
             (join(self.cost_low, self.cost_high), join(self.corrected_low, self.corrected_high));
-        Some(Sums { records: self.records, cost, corrected, units })
+        Some(Sums { records: self.records, cost, corrected, units, unpriced: self.unpriced })
     }
 }
 

@@ -1,9 +1,9 @@
 //! The sums that a report shows for one group, and what one record contributes to them.
 
-use only1mcp_domain::cost::{CostKind, CostRecord};
+use only1mcp_domain::cost::{Cost, CostKind, CostRecord};
 use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::money::{Overflow, PicoUsd};
-use only1mcp_domain::price::{Amounts, Meter};
+use only1mcp_domain::price::{Amounts, FREE_CALLS, Meter};
 
 /// Why costs cannot be added up. None of these is expected with records that `apply` wrote.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -30,13 +30,16 @@ pub struct Sums {
     /// The sum of the corrections.
     pub corrected: PicoUsd,
     pub units: Amounts,
+    /// The calls with usage that had no price.
+    pub unpriced: u64,
 }
 
 impl Sums {
     /// Returns the sums of one record that counts with `cost`.
     pub(crate) fn of(record: &CostRecord, cost: PicoUsd) -> Result<Self, TotalsError> {
         let corrected = if record.kind == CostKind::Correction { cost } else { PicoUsd::ZERO };
-        let mut sums = Self { records: 1, cost, corrected, units: Amounts::default() };
+        let unpriced = is_unpriced(record).into();
+        let mut sums = Self { records: 1, cost, corrected, units: Amounts::default(), unpriced };
         for line in record.cost.iter().flat_map(|cost| &cost.lines) {
             sums.add_units(line.meter, line.units)?;
         }
@@ -47,6 +50,7 @@ impl Sums {
         self.records = self.records.checked_add(other.records).ok_or(Overflow)?;
         self.cost = self.cost.checked_add(other.cost)?;
         self.corrected = self.corrected.checked_add(other.corrected)?;
+        self.unpriced = self.unpriced.checked_add(other.unpriced).ok_or(Overflow)?;
         other.units.iter().try_for_each(|(meter, units)| self.add_units(meter, units))
     }
 
@@ -55,6 +59,22 @@ impl Sums {
         self.units.set(meter, sum);
         Ok(())
     }
+}
+
+/// Whether anything that a call used had a price. The price that every cluster begins with does not count: it only
+/// keeps limits from refusing calls, and nobody decided that they are free.
+pub fn has_price(cost: &Cost) -> bool {
+    cost.lines.iter().any(|line| {
+        line.pico_usd != PicoUsd::ZERO || line.price.as_ref().is_some_and(|id| id.as_str() != FREE_CALLS)
+    })
+}
+
+/// Whether the record is of a call with usage that had no price.
+pub fn is_unpriced(record: &CostRecord) -> bool {
+    let lacks_price = |cost: &Cost| {
+        !has_price(cost) || cost.lines.iter().any(|line| line.units > 0 && line.price.is_none())
+    };
+    record.kind == CostKind::Call && record.cost.as_deref().is_none_or(lacks_price)
 }
 
 /// Returns what the record posted in USD on the accounts of `limit`, or `None` if it posted nothing there. Without a

@@ -60,7 +60,7 @@ async fn observe_cluster(core: &Core, call: &AdminCall) -> ClusterStatus {
     core.ports.cluster.status(call.deadline.min(Instant::now() + STATUS_TIMEOUT)).await
 }
 
-pub(super) fn optional_limit(field: &str, text: &str) -> Result<Option<LimitId>, AdminError> {
+pub(crate) fn optional_limit(field: &str, text: &str) -> Result<Option<LimitId>, AdminError> {
     if text.is_empty() { Ok(None) } else { limit_id(field, text).map(Some) }
 }
 

@@ -5,9 +5,25 @@ use only1mcp_domain::model::Measure;
 use only1mcp_domain::money::{Overflow, PicoUsd};
 use only1mcp_domain::price::CostClass;
 use only1mcp_proto::admin as pb;
-use only1mcp_totals::request_type;
+use only1mcp_totals::{CostHistory, is_unpriced, request_type};
 
 use super::id;
+use super::source::{PortSource, TOO_LARGE};
+use crate::error::AdminError;
+
+/// Converts a record that counts with `amount`, and adds the record that it corrects.
+pub(super) async fn with_corrected(
+    history: &CostHistory<'_, PortSource<'_>>,
+    record: &CostRecord,
+    amount: PicoUsd,
+) -> Result<pb::CostRecord, AdminError> {
+    let mut message = to_wire(record, amount).map_err(|_| TOO_LARGE)?;
+    if let Some(original) = history.original(record).await? {
+        let corrected = original.amount().and_then(|cost| to_wire(&original, cost));
+        message.corrected = Some(Box::new(corrected.map_err(|_| TOO_LARGE)?));
+    }
+    Ok(message)
+}
 
 /// `amount` is the record's cost, see `CostRecord::amount`.
 pub(super) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRecord, Overflow> {
@@ -27,6 +43,7 @@ pub(super) fn to_wire(record: &CostRecord, amount: PicoUsd) -> Result<pb::CostRe
         cost: amount.to_string(),
         charges: record.charges.iter().map(charge).collect(),
         corrects: record.corrects.map(id::format).unwrap_or_default(),
+        unpriced: is_unpriced(record),
         ..Default::default()
     };
     let Some(cost) = &record.cost else { return Ok(message) };

@@ -77,11 +77,7 @@ async fn send(
             let cost = record.amount().map_err(|_| TOO_LARGE)?;
             sum = sum.checked_add(cost).map_err(|_| TOO_LARGE)?;
             records += 1;
-            let mut message = cost_record::to_wire(record, cost).map_err(|_| TOO_LARGE)?;
-            if let Some(original) = history.original(record).await? {
-                let corrected = original.amount().and_then(|cost| cost_record::to_wire(&original, cost));
-                message.corrected = Some(Box::new(corrected.map_err(|_| TOO_LARGE)?));
-            }
+            let message = cost_record::with_corrected(&history, record, cost).await?;
             outlet.send(part(Part::Record(message))).await?;
         }
     }

@@ -1,7 +1,10 @@
 //! The Forecasts service: the cost of the month, and when budgets run out.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::BudgetId;
+use only1mcp_domain::limits::REPORT_GROUPS_MAX;
 use only1mcp_domain::model::{Measure, PeriodKind};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_forecast::{BudgetForecast, Estimate, Method, forecast_budgets, forecast_costs};
@@ -56,6 +59,9 @@ pub(crate) async fn budgets(
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
     let accounts_max = rows_max("accounts_max", message.accounts_max)?;
+    if message.subjects.len() > REPORT_GROUPS_MAX {
+        return Err(AdminError::invalid("subjects", format!("has more than {REPORT_GROUPS_MAX} entries")));
+    }
     let only: Option<BudgetId> = wire::optional_id("budget", &message.budget)?;
     if let Some(id) = &only {
         let budget = view.state.budgets.get(&(tenant.clone(), id.clone()));
@@ -69,14 +75,33 @@ pub(crate) async fn budgets(
     let history = CostHistory::new(&source, &view.state, &tenant);
     let all = forecast_budgets(&history, &view.state, &*core.ports.zones, &tenant, only.as_ref()).await?;
     record_cost_read(core, call, AuditReadKind::CostReport, &tenant, "forecast=budgets".to_owned(), 0)?;
+    let accounts = select(&all, &message, accounts_max);
     Ok(pb::ForecastBudgetsResponse {
         read: core.read_info(&view),
-        accounts: all.iter().take(accounts_max).map(to_wire).collect(),
-        more_accounts: all.len().saturating_sub(accounts_max) as u64,
+        more_accounts: all.len().saturating_sub(accounts.len()) as u64,
+        accounts,
     })
 }
 
-fn to_wire(forecast: &BudgetForecast<'_>) -> pb::BudgetForecast {
+/// Returns the first accounts that the request asks for.
+fn select(
+    all: &[BudgetForecast<'_>],
+    message: &pb::ForecastBudgetsRequest,
+    accounts_max: usize,
+) -> Vec<pb::BudgetForecast> {
+    let subjects: BTreeSet<&str> = message.subjects.iter().map(String::as_str).collect();
+    let (mut selected, mut others) = (Vec::new(), BTreeMap::<&BudgetId, u64>::new());
+    for forecast in all.iter().filter(|one| subjects.is_empty() || subjects.contains(&*one.subject)) {
+        let id = &forecast.budget.id;
+        if !message.first_per_budget || *others.entry(id).and_modify(|count| *count += 1).or_default() == 0 {
+            selected.push(forecast);
+        }
+    }
+    let listed = selected.into_iter().take(accounts_max);
+    listed.map(|one| to_wire(one, others.get(&one.budget.id).copied().unwrap_or_default())).collect()
+}
+
+fn to_wire(forecast: &BudgetForecast<'_>, other_accounts: u64) -> pb::BudgetForecast {
     let (budget, has_range) = (forecast.budget, forecast.method != Some(Method::PeriodRate));
     let runs_out = forecast.runs_out.map(|at: Option<TimestampMs>| at.map(|at| at.0));
     pb::BudgetForecast {
@@ -94,6 +119,7 @@ fn to_wire(forecast: &BudgetForecast<'_>) -> pb::BudgetForecast {
         runs_out_at_ms: runs_out.expected,
         earliest_at_ms: runs_out.high.filter(|_| has_range),
         latest_at_ms: runs_out.low.filter(|_| has_range),
+        other_accounts,
     }
 }
 

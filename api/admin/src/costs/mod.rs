@@ -8,6 +8,7 @@ mod cost_record;
 pub(crate) mod export;
 pub(crate) mod forecast;
 mod id;
+pub(crate) mod list;
 pub(crate) mod maintain;
 pub(crate) mod period;
 pub(crate) mod report;

@@ -12,6 +12,7 @@ use super::period;
 use super::scope::{self, Scope};
 use super::source::{PortSource, TOO_LARGE};
 use crate::audit::read_record::record_cost_read;
+use crate::budgets::accounts::optional_limit;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -27,10 +28,7 @@ pub(crate) async fn report(
     let (from, to) = (TimestampMs(message.from_ms), TimestampMs(message.to_ms));
     period::check(from, to)?;
     let (by, filter) = (dimensions(&message, &*core.ports.zones, view.now)?, scope.conditions()?);
-    let limit = match message.limit.as_str() {
-        "" => None,
-        text => Some(text.parse().map_err(|error| AdminError::invalid("limit", error))?),
-    };
+    let limit = optional_limit("limit", &message.limit)?;
     let query = Breakdown { from, to, by: &by, filter: &filter, limit };
     let compared = message.compare_with.map(|period| comparison(&query, period)).transpose()?;
     let groups_max = rows_max("groups_max", message.groups_max)?;
@@ -157,6 +155,7 @@ fn group(sums: &Sums, previous: Option<PicoUsd>) -> pb::CostGroup {
         cost: sums.cost.to_string(),
         corrected: sums.corrected.to_string(),
         units: units.collect(),
+        unpriced_calls: sums.unpriced,
         previous_cost: previous.map(|cost| cost.to_string()).unwrap_or_default(),
         ..Default::default()
     }

@@ -55,7 +55,7 @@ pub(super) fn visit(message: &mut dyn Any, to: &mut dyn Visitor) {
         CheckManyRequest: |request| request.questions.iter_mut().for_each(|one| question(one, to));
         QueryAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&one.tenant.clone(), one, to));
         WatchAuditRequest: |request| request.filter.iter_mut().for_each(|one| audit_filter(&request.tenant, one, to));
-        ReportCostsRequest | ExportCostsRequest | ForecastCostsRequest:
+        ReportCostsRequest | ExportCostsRequest | ListCostRecordsRequest | ForecastCostsRequest:
             |request| cost_filter(&request.tenant, &mut request.filter, to);
         GetRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Lookup));
         DeleteRecordRequest: |request| request.name.iter_mut().for_each(|one| record_name(one, to, Existing));

@@ -208,10 +208,11 @@ services! {
             write(DeleteExchangeRateRequest);
     }
 
-    // For the caller's own calls, CostViewOwn also opens reports, exports and FORECAST_COSTS: see `costs/scope.rs`.
+    // For the caller's own calls, CostViewOwn also opens reports, lists, exports and FORECAST_COSTS: see `costs/scope.rs`.
     Costs in costs_methods {
         unary REPORT_COSTS: InTenant(CostView) => costs::report::report;
         stream EXPORT_COSTS: InTenant(CostView) => costs::export::export;
+        unary LIST_COST_RECORDS: InTenant(CostView) => costs::list::list;
         unary CORRECT_COST: InTenant(CostBudgetSet) => costs::correct::correct, write(CorrectCostRequest);
     }
 

@@ -1,6 +1,6 @@
 //! Tests of reports by several dimensions, comparisons, forecasts, and the permission to see one's own costs.
 
-use only1mcp_domain::limits::{FEATURE_LEVEL_ANALYTICS, REPORT_DIMENSIONS_MAX};
+use only1mcp_domain::limits::{FEATURE_LEVEL_ANALYTICS, REPORT_DIMENSIONS_MAX, REPORT_GROUPS_MAX};
 use only1mcp_domain::money::PicoUsd;
 use only1mcp_proto::admin as pb;
 use pb::CostDimension as By;
@@ -146,6 +146,36 @@ async fn own_costs_are_all_that_the_permission_opens() {
 }
 
 #[tokio::test]
+async fn pages_hold_the_records_behind_a_report() {
+    let world = world().await;
+    let mut unpriced = call(7, 43, "ann", "web__get", 0);
+    unpriced.cost.as_mut().unwrap().lines[0].price = None;
+    world.memory.put_cost(unpriced);
+    let mut client = world.costs(world.key("acme/developer"));
+    let (from_ms, to_ms, filter) = (START, START + 7 * DAY_MS, only(By::Principal, "ann"));
+    let first = pb::ListCostRecordsRequest { from_ms, to_ms, filter, page_size: 3, ..Default::default() };
+    let mut list = async |request: pb::ListCostRecordsRequest| {
+        let page = client.list_cost_records(request).await?.into_inner();
+        let records = page.records.iter().map(|record| (pico(&record.cost), record.unpriced));
+        Ok::<_, Status>((records.collect::<Vec<_>>(), page.next_page_token))
+    };
+    let (records, page_token) = list(first.clone()).await.unwrap();
+    assert_eq!(records, [(700, false), (50, false), (-700, false)]);
+    let last = (vec![(0, true)], String::new());
+    assert_eq!(list(pb::ListCostRecordsRequest { page_token, ..first.clone() }).await.unwrap(), last);
+    assert_eq!(
+        list(pb::ListCostRecordsRequest { unpriced_only: true, ..first.clone() }).await.unwrap(),
+        last
+    );
+    for page_token in ["x".to_owned(), format!("{}-1", START - 1)] {
+        let refused = list(pb::ListCostRecordsRequest { page_token, ..first.clone() }).await.unwrap_err();
+        assert_eq!(refused.code(), Code::InvalidArgument);
+    }
+    let total = report(&world, week(By::Tool)).await.unwrap().total.unwrap();
+    assert_eq!(total.unpriced_calls, 1);
+}
+
+#[tokio::test]
 async fn forecast_says_what_it_rests_on() {
     let world = World::new().await;
     apply(&world, "budgets: [{id: b, measure: cost, period: month, amount: 5}]").await;
@@ -164,5 +194,11 @@ async fn forecast_says_what_it_rests_on() {
         (budget.method.as_str(), budget.amount.as_str(), budget.runs_out_at_ms),
         ("daily_average", "5", None)
     );
+    let of_people = |count| pb::ForecastBudgetsRequest { subjects: vec!["ann".into(); count], ..of("b") };
+    assert!(
+        client.forecast_budgets(of_people(REPORT_GROUPS_MAX)).await.unwrap().get_ref().accounts.is_empty()
+    );
+    let refused = client.forecast_budgets(of_people(REPORT_GROUPS_MAX + 1)).await.unwrap_err();
+    assert_eq!(refused.code(), Code::InvalidArgument);
     assert_eq!(client.forecast_budgets(of("none")).await.unwrap_err().code(), Code::NotFound);
 }

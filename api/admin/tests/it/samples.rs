@@ -243,6 +243,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Forecasts/ForecastCosts" => pb::ForecastCostsRequest { tenant: t(), ..Default::default() },
         "Forecasts/ForecastBudgets" => pb::ForecastBudgetsRequest { tenant: t(), ..Default::default() },
         "Costs/ExportCosts" => pb::ExportCostsRequest { tenant: t(), ..Default::default() },
+        "Costs/ListCostRecords" => pb::ListCostRecordsRequest { tenant: t(), to_ms: 1_000, ..Default::default() },
         "Sql/RunQuery" => pb::RunQueryRequest { tenant: t(), query: "SELECT 1".into(), ..Default::default() },
         "Sql/DescribeTables" => pb::DescribeTablesRequest {},
         "Costs/CorrectCost" => pb::CorrectCostRequest {

@@ -38,6 +38,7 @@ pub(super) async fn run(session: &Session, args: ForecastArgs) -> anyhow::Result
         tenant: args.tenant.clone(),
         budget: args.id.unwrap_or_default(),
         accounts_max: args.rows,
+        ..Default::default()
     });
     // The node may have to compute daily totals first.
     request.set_timeout(session.timeout.max(audit::WALK));

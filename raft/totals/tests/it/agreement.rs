@@ -143,6 +143,8 @@ fn naive_report(world: &World, query: &Breakdown<'_>) -> (Listing, u64) {
             sums.cost.0 += amount;
             sums.corrected.0 += if record.kind == CostKind::Correction { amount } else { 0 };
             for line in record.cost.iter().flat_map(|cost| &cost.lines) {
+                // No line of these records names a price.
+                sums.unpriced += u64::from(line.units > 0 || line.pico_usd.0 == 0);
                 sums.units.set(line.meter, sums.units.get(line.meter).unwrap_or(0) + line.units);
             }
         }
@@ -158,6 +160,7 @@ fn bounds() -> impl Strategy<Value = Bounds> {
             part_bytes_max,
             part_records_max,
             hour_records_min,
+            page_records_read_max: groups_max,
             ..Bounds::default()
         },
     );
@@ -203,10 +206,29 @@ proptest! {
             let untagged = Condition { dimension: Dimension::Tag("team"), value: "" };
             for filter in [&[][..], &[team], &[untagged, team]] {
                 let query = Breakdown { by: &by, filter, ..whole.clone() };
-                prop_assert_eq!(world.breakdown(&query), naive_report(&world, &query));
+                let expected = naive_report(&world, &query);
+                let (listed, total) = (world.list(&query, false), expected.0.total);
+                prop_assert_eq!((listed.len() as u64, listed.iter().sum::<i128>()), (total.records, total.cost.0));
+                prop_assert_eq!(world.list(&query, true).len() as u64, total.unpriced);
+                prop_assert_eq!(world.breakdown(&query), expected);
             }
         }
     }
+}
+
+#[test]
+fn list_reads_only_the_days_that_have_its_records() {
+    let mut records: Vec<_> =
+        (0..240).map(|hour| call(APRIL + hour * HOUR_MS, hour + 1, hour * 7_919)).collect();
+    records[100].cost.as_mut().unwrap().team = "rare".into();
+    let world = World::new(records, APRIL + 30 * DAY_MS);
+    let filter = [Condition { dimension: Dimension::Attribute(Attribute::Team), value: "rare" }];
+    let (from, to) = (TimestampMs(APRIL), TimestampMs(APRIL + 10 * DAY_MS));
+    let query = Breakdown { from, to, by: &[], filter: &filter, limit: None };
+    world.breakdown(&query);
+    world.take_reads();
+    assert_eq!(world.list(&query, false).len(), 1);
+    assert!(world.take_reads() < 2 * 24);
 }
 
 #[test]

@@ -16,7 +16,8 @@ use only1mcp_domain::price::Meter;
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_totals::{
-    Bounds, Breakdown, CostHistory, DAY_MS, Lane, Listing, Query, Source, TotalsError, TotalsKey,
+    Bounds, Breakdown, CostHistory, DAY_MS, Lane, Listing, Query, Selection, Source, TotalsError, TotalsKey,
+    first_position,
 };
 
 /// 2027-04-01T00:00:00Z. Europe changes its clocks four days before, and Lord Howe Island three days after.
@@ -117,6 +118,22 @@ impl World {
         let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
         let report = history.breakdown(query).now_or_never().unwrap().unwrap();
         (report.groups.list(usize::MAX, true).unwrap(), report.records)
+    }
+
+    /// Returns the amounts of the records behind a report, which it reads in pages of three.
+    pub fn list(&self, query: &Breakdown<'_>, unpriced_only: bool) -> Vec<i128> {
+        let tenant = acme();
+        let history = CostHistory::new(self, &self.state, &tenant).with_bounds(self.bounds);
+        let (mut next, mut amounts) = (Some(first_position(query.from)), Vec::new());
+        while let Some(from) = next {
+            let limit = query.limit.clone();
+            let selection = Selection { from, to: query.to, filter: query.filter, limit, unpriced_only };
+            let page = history.page(&selection, 3).now_or_never().unwrap().unwrap();
+            assert!(page.records.len() <= 3);
+            amounts.extend(page.records.iter().map(|(_, amount)| amount.0));
+            next = page.next;
+        }
+        amounts
     }
 
     pub fn build_ahead(&self, lane: Lane) -> Result<(), Failure> {

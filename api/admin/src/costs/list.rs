@@ -1,0 +1,47 @@
+//! Lists the cost records behind a report. Records never change, so the page token is the id of the next one.
+
+use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_proto::admin as pb;
+use only1mcp_totals::{CostHistory, Selection, first_position};
+
+use super::scope::Scope;
+use super::source::PortSource;
+use super::{cost_record, id, period};
+use crate::audit::read_record::record_cost_read;
+use crate::budgets::accounts::optional_limit;
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::page::page_size;
+
+pub(crate) async fn list(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::ListCostRecordsRequest,
+) -> Result<pb::ListCostRecordsResponse, AdminError> {
+    let scope = Scope::new(call, &message.tenant, message.own, &message.filter)?;
+    let view = core.view(call, message.consistency).await?;
+    scope.authorize(core, call, &view)?;
+    let (start, to) = (first_position(TimestampMs(message.from_ms)), TimestampMs(message.to_ms));
+    period::check(start.at, to)?;
+    let from = match message.page_token.as_str() {
+        "" => start,
+        token => id::parse(token).filter(|next| *next >= start).ok_or(AdminError::PageTokenInvalid)?,
+    };
+    let (filter, limit) = (scope.conditions()?, optional_limit("limit", &message.limit)?);
+    let selection = Selection { from, to, filter: &filter, limit, unpriced_only: message.unpriced_only };
+    let size = page_size(message.page_size)?;
+    let _walk = core.long_reads.begin()?;
+    let source = PortSource { ports: &core.ports, deadline: Some(call.deadline) };
+    let history = CostHistory::new(&source, &view.state, &scope.tenant);
+    let page = Box::pin(history.page(&selection, size)).await?;
+    let text = format!("from_ms={} to_ms={} page_size={size}{}", from.at.0, to.0, scope.text());
+    record_cost_read(core, call, AuditReadKind::CostExport, &scope.tenant, text, page.records.len() as u64)?;
+    let mut records = Vec::with_capacity(page.records.len());
+    for (record, amount) in &page.records {
+        records.push(cost_record::with_corrected(&history, record, *amount).await?);
+    }
+    let next_page_token = page.next.map(id::format).unwrap_or_default();
+    Ok(pb::ListCostRecordsResponse { read: core.read_info(&view), records, next_page_token })
+}
