@@ -10,18 +10,18 @@ use crate::subjects::open_event;
 /// Builds the record of an event with its content.
 pub(crate) fn full_record(core: &Core, sealed: &ChainedEvent, event: &AuditEvent) -> pb::AuditRecord {
     let event = open_event(core, &core.ports.cluster.view().state, event);
-    pb::AuditRecord { sealed: Some(sealed.into()), event: Some(event), expired: None }
+    pb::AuditRecord { sealed: Some(sealed.into()), event: Some(event), ..Default::default() }
 }
 
 /// Builds the record of an event whose bytes cannot be decoded.
 pub(crate) fn unreadable_record(sealed: &ChainedEvent) -> pb::AuditRecord {
-    pb::AuditRecord { sealed: Some(sealed.into()), event: None, expired: None }
+    pb::AuditRecord { sealed: Some(sealed.into()), ..Default::default() }
 }
 
 /// Builds the record of an event's place in the chain, without its content.
 pub(crate) fn place_record(sealed: &ChainedEvent) -> pb::AuditRecord {
     let place = m::SealedEvent { canonical: Default::default(), ..sealed.into() };
-    pb::AuditRecord { sealed: Some(place), event: None, expired: None }
+    pb::AuditRecord { sealed: Some(place), ..Default::default() }
 }
 
 /// Decodes a sealed event. `None` if its payload was dropped, or if its bytes cannot be read, which is logged.

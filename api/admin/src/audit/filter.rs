@@ -1,7 +1,7 @@
 //! The filter of an audit query, which decides for each event whether it matches.
 
 use only1mcp_domain::audit::{AuditEvent, EventKind, EventOutcome, FieldFilter, PERSONAL_FIELDS};
-use only1mcp_domain::ids::{PrincipalId, TenantId};
+use only1mcp_domain::ids::{CallId, PrincipalId, TenantId};
 use only1mcp_domain::{State, limits};
 use only1mcp_index::Probe;
 use only1mcp_proto::admin as pb;
@@ -13,9 +13,10 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::subjects::{open_event, open_principal};
 
-#[derive(PartialEq, Eq, Debug)]
+#[derive(PartialEq, Debug)]
 pub(super) enum Match {
-    Yes,
+    /// With the origin of its call, if the filter asks for that.
+    Yes(Option<pb::CallOrigin>),
     No,
     /// The admission of the event's call was not found within one page.
     Undecided(PausedSearch),
@@ -34,6 +35,7 @@ pub(super) struct Filter {
     fields: FieldFilter,
     /// In lower case.
     words: Vec<String>,
+    join_calls: bool,
 }
 
 impl Filter {
@@ -67,7 +69,7 @@ impl Filter {
         let mut selector = trail.selector().fields(&fields).actor_and_item(
             Some(filter.principal.as_str()).filter(|id| !id.is_empty()),
             Some(filter.item.as_str()).filter(|item| !item.is_empty() && !item.ends_with('*')),
-            includes_call_outcomes(kind, outcome),
+            filter.join_calls || includes_call_outcomes(kind, outcome),
         );
         if let Some(kind) = kind {
             selector = selector.field("kind", kind.name());
@@ -86,6 +88,7 @@ impl Filter {
             item: filter.item.clone(),
             from_ms: filter.from_ms,
             to_ms,
+            join_calls: filter.join_calls,
         })
     }
 
@@ -101,18 +104,25 @@ impl Filter {
             return Ok(Match::No);
         }
         let mut actors = std::iter::once(&event.actor).chain(&event.impersonator);
-        if actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id)) {
-            return Ok(Match::Yes);
-        }
-        let call = event.call.filter(|_| {
-            includes_call_outcomes(self.kind, self.outcome) && event.kind != EventKind::AccessGranted
-        });
-        let Some(call) = call else { return Ok(Match::No) };
+        let is_match = actors.any(|actor| self.matches_actor_and_item(&actor.id, &event.resource.id));
+        let is_joined = self.join_calls && CallId::parse_hex(&event.resource.id) == event.call;
+        let may_match_by_call = !is_match && includes_call_outcomes(self.kind, self.outcome);
+        let call =
+            event.call.filter(|_| (is_joined || may_match_by_call) && event.kind != EventKind::AccessGranted);
+        let without_origin = if is_match { Match::Yes(None) } else { Match::No };
+        let Some(call) = call else { return Ok(without_origin) };
         Ok(match search.find(core, index, call).await? {
-            SearchResult::Found(origin) if self.matches_actor_and_item(&origin.caller, &origin.item) => {
-                Match::Yes
+            SearchResult::Found(origin)
+                if is_match || self.matches_actor_and_item(&origin.caller, &origin.item) =>
+            {
+                Match::Yes(self.join_calls.then_some(pb::CallOrigin {
+                    principal: origin.caller,
+                    principal_tenant: origin.caller_tenant,
+                    item_kind: origin.item_kind,
+                    item: origin.item,
+                }))
             }
-            SearchResult::Found(_) | SearchResult::Missing => Match::No,
+            SearchResult::Found(_) | SearchResult::Missing => without_origin,
             SearchResult::Unfinished(read_to) => Match::Undecided(PausedSearch { event: index, read_to }),
         })
     }

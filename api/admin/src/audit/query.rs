@@ -2,15 +2,18 @@
 //! the range that is left.
 
 use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::model::Permission;
 use only1mcp_index::Span;
 use only1mcp_proto::admin as pb;
 use prost::Message as _;
+use tokio::time::{Duration, Instant};
 
 use super::admission_search::{AdmissionSearch, PausedSearch};
 use super::filter::{Filter, Match};
 use super::read_record::{filter_text, record_trail_read};
-use super::{Candidates, scan_matching};
+use super::{Candidates, scan, scan_matching};
 use crate::audit_event::{decode_event, full_record};
+use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
@@ -23,6 +26,8 @@ use crate::ports::View;
 const LOOKED_AT_MAX: usize = 20_000;
 /// Bytes of events in one page, below what a gRPC message may hold by default.
 const PAGE_BYTES_MAX: usize = 3 << 20;
+/// The longest search that a request can ask for.
+const SEARCH_MS_MAX: u32 = 5_000;
 
 pub(crate) async fn query(
     core: &Core,
@@ -32,7 +37,14 @@ pub(crate) async fn query(
     let requested = message.filter.clone().unwrap_or_default();
     let filter = Filter::parse(call, &requested)?;
     let size = page_size(message.page_size)?;
+    if message.search_ms > SEARCH_MS_MAX {
+        return Err(AdminError::invalid("search_ms", format!("at most {SEARCH_MS_MAX}")));
+    }
     let view = core.read(call, message.consistency, &filter.trail.authority()).await?;
+    if message.export {
+        let need = RequiredAuthority::InTenant(Permission::AuditExport);
+        core.authorize_need(call, &view, &filter.trail.authority(), &need)?;
+    }
     let digest =
         filter_digest(call, &[&hex::encode(&requested.encode_to_vec()), &message.oldest_first.to_string()]);
     let reverse = !message.oldest_first;
@@ -49,7 +61,12 @@ pub(crate) async fn query(
     let mut records = Vec::new();
     let (mut looked_at, mut bytes) = (0, 0);
     let mut full = false;
-    while !left.is_empty() && !full && looked_at < LOOKED_AT_MAX {
+    let until = Instant::now() + Duration::from_millis(message.search_ms.into());
+    let may_continue = |looked_at: usize| match message.search_ms {
+        0 => looked_at < LOOKED_AT_MAX,
+        _ => looked_at == 0 || Instant::now() < until,
+    };
+    while !left.is_empty() && !full && may_continue(looked_at) {
         let Candidates { events, skip_cost } = scan_matching(core, &filter.probe, &mut left, reverse).await?;
         looked_at += skip_cost;
         // Unreadable events are in the node's log, and `VerifyAudit` names them.
@@ -62,8 +79,8 @@ pub(crate) async fn query(
                     break;
                 }
                 match filter.matches(core, &mut search, (sealed.index.0, event)).await? {
-                    Match::Yes => {
-                        let record = full_record(core, sealed, event);
+                    Match::Yes(origin) => {
+                        let record = pb::AuditRecord { origin, ..full_record(core, sealed, event) };
                         bytes += record.encoded_len();
                         records.push(record);
                     }
@@ -83,10 +100,21 @@ pub(crate) async fn query(
         }
     }
     let found = records.len() as u64;
-    record_trail_read(core, call, AuditReadKind::Query, &filter.trail, filter_text(&requested), found)?;
+    let kind = if message.export { AuditReadKind::Export } else { AuditReadKind::Query };
+    record_trail_read(core, call, kind, &filter.trail, filter_text(&requested), found)?;
     let next_page_token =
         if left.is_empty() { String::new() } else { next_token(&view, (left, paused_at), digest) };
-    Ok(pb::QueryAuditResponse { read: core.read_info(&view), records, next_page_token, knows_fields: true })
+    let reached_ms = match left.is_empty() || message.search_ms == 0 {
+        true => 0,
+        false => log_time_of(core, left.start(reverse)).await.unwrap_or(0),
+    };
+    let read = core.read_info(&view);
+    Ok(pb::QueryAuditResponse { read, records, next_page_token, knows_fields: true, reached_ms })
+}
+
+async fn log_time_of(core: &Core, index: u64) -> Option<u64> {
+    let events = scan(core, index, index, false).await.ok()?;
+    Some(decode_event(events.first()?)?.log_time.0)
 }
 
 fn next_token(view: &View, left: (Span, Option<u64>), digest: [u8; 16]) -> String {

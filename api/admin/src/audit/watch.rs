@@ -90,10 +90,8 @@ async fn follow(
                         decided => break decided,
                     }
                 };
-                if matched == Match::No {
-                    continue;
-                }
-                let record = Some(full_record(core, sealed, &event));
+                let Match::Yes(origin) = matched else { continue };
+                let record = Some(pb::AuditRecord { origin, ..full_record(core, sealed, &event) });
                 if sender.send(Ok(pb::WatchAuditResponse { record })).await.is_err() {
                     return Ok(());
                 }

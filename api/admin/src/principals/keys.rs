@@ -1,12 +1,13 @@
 //! API keys: create, rotate, list, revoke. A key's secret is returned once, when it is made, and is never stored.
 
+use imbl::OrdMap;
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::ids::{ApiKeyId, TenantId};
+use only1mcp_domain::ids::{ApiKeyId, PrincipalId, TenantId};
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{ApiKey, Glob, TokenRule};
 use only1mcp_domain::outcome::Rejection;
 use only1mcp_domain::secret;
-use only1mcp_domain::state::Versioned;
+use only1mcp_domain::state::{State, Versioned};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_proto::admin as pb;
 use std::ops::Bound;
@@ -21,6 +22,8 @@ use crate::write::{Draft, derive_secret_id};
 
 /// The longest time for which a rotated key stays valid.
 const OVERLAP_MS_MAX: u64 = 30 * 24 * 3_600_000;
+/// What [`status`] returns.
+const STATUSES: [&str; 5] = ["active", "rotating", "waiting", "expired", "revoked"];
 
 /// A new key, as its creator sees it once.
 struct NewKey {
@@ -177,25 +180,51 @@ pub(crate) async fn list(
 ) -> Result<pb::ListKeysResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str(), &message.principal];
+    if let Some(unknown) = message.statuses.iter().find(|status| !STATUSES.contains(&status.as_str())) {
+        return Err(AdminError::invalid(
+            "statuses",
+            format!("{unknown:?} is not one of {}", STATUSES.join(", ")),
+        ));
+    }
+    let key_id = secret::without_secret(&message.key_id);
+    let narrowed = format!("{:?} {:?} {key_id}", message.statuses, message.logins);
+    let filters = [tenant.as_str(), &message.principal, &narrowed];
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let start = match &list.after {
         None => Bound::Unbounded,
         Some(after) => Bound::Excluded(wire::id("page_token", after)?),
     };
+    let now = list.view.now;
     let matches = |record: &Versioned<ApiKey>| {
         let key = &record.value;
-        key.tenant == tenant && (message.principal.is_empty() || key.principal.as_str() == message.principal)
+        key.tenant == tenant
+            && (message.principal.is_empty() || key.principal.as_str() == message.principal)
+            && message.logins.is_none_or(|logins| logins == key.login.is_some())
+            && (message.statuses.is_empty() || message.statuses.iter().any(|name| name == status(key, now)))
     };
-    let keys = &list.view.state.api_keys;
-    let (rows, next_page_token) = list.take(&core.pins, keys, start, |_| true, matches, ToString::to_string);
-    let now = list.view.now;
+    let keys = candidates(&list.view.state, &tenant, &message.principal, key_id);
+    let (rows, next_page_token) = list.take(&core.pins, &keys, start, |_| true, matches, ToString::to_string);
     let records = rows.into_iter().map(|record| pb::KeyRecord {
         key: Some((&record.value).into()),
         revision: record.revision,
         status: status(&record.value, now).to_owned(),
     });
     Ok(pb::ListKeysResponse { records: records.collect(), next_page_token, read: core.read_info(&list.view) })
+}
+
+/// Returns the keys that a list has to look at: the one that it names, those of its principal, or all.
+fn candidates(
+    state: &State,
+    tenant: &TenantId,
+    principal: &str,
+    key_id: &str,
+) -> OrdMap<ApiKeyId, Versioned<ApiKey>> {
+    let ids: Vec<ApiKeyId> = match (key_id, PrincipalId::new(principal)) {
+        ("", _) if principal.is_empty() => return state.api_keys.clone(),
+        ("", Ok(principal)) => state.lookup.keys_of(tenant, &principal).cloned().collect(),
+        _ => ApiKeyId::new(key_id).into_iter().collect(),
+    };
+    ids.into_iter().filter_map(|id| Some((id.clone(), state.api_keys.get(&id)?.clone()))).collect()
 }
 
 fn status(key: &ApiKey, now: TimestampMs) -> &'static str {

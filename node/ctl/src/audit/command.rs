@@ -256,6 +256,7 @@ pub(crate) async fn find(
             oldest_first,
             page_size: u32::try_from((limit - records.len()).min(500))?,
             page_token,
+            ..Default::default()
         };
         let page = pager.advance(session.audit().query_audit(request).await?);
         let is_filtered = page.knows_fields || (filter.fields.is_empty() && filter.text.is_empty());

@@ -229,6 +229,7 @@ async fn all(session: &Session, tenant: &str, principal: &str) -> anyhow::Result
             principal: principal.to_owned(),
             page_size: PAGE_SIZE,
             page_token,
+            ..Default::default()
         };
         session.principals().list_keys(request).await
     });

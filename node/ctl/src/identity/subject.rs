@@ -181,6 +181,7 @@ async fn export(session: &Session, tenant: String, id: String, file: &Path) -> a
                 oldest_first: true,
                 page_size: PAGE_SIZE,
                 page_token,
+                ..Default::default()
             };
             let page = pager.advance(session.audit().query_audit(request).await?);
             for record in &page.records {
