@@ -12,6 +12,7 @@ mod names;
 mod page;
 mod params;
 mod port;
+mod reasons;
 mod reply;
 mod route;
 mod session;
