@@ -25,6 +25,7 @@ use only1mcp_domain::outcome::{Outcome, Rejection};
 use only1mcp_domain::state::State;
 use only1mcp_domain::time::{TimestampMs, Zones};
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::model::CapacityUsage;
 pub use only1mcp_totals::TotalsKey;
 use tokio::sync::watch;
@@ -234,6 +235,12 @@ pub trait ClusterPort: Send + Sync + 'static {
 
     /// Observes the cluster until `deadline` at most. Works without a quorum.
     fn status(&self, deadline: Instant) -> BoxFuture<'_, ClusterStatus>;
+
+    /// Collects the samples with these names from every member, until `deadline` at most. Works without a quorum.
+    fn metrics<'a>(&'a self, names: &'a [String], deadline: Instant) -> BoxFuture<'a, Vec<MemberMetrics>>;
+
+    /// Returns the limits of a tenant as this node last measured them, the fullest first.
+    fn tenant_capacity(&self, tenant: &TenantId) -> Vec<CapacityUsage>;
 
     /// Transfers leadership to `to`, and returns when it leads.
     fn transfer_leader(&self, to: NodeId, deadline: Instant) -> BoxFuture<'_, Result<(), MembershipError>>;

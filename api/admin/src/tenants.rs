@@ -76,7 +76,8 @@ pub(crate) async fn get_tenant(
     let view = core.read(call, message.consistency, &tenant).await?;
     let record = view.state.tenants.get(&tenant).ok_or_else(|| AdminError::not_found("tenant", &tenant))?;
     let read = core.read_info(&view);
-    Ok(pb::GetTenantResponse { read, record: Some(to_wire(&view.state, record)) })
+    let capacity = core.ports.cluster.tenant_capacity(&tenant);
+    Ok(pb::GetTenantResponse { read, record: Some(to_wire(&view.state, record)), capacity })
 }
 
 pub(crate) async fn list_tenants(
@@ -85,14 +86,20 @@ pub(crate) async fn list_tenants(
     message: pb::ListTenantsRequest,
 ) -> Result<pb::ListTenantsResponse, AdminError> {
     let view = core.read(call, message.consistency, &TenantId::system()).await?;
-    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &[])?;
+    let search = message.search.to_lowercase();
+    // Page tokens of nodes without the search stay valid.
+    let filters: &[&str] = if search.is_empty() { &[] } else { &[search.as_str()] };
+    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, filters)?;
     let start = match &list.after {
         None => Bound::Included(wire::id("page_token", "0")?),
         Some(after) => Bound::Excluded(wire::id("page_token", after)?),
     };
     let tenants = &list.view.state.tenants;
+    let matches = |record: &Versioned<Tenant>| {
+        record.value.id.as_str().contains(&search) || record.value.name.to_lowercase().contains(&search)
+    };
     let (rows, next_page_token) =
-        list.take(&core.pins, tenants, start, |_| true, |_| true, ToString::to_string);
+        list.take(&core.pins, tenants, start, |_| true, matches, ToString::to_string);
     let records = rows.into_iter().map(|record| to_wire(&list.view.state, record)).collect();
     let read = core.read_info(&list.view);
     Ok(pb::ListTenantsResponse { read, records, next_page_token })

@@ -185,6 +185,7 @@ pub struct Joined {
     checkpoints: Arc<Checkpoints>,
     vitals: Arc<OnceLock<Arc<Enforcer>>>,
     capacity: LatestCapacity,
+    metrics: metrics::MetricsService,
     tasks: JoinSet<()>,
     ports_stop: CancellationToken,
 }
@@ -225,7 +226,9 @@ impl Joined {
         let doorkeeper = Arc::new(MembershipService { handle: OnceLock::from(handle.clone()) });
         let forwarded = ForwardService::default();
         let (vitals, capacity) = (Arc::new(OnceLock::new()), LatestCapacity::default());
+        let metrics = metrics::MetricsService::default();
         let handlers = Handlers {
+            metrics: Some(Arc::new(metrics.clone())),
             membership: Some(doorkeeper),
             forward: Some(Arc::new(forwarded.clone())),
             checkpoints: Some(checkpoints.clone()),
@@ -258,6 +261,7 @@ impl Joined {
             checkpoints,
             vitals,
             capacity,
+            metrics,
             tasks,
             ports_stop,
         })
@@ -344,6 +348,7 @@ impl Joined {
             directory: config.data_dir.clone(),
             certificates: readiness.certificates().clone(),
             capacity: self.capacity.clone(),
+            metrics: self.metrics.clone(),
         });
         let proofs = Arc::new(proofs::Proofs(self.checkpoints.clone()));
         let disk = enforcer.clone();
@@ -373,6 +378,7 @@ impl Joined {
             capacity: self.capacity.clone(),
             backup: LastBackup::read(&config.data_dir),
         };
+        self.tasks.spawn(self.metrics.serve(sources.clone()));
         let scraped = metrics::router(sources.clone());
         let ports = Ports {
             cluster,

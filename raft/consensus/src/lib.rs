@@ -55,7 +55,7 @@ pub use only1mcp_cluster::{
 pub use options::{Clock, Options, Seed, Stores, Timing};
 pub use service::{
     CheckpointHandler, ForwardHandler, ForwardStream, GenerationHandler, Handlers, MembershipHandler,
-    PeerIdentity, PeerService, RecallHandler, Vitals, VitalsSource, WAS_REMOVED,
+    MetricsHandler, PeerIdentity, PeerService, RecallHandler, Vitals, VitalsSource, WAS_REMOVED,
 };
 pub use snapshot::SnapshotError;
 pub use status::{MemberStatus, Role, StateDigest, Status};

@@ -8,6 +8,8 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 
+const METRIC_NAMES_MAX: usize = 100;
+
 /// Returns the cluster's status. The caller is authorized by this node's own state, however old, because the status is
 /// needed most when there is no quorum.
 pub(crate) async fn status(
@@ -72,6 +74,19 @@ pub(crate) async fn status(
         capacity: observed.capacity.clone(),
         epoch: cluster.map(|c| c.epoch).unwrap_or_default(),
     })
+}
+
+/// Returns the named metrics of every member. Like the status, they need no quorum.
+pub(crate) async fn read_metrics(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::ReadMetricsRequest,
+) -> Result<pb::ReadMetricsResponse, AdminError> {
+    core.authorize(call, &core.ports.cluster.view(), &TenantId::system())?;
+    if message.names.len() > METRIC_NAMES_MAX {
+        return Err(AdminError::invalid("names", format!("at most {METRIC_NAMES_MAX}")));
+    }
+    Ok(pb::ReadMetricsResponse { members: core.ports.cluster.metrics(&message.names, call.deadline).await })
 }
 
 fn role_name(role: NodeRole) -> &'static str {

@@ -32,6 +32,7 @@ const RECORDS_REQUEST_BYTES_MAX: usize = 16 << 20;
 services! {
     Cluster in cluster_methods {
         unary STATUS: InSystem(GlobalRead) => cluster::status::status;
+        unary READ_METRICS: InSystem(GlobalRead) => cluster::status::read_metrics;
         unary CREATE_JOIN_TOKEN: InSystem(GlobalAdmin) => cluster::join_token::create,
             secret(CreateJoinTokenRequest token_id);
         unary REMOVE_NODE: InSystem(GlobalAdmin) => cluster::handlers::remove_node, write(RemoveNodeRequest);

@@ -25,6 +25,8 @@ use only1mcp_domain::model::{PeriodKind, Upstream};
 use only1mcp_domain::row::RowValue;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_proto::admin::MemberMetrics;
+use only1mcp_proto::model::CapacityUsage;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -246,6 +248,14 @@ impl ClusterPort for Memory {
     ) -> BoxFuture<'a, Vec<NodeRecall>> {
         // No calls run here, so the node has no allowances to return.
         async { vec![NodeRecall { node: NodeId(1), recalled: Some(Recalled::default()) }] }.boxed()
+    }
+
+    fn metrics<'a>(&'a self, _: &'a [String], _: Instant) -> BoxFuture<'a, Vec<MemberMetrics>> {
+        async { vec![MemberMetrics { node: 1, ..Default::default() }] }.boxed()
+    }
+
+    fn tenant_capacity(&self, _: &TenantId) -> Vec<CapacityUsage> {
+        Vec::new()
     }
 
     fn status(&self, _: Instant) -> BoxFuture<'_, ClusterStatus> {

@@ -30,6 +30,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/GetNames" => pb::GetNamesRequest { tenant: t(), principals: Vec::new() },
         "Audit/CheckDigest" => pb::CheckDigestRequest { tenant: t(), admission_index: 1, ..Default::default() },
         "Cluster/Status" => pb::StatusRequest {},
+        "Cluster/ReadMetrics" => pb::ReadMetricsRequest { names: vec!["ready".into()] },
         "Cluster/CreateJoinToken" => pb::CreateJoinTokenRequest::default(),
         "Cluster/RemoveNode" => pb::RemoveNodeRequest { node: 9, ..Default::default() },
         "Cluster/TransferLeader" => pb::TransferLeaderRequest { node: 1 },

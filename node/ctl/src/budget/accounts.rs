@@ -297,8 +297,12 @@ async fn held(
 
 async fn tenants(session: &Session) -> anyhow::Result<Vec<String>> {
     let pages = session.pages(|page_token| async {
-        let request =
-            pb::ListTenantsRequest { consistency: session.consistency(), page_size: PAGE_SIZE, page_token };
+        let request = pb::ListTenantsRequest {
+            consistency: session.consistency(),
+            page_size: PAGE_SIZE,
+            page_token,
+            ..Default::default()
+        };
         session.tenants().list_tenants(request).await
     });
     Ok(pages.await?.into_iter().filter_map(|record| Some(record.tenant?.id)).collect())

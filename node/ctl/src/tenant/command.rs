@@ -323,8 +323,12 @@ async fn set_status(
 
 async fn list(session: &Session) -> anyhow::Result<()> {
     let pages = session.pages(|page_token| async {
-        let request =
-            pb::ListTenantsRequest { consistency: session.consistency(), page_size: PAGE_SIZE, page_token };
+        let request = pb::ListTenantsRequest {
+            consistency: session.consistency(),
+            page_size: PAGE_SIZE,
+            page_token,
+            ..Default::default()
+        };
         session.tenants().list_tenants(request).await
     });
     let records: Vec<_> = pages.await?.iter().map(to_json).collect();

@@ -5,6 +5,7 @@ mod admin_port;
 mod by_name;
 mod capacity;
 mod history;
+mod members;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -40,6 +41,7 @@ use crate::serve::watch::capacity::LatestCapacity;
 use crate::serve::watch::follow_directory::DirectoryStatus;
 
 pub use admin_port::beside_administration;
+pub use members::MetricsService;
 
 /// The parts of the node that the metrics are read from.
 #[derive(Clone)]
@@ -77,12 +79,17 @@ impl Exposition {
         Self { sources, registry: Arc::new(registry) }
     }
 
-    fn answer(&self) -> Response {
+    fn text(&self) -> Result<String, fmt::Error> {
         let mut text = String::new();
-        match prometheus_client::encoding::text::encode(&mut text, &self.registry) {
-            Ok(()) => {
+        prometheus_client::encoding::text::encode(&mut text, &self.registry)?;
+        Ok(prometheus_text(&text))
+    }
+
+    fn answer(&self) -> Response {
+        match self.text() {
+            Ok(text) => {
                 let kind = "text/plain; version=0.0.4; charset=utf-8";
-                ([(header::CONTENT_TYPE, kind)], prometheus_text(&text)).into_response()
+                ([(header::CONTENT_TYPE, kind)], text).into_response()
             }
             Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
         }

@@ -23,6 +23,8 @@ use only1mcp_enforcer::Enforcer;
 use only1mcp_gateway::{Gateway, Health, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_proto::admin::MemberMetrics;
+use only1mcp_proto::model::CapacityUsage;
 use only1mcp_proto::{codec, peer};
 use only1mcp_senders::{Mail, MailClient};
 use only1mcp_storage::free_bytes;
@@ -31,6 +33,7 @@ use tokio::time::{Duration, Instant, sleep, timeout_at};
 
 use crate::host::{HostClock, HostEntropy};
 use crate::serve::http::certificates::Certificates;
+use crate::serve::http::metrics::MetricsService;
 use crate::serve::http::readiness::{Readiness, clock_offset_ms};
 use crate::serve::members::recall;
 use crate::serve::members::timing_change;
@@ -55,6 +58,7 @@ pub struct AdminCluster {
     pub directory: PathBuf,
     pub certificates: Certificates,
     pub capacity: LatestCapacity,
+    pub metrics: MetricsService,
 }
 
 impl AdminCluster {
@@ -324,6 +328,16 @@ impl ClusterPort for AdminCluster {
                 capacity: to_wire(self.capacity.get().listed()),
             }
         })
+    }
+
+    fn metrics<'a>(&'a self, names: &'a [String], deadline: Instant) -> BoxFuture<'a, Vec<MemberMetrics>> {
+        Box::pin(self.metrics.read_all(&self.handle, names, deadline))
+    }
+
+    fn tenant_capacity(&self, tenant: &TenantId) -> Vec<CapacityUsage> {
+        let report = self.capacity.get();
+        let own = report.at_least(0).filter(|usage| usage.tenant.as_ref() == Some(tenant));
+        to_wire(&own.cloned().collect::<Vec<_>>())
     }
 
     fn transfer_leader(&self, to: NodeId, deadline: Instant) -> BoxFuture<'_, Result<(), MembershipError>> {

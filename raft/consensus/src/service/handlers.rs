@@ -44,6 +44,11 @@ pub trait RecallHandler: Send + Sync + 'static {
     fn recall(&self, request: peer::RecallRequest) -> BoxFuture<'_, Result<peer::RecallResponse, Status>>;
 }
 
+/// Reports this node's metrics to another member.
+pub trait MetricsHandler: Send + Sync + 'static {
+    fn read(&self, names: Vec<String>) -> BoxFuture<'_, Result<peer::ReadMetricsResponse, Status>>;
+}
+
 /// Signs checkpoints of the audit chain.
 pub trait CheckpointHandler: Send + Sync + 'static {
     fn sign(
@@ -87,5 +92,6 @@ pub struct Handlers {
     pub checkpoints: Option<Arc<dyn CheckpointHandler>>,
     pub recall: Option<Arc<dyn RecallHandler>>,
     pub generations: Option<Arc<dyn GenerationHandler>>,
+    pub metrics: Option<Arc<dyn MetricsHandler>>,
     pub vitals: Option<Arc<dyn VitalsSource>>,
 }

@@ -260,6 +260,16 @@ impl Peer for PeerService {
         Ok(Response::new(self.handle.status().to_wire(&vitals, digest)))
     }
 
+    async fn read_metrics(
+        &self,
+        request: Request<peer::ReadMetricsRequest>,
+    ) -> Result<Response<peer::ReadMetricsResponse>, Status> {
+        let request = self.check_member(request, |r| r.from).await?;
+        let handler =
+            self.handlers.metrics.as_ref().ok_or_else(|| Status::unimplemented("no metrics here"))?;
+        Ok(Response::new(handler.read(request.names).await?))
+    }
+
     async fn fetch_generation(
         &self,
         request: Request<peer::FetchGenerationRequest>,
