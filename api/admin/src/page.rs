@@ -179,6 +179,17 @@ impl Listing {
         text: impl Fn(&K) -> String,
     ) -> (Vec<(&'m K, &'m V)>, String) {
         let range = map.range((start, Bound::Unbounded)).take_while(|(key, _)| within(key));
+        self.take_from(pins, range, keep, text)
+    }
+
+    /// As [`Listing::take_entries`], for the entries of an index. `range` begins after the previous page.
+    pub(crate) fn take_from<'m, K: 'm, V: 'm>(
+        &self,
+        pins: &Pins,
+        range: impl Iterator<Item = (&'m K, &'m V)>,
+        keep: impl Fn(&K, &V) -> bool,
+        text: impl Fn(&K) -> String,
+    ) -> (Vec<(&'m K, &'m V)>, String) {
         let mut rows = Vec::new();
         let mut last = None;
         for (looked_at, (key, value)) in range.enumerate() {

@@ -48,6 +48,7 @@ pages! {
     ListDiscountsResponse { records: DiscountRecord },
     ListExchangeRatesResponse { records: ExchangeRateRecord },
     ListGrantsResponse { records: GrantRecord },
+    ListGroupsResponse { groups: GroupInfo },
     ListKeysResponse { records: KeyRecord },
     ListMeteringsResponse { records: MeteringRecord },
     ListPricesResponse { records: PriceRecord },

@@ -8,6 +8,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{AccessOffer, ApprovalChange, ApprovalStep, ApprovalSubject, Glob};
 use only1mcp_proto::admin as pb;
 
+use super::describe;
 use super::read::{after_write, command_id, texts};
 use super::visibility::Visibility;
 use crate::call::AdminCall;
@@ -52,6 +53,12 @@ pub(crate) async fn offers(
         approver_roles: texts(&offer.approvers.roles),
         approver_principals: texts(&offer.approvers.principals),
         description: offer.description.clone(),
+        role_summaries: offer
+            .roles
+            .iter()
+            .filter_map(|role| describe::role(&view.state, &tenant, role))
+            .collect(),
+        names: describe::names(&visibility, offer.approvers.principals.iter()),
     });
     Ok(pb::ListOffersResponse { read: core.read_info(&view), offers: offers.collect() })
 }

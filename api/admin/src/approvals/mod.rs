@@ -4,5 +4,6 @@
 
 pub(crate) mod ask;
 pub(crate) mod decide;
+mod describe;
 pub(crate) mod read;
 mod visibility;

@@ -3,10 +3,11 @@
 use std::ops::Bound;
 
 use imbl::OrdMap;
-use only1mcp_domain::ids::{CommandId, RecordId, TenantId};
+use only1mcp_domain::ids::{CommandId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::model::{Approval, ApprovalStatus, ApprovalSubject, SlotPart};
 use only1mcp_proto::admin as pb;
 
+use super::describe;
 use super::visibility::Visibility;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -26,7 +27,15 @@ fn info(visibility: &Visibility<'_>, approval: &Approval) -> pb::ApprovalInfo {
         ApprovalSubject::Call { digest, .. } => digest.0.to_vec(),
         ApprovalSubject::Role(_) | ApprovalSubject::Tool(_) | ApprovalSubject::BreakGlass(_) => Vec::new(),
     };
+    let decider = approval.decided_by.split_once('/').filter(|(home, _)| *home == approval.tenant.as_str());
+    let decider = decider.and_then(|(_, id)| PrincipalId::new(id).ok());
+    let sees_names = visibility.sees_names(approval);
+    let named = [&approval.principal].into_iter().chain(&decider).chain(&approvers.principals);
+    let requester = sees_names.then(|| visibility.person(&approval.principal)).flatten();
     pb::ApprovalInfo {
+        may_end: visibility.may_end(approval),
+        names: describe::names(visibility, named.filter(|_| sees_names)),
+        principal_email: requester.map(|person| person.email).unwrap_or_default(),
         tenant: approval.tenant.to_string(),
         id: approval.id.to_string(),
         principal: approval.principal.to_string(),
@@ -57,27 +66,37 @@ pub(crate) async fn list(
     let tenant = call.tenant(&message.tenant)?;
     let newest = core.view(call, message.consistency).await?;
     let visibility = Visibility::of(core, call, &newest, &tenant)?;
-    let pb::ListApprovalsRequest { status, principal, to_decide, .. } = &message;
+    let pb::ListApprovalsRequest { status, principal, to_decide, decided, newest_first, .. } = &message;
     if !status.is_empty() && !ApprovalStatus::ALL.iter().any(|known| known.name() == status) {
         return Err(AdminError::invalid("status", "is not one of waiting, approved, refused and granted"));
     }
-    let filters = [tenant.as_str(), status, principal, if *to_decide { "to decide" } else { "" }];
+    let mut filters = vec![tenant.as_str(), status, principal, if *to_decide { "to decide" } else { "" }];
+    filters.extend(decided.then_some("decided").into_iter().chain(newest_first.then_some("newest first")));
     let list =
         Listing::start(&core.pins, call, newest.clone(), message.page_size, &message.page_token, &filters)?;
     // Chosen before the page is cut, because its token names the last key that was looked at.
     let chosen = list.view.state.approvals(&tenant).filter(|approval| {
         (status.is_empty() || approval.status.name() == status)
+            && (!decided || approval.status != ApprovalStatus::Waiting)
             && (principal.is_empty() || approval.principal.as_str() == principal)
             && (!to_decide || visibility.may_decide(approval))
             && visibility.knows(approval)
     });
-    let chosen: OrdMap<String, &Approval> =
-        chosen.map(|approval| (approval.id.to_string(), approval)).collect();
+    let key = |approval: &Approval| match newest_first {
+        true => format!("{:020}/{}", !approval.asked_at.0, approval.id),
+        false => approval.id.to_string(),
+    };
+    let chosen: OrdMap<String, &Approval> = chosen.map(|approval| (key(approval), approval)).collect();
     let start = list.after.clone().map_or(Bound::Unbounded, Bound::Excluded);
     let (rows, next_page_token) =
         list.take(&core.pins, &chosen, start, |_| true, |_| true, ToString::to_string);
     let approvals = rows.into_iter().map(|approval| info(&visibility, approval)).collect();
-    Ok(pb::ListApprovalsResponse { read: core.read_info(&list.view), approvals, next_page_token })
+    Ok(pb::ListApprovalsResponse {
+        read: core.read_info(&list.view),
+        approvals,
+        next_page_token,
+        total: chosen.len() as u64,
+    })
 }
 
 pub(crate) async fn get(
@@ -93,8 +112,20 @@ pub(crate) async fn get(
         Ok(arguments) => (arguments, "open".to_owned()),
         Err(status) => (String::new(), status),
     };
-    let approval = Some(info(&visibility, approval));
-    Ok(pb::GetApprovalResponse { read: core.read_info(&view), approval, arguments, arguments_status })
+    let role = match &approval.wanted {
+        ApprovalSubject::Role(role) | ApprovalSubject::BreakGlass(role) => {
+            describe::role(&view.state, &tenant, role)
+        }
+        ApprovalSubject::Call { .. } | ApprovalSubject::Tool(_) => None,
+    };
+    Ok(pb::GetApprovalResponse {
+        read: core.read_info(&view),
+        approval: Some(info(&visibility, approval)),
+        arguments,
+        arguments_status,
+        rule_description: describe::rule(&view.state, approval).unwrap_or_default(),
+        role,
+    })
 }
 
 /// Errors: why they are not shown, as the API names it.

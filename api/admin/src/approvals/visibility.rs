@@ -1,15 +1,17 @@
 //! The caller's relation to a tenant's approvals, which determines what it may see and do.
 
 use only1mcp_domain::decide::{Action, CallContext, Context, Reason, Request};
-use only1mcp_domain::ids::{DecisionId, RecordId, TenantId};
+use only1mcp_domain::ids::{DecisionId, PrincipalId, RecordId, TenantId};
 use only1mcp_domain::model::{AccessOffer, Approval, ApprovalStatus, Approvers, Permission};
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_proto::model as m;
 
 use crate::authority::RequiredAuthority;
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::{AdminRefusal, View};
+use crate::subjects::open_principal;
 
 static READS_ALL: RequiredAuthority = RequiredAuthority::InTenant(Permission::GlobalRead);
 
@@ -102,6 +104,24 @@ impl<'a> Visibility<'a> {
             && !self.is_run_as
             && !self.has_asked(approval)
             && self.may_approve(approval).is_ok()
+    }
+
+    /// As in `apply`: the requester cannot withdraw a refusal.
+    pub(super) fn may_end(&self, approval: &Approval) -> bool {
+        if self.has_asked(approval) {
+            return approval.status != ApprovalStatus::Refused;
+        }
+        !self.is_run_as && self.may_approve(approval).is_ok()
+    }
+
+    pub(super) fn sees_names(&self, approval: &Approval) -> bool {
+        self.reads_all || self.has_asked(approval) || self.may_approve(approval).is_ok()
+    }
+
+    /// Returns a principal of the tenant with its personal data opened.
+    pub(super) fn person(&self, id: &PrincipalId) -> Option<m::Principal> {
+        let record = self.view.state.principals.get(&(self.tenant.clone(), id.clone()))?;
+        Some(open_principal(self.core, &self.view.state, &record.value))
     }
 
     /// Errors: `NotFound`, the same for one that there is not and for one that the caller may not know of.

@@ -1,6 +1,9 @@
-//! Principals: create, get, list, update, delete.
+//! Principals: create, get, update, delete.
+
+use std::collections::BTreeSet;
 
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::ids::RoleId;
 use only1mcp_domain::model::Principal;
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
@@ -10,13 +13,22 @@ use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
 use crate::ports::View;
-use crate::records::{RecordContext, delete_handler, get_handler, list_handler};
+use crate::records::{RecordContext, delete_handler, get_handler};
 use crate::subjects::open_principal;
 use crate::wire;
 
 pub(crate) fn to_wire(core: &Core, view: &View, record: &Versioned<Principal>) -> pb::PrincipalRecord {
     let principal = Some(open_principal(core, &view.state, &record.value));
-    pb::PrincipalRecord { principal, revision: record.revision }
+    let roles: BTreeSet<_> = roles_in_force(view, &record.value).map(ToString::to_string).collect();
+    pb::PrincipalRecord { principal, revision: record.revision, roles: roles.into_iter().collect() }
+}
+
+/// Returns the role of each of the principal's grants that is in force.
+fn roles_in_force<'v>(view: &'v View, principal: &'v Principal) -> impl Iterator<Item = &'v RoleId> {
+    let Principal { tenant, id, .. } = principal;
+    let ids = view.state.lookup.grants_of(tenant, id);
+    let grants = ids.filter_map(|id| view.state.grants.get(&(tenant.clone(), id.clone())));
+    grants.filter(|grant| grant.value.is_in_force(view.now)).map(|grant| &grant.value.role)
 }
 
 /// Builds the principal that a request describes, in the caller's own tenant if it names none.
@@ -48,11 +60,6 @@ pub(crate) async fn create_principal(
 
 get_handler! {
     get_principal(GetPrincipalRequest) -> GetPrincipalResponse, principal in principals,
-    |context, record| to_wire(context.core, context.view, record)
-}
-
-list_handler! {
-    list_principals(ListPrincipalsRequest) -> ListPrincipalsResponse, principals,
     |context, record| to_wire(context.core, context.view, record)
 }
 

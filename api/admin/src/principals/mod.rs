@@ -1,7 +1,9 @@
 //! The Principals service: persons, service accounts, and their API keys.
 
 pub(crate) mod definitions;
+pub(crate) mod groups;
 pub(crate) mod keys;
+pub(crate) mod list;
 mod mail;
 pub(crate) mod reset;
 pub(crate) mod run_as;

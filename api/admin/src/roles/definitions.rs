@@ -1,8 +1,10 @@
 //! Roles: the four built-in ones, and those that a tenant defines.
 
+use std::collections::{BTreeSet, VecDeque};
+
 use only1mcp_domain::command::RecordCommand;
 use only1mcp_domain::ids::{RoleId, TenantId};
-use only1mcp_domain::model::{BUILT_IN_ROLES, Role, built_in_roles};
+use only1mcp_domain::model::{Approval, BUILT_IN_ROLES, Role, built_in_roles};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -12,7 +14,10 @@ use crate::core::Core;
 use crate::error::AdminError;
 use crate::page::Listing;
 use crate::records::delete_handler;
+use crate::search::Search;
 use crate::{permission_names, wire};
+
+const HEIRS_MAX: usize = 100;
 
 type Roles = imbl::OrdMap<(TenantId, RoleId), Versioned<Role>>;
 
@@ -27,8 +32,22 @@ fn visible_roles(state: &State, tenant: &TenantId) -> Roles {
     roles
 }
 
-fn to_wire(record: &Versioned<Role>) -> pb::RoleRecord {
+/// Returns the role, followed by all roles that it inherits from, nearest first. Empty if there is no such role.
+pub(crate) fn with_ancestors(state: &State, tenant: &TenantId, role: &RoleId) -> Vec<Role> {
+    let roles = visible_roles(state, tenant);
+    let (mut found, mut queue) = (Vec::new(), VecDeque::from([role]));
+    let mut seen = BTreeSet::from([role]);
+    while let Some(id) = queue.pop_front() {
+        let Some(record) = roles.get(&(tenant.clone(), id.clone())) else { continue };
+        queue.extend(record.value.inherits_from.iter().filter(|parent| seen.insert(*parent)));
+        found.push(record.value.clone());
+    }
+    found
+}
+
+fn to_wire(state: &State, tenant: &TenantId, record: &Versioned<Role>) -> pb::RoleRecord {
     pb::RoleRecord {
+        grants: state.lookup.grants_to(tenant, &record.value.id).count() as u64,
         role: Some((&record.value).into()),
         revision: record.revision,
         built_in: BUILT_IN_ROLES.contains(&record.value.id.as_str()),
@@ -72,7 +91,13 @@ pub(crate) async fn get(
     let view = core.read(call, message.consistency, &key.0).await?;
     let roles = visible_roles(&view.state, &key.0);
     let record = roles.get(&key).ok_or_else(|| AdminError::not_found_in("role", (&key.0, &key.1)))?;
-    Ok(pb::GetRoleResponse { read: core.read_info(&view), record: Some(to_wire(record)) })
+    let (state, (tenant, role)) = (&view.state, &key);
+    Ok(pb::GetRoleResponse {
+        read: core.read_info(&view),
+        record: Some(to_wire(state, tenant, record)),
+        ancestors: with_ancestors(state, tenant, role).iter().skip(1).map(Into::into).collect(),
+        heirs: state.lookup.heirs(tenant, role).take(HEIRS_MAX).map(ToString::to_string).collect(),
+    })
 }
 
 pub(crate) async fn list(
@@ -82,13 +107,22 @@ pub(crate) async fn list(
 ) -> Result<pb::ListRolesResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str()];
+    let search = Search::parse(&message.search)?;
+    let mut filters = vec![tenant.as_str()];
+    // The tokens of an unfiltered list stay valid on nodes of older versions.
+    if !message.search.is_empty() || message.skip_generated {
+        filters.extend([message.search.as_str(), if message.skip_generated { "defined" } else { "" }]);
+    }
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let start = wire::start(&tenant, list.after.as_deref())?;
     let roles = visible_roles(&list.view.state, &tenant);
+    let matches = |Versioned { value: role, .. }: &Versioned<Role>| {
+        !(message.skip_generated && role.id.as_str().starts_with(Approval::MADE_ID_PREFIX))
+            && search.matches(&[role.id.as_str(), &role.name, &role.description])
+    };
     let (rows, next_page_token) =
-        list.take(&core.pins, &roles, start, |(t, _)| *t == tenant, |_| true, |(_, id)| id.to_string());
-    let records = rows.into_iter().map(to_wire).collect();
+        list.take(&core.pins, &roles, start, |(t, _)| *t == tenant, matches, |(_, id)| id.to_string());
+    let records = rows.into_iter().map(|record| to_wire(&list.view.state, &tenant, record)).collect();
     Ok(pb::ListRolesResponse { read: core.read_info(&list.view), records, next_page_token })
 }
 

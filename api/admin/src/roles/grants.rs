@@ -1,6 +1,9 @@
 //! Grants, which give a role to a principal, optionally under conditions and for a limited time.
 
+use std::ops::Bound;
+
 use only1mcp_domain::command::{Command, RecordCommand};
+use only1mcp_domain::ids::{GrantId, PrincipalId, RoleId};
 use only1mcp_domain::model::Grant;
 use only1mcp_domain::state::Versioned;
 use only1mcp_domain::time::TimestampMs;
@@ -73,16 +76,27 @@ pub(crate) async fn list(
     let view = core.read(call, message.consistency, &tenant).await?;
     let filters = [tenant.as_str(), &message.principal, &message.role];
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let start = wire::start(&tenant, list.after.as_deref())?;
-    let matches = |record: &Versioned<Grant>| {
+    let matches = |_: &GrantId, record: &Versioned<Grant>| {
         let grant = &record.value;
         (message.principal.is_empty() || grant.principal.as_str() == message.principal)
             && (message.role.is_empty() || grant.role.as_str() == message.role)
     };
-    let grants = &list.view.state.grants;
-    let (rows, next_page_token) =
-        list.take(&core.pins, grants, start, |(t, _)| *t == tenant, matches, |(_, id)| id.to_string());
-    let records = rows.into_iter().map(|record| to_wire(record, list.view.now)).collect();
+    let state = &list.view.state;
+    let (principal, role) = (PrincipalId::new(&message.principal), RoleId::new(&message.role));
+    let ids: Box<dyn Iterator<Item = &GrantId>> = match (&principal, &role) {
+        (Ok(principal), _) => Box::new(state.lookup.grants_of(&tenant, principal)),
+        (_, Ok(role)) => Box::new(state.lookup.grants_to(&tenant, role)),
+        _ => {
+            let all = state
+                .grants
+                .range((wire::start::<GrantId>(&tenant, list.after.as_deref())?, Bound::Unbounded));
+            Box::new(all.take_while(|((of, _), _)| *of == tenant).map(|((_, id), _)| id))
+        }
+    };
+    let left = ids.skip_while(|id| Some(id.as_str()) <= list.after.as_deref());
+    let left = left.filter_map(|id| Some((id, state.grants.get(&(tenant.clone(), id.clone()))?)));
+    let (rows, next_page_token) = list.take_from(&core.pins, left, matches, ToString::to_string);
+    let records = rows.into_iter().map(|(_, record)| to_wire(record, list.view.now)).collect();
     Ok(pb::ListGrantsResponse { read: core.read_info(&list.view), records, next_page_token })
 }
 

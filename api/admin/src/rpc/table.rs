@@ -61,7 +61,7 @@ services! {
         unary CREATE_PRINCIPAL: InTenant(UserCreate) => principals::definitions::create_principal,
             write(CreatePrincipalRequest);
         unary GET_PRINCIPAL: InTenant(GlobalRead) => principals::definitions::get_principal;
-        unary LIST_PRINCIPALS: InTenant(GlobalRead) => principals::definitions::list_principals;
+        unary LIST_PRINCIPALS: InTenant(GlobalRead) => principals::list::list;
         unary UPDATE_PRINCIPAL: InTenant(UserModify) => principals::definitions::update_principal,
             conditional(UpdatePrincipalRequest);
         unary DELETE_PRINCIPAL: InTenant(UserDelete) => principals::definitions::delete_principal,
@@ -77,6 +77,7 @@ services! {
         unary WHO_AM_I: Authenticated => principals::who_am_i::who_am_i;
         // Only a caller with GlobalRead or AuditView gets any (`people/names.rs`).
         unary GET_NAMES: Authenticated => people::names::get_names;
+        unary LIST_GROUPS: InTenant(GlobalRead) => principals::groups::list;
     }
 
     Roles in roles_methods {

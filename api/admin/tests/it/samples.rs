@@ -94,6 +94,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             tenant: t(), principal: "developer".into(), ..Default::default()
         },
         "Principals/ListPrincipals" => pb::ListPrincipalsRequest { tenant: t(), ..Default::default() },
+        "Principals/ListGroups" => pb::ListGroupsRequest { tenant: t(), ..Default::default() },
         "Principals/UpdatePrincipal" => pb::UpdatePrincipalRequest {
             principal: Some(m::Principal {
                 tenant: t(), id: "developer".into(), kind: m::PrincipalKind::Person.into(), ..Default::default()

@@ -104,8 +104,13 @@ async fn put(session: &Session, args: PutArgs) -> anyhow::Result<()> {
 async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
     let pages = session.pages(|page_token| async {
         let consistency = session.consistency();
-        let request =
-            pb::ListRolesRequest { consistency, tenant: tenant.clone(), page_size: PAGE_SIZE, page_token };
+        let request = pb::ListRolesRequest {
+            consistency,
+            tenant: tenant.clone(),
+            page_size: PAGE_SIZE,
+            page_token,
+            ..Default::default()
+        };
         session.roles().list_roles(request).await
     });
     let records: Vec<_> = pages.await?.iter().map(to_json).collect();

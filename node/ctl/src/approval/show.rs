@@ -80,7 +80,7 @@ pub(crate) async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()
         principal: args.principal.unwrap_or_default(),
         to_decide: args.to_decide,
         page_size: PAGE_SIZE,
-        page_token: String::new(),
+        ..Default::default()
     };
     let pages = session.pages(|page_token| async {
         session.approvals().list_approvals(pb::ListApprovalsRequest { page_token, ..request.clone() }).await

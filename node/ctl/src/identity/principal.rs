@@ -6,7 +6,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
 
-use super::{account_access, key};
+use super::{account_access, group, key};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{pair, set_pairs, time_text};
@@ -26,11 +26,9 @@ pub(crate) enum Command {
         write: WriteArgs,
     },
     /// Lists the tenant's principals.
-    List {
-        /// The tenant; your own by default.
-        #[arg(long, default_value = "")]
-        tenant: String,
-    },
+    List(ListArgs),
+    /// Lists the groups of the tenant's identity providers, with the roles and projects that they give.
+    Groups(group::ListArgs),
     /// Shows one principal.
     Show(PrincipalRef),
     /// Changes the fields that are given, and keeps the others.
@@ -83,11 +81,39 @@ pub(crate) struct PrincipalRef {
     pub(crate) tenant: String,
 }
 
+#[derive(Args, Debug)]
+pub(crate) struct ListArgs {
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// Only those with each of these words in their id, name or email address.
+    #[arg(long, value_name = "WORDS")]
+    search: Option<String>,
+    /// Only people, or only service accounts.
+    #[arg(long, value_enum)]
+    kind: Option<Kind>,
+    /// Only those who hold this role.
+    #[arg(long)]
+    role: Option<String>,
+    /// Only the members of this SCIM group, by its id in `ctl principal groups`.
+    #[arg(long, value_name = "ID")]
+    group: Option<String>,
+}
+
 #[derive(ValueEnum, Clone, Copy, Debug, Default)]
 pub(crate) enum Kind {
     #[default]
     Person,
     Service,
+}
+
+impl Kind {
+    fn to_wire(self) -> i32 {
+        match self {
+            Self::Person => m::PrincipalKind::Person.into(),
+            Self::Service => m::PrincipalKind::Service.into(),
+        }
+    }
 }
 
 #[derive(Args, Debug)]
@@ -122,7 +148,8 @@ impl PrincipalFields {
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
         Command::Create { who, kind, fields, write } => create(session, who, kind, fields, write).await,
-        Command::List { tenant } => list(session, tenant).await,
+        Command::List(args) => list(session, args).await,
+        Command::Groups(args) => group::list(session, args).await,
         Command::Show(who) => session.printer.record(&to_json(&get(session, &who).await?)),
         Command::Update { who, fields, write } => update(session, who, write, |p| fields.set(p)).await,
         Command::Enable { who, write } => update(session, who, write, |p| p.enabled = true).await,
@@ -140,14 +167,10 @@ async fn create(
     fields: PrincipalFields,
     write: WriteArgs,
 ) -> anyhow::Result<()> {
-    let kind = match kind {
-        Kind::Person => m::PrincipalKind::Person,
-        Kind::Service => m::PrincipalKind::Service,
-    };
     let mut principal = m::Principal {
         tenant: who.tenant,
         id: who.id.clone(),
-        kind: kind.into(),
+        kind: kind.to_wire(),
         display_name: who.id.clone(),
         ..Default::default()
     };
@@ -198,14 +221,19 @@ async fn delete(session: &Session, who: PrincipalRef, write: ConditionalArgs) ->
     session.report_write(&format!("principal {id} is deleted"), result, json!({"principal": id}))
 }
 
-async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
+async fn list(session: &Session, args: ListArgs) -> anyhow::Result<()> {
     let pages = session.pages(|page_token| async {
         let consistency = session.consistency();
         let request = pb::ListPrincipalsRequest {
             consistency,
-            tenant: tenant.clone(),
+            tenant: args.tenant.clone(),
             page_size: PAGE_SIZE,
             page_token,
+            search: args.search.clone().unwrap_or_default(),
+            kind: args.kind.map(Kind::to_wire).unwrap_or_default(),
+            role: args.role.clone().unwrap_or_default(),
+            group: args.group.clone().unwrap_or_default(),
+            ..Default::default()
         };
         session.principals().list_principals(request).await
     });

@@ -1,0 +1,106 @@
+//! Lists groups. There is no record for a group that a provider reports only at login, so the list joins the SCIM
+//! groups with the names in the providers' mappings.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+use imbl::OrdMap;
+use only1mcp_domain::ids::{PrincipalId, RecordId, TenantId};
+use only1mcp_domain::model::{Provider, ScimGroup};
+use only1mcp_domain::state::State;
+use only1mcp_proto::admin as pb;
+
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+use crate::page::Listing;
+use crate::search::Search;
+use crate::wire;
+
+#[derive(Clone, Copy)]
+struct Group<'s> {
+    provider: &'s Provider,
+    name: &'s str,
+    scim: Option<&'s ScimGroup>,
+}
+
+impl Group<'_> {
+    fn id(&self) -> &str {
+        self.scim.map_or("", |group| group.id.as_str())
+    }
+
+    /// A mapping can name a SCIM group by its name or by its id at the provider.
+    fn mapped(&self, mapping: &BTreeMap<String, String>) -> Vec<String> {
+        let names = [self.name].into_iter().chain(self.scim.map(|group| group.external_id.as_str()));
+        names.filter_map(|name| mapping.get(name)).collect::<BTreeSet<_>>().into_iter().cloned().collect()
+    }
+
+    fn sort_key(&self) -> String {
+        format!("{}\n{}\n{}\n{}", self.name.to_lowercase(), self.provider.id, self.name, self.id())
+    }
+
+    fn to_wire(self, state: &State) -> pb::GroupInfo {
+        pb::GroupInfo {
+            provider: self.provider.id.to_string(),
+            id: self.id().to_owned(),
+            name: self.name.to_owned(),
+            roles: self.mapped(&self.provider.roles),
+            projects: self.mapped(&self.provider.projects),
+            members: self.scim.map_or(0, |group| state.lookup.members(&group.tenant, &group.id).len() as u64),
+        }
+    }
+}
+
+fn groups_of<'s>(state: &'s State, provider: &'s Provider) -> Vec<Group<'s>> {
+    let mut unmatched: BTreeSet<&String> = provider.roles.keys().chain(provider.projects.keys()).collect();
+    let mut groups = Vec::new();
+    for group in state.scim_groups(provider) {
+        unmatched.remove(&group.name);
+        unmatched.remove(&group.external_id);
+        groups.push(Group { provider, name: &group.name, scim: Some(group) });
+    }
+    groups.extend(unmatched.into_iter().map(|name| Group { provider, name, scim: None }));
+    groups
+}
+
+fn is_member(state: &State, person: &PrincipalId, group: &Group<'_>) -> bool {
+    let user = state.scim_user(group.provider, person);
+    user.is_some_and(|user| user.value.groups.iter().any(|id| id == group.id()))
+}
+
+fn providers<'s>(state: &'s State, tenant: &TenantId) -> Result<Vec<&'s Provider>, AdminError> {
+    let from = state.plain.providers.range((wire::start::<RecordId>(tenant, None)?, Bound::Unbounded));
+    Ok(from.take_while(|((of, _), _)| of == tenant).map(|(_, record)| &record.value).collect())
+}
+
+pub(crate) async fn list(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::ListGroupsRequest,
+) -> Result<pb::ListGroupsResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let view = core.read(call, message.consistency, &tenant).await?;
+    let search = Search::parse(&message.search)?;
+    let person: Option<PrincipalId> = wire::optional_id("principal", &message.principal)?;
+    let filters = [tenant.as_str(), &message.search, &message.principal, &message.id, &message.role];
+    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
+    let state = &list.view.state;
+    let all = providers(state, &tenant)?.into_iter().flat_map(|provider| groups_of(state, provider));
+    let chosen = all.filter(|group| {
+        (message.id.is_empty() || group.id() == message.id)
+            && person.as_ref().is_none_or(|person| is_member(state, person, group))
+            && (message.role.is_empty() || group.mapped(&group.provider.roles).contains(&message.role))
+            && search.matches(&[group.name])
+    });
+    let chosen: OrdMap<String, Group<'_>> = chosen.map(|group| (group.sort_key(), group)).collect();
+    let start = list.after.clone().map_or(Bound::Unbounded, Bound::Excluded);
+    let (rows, next_page_token) =
+        list.take(&core.pins, &chosen, start, |_| true, |_| true, ToString::to_string);
+    let groups = rows.into_iter().map(|group| group.to_wire(state)).collect();
+    Ok(pb::ListGroupsResponse {
+        read: core.read_info(&list.view),
+        groups,
+        next_page_token,
+        total: chosen.len() as u64,
+    })
+}
