@@ -37,6 +37,8 @@ pub struct AdminCall {
     pub user_agent: String,
     pub request_id: String,
     pub deadline: Instant,
+    /// Further pages of a list are read from the newest state, not from that of the first page.
+    pub(crate) newest_pages: bool,
     /// The digest of a write as it was sent, if addresses in it have been replaced by ids since.
     pub(crate) request_digest: Option<only1mcp_domain::ids::Digest>,
 }
@@ -59,6 +61,7 @@ impl AdminCall {
             user_agent,
             request_id,
             deadline: deadline(metadata),
+            newest_pages: text(metadata, "x-pages").is_some_and(|value| value == "newest"),
             request_digest: None,
         }
     }

@@ -144,7 +144,7 @@ impl Listing {
             return Ok(Self { view, after: None, size, filter });
         }
         let cursor = Cursor::open(token, &view, filter)?;
-        let state = if view.state.last_applied == cursor.log_index {
+        let state = if call.newest_pages || view.state.last_applied == cursor.log_index {
             view.state.clone()
         } else {
             pins.find(cursor.log_index).ok_or(AdminError::PageTokenStale)?

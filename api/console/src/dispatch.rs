@@ -123,6 +123,8 @@ impl Console {
         let api = self.api.clone().with(move |call| {
             call.headers_mut().insert(header::AUTHORIZATION, authorization.clone());
             call.headers_mut().extend(user_agent.clone().map(|name| (header::USER_AGENT, name)));
+            // The next page of a list may be requested from another node, or after a change.
+            call.headers_mut().insert("x-pages", HeaderValue::from_static("newest"));
             if let Some(source) = source {
                 port.set_source(call.extensions_mut(), source);
             }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
+use only1mcp_client::AdminClient;
 use only1mcp_proto::admin as pb;
 
 use crate::params::segment;
@@ -17,17 +18,23 @@ pub(crate) struct Names(BTreeMap<String, String>);
 impl Names {
     /// Looks up `ids`. A name that cannot be read is left out, and the id is shown instead.
     pub(crate) async fn load(visit: &Visit, ids: BTreeSet<String>) -> Self {
+        let mut names = Self::fetch(&visit.admin, &visit.tenant, ids).await;
+        if visit.caller.tenant == visit.tenant && !visit.caller.display_name.is_empty() {
+            names.0.insert(visit.caller.principal.clone(), visit.caller.display_name.clone());
+        }
+        names
+    }
+
+    /// Like [`Names::load`], for a stream that outlives its request.
+    pub(crate) async fn fetch(admin: &AdminClient, tenant: &str, ids: BTreeSet<String>) -> Self {
         let (ids, mut names) = (Vec::from_iter(ids), BTreeMap::new());
         for batch in ids.chunks(NAMES_PER_REQUEST) {
-            let request = pb::GetNamesRequest { tenant: visit.tenant.clone(), principals: batch.to_vec() };
-            let Ok(response) = visit.admin.principals().get_names(request).await else { break };
+            let request = pb::GetNamesRequest { tenant: tenant.to_owned(), principals: batch.to_vec() };
+            let Ok(response) = admin.principals().get_names(request).await else { break };
             for name in response.into_inner().names {
                 let text = [name.display_name, name.email].into_iter().find(|text| !text.is_empty());
                 names.extend(text.map(|text| (name.asked, text)));
             }
-        }
-        if visit.caller.tenant == visit.tenant && !visit.caller.display_name.is_empty() {
-            names.insert(visit.caller.principal.clone(), visit.caller.display_name.clone());
         }
         Self(names)
     }

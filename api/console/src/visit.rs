@@ -16,6 +16,9 @@ use crate::port::ConsolePort;
 use crate::route;
 use crate::session::Session;
 
+/// The query parameter with which a page loads a deferred part of itself. Links in that part lead to the whole page.
+pub(crate) const FRAGMENT_PARAM: &str = "_fragment";
+
 pub(crate) struct Visit {
     /// Calls the admin services with the person's credentials.
     pub(crate) admin: AdminClient,
@@ -57,6 +60,7 @@ impl Visit {
     /// Returns the URL of this page with some parameters replaced. An empty value removes one.
     pub(crate) fn here_with(&self, changes: &[(&str, &str)]) -> String {
         let kept = self.query.iter().filter(|(name, _)| changes.iter().all(|(changed, _)| changed != name));
+        let kept = kept.filter(|(name, _)| *name != FRAGMENT_PARAM);
         with_query(&self.url(&self.path), kept.chain(changes.iter().copied()))
     }
 

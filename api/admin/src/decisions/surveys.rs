@@ -238,7 +238,7 @@ impl SurveyPage {
         let mut page = Self { first: present, is_older: false, after: None, size: page_size(size)?, filter };
         if !token.is_empty() {
             let cursor = Cursor::open(token, &page.first, filter)?;
-            page.is_older = page.first.state.last_applied != cursor.log_index;
+            page.is_older = !call.newest_pages && page.first.state.last_applied != cursor.log_index;
             if page.is_older {
                 page.first.state = core.pins.find(cursor.log_index).ok_or(AdminError::PageTokenStale)?;
             }

@@ -204,10 +204,15 @@ pub(crate) async fn list(
     };
     let keys = candidates(&list.view.state, &tenant, &message.principal, key_id);
     let (rows, next_page_token) = list.take(&core.pins, &keys, start, |_| true, matches, ToString::to_string);
+    let is_disabled = |key: &ApiKey| {
+        let owner = list.view.state.principals.get(&(key.tenant.clone(), key.principal.clone()));
+        owner.is_some_and(|owner| !owner.value.enabled)
+    };
     let records = rows.into_iter().map(|record| pb::KeyRecord {
         key: Some((&record.value).into()),
         revision: record.revision,
         status: status(&record.value, now).to_owned(),
+        principal_disabled: is_disabled(&record.value),
     });
     Ok(pb::ListKeysResponse { records: records.collect(), next_page_token, read: core.read_info(&list.view) })
 }

@@ -28,6 +28,7 @@ pub(super) fn call_of(schedule: &Schedule, method: &'static str) -> Result<Admin
         user_agent: String::new(),
         request_id: format!("schedule/{}", schedule.id),
         deadline: Instant::now() + DEADLINE,
+        newest_pages: false,
         request_digest: None,
     })
 }

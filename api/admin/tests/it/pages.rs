@@ -38,6 +38,18 @@ async fn all_pages_come_from_one_state() {
 }
 
 #[tokio::test]
+async fn further_pages_can_come_from_the_newest_state() {
+    let world = World::new().await;
+    let mut client = world.principals(world.key("acme/admin"));
+    client.create_principal(principal_request(None, "x1")).await.unwrap();
+    let first = client.list_principals(request("")).await.unwrap().into_inner();
+    client.create_principal(principal_request(None, "y1")).await.unwrap();
+    let mut next = tonic::Request::new(request(&first.next_page_token));
+    next.metadata_mut().insert("x-pages", "newest".parse().unwrap());
+    assert_eq!(ids(&client.list_principals(next).await.unwrap().into_inner()), ["x1", "y1"]);
+}
+
+#[tokio::test]
 async fn page_token_is_valid_only_for_its_list() {
     let world = World::new().await;
     let key = world.key("acme/admin").to_owned();
