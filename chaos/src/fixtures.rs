@@ -110,6 +110,7 @@ fn key(tenant: &TenantId, owner: &str) -> Result<ApiKey, IdError> {
         token: None,
         login: None,
         run_as: None,
+        self_service: None,
     })
 }
 

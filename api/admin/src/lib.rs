@@ -40,6 +40,7 @@ mod roles;
 mod routes;
 mod rpc;
 mod schedules;
+mod self_service;
 mod sinks;
 mod sql;
 mod statements;

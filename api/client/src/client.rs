@@ -17,6 +17,7 @@ use only1mcp_proto::admin::principals_client::PrincipalsClient;
 use only1mcp_proto::admin::records_client::RecordsClient;
 use only1mcp_proto::admin::roles_client::RolesClient;
 use only1mcp_proto::admin::schedules_client::SchedulesClient;
+use only1mcp_proto::admin::self_service_client::SelfServiceClient;
 use only1mcp_proto::admin::sinks_client::SinksClient;
 use only1mcp_proto::admin::sql_client::SqlClient;
 use only1mcp_proto::admin::statements_client::StatementsClient;
@@ -58,6 +59,7 @@ clients! {
     cluster ClusterClient;
     tenants TenantsClient;
     principals PrincipalsClient;
+    self_service SelfServiceClient;
     roles RolesClient;
     records RecordsClient;
     decisions DecisionsClient;

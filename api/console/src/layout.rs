@@ -60,7 +60,7 @@ pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup
     let body = html! {
         a.skip-link href="#main" { "Skip to content" }
         div.shell {
-            (sidebar(visit, &appearance, &menu))
+            (sidebar(visit, page, &appearance, &menu))
             div.workspace {
                 (top_bar(visit, page, &appearance))
                 main.content.stack #main tabindex="-1" {
@@ -100,11 +100,17 @@ fn initial(name: &str) -> String {
     name.chars().take(1).flat_map(char::to_uppercase).collect()
 }
 
-fn sidebar(visit: &Visit, appearance: &Appearance, menu: &[(&'static str, &'static MenuEntry)]) -> Markup {
+fn sidebar(
+    visit: &Visit,
+    page: &Page,
+    appearance: &Appearance,
+    menu: &[(&'static str, &'static MenuEntry)],
+) -> Markup {
     let contains = |path: &&str| {
         visit.path.strip_prefix(*path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
     };
-    let current = menu.iter().map(|(path, _)| *path).filter(contains).max_by_key(|path| path.len());
+    let by_prefix = menu.iter().map(|(path, _)| *path).filter(contains).max_by_key(|path| path.len());
+    let current = page.menu.or(by_prefix);
     let caller = &visit.caller;
     let name = if caller.display_name.is_empty() { &caller.principal } else { &caller.display_name };
     html! {

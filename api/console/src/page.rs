@@ -11,6 +11,8 @@ pub(crate) struct Page {
     pub(crate) status: StatusCode,
     /// The pages above this one, as text and URL.
     pub(crate) breadcrumbs: Vec<(String, String)>,
+    /// The path of the menu entry to highlight, if it is not a prefix of the page's path.
+    pub(crate) menu: Option<&'static str>,
     pub(crate) description: Markup,
     pub(crate) badges: Vec<Markup>,
     pub(crate) actions: Vec<Markup>,
@@ -24,6 +26,11 @@ impl Page {
 
     pub(crate) fn status(self, status: StatusCode) -> Self {
         Self { status, ..self }
+    }
+
+    /// Names the menu entry that the page belongs to, by its path.
+    pub(crate) fn menu(self, path: &'static str) -> Self {
+        Self { menu: Some(path), ..self }
     }
 
     /// Adds a link to a page above this one.

@@ -120,6 +120,7 @@ fn key(id: &str, claims: &[(&str, &str)], jwks: &str) -> ApiKey {
         token: Some(Box::new(rule)),
         login: None,
         run_as: None,
+        self_service: None,
     }
 }
 

@@ -119,6 +119,7 @@ impl LoginStore {
             token: None,
             login: Some(Box::new(login)),
             run_as: None,
+            self_service: None,
         };
         Ok(NewLogin { link, groups: named(provider, &person.groups), person: record, key })
     }

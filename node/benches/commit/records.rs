@@ -106,6 +106,7 @@ pub fn form(address: SocketAddr) -> FormCluster {
             token: None,
             login: None,
             run_as: None,
+            self_service: None,
         },
         key_hash_key: Secret32(HostEntropy.bytes()),
         session_key: Secret32(HostEntropy.bytes()),

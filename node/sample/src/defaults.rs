@@ -84,6 +84,7 @@ pub fn key(tenant: &TenantId, owner: &PrincipalId, id: [u8; 8], mac: Digest, now
         token: None,
         login: None,
         run_as: None,
+        self_service: None,
     }
 }
 

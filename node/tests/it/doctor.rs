@@ -113,6 +113,7 @@ pub fn form() -> Command {
             token: None,
             login: None,
             run_as: None,
+            self_service: None,
         },
         key_hash_key: Secret32([8; 32]),
         session_key: Secret32([9; 32]),

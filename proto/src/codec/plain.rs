@@ -83,7 +83,7 @@ plain_records! {
     Link in { tenant, id, provider, principal } {}
     LoginPolicy in { tenant, id } {
         jwt_secret, access_token_ms, refresh_token_ms, session_ms, idle_ms, administrator_idle_ms, mfa_roles,
-        mfa_methods, backup_codes, colour, client_documents
+        mfa_methods, backup_codes, colour, client_documents, logo, own_keys_max, own_key_lifetime_ms
     }
     Sender in { tenant, id } { url, certificate_authority, user, password, from, token_url, client_id, scope }
     Credential in { tenant, id } { methods, names, version, invitation, invited_at_ms, failures, locked_until } + secrets

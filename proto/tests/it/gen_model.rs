@@ -185,6 +185,7 @@ impl Gen {
             token: None,
             login: None,
             run_as: None,
+            self_service: None,
         }
     }
 

@@ -34,6 +34,14 @@ pub const ROLE_PATHS_MAX: usize = 256;
 pub const EPOCH_NODE_IDS: u64 = 1_000;
 /// API keys of one principal, without revoked ones and, from [`FEATURE_LEVEL_GROWTH`], expired ones.
 pub const KEYS_PER_PRINCIPAL_MAX: usize = 32;
+/// The most self-service keys that a login policy can allow each user. The rest of the user's keys is left for logins.
+pub const OWN_KEYS_MAX: u32 = 16;
+/// The longest lifetime of a self-service key if the login policy does not set one, and the bounds of that setting.
+pub const OWN_KEY_MS_DEFAULT: u64 = 30 * 24 * 3_600_000;
+pub const OWN_KEY_MS_MIN: u64 = 3_600_000;
+pub const OWN_KEY_MS_MAX: u64 = 366 * 24 * 3_600_000;
+/// A logo's `data:` URL, in bytes. It holds an image of 32 KiB.
+pub const LOGO_BYTES_MAX: usize = 43 << 10;
 /// Identity providers of a tenant.
 pub const PROVIDERS_PER_TENANT_MAX: usize = 32;
 /// The lifetime of a login if its provider does not set one.
@@ -235,7 +243,7 @@ pub const HEARTBEAT_MS_MIN: u64 = 10;
 pub const ELECTION_MS_MAX: u64 = 60_000;
 pub const STALENESS_MS_MAX: u64 = 60_000;
 /// The newest feature level that this binary supports.
-pub const FEATURE_LEVEL_MAX: u32 = 21;
+pub const FEATURE_LEVEL_MAX: u32 = 22;
 /// The feature level from which nodes have signing keys, and events name the signers.
 pub const FEATURE_LEVEL_SIGNING: u32 = 3;
 /// The feature level from which the number of users is limited, and members report when a destroyed generation key is
@@ -304,6 +312,8 @@ pub const FEATURE_LEVEL_GROWTH: u32 = 19;
 pub const FEATURE_LEVEL_KEPT_PRICES: u32 = 20;
 /// The level from which costs are attributed to teams, and dashboards, schedules and statements exist.
 pub const FEATURE_LEVEL_ANALYTICS: u32 = 21;
+/// The level from which users create their own API keys and disconnect upstreams, and a login policy has a logo.
+pub const FEATURE_LEVEL_CONSOLE: u32 = 22;
 /// The feature level from which an adopted key table never returns the key of an erased user.
 pub const FEATURE_LEVEL_FINAL_ERASURES: u32 = 8;
 /// A signed note: a checkpoint with all its signatures.

@@ -298,7 +298,7 @@ pub(crate) fn is_built_in(role: &RoleId) -> bool {
 }
 
 /// Returns the role that `id` means in `tenant`. A built-in id means the built-in role in every tenant.
-pub(crate) fn role<'s>(state: &'s State, tenant: &TenantId, id: &RoleId) -> Option<&'s Role> {
+pub fn role<'s>(state: &'s State, tenant: &TenantId, id: &RoleId) -> Option<&'s Role> {
     let home = if is_built_in(id) { TenantId::system() } else { tenant.clone() };
     state.roles.get(&(home, id.clone())).map(|record| &record.value)
 }

@@ -64,10 +64,10 @@ impl ApiKey {
 /// The identity providers of all tenants.
 pub(crate) type Providers = OrdMap<(TenantId, RecordId), Versioned<Provider>>;
 
-/// Whether the key is not a login, or is a login whose provider is still enabled.
+/// Whether the provider on which the key depends, if any, is still enabled.
 pub(crate) fn is_provider_enabled(providers: &Providers, key: &ApiKey) -> bool {
-    key.login.as_ref().is_none_or(|login| {
-        let provider = providers.get(&(key.tenant.clone(), login.provider.clone()));
+    key.provider().is_none_or(|id| {
+        let provider = providers.get(&(key.tenant.clone(), id.clone()));
         provider.is_some_and(|provider| provider.value.enabled)
     })
 }

@@ -30,7 +30,7 @@ struct NewKey {
 }
 
 /// Generates a key and returns its id, text and hash.
-pub(super) fn generate_key(
+pub(crate) fn generate_key(
     draft: &Draft,
     view: &View,
     bytes: &[u8; 32],
@@ -90,6 +90,7 @@ pub(crate) async fn create(
             token,
             login: None,
             run_as: None,
+            self_service: None,
         })))
     });
     let result = write.await?;
@@ -198,7 +199,7 @@ pub(crate) async fn list(
     Ok(pb::ListKeysResponse { records: records.collect(), next_page_token, read: core.read_info(&list.view) })
 }
 
-fn status(key: &ApiKey, now: TimestampMs) -> &'static str {
+pub(crate) fn status(key: &ApiKey, now: TimestampMs) -> &'static str {
     // The cluster itself revokes logins and run-as keys that have expired.
     let ran_out =
         |at| (key.login.is_some() || key.run_as.is_some()) && key.expires_at.is_some_and(|end| end <= at);

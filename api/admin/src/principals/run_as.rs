@@ -45,6 +45,7 @@ pub(crate) async fn run_as(
             token: None,
             login: None,
             run_as: Some(Box::new(run_as)),
+            self_service: None,
         })))
     });
     answer.result = write.await?;

@@ -78,6 +78,19 @@ services! {
         unary GET_NAMES: Authenticated => people::names::get_names;
     }
 
+    SelfService in self_service_methods {
+        unary LIST_OWN_KEYS: Authenticated => crate::self_service::keys::list;
+        // The tenant's login policy decides, in `apply`.
+        unary CREATE_OWN_KEY: Authenticated => crate::self_service::keys::create,
+            secret(CreateOwnKeyRequest key_id);
+        unary LIST_OWN_CONNECTIONS: Authenticated => crate::self_service::connections::list;
+        unary DISCONNECT_UPSTREAM: Authenticated => crate::self_service::connections::disconnect,
+            write(DisconnectUpstreamRequest);
+        unary LIST_OWN_LIMITS: Authenticated => crate::self_service::limits::list;
+        unary LIST_OWN_CALLS: Authenticated => crate::self_service::calls::list;
+        unary GET_OWN_ENDPOINTS: Authenticated => crate::self_service::endpoints::get;
+    }
+
     Roles in roles_methods {
         unary PUT_ROLE: InTenant(RoleAssign) => roles::definitions::put, conditional(PutRoleRequest);
         unary GET_ROLE: InTenant(GlobalRead) => roles::definitions::get;

@@ -118,6 +118,13 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/RunAs" => pb::RunAsRequest {
             tenant: t(), principal: "nobody".into(), reason: "a test".into(), ttl_ms: 60_000, ..Default::default()
         },
+        "SelfService/ListOwnKeys" => pb::ListOwnKeysRequest::default(),
+        "SelfService/CreateOwnKey" => pb::CreateOwnKeyRequest { label: "laptop".into(), ..Default::default() },
+        "SelfService/ListOwnConnections" => pb::ListOwnConnectionsRequest::default(),
+        "SelfService/DisconnectUpstream" => pb::DisconnectUpstreamRequest { upstream: "files".into(), options: None },
+        "SelfService/ListOwnLimits" => pb::ListOwnLimitsRequest::default(),
+        "SelfService/ListOwnCalls" => pb::ListOwnCallsRequest::default(),
+        "SelfService/GetOwnEndpoints" => pb::GetOwnEndpointsRequest::default(),
         "Principals/WhoAmI" => pb::WhoAmIRequest::default(),
         "Roles/PutRole" => pb::PutRoleRequest {
             role: Some(m::Role {

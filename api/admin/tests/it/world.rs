@@ -121,6 +121,7 @@ fn form(memory: &Memory) -> String {
         token: None,
         login: None,
         run_as: None,
+        self_service: None,
     };
     let node = RegisterNode {
         token: None,

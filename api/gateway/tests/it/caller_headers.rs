@@ -214,6 +214,7 @@ async fn an_impersonator_gets_no_signed_identity() {
         token: None,
         login: None,
         run_as: Some(Box::new(by)),
+        self_service: None,
     };
     world.fake.state.lock().unwrap().api_keys.insert(key, Versioned { revision: 1, value });
     let answer = world.ann().await.call(1, "up__t", json!({})).await;

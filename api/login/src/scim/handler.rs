@@ -65,6 +65,6 @@ fn allowed(
     let found = state.login_providers(&key.tenant).find(|one| one.id.as_str() == provider)?;
     let may = key.tenant.as_str() == tenant
         && found.scim_principal == key.principal.as_str()
-        && key.tools.is_empty();
+        && !key.is_for_tools_only();
     may.then(|| (found.clone(), key.clone()))
 }

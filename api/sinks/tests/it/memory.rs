@@ -469,6 +469,7 @@ fn form() -> Command {
         token: None,
         login: None,
         run_as: None,
+        self_service: None,
     };
     let node = RegisterNode {
         token: None,

@@ -29,6 +29,7 @@ async fn key_that_tokens_prove_is_not_opened_by_a_secret() {
         token,
         login: None,
         run_as: None,
+        self_service: None,
     };
     let rule = TokenRule {
         issuer: "https://tokens.example.com".to_owned(),

@@ -94,6 +94,7 @@ pub(super) fn new_key(hash_key: &Secret32, principal: &PrincipalId, label: &str)
         token: None,
         login: None,
         run_as: None,
+        self_service: None,
     };
     (key, text)
 }

@@ -1,6 +1,6 @@
 //! API keys and join tokens. The API shows their public part; only the log and the rows contain the hash.
 
-use only1mcp_domain::model::{ApiKey, JoinToken, Login, RunAs, TokenRule};
+use only1mcp_domain::model::{ApiKey, JoinToken, Login, RunAs, SelfService, TokenRule};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::codec::error::DecodeError;
@@ -30,6 +30,10 @@ impl From<&ApiKey> for model::ApiKeyInfo {
                 tenant: by.tenant.to_wire(),
                 principal: by.principal.to_wire(),
                 reason: by.reason.clone(),
+            }),
+            self_service: key.self_service.as_ref().map(|own| model::SelfService {
+                provider: write_text(own.provider.as_ref()),
+                parent: write_text(own.parent.as_ref()),
             }),
         }
     }
@@ -90,6 +94,13 @@ fn read_login(wire: model::Login, provider_token: &[u8]) -> Decoded<Box<Login>> 
     }))
 }
 
+fn read_self_service(wire: &model::SelfService) -> Decoded<Box<SelfService>> {
+    Ok(Box::new(SelfService {
+        provider: optional_text("SelfService.provider", wire.provider.as_deref())?,
+        parent: optional_text("SelfService.parent", wire.parent.as_deref())?,
+    }))
+}
+
 fn read_run_as(wire: model::RunAs) -> Decoded<Box<RunAs>> {
     Ok(Box::new(RunAs {
         tenant: text("RunAs.tenant", &wire.tenant)?,
@@ -130,6 +141,7 @@ impl TryFrom<log::StoredApiKey> for ApiKey {
             token: info.token.map(|rule| rule.try_into().map(Box::new)).transpose()?,
             login: info.login.map(|login| read_login(login, &wire.provider_token)).transpose()?,
             run_as: info.run_as.map(read_run_as).transpose()?,
+            self_service: info.self_service.as_ref().map(read_self_service).transpose()?,
         })
     }
 }

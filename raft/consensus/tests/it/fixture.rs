@@ -423,6 +423,7 @@ async fn add_tokens(world: &mut World) {
         token: Some(Box::new(rule)),
         login: None,
         run_as: None,
+        self_service: None,
     };
     world.command(1, Command::Record(RecordCommand::CreateApiKey(key.clone())), Via::ApiKey).await;
     let text = str::to_owned;

@@ -583,6 +583,7 @@ fn form(address: &str, level: u32) -> FormCluster {
             token: None,
             login: None,
             run_as: None,
+            self_service: None,
         },
         key_hash_key: Secret32([8; 32]),
         session_key: Secret32([9; 32]),

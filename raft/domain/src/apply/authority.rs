@@ -7,7 +7,8 @@ use crate::apply::holdings::Holdings;
 use crate::apply::records::{self, ChangeVisitor, Key as _, Kind, WriteConditions};
 use crate::command::{Actor, Command, RecordWrite, Via};
 use crate::ids::{ApiKeyId, NodeId, TenantId};
-use crate::model::Permission;
+use crate::limits;
+use crate::model::{Permission, TokenChange, TokenStep};
 use crate::outcome::Rejection;
 use crate::standing::CallerId;
 use crate::state::State;
@@ -97,6 +98,9 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
                 within(&close.month.tenant, CostBudgetSet)
             }
         },
+        Command::KeepTokens(request) if is_own_disconnect(state, request, actor) => {
+            Member { tenant: request.tenant.clone() }
+        }
         Command::AssignJob { .. }
         | Command::AdvanceJob(_)
         | Command::LogIn(_)
@@ -146,13 +150,34 @@ pub fn required(state: &State, command: &Command, actor: &Actor) -> Required {
     }
 }
 
-/// A principal may rotate and revoke its own keys without further permission.
+/// A user may delete its own tokens for an upstream.
+fn is_own_disconnect(state: &State, request: &TokenChange, actor: &Actor) -> bool {
+    state.feature_level() >= limits::FEATURE_LEVEL_CONSOLE
+        && matches!(actor.via, Via::ApiKey | Via::ClientCertificate)
+        && request.step == TokenStep::Ended
+        && (&request.tenant, &request.principal) == (&actor.tenant, &actor.principal)
+        && !has_scoped_key(state, actor)
+}
+
+fn has_scoped_key(state: &State, actor: &Actor) -> bool {
+    actor.key.as_ref().and_then(|id| state.api_keys.get(id)).is_some_and(|record| record.value.is_scoped())
+}
+
+/// A principal may rotate and revoke its own keys without further permission. A scoped key may do so only to itself,
+/// because rotating another one would return a secret with more rights.
 fn own_key(state: &State, tenant: &TenantId, key: &ApiKeyId, actor: &Actor) -> Required {
     let own = state.api_keys.get(key).is_some_and(|record| {
         record.value.tenant == *tenant && actor.tenant == *tenant && record.value.principal == actor.principal
     });
+    let exceeds_scope = state.feature_level() >= limits::FEATURE_LEVEL_CONSOLE
+        && has_scoped_key(state, actor)
+        && actor.key.as_ref() != Some(key);
     let tenant = tenant.clone();
-    if own { Member { tenant } } else { Required::Permission { tenant, permission: Permission::UserModify } }
+    if own && !exceeds_scope {
+        Member { tenant }
+    } else {
+        Required::Permission { tenant, permission: Permission::UserModify }
+    }
 }
 
 /// Checks that the actor has the authority that the command needs.
@@ -224,10 +249,10 @@ fn is_operator(state: &State, actor: &Actor) -> bool {
     actor.tenant.is_system() && may_administer(state, actor, &TenantId::system(), &Permission::GlobalAdmin)
 }
 
-/// Whether the actor came by a key that is limited to certain tools. Such a key may administer nothing.
+/// Whether the actor came by a key that only calls tools. Such a key may administer nothing.
 fn has_tool_scope(state: &State, actor: &Actor) -> bool {
     let key = actor.key.as_ref().and_then(|id| state.api_keys.get(id));
-    key.is_some_and(|record| !record.value.tools.is_empty())
+    key.is_some_and(|record| record.value.is_for_tools_only())
 }
 
 /// Whether the actor's identity is valid: its tenant is active, the principal exists and is enabled, and the key it

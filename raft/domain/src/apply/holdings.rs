@@ -18,10 +18,19 @@ pub struct Holdings(BTreeSet<Permission>);
 impl Holdings {
     /// Returns the permissions by the grants that are in force at `now`.
     pub fn of(state: &State, tenant: &TenantId, principal: &PrincipalId, now: TimestampMs) -> Self {
-        let roles: BTreeSet<RoleId> = grants(state, tenant, principal, now)
+        Self::of_roles(state, tenant, &Self::roles(state, tenant, principal, now))
+    }
+
+    /// Returns the roles of the grants that are in force at `now`, and all that they inherit from.
+    pub fn roles(
+        state: &State,
+        tenant: &TenantId,
+        principal: &PrincipalId,
+        now: TimestampMs,
+    ) -> BTreeSet<RoleId> {
+        grants(state, tenant, principal, now)
             .flat_map(|grant| reachable_roles(state, tenant, &grant.role))
-            .collect();
-        Self::of_roles(state, tenant, &roles)
+            .collect()
     }
 
     pub(super) fn everything() -> Self {

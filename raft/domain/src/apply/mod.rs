@@ -42,5 +42,6 @@ pub use authority::{Required, required, required_for_change};
 pub use epoch::first_node_of_next_epoch;
 pub use holdings::Holdings;
 pub use kinds::upstream::header_values;
+pub use people::own_key::{OwnKeyRefusal, OwnKeyTerms};
 pub use records::{NamedRecords, RecordUsage};
 pub use rows::StateHasher;

@@ -184,7 +184,8 @@ fn check_scope(key: &ApiKey, request: &Request<'_>, facts: &Facts<'_>) -> Result
         || facts.project.is_some_and(|p| key.projects.contains(p));
     let tool = key.tools.is_empty()
         || request.action.item().is_some_and(|item| key.tools.iter().any(|glob| glob.matches(item)));
-    if project && tool { Ok(()) } else { Err(Reason::KeyScope) }
+    let administers = key.self_service.is_some() && matches!(request.action, Action::Administer(_));
+    if project && tool && !administers { Ok(()) } else { Err(Reason::KeyScope) }
 }
 
 /// The path that allows the request.

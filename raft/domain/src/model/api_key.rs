@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::ids::{ApiKeyId, Digest, PrincipalId, ProjectId, TenantId};
+use crate::ids::{ApiKeyId, Digest, PrincipalId, ProjectId, RecordId, TenantId};
 use crate::model::{Glob, Login};
 use crate::time::TimestampMs;
 
@@ -33,6 +33,37 @@ pub struct ApiKey {
     pub login: Option<Box<Login>>,
     /// Set if another user impersonates the owner with this key.
     pub run_as: Option<Box<RunAs>>,
+    /// Set if the owner created the key under the tenant's login policy. Such a key only calls tools.
+    pub self_service: Option<Box<SelfService>>,
+}
+
+/// How the owner was authenticated when it created a self-service key. Set by `apply`.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct SelfService {
+    /// By a login at this provider. The key is valid only while the provider is enabled.
+    pub provider: Option<RecordId>,
+    /// By this key. The new key ends no later than it.
+    pub parent: Option<ApiKeyId>,
+}
+
+impl ApiKey {
+    /// Whether the key only calls tools, and so administers and approves nothing.
+    pub fn is_for_tools_only(&self) -> bool {
+        !self.tools.is_empty() || self.self_service.is_some()
+    }
+
+    /// Whether the key has fewer rights than its owner. It must not reach the owner's other credentials.
+    pub fn is_scoped(&self) -> bool {
+        self.is_for_tools_only()
+            || !self.projects.is_empty()
+            || self.login.as_ref().is_some_and(|login| !login.roles.is_empty())
+    }
+
+    /// The identity provider on which the key depends: that of a login, or of the login that created it.
+    pub fn provider(&self) -> Option<&RecordId> {
+        let of_login = self.login.as_ref().map(|login| &login.provider);
+        of_login.or_else(|| self.self_service.as_ref()?.provider.as_ref())
+    }
 }
 
 /// Who impersonates the user, and why.

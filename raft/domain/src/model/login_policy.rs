@@ -1,4 +1,4 @@
-//! A tenant's login policy: session and token lifetimes, MFA requirements and the look of the login pages.
+//! A tenant's login policy: session and token lifetimes, MFA requirements, self-service keys and the look of the login pages.
 
 use crate::ids::{RecordId, RoleId, TenantId};
 use crate::lookup::of_tenant;
@@ -30,6 +30,12 @@ pub struct LoginPolicy {
     pub colour: String,
     /// Metadata documents of clients by their addresses, for nodes that cannot fetch them.
     pub client_documents: BTreeMap<String, String>,
+    /// The logo of the login pages and the console, as a `data:` URL.
+    pub logo: String,
+    /// How many valid self-service keys each user can have; 0: none.
+    pub own_keys_max: u32,
+    /// The longest lifetime of a self-service key.
+    pub own_key_lifetime_ms: u64,
 }
 
 impl fmt::Debug for LoginPolicy {
@@ -55,6 +61,9 @@ impl LoginPolicy {
             backup_codes: 0,
             colour: String::new(),
             client_documents: BTreeMap::new(),
+            logo: String::new(),
+            own_keys_max: 0,
+            own_key_lifetime_ms: 0,
         }
     }
 }

@@ -56,7 +56,7 @@ mod webhook;
 pub use access_offer::AccessOffer;
 pub use alert::{Alert, AlertSource, fill_template};
 pub use alert_instance::{AlertEvaluation, AlertInstance, AlertStep};
-pub use api_key::{ApiKey, JoinToken, RunAs, TokenRule};
+pub use api_key::{ApiKey, JoinToken, RunAs, SelfService, TokenRule};
 pub use approval::{
     Approval, ApprovalChange, ApprovalStatus, ApprovalStep, ApprovalSubject, Approvers, StandingApproval,
 };

@@ -174,6 +174,7 @@ pub fn key(tenant: &str, owner: &str, id: &str) -> ApiKey {
         token: None,
         login: None,
         run_as: None,
+        self_service: None,
     }
 }
 

@@ -122,6 +122,7 @@ pub fn key(tenant: &TenantId, principal: &str, id: ApiKeyId) -> ApiKey {
         token: None,
         login: None,
         run_as: None,
+        self_service: None,
     }
 }
 

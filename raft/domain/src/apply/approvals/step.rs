@@ -32,6 +32,9 @@ pub(in crate::apply) fn take_step(
     if needs_own_key && !is_own_key {
         return Err(forbidden("of a key that is neither run-as nor limited to tools".to_owned()));
     }
+    if needs_own_key && key.is_some_and(|key| key.self_service.is_some()) {
+        return Err(forbidden("of a login, or of a key that is not self-service".to_owned()));
+    }
     // An impersonator could otherwise approve its own call.
     if matches!(request.step, ApprovalStep::Park { .. }) && key.is_some_and(|key| key.run_as.is_some()) {
         return Err(forbidden("of a key that is not run-as".to_owned()));

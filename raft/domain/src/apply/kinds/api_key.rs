@@ -9,7 +9,7 @@ use crate::apply::json::Object;
 use crate::apply::kinds::attribution;
 use crate::apply::kinds::principal::find;
 use crate::apply::kinds::tenant::{already_exists, ensure_open, not_found};
-use crate::apply::people::run_as;
+use crate::apply::people::{own_key, run_as};
 use crate::apply::records::{self, CountBound, Kind, WriteMode, sum, texts};
 use crate::apply::validate::{Check, at_most, distinct, ensure, invalid, list, text};
 use crate::audit::{EventKind, Severity};
@@ -58,12 +58,13 @@ impl Kind for ApiKey {
             self.run_as
                 .as_ref()
                 .map_or(0, |by| texts([by.tenant.as_str(), by.principal.as_str(), &by.reason])),
+            self.self_service.as_ref().map_or(0, |own| sum([texts(&own.provider), texts(&own.parent)])),
         ])
     }
 
     fn describe(&self, _level: u32) -> String {
         let at = |time: Option<TimestampMs>| time.map(|time| time.0);
-        Object::new()
+        let fields = Object::new()
             .text("id", &self.id)
             .text("principal", &self.principal)
             .text("label", &self.label)
@@ -73,20 +74,30 @@ impl Kind for ApiKey {
             .texts("tools", self.tools.iter().map(|glob| glob.as_str()))
             .optional("rotated_from", self.rotated_from.as_ref())
             .object("token", self.token.as_ref().map_or_else(Object::new, |rule| rule.describe()))
-            .optional("provider", self.login.as_ref().map(|login| &login.provider))
+            .optional("provider", self.provider())
             .optional(
                 "impersonator",
                 self.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
             )
-            .optional("reason", self.run_as.as_ref().map(|by| &by.reason))
-            .bounded()
+            .optional("reason", self.run_as.as_ref().map(|by| &by.reason));
+        match &self.self_service {
+            Some(own) => fields.flag("self_service", true).optional("parent", own.parent.as_ref()).bounded(),
+            None => fields.bounded(),
+        }
     }
 
     fn since_level(&self) -> u32 {
+        if self.self_service.is_some() {
+            return limits::FEATURE_LEVEL_CONSOLE;
+        }
         if self.run_as.is_some() { limits::FEATURE_LEVEL_PEOPLE } else { 0 }
     }
 
     fn needed_to_put(&self, _state: &State, _must: WriteMode) -> Required {
+        if self.self_service.is_some() {
+            // `accept` checks the tenant's policy, and that the actor is the owner.
+            return Required::Member { tenant: self.tenant.clone() };
+        }
         let permission = if self.run_as.is_some() { Permission::UserImpersonate } else { Self::PERMISSION };
         Required::within(&self.tenant, permission)
     }
@@ -112,6 +123,10 @@ impl Kind for ApiKey {
 
     fn accept(&self, change: &mut Change<'_>, _old: Option<&Self>, (): &()) -> Result<Self, Rejection> {
         ensure(self.login.is_none(), "login", "is not made by an administrator")?;
+        if self.self_service.is_some() {
+            let key = own_key::accept(change, self)?;
+            return check_capacity(change, &key, None).map(|()| key);
+        }
         run_as::check(change, self)?;
         // A key's creator can act as its owner.
         may_act_as(change, &self.tenant, &self.principal)?;
@@ -195,6 +210,11 @@ pub(in crate::apply) fn rotate(
         "old",
         "acts as another person, and is not renewed",
     )?;
+    ensure(
+        old.self_service.is_none() && new.self_service.is_none(),
+        "old",
+        "is a self-service key, which is not rotated: create another key and revoke this one",
+    )?;
     may_act_as(change, &old.tenant, &old.principal)?;
     let new = ApiKey {
         principal: old.principal.clone(),
@@ -210,6 +230,7 @@ pub(in crate::apply) fn rotate(
     let report = Report::changed(Some(ending.describe(level)), Some(new.describe(level)));
     check_capacity(change, &new, Some(&old.id))?;
     attribution::inherit(change, &old, &new.id);
+    let report = own_key::end_with_parent(change, &ending, report);
     change.put(new);
     change.put(ending);
     change.policy_changed(Some(&old.tenant));
@@ -230,6 +251,7 @@ pub(in crate::apply) fn revoke(
         Some(login) => report.detail("provider", login.provider.as_str()),
         None => report,
     };
+    let report = own_key::end_with_parent(change, &new, report);
     change.put(new);
     change.policy_changed(Some(tenant));
     Ok(report)

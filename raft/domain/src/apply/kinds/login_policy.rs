@@ -28,12 +28,19 @@ impl Kind for LoginPolicy {
     fn size_bytes(&self) -> usize {
         sum([
             texts([self.tenant.as_str(), self.id.as_str(), &self.jwt_secret, &self.colour]),
+            if self.logo.is_empty() { 0 } else { texts([&self.logo]) },
             texts(self.mfa_roles.iter().chain(&self.mfa_methods)),
             texts(self.client_documents.iter().flat_map(|(address, text)| [address, text])),
         ])
     }
 
+    fn since_level(&self) -> u32 {
+        let is_earlier = self.logo.is_empty() && self.own_keys_max == 0 && self.own_key_lifetime_ms == 0;
+        if is_earlier { Self::SINCE_LEVEL } else { limits::FEATURE_LEVEL_CONSOLE }
+    }
+
     fn describe(&self, _level: u32) -> String {
+        let if_set = |number: u64| Some(number).filter(|number| *number > 0);
         Object::new()
             .text("id", &self.id)
             .flag("has_jwt_secret", !self.jwt_secret.is_empty())
@@ -47,6 +54,9 @@ impl Kind for LoginPolicy {
             .number("backup_codes", self.backup_codes)
             .text("colour", &self.colour)
             .texts("client_documents", self.client_documents.keys())
+            .optional_number("logo_bytes", if_set(self.logo.len() as u64))
+            .optional_number("own_keys_max", if_set(self.own_keys_max.into()))
+            .optional_number("own_key_lifetime_ms", if_set(self.own_key_lifetime_ms))
             .bounded()
     }
 
@@ -64,6 +74,11 @@ impl Kind for LoginPolicy {
             ("refresh_token", self.refresh_token_ms, any.clone()),
             ("idle", self.idle_ms, any.clone()),
             ("administrator_idle", self.administrator_idle_ms, any),
+            (
+                "own_key_lifetime",
+                self.own_key_lifetime_ms,
+                (limits::OWN_KEY_MS_MIN..=limits::OWN_KEY_MS_MAX, "an hour and 366 days"),
+            ),
         ] {
             ensure(value == 0 || range.contains(&value), field, &format!("is not between {words}"))?;
         }
@@ -83,7 +98,24 @@ impl Kind for LoginPolicy {
         let digits = self.colour.strip_prefix('#').filter(|digits| digits.len() == 6);
         let is_colour = digits.is_some_and(|digits| digits.chars().all(|c| c.is_ascii_hexdigit()));
         ensure(self.colour.is_empty() || is_colour, "colour", "is not written as '#1f5fbf'")?;
+        check_logo(&self.logo)?;
+        let problem = format!("is more than {}", limits::OWN_KEYS_MAX);
+        ensure(self.own_keys_max <= limits::OWN_KEYS_MAX, "own_keys_max", &problem)?;
         list("client_documents", self.client_documents.len())?;
         self.client_documents.keys().try_for_each(|address| safe_url("client_documents", address))
     }
+}
+
+/// Checks the form of the URL. Pages show it only as an image, where an SVG's scripts do not run.
+fn check_logo(logo: &str) -> Check {
+    ensure(logo.len() <= limits::LOGO_BYTES_MAX, "logo", "is larger than 32 KiB")?;
+    let parts = logo.strip_prefix("data:image/").and_then(|rest| rest.split_once(";base64,"));
+    let is_image = parts.is_some_and(|(format, data)| {
+        let digits = data.trim_end_matches('=');
+        ["png", "jpeg", "webp", "svg+xml"].contains(&format)
+            && !digits.is_empty()
+            && digits.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/'))
+    });
+    let problem = "is not a PNG, JPEG, WebP or SVG image in the form 'data:image/png;base64,...'";
+    ensure(logo.is_empty() || is_image, "logo", problem)
 }

@@ -62,7 +62,7 @@ pub(in crate::apply) fn keep_one_key(change: &Change<'_>) -> Check {
 fn can_one_authenticate(state: &State) -> bool {
     let (system, now) = (TenantId::system(), state.log_time);
     let administers = |key: &ApiKey| {
-        key.check(now).is_ok() && key.tools.is_empty() && key.run_as.is_none() && key.login.is_none()
+        key.check(now).is_ok() && !key.is_for_tools_only() && key.run_as.is_none() && key.login.is_none()
     };
     of_tenant(&state.principals, &system).filter(|one| one.enabled).any(|one| {
         let has_password = || !state.credential(&system, &one.id).names.is_empty();
@@ -81,8 +81,8 @@ fn has_usable_administrator(state: &State, tenant: &TenantId) -> bool {
     of_tenant(&state.principals, tenant).filter(|one| one.enabled).any(|one| {
         grants(state, tenant, &one.id, now).any(|grant| {
             let roles = reachable_roles(state, tenant, &grant.role);
-            let waived =
-                || grant.waive_mfa && state.keys_of(tenant, &one.id).any(|key| key.check(now).is_ok());
+            let is_usable = |key: &ApiKey| key.check(now).is_ok() && key.self_service.is_none();
+            let waived = || grant.waive_mfa && state.keys_of(tenant, &one.id).any(is_usable);
             Holdings::of_roles(state, tenant, &roles).has(&Permission::GlobalAdmin)
                 && (!asks_second_factor(state, grant) || waived() || can_pass_mfa(state, tenant, &one.id))
         })

@@ -115,7 +115,7 @@ fn dismiss(change: &mut Change<'_>, provider: &Provider, id: &PrincipalId) -> Re
     let report =
         Report::changed(None, None).kind(EventKind::LogoutUser).detail("provider", provider.id.as_str());
     let report = roles.add_to_report(report.detail("reason", "the provider does not confirm the login"));
-    let is_its = |key: &ApiKey| key.login.as_ref().is_some_and(|login| login.provider == provider.id);
+    let is_its = |key: &ApiKey| key.provider() == Some(&provider.id);
     Ok(person::revoke(change, (&provider.tenant, id), is_its, report))
 }
 

@@ -4,6 +4,7 @@ pub(super) mod administrators;
 pub(super) mod expiry;
 mod groups;
 pub(super) mod login;
+pub(super) mod own_key;
 mod person;
 pub(super) mod proof;
 pub(super) mod provision;

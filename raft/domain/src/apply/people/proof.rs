@@ -64,7 +64,7 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
                 "replaces no second factor",
             )?;
             credential.invitation.clear();
-            report = person::revoke(change, (tenant, principal), |key| key.login.is_some(), report);
+            report = person::revoke(change, (tenant, principal), comes_from_login, report);
         }
         AuthStep::Added | AuthStep::Changed | AuthStep::Removed => {
             let may = within
@@ -72,7 +72,7 @@ pub(in crate::apply) fn prove(change: &mut Change<'_>, proof: &Proof) -> Result<
                 .is_some_and(|(_, login)| login.second_factor || !credential.has_second_factor());
             ensure(may, "login", "has shown no second factor")?;
             if is_password {
-                let is_other = |key: &ApiKey| key.login.is_some() && Some(&key.id) != proof.login.as_ref();
+                let is_other = |key: &ApiKey| comes_from_login(key) && Some(&key.id) != proof.login.as_ref();
                 report = person::revoke(change, (tenant, principal), is_other, report);
             }
         }
@@ -173,12 +173,12 @@ pub(in crate::apply) fn reset(change: &mut Change<'_>, reset: &Reset) -> Result<
         return Ok(report);
     }
     run_as::revoke_held_by(change, tenant, principal);
-    Ok(person::revoke(
-        change,
-        (tenant, principal),
-        |key| key.login.is_some(),
-        report.severity(Severity::Warning),
-    ))
+    Ok(person::revoke(change, (tenant, principal), comes_from_login, report.severity(Severity::Warning)))
+}
+
+/// Whether somebody who stole the user's password could have obtained the key.
+fn comes_from_login(key: &ApiKey) -> bool {
+    key.provider().is_some()
 }
 
 fn belongs_to_company(state: &State, Reset { tenant, principal, .. }: &Reset) -> bool {
