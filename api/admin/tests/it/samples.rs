@@ -30,6 +30,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/GetNames" => pb::GetNamesRequest { tenant: t(), principals: Vec::new() },
         "Audit/CheckDigest" => pb::CheckDigestRequest { tenant: t(), admission_index: 1, ..Default::default() },
         "Cluster/Status" => pb::StatusRequest {},
+        "Cluster/ReadMetrics" => pb::ReadMetricsRequest { names: vec!["ready".into()] },
         "Cluster/CreateJoinToken" => pb::CreateJoinTokenRequest::default(),
         "Cluster/RemoveNode" => pb::RemoveNodeRequest { node: 9, ..Default::default() },
         "Cluster/TransferLeader" => pb::TransferLeaderRequest { node: 1 },
@@ -93,6 +94,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             tenant: t(), principal: "developer".into(), ..Default::default()
         },
         "Principals/ListPrincipals" => pb::ListPrincipalsRequest { tenant: t(), ..Default::default() },
+        "Principals/ListGroups" => pb::ListGroupsRequest { tenant: t(), ..Default::default() },
         "Principals/UpdatePrincipal" => pb::UpdatePrincipalRequest {
             principal: Some(m::Principal {
                 tenant: t(), id: "developer".into(), kind: m::PrincipalKind::Person.into(), ..Default::default()
@@ -250,6 +252,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Forecasts/ForecastCosts" => pb::ForecastCostsRequest { tenant: t(), ..Default::default() },
         "Forecasts/ForecastBudgets" => pb::ForecastBudgetsRequest { tenant: t(), ..Default::default() },
         "Costs/ExportCosts" => pb::ExportCostsRequest { tenant: t(), ..Default::default() },
+        "Costs/ListCostRecords" => pb::ListCostRecordsRequest { tenant: t(), to_ms: 1_000, ..Default::default() },
         "Sql/RunQuery" => pb::RunQueryRequest { tenant: t(), query: "SELECT 1".into(), ..Default::default() },
         "Sql/DescribeTables" => pb::DescribeTablesRequest {},
         "Costs/CorrectCost" => pb::CorrectCostRequest {
