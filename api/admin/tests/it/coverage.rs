@@ -51,6 +51,11 @@ fn methods() -> Vec<String> {
         .collect()
 }
 
+/// Returns the RPCs that can name another tenant or principal. `self_service.rs` tests the others.
+fn methods_with_a_subject() -> impl Iterator<Item = String> {
+    methods().into_iter().filter(|method| !method.starts_with("SelfService/"))
+}
+
 fn path(method: &str) -> String {
     format!("/only1mcp.admin.v1.{method}")
 }
@@ -61,7 +66,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 135);
+    assert_eq!(described.len(), 144);
 }
 
 #[tokio::test]
@@ -83,7 +88,7 @@ async fn viewer_reaches_only_the_listed_rpcs() {
     let world = World::new().await;
     let put = sample("Upstreams/PutUpstream", "acme");
     call(&world, Some(world.key("acme/admin")), &path("Upstreams/PutUpstream"), put).await.unwrap();
-    for method in methods() {
+    for method in methods_with_a_subject() {
         let answer =
             call(&world, Some(world.key("acme/viewer")), &path(&method), sample(&method, "acme")).await;
         if OPEN.contains(&method.as_str()) || VIEWER.contains(&method.as_str()) {
@@ -113,7 +118,7 @@ async fn tenant_administrator_cannot_reach_another_tenant() {
     let put = sample("Upstreams/PutUpstream", "other");
     call(&world, Some(world.key("other/admin")), &path("Upstreams/PutUpstream"), put).await.unwrap();
     let before = world.memory.state();
-    for method in methods() {
+    for method in methods_with_a_subject() {
         let answer =
             call(&world, Some(world.key("acme/admin")), &path(&method), sample(&method, "other")).await;
         if OPEN.contains(&method.as_str()) || SHARED.contains(&method.as_str()) {
@@ -129,7 +134,7 @@ async fn tenant_administrator_cannot_reach_another_tenant() {
 #[tokio::test]
 async fn operator_is_authorized_for_every_rpc() {
     let world = World::new().await;
-    for method in methods() {
+    for method in methods_with_a_subject() {
         let answer = call(&world, Some(&world.root_key), &path(&method), sample(&method, "acme")).await;
         let status = answer.err().map(|status| status.code());
         assert!(
