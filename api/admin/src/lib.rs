@@ -41,6 +41,7 @@ mod routes;
 mod rpc;
 mod schedules;
 mod search;
+mod self_service;
 mod sinks;
 mod sql;
 mod statements;

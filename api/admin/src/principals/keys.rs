@@ -33,7 +33,7 @@ struct NewKey {
 }
 
 /// Generates a key and returns its id, text and hash.
-pub(super) fn generate_key(
+pub(crate) fn generate_key(
     draft: &Draft,
     view: &View,
     bytes: &[u8; 32],
@@ -93,6 +93,7 @@ pub(crate) async fn create(
             token,
             login: None,
             run_as: None,
+            self_service: None,
         })))
     });
     let result = write.await?;
@@ -232,7 +233,7 @@ fn candidates(
     ids.into_iter().filter_map(|id| Some((id.clone(), state.api_keys.get(&id)?.clone()))).collect()
 }
 
-fn status(key: &ApiKey, now: TimestampMs) -> &'static str {
+pub(crate) fn status(key: &ApiKey, now: TimestampMs) -> &'static str {
     // The cluster itself revokes logins and run-as keys that have expired.
     let ran_out =
         |at| (key.login.is_some() || key.run_as.is_some()) && key.expires_at.is_some_and(|end| end <= at);
