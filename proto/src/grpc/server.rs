@@ -18,8 +18,10 @@ use tower_service::Service;
 use super::codec::BytesCodec;
 use super::method::{Method, Pending};
 
+const REQUEST_BYTES_MAX_DEFAULT: usize = 4 << 20;
+
 /// The encoded responses to one request. On the wire, a unary response is a stream of one message.
-type Responses = BoxStream<'static, Result<Vec<u8>, Status>>;
+pub type Responses = BoxStream<'static, Result<Vec<u8>, Status>>;
 
 /// A method of the service type `S`.
 type MethodFn<S, Q, R> = for<'a> fn(&'a S, Request<Q>) -> Pending<'a, R>;
@@ -42,13 +44,13 @@ impl ServerStreamingService<Bytes> for Handler {
 pub struct Server {
     name: &'static str,
     handlers: Arc<BTreeMap<&'static str, Handler>>,
-    request_bytes_max: Option<usize>,
+    request_bytes_max: usize,
 }
 
 impl Server {
     /// Creates a server without methods. `name` is the service's full name.
     pub fn new(name: &'static str) -> Self {
-        Self { name, handlers: Arc::default(), request_bytes_max: None }
+        Self { name, handlers: Arc::default(), request_bytes_max: REQUEST_BYTES_MAX_DEFAULT }
     }
 
     /// The service's full name, such as `only1mcp.admin.v1.Tenants`.
@@ -58,7 +60,17 @@ impl Server {
 
     /// Limits the size of a request. Units: bytes. The default is 4 MiB.
     pub fn max_decoding_message_size(self, limit: usize) -> Self {
-        Self { request_bytes_max: Some(limit), ..self }
+        Self { request_bytes_max: limit, ..self }
+    }
+
+    /// The size of the largest request.
+    pub fn request_bytes_max(&self) -> usize {
+        self.request_bytes_max
+    }
+
+    /// Passes an encoded request to the handler of `path`, for other transports than gRPC. `None` if there is no handler.
+    pub fn dispatch(&self, path: &str, request: Request<Bytes>) -> Option<Pending<'static, Responses>> {
+        self.handlers.get(path).map(|handler| (handler.0)(request))
     }
 
     /// Registers the handler of a method with one response.
@@ -110,10 +122,7 @@ impl Server {
         request: http::Request<Body>,
     ) -> BoxFuture<'static, Result<http::Response<Body>, Infallible>> {
         let handler = self.handlers.get(request.uri().path()).cloned();
-        let mut grpc = Grpc::new(BytesCodec::RAW);
-        if let Some(limit) = self.request_bytes_max {
-            grpc = grpc.max_decoding_message_size(limit);
-        }
+        let mut grpc = Grpc::new(BytesCodec::RAW).max_decoding_message_size(self.request_bytes_max);
         Box::pin(async move {
             Ok(match handler {
                 Some(handler) => grpc.server_streaming(handler, request).await,

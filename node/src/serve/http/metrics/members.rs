@@ -73,7 +73,7 @@ impl MetricsHandler for MetricsService {
             let exposition = self.0.get().and_then(Weak::upgrade);
             let exposition = exposition.ok_or_else(|| Status::unavailable("it is starting or stopping"))?;
             let why_not_ready = exposition.sources.readiness.why_not().unwrap_or_default();
-            // Peer requests arrive on the consensus thread, which must not be kept busy.
+            // Some metrics read the disk.
             let encode = move || exposition.text().ok().map(|text| select(&text, &names));
             let samples = tokio::task::spawn_blocking(encode).await.ok().flatten();
             let samples = samples.ok_or_else(|| Status::internal("its metrics could not be encoded"))?;
