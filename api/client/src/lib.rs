@@ -4,6 +4,7 @@
 //! This crate prints nothing, renders nothing and opens no socket. Start at `client.rs`.
 
 mod client;
+pub mod connect;
 mod pager;
 mod transport;
 

@@ -17,9 +17,21 @@ pub(crate) const SESSION: [(&str, &str); 6] = [
 pub(crate) const MFA: [(&str, &str); 3] =
     [("required_for_roles", "mfa_roles"), ("providers", "mfa_methods"), ("backup_codes", "backup_codes")];
 
+const FIELDS: [&str; 9] = [
+    "address",
+    "providers",
+    "session",
+    "mfa",
+    "colour",
+    "client_documents",
+    "logo",
+    "own_keys_max",
+    "own_key_lifetime",
+];
+
 pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
-    let Some([address, providers, session, mfa, colour, documents]) =
-        take(reader, node, ["address", "providers", "session", "mfa", "colour", "client_documents"])
+    let Some([address, providers, session, mfa, colour, documents, logo, keys_max, key_lifetime]) =
+        take(reader, node, FIELDS)
     else {
         return;
     };
@@ -39,8 +51,14 @@ pub(crate) fn read(reader: &mut Reader<'_>, node: &Node, tenant: &str) {
         }
     }
     fields.extend(renamed(reader, mfa, MFA));
-    fields.extend(colour.map(|colour| ("colour", colour)));
-    fields.extend(documents.map(|documents| ("client_documents", documents)));
+    let same = [
+        ("colour", colour),
+        ("client_documents", documents),
+        ("logo", logo),
+        ("own_keys_max", keys_max),
+        ("own_key_lifetime", key_lifetime),
+    ];
+    fields.extend(same.into_iter().filter_map(|(name, node)| Some((name, node?))));
     if let Some(policy) = kind("login_policy").filter(|_| !fields.is_empty()) {
         reader.record(policy, &map(node.at, fields), tenant, false);
     }

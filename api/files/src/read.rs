@@ -1,7 +1,7 @@
 //! Reads records from the text of a file.
 
 use std::collections::HashMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -33,6 +33,11 @@ pub trait Sources {
     /// names it.
     /// Errors: why it cannot be read.
     fn file(&self, path: &Path) -> Result<String, String>;
+
+    /// Like [`Sources::file`], for an image.
+    fn image(&self, path: &Path) -> Result<Vec<u8>, String> {
+        self.file(path).map(String::into_bytes)
+    }
 }
 
 /// Reads the records of a file. Those that name no tenant belong to the file's tenant, or else to `tenant`.
@@ -358,8 +363,15 @@ impl Reader<'_> {
         if let Form::Message(message) = &form {
             return self.message(message, node).map(Wire::Message);
         }
-        let text = self.text(node, may_be_file(field))?;
         let invalid = |problem: String| self.fault(node.at, problem);
+        if let Value::Text(text) = &node.value
+            && let Some(path) = text.strip_prefix("file:").filter(|_| field.name() == "logo")
+        {
+            let path = self.beside_file(path);
+            let url = self.sources.image(&path).and_then(|bytes| crate::image::data_url(&path, &bytes));
+            return url.map(Wire::String).map_err(invalid);
+        }
+        let text = self.text(node, may_be_file(field))?;
         let number = |text: &str| {
             only1mcp_text::whole_number(text).ok_or_else(|| invalid(format!("{text:?} is no whole number")))
         };
@@ -421,14 +433,17 @@ impl Reader<'_> {
         }
     }
 
+    fn beside_file(&self, path: &str) -> PathBuf {
+        Path::new(self.file).parent().unwrap_or(Path::new("")).join(path.trim())
+    }
+
     /// Returns the text of a value, with what it names: `${NAME}`, and `file:PATH` for a secret or document.
     fn text(&self, node: &Node, may_be_file: bool) -> Result<String, FileError> {
         let Value::Text(text) = &node.value else {
             return Err(self.fault(node.at, format!("is {}, not a text", node.what())));
         };
         if let Some(path) = text.strip_prefix("file:").filter(|_| may_be_file) {
-            let directory = Path::new(self.file).parent().unwrap_or(Path::new(""));
-            let content = self.sources.file(&directory.join(path.trim()));
+            let content = self.sources.file(&self.beside_file(path));
             return content
                 .map(|text| text.trim_end().to_owned())
                 .map_err(|problem| self.fault(node.at, problem));

@@ -59,6 +59,9 @@ fn authentication() -> Value {
             "mfa": section(&crate::authentication::MFA),
             "colour": {"type": "string"},
             "client_documents": {"type": "object"},
+            "logo": {"type": "string"},
+            "own_keys_max": {"type": "integer"},
+            "own_key_lifetime": {"type": "string"},
         },
         "additionalProperties": false,
     })

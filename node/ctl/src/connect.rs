@@ -1,7 +1,9 @@
-//! `ctl connect`: the configuration of an MCP client. It says where the client finds its key, and never holds one.
+//! `ctl connect`: finds the gateway's address, and prints the configuration of an MCP client.
 
 use anyhow::{Context as _, ensure};
-use clap::{Args, ValueEnum};
+use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use only1mcp_client::connect::{Endpoint, McpClient, origin};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_files::{SecretPlaceholder, to_value};
@@ -9,7 +11,6 @@ use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 use tonic::{Code, Status};
-use url::Url;
 
 use crate::client::session::{Connection, Session};
 use crate::output::{Output, Printer};
@@ -24,22 +25,20 @@ Examples:
   only1mcp ctl connect codex --server support >> ~/.codex/config.toml
   only1mcp ctl connect cursor --address https://mcp.example.com";
 
-#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
-enum Client {
-    ClaudeCode,
-    ClaudeDesktop,
-    Cursor,
-    #[value(alias = "vs-code")]
-    Vscode,
-    Codex,
-    Inspector,
+fn client_parser() -> impl TypedValueParser<Value = McpClient> {
+    let value = |client: McpClient| {
+        PossibleValue::new(client.id()).aliases((client == McpClient::Vscode).then_some("vs-code"))
+    };
+    PossibleValuesParser::new(McpClient::ALL.map(value))
+        .map(|id| McpClient::parse(&id).unwrap_or(McpClient::Vscode))
 }
 
 #[derive(Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct ConnectArgs {
     /// The MCP client to configure.
-    client: Client,
+    #[arg(value_parser = client_parser())]
+    client: McpClient,
     /// Where clients reach the gateway, without a path; nothing is then checked against the cluster. By default the
     /// address of the tenant's catalogue, of its login provider, its custom domain, or a node.
     #[arg(long, value_name = "URL", value_parser = origin)]
@@ -53,16 +52,6 @@ pub(super) struct ConnectArgs {
     /// The person logs in with a browser, and needs no API key.
     #[arg(long)]
     login: bool,
-}
-
-/// The result is pasted into shells, so it contains no character that closes a quoted string.
-fn origin(text: &str) -> Result<String, String> {
-    let url = Url::parse(text).ok().filter(|url| ["http", "https"].contains(&url.scheme()));
-    let bare = url.and_then(|url| {
-        Some(url.origin().ascii_serialization()).filter(|bare| url.as_str() == format!("{bare}/"))
-    });
-    bare.filter(|bare| bare.chars().all(|one| one.is_ascii_alphanumeric() || ":/._-[]".contains(one)))
-        .ok_or_else(|| "expected an address without a path, as https://mcp.example.com".to_owned())
 }
 
 pub(super) async fn run(
@@ -83,22 +72,18 @@ pub(super) async fn run(
             );
         }
     }
-    let (url, name) = (args.url(), args.server.as_deref().unwrap_or("only1mcp"));
-    let (block, advice) = (args.client.block(name, &url, args.login), args.client.advice(args.login));
+    let endpoint = Endpoint {
+        address: args.address.as_deref().unwrap_or_default(),
+        login_tenant: args.tenant.as_deref().filter(|_| args.login),
+        server: args.server.as_deref(),
+    };
+    let (url, name) = (endpoint.url(), endpoint.name());
+    let (block, advice) = (args.client.block(&endpoint), args.client.advice(args.login));
     let printer = Printer::new(output);
     if printer.is_table() {
         eprintln!("{advice}\n");
     }
     printer.done(&block, &json!({"name": name, "url": url, "advice": advice, "block": block}))
-}
-
-impl ConnectArgs {
-    /// A key identifies its tenant. The tenant's URL would offer a login to a client whose key is wrong.
-    fn url(&self) -> String {
-        let tenant = self.tenant.as_ref().filter(|_| self.login).map(|id| format!("/t/{id}"));
-        let server = self.server.as_ref().map(|id| format!("/s/{id}"));
-        [self.address.clone(), tenant, server].into_iter().flatten().collect::<String>() + "/mcp"
-    }
 }
 
 /// `None` for what the caller may not read, or an older cluster does not have.
@@ -153,10 +138,24 @@ async fn known_address(
     if let Some(address) = of_provider.filter(|_| args.login).or(of_catalogue).or(of_provider) {
         return Ok(address.to_owned());
     }
+    if record.is_none()
+        && let Some(address) = own_address(session, tenant, args.login).await
+    {
+        return Ok(address);
+    }
     match record.and_then(|answer| answer.into_inner().record?.tenant?.custom_domain) {
         Some(domain) => Ok(format!("https://{domain}")),
         None => node_address(connection, session).await,
     }
+}
+
+/// Returns the address that any member of the tenant may know.
+async fn own_address(session: &Session, tenant: &str, login: bool) -> Option<String> {
+    let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await.ok()?.into_inner();
+    let request = pb::GetOwnEndpointsRequest { consistency: session.consistency() };
+    let known = session.self_service().get_own_endpoints(request).await.ok()?.into_inner();
+    let address = if login { known.login_address } else { known.address };
+    (caller.tenant == tenant && !address.is_empty()).then_some(address)
 }
 
 async fn node_address(connection: &Connection, session: &Session) -> anyhow::Result<String> {
@@ -174,95 +173,4 @@ async fn node_address(connection: &Connection, session: &Session) -> anyhow::Res
     let is_plain = is_any(&address, &["127.0.0.1:", "[::1]:", "localhost:"])
         && !matches!(timeout(session.timeout, connection.stream(&secure, true)).await, Ok(Ok(_)));
     Ok(if is_plain { format!("http://{address}") } else { secure })
-}
-
-impl Client {
-    fn advice(self, login: bool) -> String {
-        let place = match self {
-            Self::ClaudeCode | Self::Inspector => "Run this command.",
-            Self::ClaudeDesktop => "Add this to claude_desktop_config.json; it needs Node.js.",
-            Self::Cursor => "Add this to ~/.cursor/mcp.json.",
-            Self::Vscode => "Add this to .vscode/mcp.json.",
-            Self::Codex => "Add this to ~/.codex/config.toml.",
-        };
-        let then = match (self, login) {
-            (Self::ClaudeCode, true) => "Then log in with /mcp in Claude Code.",
-            (Self::Codex, true) => "Then run `codex mcp login` with the server's name.",
-            (_, true) => "The client opens a browser for the login.",
-            (Self::ClaudeDesktop, false) => "Replace YOUR-KEY with your API key.",
-            (Self::Vscode, false) => "VS Code asks for your API key once.",
-            (_, false) => "Start the client with its own API key in ONLY1MCP_KEY, not an administrator's.",
-        };
-        format!("{place} {then}")
-    }
-
-    fn block(self, name: &str, url: &str, login: bool) -> String {
-        let keyed = |text| if login { "" } else { text };
-        let file = match (self, login) {
-            (Self::ClaudeCode, _) => {
-                // In single quotes, so that Claude Code stores the variable's name.
-                let key = keyed(" --header 'Authorization: Bearer ${ONLY1MCP_KEY}'");
-                return format!("claude mcp add --scope user --transport http {name} '{url}'{key}");
-            }
-            (Self::Inspector, _) => {
-                let key = keyed(" --header \"X-API-Key: $ONLY1MCP_KEY\"");
-                return format!(
-                    "npx @modelcontextprotocol/inspector --cli '{url}' --transport http --method tools/list{key}"
-                );
-            }
-            (Self::Codex, _) => {
-                let key = keyed("\nbearer_token_env_var = \"ONLY1MCP_KEY\"");
-                return format!("[mcp_servers.{name}]\nurl = \"{url}\"{key}");
-            }
-            (Self::ClaudeDesktop, true) => {
-                json!({"mcpServers": {name: {"command": "npx", "args": ["-y", "mcp-remote", url]}}})
-            }
-            (Self::ClaudeDesktop, false) => json!({"mcpServers": {name: {
-                "command": "npx",
-                "args": ["-y", "mcp-remote", url, "--header", "X-API-Key:${ONLY1MCP_KEY}"],
-                "env": {"ONLY1MCP_KEY": "YOUR-KEY"},
-            }}}),
-            (Self::Cursor, true) => json!({"mcpServers": {name: {"url": url}}}),
-            (Self::Cursor, false) => {
-                json!({"mcpServers": {name: {"url": url, "headers": {"Authorization": "Bearer ${env:ONLY1MCP_KEY}"}}}})
-            }
-            (Self::Vscode, true) => json!({"servers": {name: {"type": "http", "url": url}}}),
-            (Self::Vscode, false) => json!({
-                "inputs": [{"type": "promptString", "id": "only1mcp", "description": "API key", "password": true}],
-                "servers": {name: {"type": "http", "url": url, "headers": {"Authorization": "Bearer ${input:only1mcp}"}}},
-            }),
-        };
-        format!("{file:#}")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_address_is_an_origin_that_is_safe_to_paste() {
-        assert_eq!(origin("https://MCP.example:443/").unwrap(), "https://mcp.example");
-        assert_eq!(origin("http://[::1]:7400").unwrap(), "http://[::1]:7400");
-        for bad in ["a.example", "ftp://a", "https://a/mcp", "https://me:key@a", "https://a?b", "https://a'b"]
-        {
-            assert!(origin(bad).is_err(), "{bad}");
-        }
-    }
-
-    #[test]
-    fn a_login_names_the_tenant_and_no_key() {
-        for &client in Client::value_variants() {
-            for (login, url) in [(true, "https://a/t/acme/s/desk/mcp"), (false, "https://a/s/desk/mcp")] {
-                let [address, tenant, server] =
-                    ["https://a", "acme", "desk"].map(|text| Some(text.to_owned()));
-                let block = client.block(
-                    "desk",
-                    &ConnectArgs { client, address, tenant, server, login }.url(),
-                    login,
-                );
-                assert!(block.contains(url) && block.to_lowercase().contains("key") != login, "{block}");
-            }
-        }
-    }
 }

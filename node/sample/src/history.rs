@@ -35,6 +35,7 @@ impl History {
         let record = Box::new(defaults::tenant(&tenant, "Sample data (generated)", start));
         let mut records = tools::records(&tenant, upstream_url, start)?;
         records.extend(people::roles_and_projects(&tenant, start)?);
+        records.push(people::login_policy(&tenant)?);
         records.extend(members.iter().map(|member| member.create()));
         let mut dependent = budgets::records(&tenant, &steps, start, now, month)?;
         for member in &members {

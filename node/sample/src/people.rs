@@ -6,7 +6,7 @@ use anyhow::Result;
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{Digest, PrincipalId, ProjectId, RecordId, RoleId, TenantId};
 use only1mcp_domain::model::{
-    ApiKey, Attribution, Constraints, Glob, Permission, Principal, PrincipalKind, Role,
+    ApiKey, Attribution, Constraints, Glob, LoginPolicy, Permission, Principal, PrincipalKind, Role,
 };
 use only1mcp_domain::time::TimestampMs;
 use rand::RngExt as _;
@@ -168,6 +168,12 @@ pub fn roles_and_projects(tenant: &TenantId, now: TimestampMs) -> Result<Vec<Com
         }));
     }
     Ok(commands)
+}
+
+/// Returns the command that lets people create their own keys.
+pub fn login_policy(tenant: &TenantId) -> Result<Command> {
+    let policy = LoginPolicy::new(tenant.clone(), RecordId::new("default")?);
+    Ok(defaults::put(LoginPolicy { own_keys_max: 5, ..policy }))
 }
 
 fn attribution(tenant: &TenantId, id: &str, cost_center: &str, team: &str) -> Result<Command> {

@@ -19,6 +19,7 @@ use crate::dev::summary::{DevKeys, DevTenant};
 
 const WAIT_MAX: Duration = Duration::from_secs(20);
 pub const TENANTS: [&str; 2] = ["acme", "globex"];
+const OWN_KEYS: u32 = 5;
 const CONCURRENCY: u32 = 256;
 const CALL_TIMEOUT_MS: u64 = 60_000;
 
@@ -136,7 +137,7 @@ pub async fn upstreams(cluster: &Cluster, demo_port: u16, named: &[NamedUpstream
     Ok(())
 }
 
-/// Enables login to the first tenant for the demo provider's users.
+/// Enables login to the first tenant for the demo provider's users, and lets them create their own keys.
 pub async fn people(cluster: &Cluster, demo_port: u16) -> anyhow::Result<()> {
     let text = str::to_owned;
     let provider = model::Provider {
@@ -150,7 +151,18 @@ pub async fn people(cluster: &Cluster, demo_port: u16) -> anyhow::Result<()> {
         enabled: true,
         ..model::Provider::default()
     };
-    let plain = model::PlainRecord { kind: Some(model::plain_record::Kind::Provider(Box::new(provider))) };
+    create_if_missing(cluster, model::plain_record::Kind::Provider(Box::new(provider))).await?;
+    let policy = model::LoginPolicy {
+        tenant: text(TENANTS[0]),
+        id: text("default"),
+        own_keys_max: OWN_KEYS,
+        ..model::LoginPolicy::default()
+    };
+    create_if_missing(cluster, model::plain_record::Kind::LoginPolicy(policy)).await
+}
+
+async fn create_if_missing(cluster: &Cluster, kind: model::plain_record::Kind) -> anyhow::Result<()> {
+    let plain = model::PlainRecord { kind: Some(kind) };
     let record = Some(pb::Record { kind: Some(pb::record::Kind::Plain(plain)) });
     let records = vec![pb::WantedRecord { record, only_if_missing: true }];
     let request = pb::ApplyRequest { records, ..pb::ApplyRequest::default() };
@@ -158,6 +170,8 @@ pub async fn people(cluster: &Cluster, demo_port: u16) -> anyhow::Result<()> {
         Ok(_) => Ok(()),
         // A cluster that an earlier version made keeps its feature level until somebody raises it.
         Err(status) if status.message().contains("feature level") => Ok(()),
+        // The tenant has a login policy with another id.
+        Err(status) if status.code() == Code::ResourceExhausted => Ok(()),
         Err(status) => Err(status.into()),
     }
 }

@@ -1,7 +1,45 @@
-//! Pages.
+//! The pages that everyone has: one's own tools, keys, logins, calls and spend. They need no permission.
 
-use crate::route::Route;
+mod calls;
+mod connect;
+mod frame;
+mod keys;
+mod limits;
+mod logins;
+mod new_key;
+mod spend;
+mod tool;
+mod tools;
+
+use only1mcp_design::icons;
+
+use crate::route::{Route, Section};
 
 pub(crate) fn routes() -> Vec<Route> {
-    Vec::new()
+    let routes = [
+        Route::get("me/tools", |visit| Box::pin(tools::show(visit))).menu(
+            Section::Me,
+            "Tools",
+            icons::LuWrench,
+        ),
+        Route::get("me/tools/{name}", |visit| Box::pin(tool::show(visit))),
+        Route::get("me/connect", |visit| Box::pin(connect::show(visit))),
+        Route::get("me/keys", |visit| Box::pin(keys::show(visit))).menu(
+            Section::Me,
+            "Keys",
+            icons::LuKeyRound,
+        ),
+        Route::get("me/keys/new", |visit| Box::pin(new_key::show(visit))),
+        Route::post("me/keys/new", |visit| Box::pin(new_key::create(visit))),
+        Route::post("me/keys/{id}/revoke", |visit| Box::pin(keys::revoke(visit))),
+        Route::get("me/logins", |visit| Box::pin(logins::show(visit))),
+        Route::post("me/connections/{id}/disconnect", |visit| Box::pin(logins::disconnect(visit))),
+        Route::get("me/calls", |visit| Box::pin(calls::show(visit))).menu(
+            Section::Me,
+            "Usage",
+            icons::LuActivity,
+        ),
+        Route::get("me/spend", |visit| Box::pin(spend::show(visit))),
+    ];
+    routes.into_iter().map(Route::personal).collect()
 }

@@ -57,6 +57,16 @@ fn providers_and_policy_are_read() {
 }
 
 #[test]
+fn logo_is_read_from_a_file() {
+    let text = "authentication: {logo: 'file:a.svg', own_keys_max: 3, own_key_lifetime: 7d}";
+    let mut records = read("f.yaml", text, "acme", &Echo).unwrap().records;
+    let Some(record::Kind::Plain(plain)) = records.remove(0).record.kind else { panic!("no plain record") };
+    let Some(Kind::LoginPolicy(policy)) = plain.kind else { panic!("no login policy") };
+    assert_eq!(policy.logo, "data:image/svg+xml;base64,aW4gYS5zdmcK");
+    assert_eq!((policy.own_keys_max, policy.own_key_lifetime_ms), (3, 7 * 24 * 3_600_000));
+}
+
+#[test]
 fn misspelled_word_is_named() {
     for (right, wrong) in
         [("idle_timeout", "idle_timout"), ("required_for_roles", "required_roles"), ("bind_dn", "binddn")]

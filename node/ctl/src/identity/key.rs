@@ -16,17 +16,18 @@ use only1mcp_client::PAGE_SIZE;
 pub(crate) enum Command {
     /// Creates an API key. It is shown only once.
     Create {
-        /// The principal that uses the key.
+        /// The principal that uses the key. Without it, you create a self-service key for yourself, if your tenant's
+        /// login policy allows that. Such a key needs a label, only calls tools, and always expires.
         #[arg(long)]
-        principal: String,
+        principal: Option<String>,
         /// The tenant; your own by default.
-        #[arg(long, default_value = "")]
+        #[arg(long, default_value = "", requires = "principal")]
         tenant: String,
         /// The purpose of the key.
         #[arg(long, default_value = "")]
         label: String,
         /// How long the key is valid, as 90d, or the time at which it expires, as 2026-12-31; it never expires by
-        /// default.
+        /// default. A self-service key is valid for as long as the policy allows.
         #[arg(long, value_parser = lifetime_ms)]
         ttl: Option<u64>,
         /// Limit the key to this project. May be repeated.
@@ -40,7 +41,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
-    /// Lists API keys, without their secrets.
+    /// Lists API keys, without their secrets. Without the permission GlobalRead, it lists your own keys and logins.
     List {
         /// The tenant; your own by default.
         #[arg(long, default_value = "")]
@@ -67,7 +68,7 @@ pub(crate) enum Command {
         #[command(flatten)]
         write: WriteArgs,
     },
-    /// Revokes a key immediately.
+    /// Revokes a key immediately. Your own keys and logins need no permission.
     Revoke {
         /// The id of the key, or the whole key.
         #[arg(value_parser = key_id)]
@@ -91,7 +92,7 @@ fn key_id(text: &str) -> Result<String, std::convert::Infallible> {
 pub(crate) struct TokenArgs {
     /// Create a key without a secret, authenticated by JWTs of this issuer: the `iss` of the tokens, such as
     /// https://token.actions.githubusercontent.com.
-    #[arg(long, value_name = "URL", requires_all = ["token_audience", "token_claim"])]
+    #[arg(long, value_name = "URL", requires_all = ["principal", "token_audience", "token_claim"])]
     token_issuer: Option<String>,
     /// The audience (`aud`) that the tokens must have.
     #[arg(long, value_name = "TEXT", requires = "token_issuer")]
@@ -125,7 +126,22 @@ impl TokenArgs {
 
 pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<()> {
     match command {
-        Command::Create { principal, tenant, label, ttl, project, tool, token, write } => {
+        Command::Create { principal: None, label, ttl, project, tool, write, .. } => {
+            anyhow::ensure!(
+                !label.is_empty(),
+                "give --label to create a key for yourself, or --principal for anybody's key"
+            );
+            let request = pb::CreateOwnKeyRequest {
+                options: write.options(),
+                label,
+                ttl_ms: ttl.unwrap_or_default(),
+                projects: project,
+                tools: tool,
+            };
+            let send = || async { session.self_service().create_own_key(request.clone()).await };
+            report_created(session, session.send(send).await?, None)
+        }
+        Command::Create { principal: Some(principal), tenant, label, ttl, project, tool, token, write } => {
             let request = pb::CreateKeyRequest {
                 options: write.options(),
                 tenant,
@@ -137,13 +153,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
                 token: token.rule()?,
             };
             let send = || async { session.principals().create_key(request.clone()).await };
-            let answer = session.send(send).await?;
-            let record = json!({"id": answer.key_id, "key": answer.key, "expires_at": answer.expires_at_ms.map(time_text)});
-            let sentence = match request.token {
-                None => format!("key {} is made and shown this once\n{}", answer.key_id, answer.key),
-                Some(rule) => format!("tokens of {} prove key {}", rule.issuer, answer.key_id),
-            };
-            session.report_write(&sentence, answer.result, record)
+            report_created(session, session.send(send).await?, request.token.as_ref())
         }
         Command::List { tenant, principal } => list(session, tenant, principal).await,
         Command::Rotate { id, tenant, overlap, ttl, write } => {
@@ -179,6 +189,20 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     }
 }
 
+fn report_created(
+    session: &Session,
+    answer: pb::CreateKeyResponse,
+    token: Option<&TokenRule>,
+) -> anyhow::Result<()> {
+    let record =
+        json!({"id": answer.key_id, "key": answer.key, "expires_at": answer.expires_at_ms.map(time_text)});
+    let sentence = match token {
+        None => format!("key {} is made and shown this once\n{}", answer.key_id, answer.key),
+        Some(rule) => format!("tokens of {} prove key {}", rule.issuer, answer.key_id),
+    };
+    session.report_write(&sentence, answer.result, record)
+}
+
 /// Revokes a person's login sessions.
 pub(crate) async fn end_logins(
     session: &Session,
@@ -204,7 +228,13 @@ pub(crate) async fn end_logins(
 }
 
 async fn list(session: &Session, tenant: String, principal: String) -> anyhow::Result<()> {
-    let records: Vec<Value> = all(session, &tenant, &principal).await?.iter().map(to_json).collect();
+    let keys = if tenant.is_empty() && principal.is_empty() && sees_only_own_keys(session).await {
+        let request = pb::ListOwnKeysRequest { consistency: session.consistency() };
+        session.repeat(|| async { session.self_service().list_own_keys(request).await }).await?.records
+    } else {
+        all(session, &tenant, &principal).await?
+    };
+    let records: Vec<Value> = keys.iter().map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("PRINCIPAL", "principal"),
@@ -219,6 +249,13 @@ async fn list(session: &Session, tenant: String, principal: String) -> anyhow::R
     ];
     session.require_match(&records, &tenant, &principal).await?;
     session.list_with_names(&tenant, &columns, records).await
+}
+
+async fn sees_only_own_keys(session: &Session) -> bool {
+    let caller = session.principals().who_am_i(pb::WhoAmIRequest::default()).await;
+    let methods = caller.map(|caller| caller.into_inner().methods).unwrap_or_default();
+    let may = |name: &str| methods.iter().any(|method| method == name);
+    may(pb::self_service_methods::LIST_OWN_KEYS.name) && !may(pb::principals_methods::LIST_KEYS.name)
 }
 
 async fn all(session: &Session, tenant: &str, principal: &str) -> anyhow::Result<Vec<pb::KeyRecord>> {
@@ -261,6 +298,7 @@ fn to_json(record: &pb::KeyRecord) -> Value {
         "renewed_at": key.login.as_ref().map(|login| time_text(login.renewed_at_ms)),
         "impersonator": key.run_as.as_ref().map(|by| format!("{}/{}", by.tenant, by.principal)),
         "reason": key.run_as.as_ref().map(|by| &by.reason),
+        "self_service": key.self_service.is_some(),
         "revision": record.revision,
     })
 }

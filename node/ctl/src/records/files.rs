@@ -46,6 +46,10 @@ impl Sources for Environment {
     fn file(&self, path: &Path) -> Result<String, String> {
         only1mcp_text::read(path).map(|text| text.to_string()).map_err(|error| error.to_string())
     }
+
+    fn image(&self, path: &Path) -> Result<Vec<u8>, String> {
+        only1mcp_files::read_image(path)
+    }
 }
 
 impl FilesArgs {

@@ -106,12 +106,24 @@ impl Sources for Limited<'_> {
     }
 
     fn file(&self, path: &Path) -> Result<String, String> {
+        only1mcp_text::read(&self.inside(path)?)
+            .map(|text| text.to_string())
+            .map_err(|error| error.to_string())
+    }
+
+    fn image(&self, path: &Path) -> Result<Vec<u8>, String> {
+        only1mcp_files::read_image(&self.inside(path)?)
+    }
+}
+
+impl Limited<'_> {
+    fn inside(&self, path: &Path) -> Result<PathBuf, String> {
         let real = |path: &Path| path.canonicalize().map_err(|error| format!("{}: {error}", path.display()));
         let (directory, file): (PathBuf, PathBuf) = (real(&self.0.folder)?, real(path)?);
         if !file.starts_with(&directory) {
             return Err(format!("{} is outside of the directory that the node follows", path.display()));
         }
-        only1mcp_text::read(&file).map(|text| text.to_string()).map_err(|error| error.to_string())
+        Ok(file)
     }
 }
 

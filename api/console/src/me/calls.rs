@@ -1,0 +1,131 @@
+//! The caller's recent calls, with the reason for each refusal.
+
+use futures_util::future::try_join;
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icons};
+use only1mcp_domain::decide::Reason;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::frame::USAGE;
+use super::keys::{name, own_keys};
+use super::tools::request_access;
+use crate::error::ConsoleError;
+use crate::reasons;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, panel};
+
+pub(super) const DESCRIPTION: &str = "What your clients called, and what it cost. Times are UTC.";
+const PERIOD_MS: u64 = 30 * 24 * 3_600_000;
+/// Fewer than in other lists: each call may lie in another part of the audit trail.
+const ROWS: u32 = 25;
+/// The refusals that another role or grant can lift.
+const LIFTED_BY_ACCESS: [Reason; 7] = [
+    Reason::NoPermission,
+    Reason::ToolRestricted,
+    Reason::GrantExpired,
+    Reason::ArgumentNotAllowed,
+    Reason::AnnotationNotAllowed,
+    Reason::UpstreamNotAllowed,
+    Reason::EnvironmentNotAllowed,
+];
+
+async fn list(visit: &Visit, refused_only: bool) -> Result<pb::ListOwnCallsResponse, ConsoleError> {
+    let request = pb::ListOwnCallsRequest {
+        consistency: None,
+        from_ms: visit.now_ms.saturating_sub(PERIOD_MS),
+        refused_only,
+        page_size: ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+    };
+    Ok(visit
+        .admin
+        .repeat(|| async { visit.admin.self_service().list_own_calls(request.clone()).await })
+        .await?)
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let refused_only = visit.query.get("outcome") == "refused";
+    let (listed, own) = Box::pin(try_join(list(visit, refused_only), own_keys(visit))).await?;
+    let table =
+        Table::new("Recent calls").column("Time").column("Tool").column("Result").column("Key or client");
+    let mut table = table.number("Duration").actions().empty(empty(visit, refused_only, &listed));
+    for call in &listed.calls {
+        let key =
+            own.records.iter().filter_map(|record| record.key.as_ref()).find(|key| key.id == call.key_id);
+        table.push([
+            format::time(call.at_ms),
+            html! { code { (visible(&call.item)) } @if call.kind != "tool" { span.subtext { (call.kind) } } },
+            result(visit, call),
+            html! {
+                @if let Some(key) = key { (name(key)) } @else { code.muted { (call.key_id) } }
+                @if call.run_as { span.subtext { "Somebody else, acting as you" } }
+            },
+            html! { (call.duration_ms.map(format::duration).unwrap_or_default()) },
+            next_step(visit, call),
+        ]);
+    }
+    let outcomes = Field::select("outcome", "Show", [("", "All calls"), ("refused", "Refused calls")]);
+    let summary = if listed.calls.is_empty() { "" } else { "The last 30 days, newest first" };
+    USAGE
+        .page(visit, DESCRIPTION)
+        .add(visit.filters(outcomes.value(visit.query.get("outcome"))))
+        .add(panel(table).flush(visit.pagination(summary, &listed.next_page_token)))
+        .reply()
+}
+
+fn empty(visit: &Visit, refused_only: bool, listed: &pb::ListOwnCallsResponse) -> Empty {
+    if !listed.next_page_token.is_empty() {
+        Empty::new(
+            icons::LuHistory,
+            "Nothing in this part of the audit log",
+            "Choose Next to search further back.",
+        )
+    } else if !visit.query.get(PAGE_PARAM).is_empty() {
+        Empty::new(icons::LuHistory, "No earlier calls", "This list covers the last 30 days.")
+    } else if refused_only {
+        Empty::new(
+            icons::LuCircleCheck,
+            "No refused calls",
+            "Nothing was refused to you in the last 30 days.",
+        )
+    } else {
+        Empty::new(
+            icons::LuActivity,
+            "No calls in the last 30 days",
+            "Calls appear here as your clients make them.",
+        )
+        .action(visit.link_button("me/connect", "", "Connect a client"))
+    }
+}
+
+fn result(visit: &Visit, call: &pb::OwnCall) -> Markup {
+    let status = match call.outcome.as_str() {
+        "success" => badge(Tone::Success, "Succeeded"),
+        "failure" => badge(Tone::Warning, "Failed"),
+        "refused" if call.reason == Reason::ApprovalRequired.code() => badge(Tone::Info, "Held"),
+        "refused" => badge(Tone::Danger, "Refused"),
+        _ => badge(Tone::Neutral, "No result yet"),
+    };
+    html! {
+        (status) " " (reasons::sentence(&call.reason))
+        @if call.count > 1 { " " span.muted.nowrap { "(" (format::count(call.count)) " times)" } }
+        @if let Some(at) = call.resets_at_ms.filter(|at| *at > visit.now_ms) {
+            span.subtext { "The limit resets " (format::relative(at, visit.now_ms)) "." }
+        }
+    }
+}
+
+fn next_step(visit: &Visit, call: &pb::OwnCall) -> Markup {
+    let is = |reason: &Reason| call.reason == reason.code();
+    if call.kind == "tool" && LIFTED_BY_ACCESS.iter().any(is) {
+        request_access(visit, &call.item, "small")
+    } else if is(&Reason::ApprovalRequired) || is(&Reason::ApprovalRefused) {
+        visit.link_button("approvals", "small", "View approvals")
+    } else if is(&Reason::BudgetExceeded) {
+        visit.link_button("me/spend", "small", "View limits")
+    } else {
+        Markup::default()
+    }
+}

@@ -1,0 +1,93 @@
+//! The configuration to copy into an MCP client.
+
+use http::header::HOST;
+use maud::{Markup, html};
+use only1mcp_client::connect::{Endpoint, McpClient, origin};
+use only1mcp_design::{Card, Field, Tone, callout, code_block, copyable, facts};
+use only1mcp_proto::admin as pb;
+
+use super::frame::TOOLS;
+use super::tools::DESCRIPTION;
+use crate::error::ConsoleError;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+/// Stands for the gateway's address where none is known.
+const PLACEHOLDER: &str = "https://GATEWAY";
+
+pub(super) async fn endpoints(visit: &Visit) -> Result<pb::GetOwnEndpointsResponse, ConsoleError> {
+    let get = || async {
+        visit.admin.self_service().get_own_endpoints(pb::GetOwnEndpointsRequest::default()).await
+    };
+    Ok(visit.admin.repeat(get).await?)
+}
+
+/// Returns the address for clients, and a warning if it is only the one at which the browser reached the console.
+pub(super) fn address(visit: &Visit, configured: &str) -> (String, Markup) {
+    if let Ok(address) = origin(configured) {
+        return (address, Markup::default());
+    }
+    let host = visit.headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let is_local = ["127.0.0.1:", "[::1]:", "localhost:"].iter().any(|start| host.starts_with(start));
+    let own = origin(&format!("{}://{host}", if is_local { "http" } else { "https" }));
+    let warning = "No public address is configured for this tenant, so this is the address of the console. \
+                   If your client cannot connect, ask an administrator for the gateway's address.";
+    (own.unwrap_or_else(|_| PLACEHOLDER.to_owned()), callout(Tone::Neutral, warning))
+}
+
+/// The instructions for one client.
+pub(super) fn instructions(client: McpClient, endpoint: &Endpoint<'_>) -> Markup {
+    let advice = client.advice(endpoint.login_tenant.is_some());
+    html! {
+        p { @for (position, part) in advice.split('`').enumerate() { @if position % 2 == 1 { code { (part) } } @else { (part) } } }
+        (code_block(&format!("Configuration of {}", client.title()), &client.block(endpoint)))
+    }
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let known = endpoints(visit).await?;
+    let client = McpClient::parse(visit.query.get("client")).unwrap_or(McpClient::ClaudeCode);
+    let can_log_in = !known.login_address.is_empty();
+    let login = can_log_in && visit.query.get("auth") != "key";
+    let server =
+        known.virtual_servers.iter().map(|one| one.id.as_str()).find(|id| *id == visit.query.get("server"));
+    let (address, warning) = address(visit, if login { &known.login_address } else { &known.address });
+    let endpoint =
+        Endpoint { address: &address, login_tenant: login.then_some(visit.tenant.as_str()), server };
+
+    let servers = known.virtual_servers.iter().map(|one| {
+        (one.id.as_str(), if one.title.is_empty() { one.id.as_str() } else { one.title.as_str() })
+    });
+    let choices = html! {
+        (Field::select("client", "Client", McpClient::ALL.map(|one| (one.id(), one.title()))).value(client.id()))
+        @if can_log_in {
+            (Field::select("auth", "Authentication", [("", "Log in with a browser"), ("key", "API key")]).value(visit.query.get("auth")))
+        }
+        @if !known.virtual_servers.is_empty() {
+            (Field::select("server", "Tools", [("", "All my tools")].into_iter().chain(servers)).value(server.unwrap_or_default()))
+        }
+    };
+    let mut arguments = vec!["connect", client.id(), "--address", &address];
+    arguments.extend(endpoint.login_tenant.into_iter().flat_map(|tenant| ["--tenant", tenant, "--login"]));
+    arguments.extend(server.into_iter().flat_map(|id| ["--server", id]));
+    let setup = Card::new(client.title()).body(html! {
+        (instructions(client, &endpoint))
+        @if !login { p.muted { "You can find and create keys under " (visit.anchor("me/keys", "My keys")) "." } }
+        (ctl_command(&arguments))
+    });
+    let authentication = match login {
+        true => html! { "OAuth; the client opens a browser" },
+        false => html! { code { "Authorization: Bearer YOUR-KEY" } },
+    };
+    let other = Card::new("Any other client").body(facts([
+        ("URL", copyable(&endpoint.url())),
+        ("Transport", html! { "Streamable HTTP" }),
+        ("Authentication", authentication),
+    ]));
+    TOOLS
+        .page(visit, DESCRIPTION)
+        .add(visit.filters(choices))
+        .add(html! { div.stack.narrow { (warning) (setup) (other) } })
+        .reply()
+}

@@ -1,0 +1,109 @@
+//! The caller's logins, and the upstreams at which it has an account of its own.
+
+use futures_util::future::try_join3;
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_proto::admin as pb;
+
+use super::connect::endpoints;
+use super::frame::KEYS;
+use super::keys::{DESCRIPTION, has_ended, last_used, name, own_keys, revoke_button};
+use crate::error::ConsoleError;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+
+async fn connections(visit: &Visit) -> Result<Vec<pb::OwnConnection>, ConsoleError> {
+    let request = pb::ListOwnConnectionsRequest::default();
+    let list = || async { visit.admin.self_service().list_own_connections(request).await };
+    Ok(visit.admin.repeat(list).await?.connections)
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let loading = try_join3(own_keys(visit), connections(visit), endpoints(visit));
+    let (own, connections, known) = Box::pin(loading).await?;
+    let account = html! {
+        @if !known.login_address.is_empty() {
+            a.button href={ (known.login_address) "/t/" (visit.tenant) "/account" } {
+                "Password and second factors" (icon(icons::LuExternalLink))
+            }
+        }
+    };
+    let logins = Card::new("Logins").note("The clients and browsers that you are logged in with.");
+    let connected = Card::new("Connected upstreams").note("Services whose tools use your own account there.");
+    KEYS.page(visit, DESCRIPTION)
+        .action(account)
+        .add(logins.flush(login_table(visit, &own.records)))
+        .add(connected.flush(connection_table(visit, &connections)))
+        .reply()
+}
+
+fn login_table(visit: &Visit, records: &[pb::KeyRecord]) -> Table {
+    let none = Empty::new(
+        icons::LuLogIn,
+        "No active logins",
+        "A client appears here when you log in to it with a browser.",
+    );
+    let table =
+        Table::new("Logins").column("Client").column("Provider").column("Second factor").column("Logged in");
+    let mut table = table.column("Last used").column("Expires").actions().empty(none);
+    for key in records.iter().filter(|record| !has_ended(record)).filter_map(|record| record.key.as_ref()) {
+        let Some(login) = &key.login else { continue };
+        table.push([
+            html! { strong { (name(key)) } @if key.id == visit.caller.key_id { " " (badge(Tone::Info, "This browser")) } },
+            html! { (login.provider) },
+            match (login.second_factor, login.waits) {
+                (true, _) => badge(Tone::Success, "Verified"),
+                (false, true) => badge(Tone::Warning, "Waiting"),
+                (false, false) => html! { span.muted { "Not used" } },
+            },
+            format::relative(key.created_at_ms, visit.now_ms),
+            last_used(visit, key),
+            key.expires_at_ms.map(|at| format::relative(at, visit.now_ms)).unwrap_or_default(),
+            revoke_button(visit, key),
+        ]);
+    }
+    table
+}
+
+fn connection_table(visit: &Visit, connections: &[pb::OwnConnection]) -> Table {
+    let none =
+        Empty::new(icons::LuLink, "Nothing to connect", "None of your tools needs an account of your own.");
+    let mut table =
+        Table::new("Connected upstreams").column("Upstream").column("Status").actions().empty(none);
+    for connection in connections {
+        table.push([
+            html! { strong { (connection.upstream) } bdi.subtext { (connection.description) } },
+            match connection.connected {
+                true => badge(Tone::Success, "Connected"),
+                false => badge(Tone::Neutral, "Not connected"),
+            },
+            connection_buttons(visit, connection),
+        ]);
+    }
+    table
+}
+
+fn connection_buttons(visit: &Visit, connection: &pb::OwnConnection) -> Markup {
+    let pb::OwnConnection { upstream, connected, connect_url, .. } = connection;
+    let effect = html! {
+        p { "The gateway deletes your tokens, and your clients lose this upstream's tools. To also withdraw the "
+            "authorization at " (upstream) ", do so in its settings." }
+    };
+    let path = format!("me/connections/{}/disconnect", segment(upstream));
+    html! {
+        @if !connect_url.is_empty() { a.button.small href=(connect_url) { @if *connected { "Reconnect" } @else { "Connect" } } }
+        @if *connected { (visit.confirm(&path, "small danger", "Disconnect", &format!("Disconnect {upstream}?"), &effect)) }
+    }
+}
+
+pub(super) async fn disconnect(visit: &Visit) -> Outcome {
+    let upstream = visit.params.get("id");
+    let request =
+        pb::DisconnectUpstreamRequest { options: Some(visit.write_options()), upstream: upstream.to_owned() };
+    visit
+        .admin
+        .repeat(|| async { visit.admin.self_service().disconnect_upstream(request.clone()).await })
+        .await?;
+    Reply::redirect(visit.url("me/logins"), format!("Disconnected {upstream}."))
+}

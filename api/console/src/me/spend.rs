@@ -1,0 +1,132 @@
+//! What the caller's calls cost, and the limits on them.
+
+use futures_util::future::{try_join, try_join3};
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use maud::{Markup, Render as _, html};
+use only1mcp_dashboards::{Column, QueryResult, WidgetView, money_text};
+use only1mcp_design::{Card, Empty, Stat, Table, Tone, callout, format, icons, stats};
+use only1mcp_domain::model::{Permission, WidgetType};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::calls::DESCRIPTION;
+use super::frame::USAGE;
+use super::limits;
+use crate::error::ConsoleError;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+
+const DAY_MS: u64 = 24 * 3_600_000;
+const CHART_DAYS: u64 = 30;
+const TOOLS_MAX: u32 = 10;
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (spend, limits) = try_join(Box::pin(spend(visit)), Box::pin(limits::card(visit))).await?;
+    let (summary, details) = spend;
+    USAGE.page(visit, DESCRIPTION).add(summary).add(limits).add(details).reply()
+}
+
+/// Returns the headline figures, and the details behind them.
+async fn spend(visit: &Visit) -> Result<(Markup, Markup), ConsoleError> {
+    if !visit.has(&Permission::CostViewOwn) && !visit.has(&Permission::CostView) {
+        let text = html! {
+            "Your roles do not show you what your calls cost. An administrator can add the permission "
+            code { "CostViewOwn" } " to one of them."
+        };
+        return Ok((callout(Tone::Neutral, text), Markup::default()));
+    }
+    let today = visit.now_ms - visit.now_ms % DAY_MS;
+    let (month, end) = (month_start(today), today + DAY_MS);
+    let (last_month, first_day) =
+        (month_start(month.saturating_sub(DAY_MS)), end.saturating_sub(CHART_DAYS * DAY_MS));
+    let (by_tool, by_day, previous) = try_join3(
+        report(visit, (month, end), pb::CostDimension::Tool, TOOLS_MAX),
+        report(visit, (first_day, end), pb::CostDimension::Day, 0),
+        report(visit, (last_month, month), pb::CostDimension::Unspecified, 0),
+    )
+    .await?;
+    let stat = |label: &str, group: Option<&pb::CostGroup>| {
+        let (cost, calls) = group.map_or(("0", 0), |group| (group.cost.as_str(), group.records));
+        Stat::new(label, money_text(cost)).note(Tone::Neutral, format::quantity(calls, "call", "calls"))
+    };
+    let figures = stats([
+        stat("Today", day(&by_day, today)),
+        stat("This month", by_tool.total.as_ref()),
+        stat("Last month", previous.total.as_ref()),
+    ]);
+    Ok((figures, html! { (chart(&by_day, first_day)) (tools(&by_tool)) }))
+}
+
+async fn report(
+    visit: &Visit,
+    (from_ms, to_ms): (u64, u64),
+    by: pb::CostDimension,
+    groups_max: u32,
+) -> Result<pb::ReportCostsResponse, ConsoleError> {
+    let tenant = visit.tenant.clone();
+    let request = pb::ReportCostsRequest {
+        tenant,
+        from_ms,
+        to_ms,
+        by: by.into(),
+        groups_max,
+        own: true,
+        ..Default::default()
+    };
+    Ok(visit.admin.repeat(|| async { visit.admin.costs().report_costs(request.clone()).await }).await?)
+}
+
+/// Returns the start of the UTC month of a day's start.
+fn month_start(day_ms: u64) -> u64 {
+    let time = i64::try_from(day_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+    let day_of_month = time.map_or(1, |time| time.to_zoned(TimeZone::UTC).day().unsigned_abs());
+    day_ms.saturating_sub((u64::from(day_of_month) - 1) * DAY_MS)
+}
+
+fn day(by_day: &pb::ReportCostsResponse, start_ms: u64) -> Option<&pb::CostGroup> {
+    by_day.groups.iter().find(|group| group.key.parse() == Ok(start_ms))
+}
+
+fn chart(by_day: &pb::ReportCostsResponse, first_day: u64) -> Markup {
+    if by_day.groups.is_empty() {
+        return Markup::default();
+    }
+    let column = |name: &str, kind: &str| Column { name: name.to_owned(), r#type: kind.to_owned() };
+    let mut result = QueryResult::new(vec![column("day", "date"), column("cost", "numeric")]);
+    for start in (0..CHART_DAYS).map(|days| first_day + days * DAY_MS) {
+        let cost = day(by_day, start).map_or("0", |group| group.cost.as_str());
+        result.push(vec![Some(format::text(start, "%F")), Some(cost.to_owned())]);
+    }
+    let title = format!("Daily spend in the last {CHART_DAYS} days");
+    let widget =
+        WidgetView { id: "spend".to_owned(), title, kind: WidgetType::LineChart, result: Ok(result) };
+    html! { div.dashboard { (widget.markup()) } }
+}
+
+fn tools(by_tool: &pb::ReportCostsResponse) -> Markup {
+    let none =
+        Empty::new(icons::LuWallet, "No spend this month", "The costs of your calls appear here, by tool.");
+    let mut table = Table::new("Spend by tool").column("Tool").number("Calls").number("Cost").empty(none);
+    let named = by_tool.groups.iter().map(|group| (html! { code { (visible(&group.key)) } }, group));
+    let rest = by_tool
+        .rest
+        .iter()
+        .map(|group| (html! { (format::quantity(by_tool.rest_groups, "other tool", "other tools")) }, group));
+    for (name, group) in named.chain(rest) {
+        table.push([name, html! { (format::count(group.records)) }, html! { (money_text(&group.cost)) }]);
+    }
+    Card::new("This month by tool").flush(table).render()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn month_starts_on_its_first_day() {
+        let january = 1_798_761_600_000;
+        assert_eq!([january, january + 30 * DAY_MS].map(month_start), [january; 2]);
+        assert_eq!(month_start(january - DAY_MS), january - 31 * DAY_MS);
+    }
+}

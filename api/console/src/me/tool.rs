@@ -1,0 +1,137 @@
+//! One of the caller's tools: what it does, its parameters, and what a call would meet.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, callout, code_block, copyable, facts, icon, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::{Layout, visible, visible_json};
+use serde_json::Value;
+
+use super::frame::TOOLS;
+use super::tools::{Access, request_access, verdicts};
+use crate::error::ConsoleError;
+use crate::reasons;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+
+/// The values of an `enum` that are named. The schema has all.
+const CHOICES_MAX: usize = 12;
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let name = visit.params.raw("name").to_owned();
+    let request = pb::ListToolsRequest { tenant: visit.tenant.clone(), name, ..Default::default() };
+    let listed =
+        visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
+    let verdicts = verdicts(visit, &listed.tools).await?;
+    let (tool, verdict) = listed.tools.first().zip(verdicts.first()).ok_or(ConsoleError::NotFound)?;
+    let access = Access::of(tool, verdict);
+    let action = match access {
+        Access::ViewOnly => request_access(visit, &tool.name, "primary"),
+        Access::Allowed | Access::NeedsApproval | Access::Conditional => html! {
+            @if let Some(url) = visit.link("playground", &[("tool", &tool.name)]) {
+                a.button href=(url) { (icon(icons::LuPlay)) "Try it" }
+            }
+        },
+    };
+    let about = html! {
+        @if !tool.description.is_empty() { p.tool-description { bdi { (tool.description) } } }
+        (facts([
+            ("Name", copyable(&tool.name)),
+            ("Upstream", html! { (tool.upstream) }),
+            ("Behavior", crate::upstreams::annotation_badges(tool)),
+        ]))
+    };
+    let schema = visible_json(&tool.input_schema_json, Layout { indented: true, ascii: false });
+    let parameters = Card::new("Parameters")
+        .flush(parameters(&serde_json::from_str(&tool.input_schema_json).unwrap_or_default()))
+        .body(html! { details { summary { "JSON Schema" } (code_block("JSON Schema", &schema)) } });
+    TOOLS
+        .child(visit, &visible(if tool.title.is_empty() { &tool.name } else { &tool.title }))
+        .badge(access.badge())
+        .action(action)
+        .add(explanation(access, verdict))
+        .add(Card::new("").body(about))
+        .add(parameters)
+        .reply()
+}
+
+fn explanation(access: Access, verdict: &pb::Verdict) -> Markup {
+    match access {
+        Access::Allowed => Markup::default(),
+        Access::NeedsApproval => callout(
+            Tone::Warning,
+            "A call waits for an approver. Your client tells you when it needs to be repeated.",
+        ),
+        Access::Conditional if !verdict.clause.is_empty() => {
+            callout(Tone::Info, html! { "Calls must meet a condition: " (verdict.clause) })
+        }
+        Access::Conditional => {
+            callout(Tone::Info, "Whether a call is allowed depends on its arguments or its project.")
+        }
+        Access::ViewOnly => callout(
+            Tone::Neutral,
+            html! { "You cannot call this tool. " (reasons::sentence(&verdict.reason)) },
+        ),
+    }
+}
+
+fn parameters(schema: &Value) -> Table {
+    let none = Empty::new(icons::LuWrench, "No parameters", "The tool's schema names none.");
+    let mut table = Table::new("Parameters").column("Name").column("Type").column("Description").empty(none);
+    let required = schema.get("required").and_then(Value::as_array);
+    let is_required = |name: &str| required.is_some_and(|names| names.iter().any(|one| one == name));
+    let mut properties: Vec<_> =
+        schema.get("properties").and_then(Value::as_object).into_iter().flatten().collect();
+    properties.sort_by_key(|(name, _)| !is_required(name));
+    for (name, property) in properties {
+        let choices = property.get("enum").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
+        table.push([
+            html! { code { (visible(name)) } @if is_required(name) { " " (badge(Tone::Neutral, "Required")) } },
+            html! { (type_text(property)) },
+            html! {
+                bdi { (property.get("description").and_then(Value::as_str).unwrap_or_default()) }
+                @if !choices.is_empty() {
+                    span.subtext {
+                        "One of " (choices.iter().take(CHOICES_MAX).map(Value::to_string).collect::<Vec<_>>().join(", "))
+                        @if choices.len() > CHOICES_MAX { ", …" }
+                    }
+                }
+                @if let Some(default) = property.get("default") { span.subtext { "Default: " (default.to_string()) } }
+            },
+        ]);
+    }
+    table
+}
+
+/// Returns a type in words, as `list of string` or `string or null`.
+fn type_text(property: &Value) -> String {
+    let alternatives = property.get("anyOf").or_else(|| property.get("oneOf")).and_then(Value::as_array);
+    match (property.get("type"), property.get("items"), alternatives) {
+        (Some(kind), Some(items), _) if kind == "array" => format!("list of {}", type_text(items)),
+        (Some(Value::String(kind)), ..) => kind.clone(),
+        (Some(Value::Array(kinds)), ..) => {
+            kinds.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" or ")
+        }
+        (.., Some(alternatives)) => alternatives.iter().map(type_text).collect::<Vec<_>>().join(" or "),
+        _ if property.get("$ref").is_some() => "see the schema".to_owned(),
+        _ => "any".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn types_are_put_into_words() {
+        for (property, text) in [
+            (json!({"type": "array", "items": {"type": "integer"}}), "list of integer"),
+            (json!({"type": ["string", "null"]}), "string or null"),
+            (json!({"anyOf": [{"type": "number"}, {"$ref": "#/a"}]}), "number or see the schema"),
+            (json!(true), "any"),
+        ] {
+            assert_eq!(type_text(&property), text);
+        }
+    }
+}

@@ -1,0 +1,162 @@
+//! The tools that the caller's MCP clients get.
+
+use maud::{Markup, Render as _, html};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, callout, format, icon, icons};
+use only1mcp_domain::decide::Reason;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::frame::TOOLS;
+use crate::error::ConsoleError;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, deferred, panel};
+
+pub(super) const DESCRIPTION: &str = "The tools that your MCP clients get through the gateway.";
+
+/// What a call of a listed tool would meet.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Access {
+    Allowed,
+    NeedsApproval,
+    /// It depends on the arguments, the project or the like.
+    Conditional,
+    ViewOnly,
+}
+
+impl Access {
+    pub(super) fn of(tool: &pb::ListedTool, verdict: &pb::Verdict) -> Self {
+        if verdict.allowed {
+            Self::Allowed
+        } else if verdict.reason == Reason::ApprovalRequired.code() {
+            Self::NeedsApproval
+        } else if tool.callable {
+            Self::Conditional
+        } else {
+            Self::ViewOnly
+        }
+    }
+
+    pub(super) fn badge(self) -> Markup {
+        match self {
+            Self::Allowed => badge(Tone::Success, "Allowed"),
+            Self::NeedsApproval => badge(Tone::Warning, "Needs approval"),
+            Self::Conditional => badge(Tone::Info, "Conditions apply"),
+            Self::ViewOnly => badge(Tone::Neutral, "No access"),
+        }
+    }
+}
+
+/// Asks the evaluator about a call of each tool by the caller.
+pub(super) async fn verdicts(
+    visit: &Visit,
+    tools: &[pb::ListedTool],
+) -> Result<Vec<pb::Verdict>, ConsoleError> {
+    let question = |tool: &pb::ListedTool| pb::Question {
+        tenant: visit.tenant.clone(),
+        action: Some(pb::question::Action::Execute(tool.name.clone())),
+        key_id: visit.caller.key_id.clone(),
+        annotations: Some(pb::ToolHints {
+            read_only: tool.read_only,
+            destructive: tool.destructive,
+            open_world: tool.open_world,
+        }),
+        ..Default::default()
+    };
+    let request = pb::CheckManyRequest { consistency: None, questions: tools.iter().map(question).collect() };
+    let check = || async { visit.admin.decisions().check_many(request.clone()).await };
+    Ok(visit.admin.repeat(check).await?.verdicts)
+}
+
+pub(super) fn request_access(visit: &Visit, tool: &str, class: &str) -> Markup {
+    html! {
+        @if let Some(url) = visit.link("me/access", &[("tool", tool)]) {
+            a class={ "button " (class) } href=(url) { "Request access" }
+        }
+    }
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+        return Ok(Reply::Fragment(list(visit).await?));
+    }
+    let search = Field::input("search", "q", "Search").placeholder("Name or description");
+    TOOLS
+        .page(visit, DESCRIPTION)
+        .action(visit.link_button("me/access", "", "Request access"))
+        .action(visit.link_button(
+            "me/connect",
+            "primary",
+            html! { (icon(icons::LuPlug)) "Connect a client" },
+        ))
+        .add(visit.filters(search.value(visit.query.get("q"))))
+        .add(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "list")])))
+        .reply()
+}
+
+async fn list(visit: &Visit) -> Result<Markup, ConsoleError> {
+    let request = pb::ListToolsRequest {
+        tenant: visit.tenant.clone(),
+        query: visit.query.get("q").to_owned(),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        ..Default::default()
+    };
+    let listed =
+        visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
+    let verdicts = verdicts(visit, &listed.tools).await?;
+    let mut table = Table::new("Tools").column("Tool").column("Description").column("Access").actions();
+    for (tool, verdict) in listed.tools.iter().zip(&verdicts) {
+        let access = Access::of(tool, verdict);
+        table.push([
+            html! {
+                a href=(visit.url(&format!("me/tools/{}", segment(&tool.name)))) data-panel { (visible(&tool.name)) }
+                @if !tool.title.is_empty() { bdi.subtext { (tool.title) } }
+            },
+            html! { bdi.clamp.muted { (tool.description) } },
+            access.badge(),
+            html! { @if access == Access::ViewOnly { (request_access(visit, &tool.name, "small")) } },
+        ]);
+    }
+    let summary = if listed.total == 0 {
+        String::new()
+    } else {
+        format::quantity(listed.total.into(), "tool", "tools")
+    };
+    let card = panel(table.empty(empty(visit))).flush(visit.pagination(&summary, &listed.next_page_token));
+    Ok(html! { (unavailable(visit, &listed.unavailable)) (card) })
+}
+
+fn empty(visit: &Visit) -> Markup {
+    let state = if visit.query.get("q").is_empty() {
+        Empty::new(
+            icons::LuWrench,
+            "You have no tools yet",
+            "Tools appear here when one of your roles allows them.",
+        )
+    } else {
+        let text = "Try other words. Tools that your roles do not allow are not listed.";
+        Empty::new(icons::LuSearchX, "No tool matches your search", text)
+    };
+    state.action(visit.link_button("me/access", "", "Request access")).render()
+}
+
+/// Names the upstreams whose tools are missing.
+fn unavailable(visit: &Visit, upstreams: &[pb::UnavailableUpstream]) -> Markup {
+    let names = |login_required: bool| {
+        let matching = upstreams.iter().filter(|one| one.login_required == login_required);
+        matching.map(|one| one.upstream.as_str()).collect::<Vec<_>>().join(", ")
+    };
+    let (to_connect, down) = (names(true), names(false));
+    html! {
+        @if !to_connect.is_empty() {
+            (callout(Tone::Info, html! {
+                (visit.anchor("me/logins", "Connect your account")) " to get the tools of " strong { (to_connect) } "."
+            }))
+        }
+        @if !down.is_empty() {
+            (callout(Tone::Warning, html! { "The tools of " strong { (down) } " could not be listed. Try again later." }))
+        }
+    }
+}
