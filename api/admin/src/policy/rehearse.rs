@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use only1mcp_domain::audit::AuditEvent;
 use only1mcp_domain::decide::{Action, CallContext, Context, Hints, Request, UnspecifiedContext};
@@ -29,7 +30,8 @@ pub(crate) async fn rehearse(
     call: AdminCall,
     message: pb::RehearsePolicyRequest,
 ) -> Result<ResponseStream<pb::RehearsePolicyResponse>, AdminError> {
-    let scan = AuditScan::open(core.clone(), call, message.period, OTHERS_RIGHTS.clone()).await?;
+    let mut scan = AuditScan::open(core.clone(), call, message.period, OTHERS_RIGHTS.clone()).await?;
+    scan.duration_max = Some(Duration::from_millis(message.duration_ms_max)).filter(|max| !max.is_zero());
     let change = message.change.ok_or_else(|| AdminError::invalid("change", "is missing"))?;
     let read = scan.core.long_reads.begin()?;
     // Before a follower is named, so that a faulty change is refused once and not by each of them.
@@ -204,6 +206,10 @@ impl EventConsumer for Replay {
             };
             out.push(pb::RehearsePolicyResponse { part: Some(Part::Decision(decision)) });
         }
+    }
+
+    fn stopped(&mut self, reached_ms: u64) {
+        self.summary.stopped_at_ms = Some(reached_ms);
     }
 
     fn end(self, unreadable_events: u64) -> Self::Message {

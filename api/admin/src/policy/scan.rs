@@ -42,6 +42,9 @@ pub(super) trait EventConsumer: Send + 'static {
 
     fn event(&mut self, index: u64, event: &AuditEvent, out: &mut Vec<Self::Message>);
 
+    /// Called before `end` if the scan ran out of time. It has not read the events before `reached_ms`.
+    fn stopped(&mut self, _reached_ms: u64) {}
+
     fn end(self, unreadable_events: u64) -> Self::Message;
 }
 
@@ -51,6 +54,8 @@ pub(super) struct AuditScan {
     pub(super) call: AdminCall,
     pub(super) view: View,
     pub(super) tenant: TenantId,
+    /// How long the scan may take; `None`: until the start of the period.
+    pub(super) duration_max: Option<Duration>,
     period: pb::TrailPeriod,
     /// The authority that the caller needs in addition to that of the method.
     also: RequiredAuthority,
@@ -67,7 +72,16 @@ impl AuditScan {
         let period = period.unwrap_or_default();
         let tenant = call.tenant(&period.tenant)?;
         let view = core.view(&call, None).await?;
-        let mut scan = Self { core, call, view, tenant, period, also, reader: pb::TrailReader::default() };
+        let mut scan = Self {
+            core,
+            call,
+            view,
+            tenant,
+            duration_max: None,
+            period,
+            also,
+            reader: pb::TrailReader::default(),
+        };
         scan.authorize(&scan.view)?;
         if scan.period.to_ms != 0 && scan.period.to_ms <= scan.period.from_ms {
             return Err(AdminError::invalid("period.to_ms", "is not after from_ms"));
@@ -148,7 +162,8 @@ impl AuditScan {
         };
         let decisions = Selector::tenants([&self.tenant]).field("kind", "AccessGranted|AccessDenied");
         let probe = Probe::from(decisions).during(place.from_ms, place.to_ms).with_dropped_admissions();
-        let mut reported_at = Instant::now();
+        let started_at = Instant::now();
+        let mut reported_at = started_at;
         while place.next > 0 {
             let (began, view) = (Instant::now(), self.core.ports.cluster.view());
             self.authorize(&view)?;
@@ -167,6 +182,10 @@ impl AuditScan {
                 outlet.send(message).await?;
             }
             if place.next > 0 {
+                if self.duration_max.is_some_and(|max| started_at.elapsed() + rest >= max) {
+                    reading.stopped(place.progress.reached_ms);
+                    break;
+                }
                 sleep(rest).await;
             }
         }

@@ -134,8 +134,13 @@ pub(crate) async fn applied_to_copy(
 
 fn check_size(message: &pb::ApplyRequest) -> Result<(), AdminError> {
     let max = limits::APPLIED_RECORDS_MAX;
-    if message.records.len() + message.optional_records.len() + message.delete.len() > max {
+    let count = message.records.len() + message.optional_records.len() + message.delete.len();
+    if count > max {
         return Err(AdminError::invalid("records", format!("are more than {max} in one request")));
+    }
+    let is_conditional = message.options.as_ref().is_some_and(|options| options.if_revision.is_some());
+    if is_conditional && (count != 1 || message.prune) {
+        return Err(AdminError::invalid("options.if_revision", "needs exactly one record or deletion"));
     }
     Ok(())
 }
@@ -235,11 +240,13 @@ impl Applier {
         let same = before.clone().is_some_and(|before| without_stamps(before) == after);
         let claims = self.message.take_over && self.view.state.sources.get(&name) != self.source.as_ref();
         let is_swept = stored.is_none() && self.view.state.would_sweep(&record);
-        let if_revision = Some(stored.map_or(0, |stored| stored.revision));
-        let write = RecordWrite::Put { record: Box::new(record), if_revision };
+        let revision = stored.map_or(0, |stored| stored.revision);
+        // A failed condition counts as a change, so that `apply` refuses it.
+        let expected = self.draft.if_revision.unwrap_or(revision);
+        let write = RecordWrite::Put { record: Box::new(record), if_revision: Some(expected) };
         let needed =
             PlannedChange { name, position: Some(position), write, before, new_secret, forbidden: false };
-        Ok((needed, (!same || claims) && !is_swept))
+        Ok((needed, ((!same || claims) && !is_swept) || expected != revision))
     }
 
     fn plan_deletions(&self, named: &BTreeMap<RecordName, u32>, plan: &mut Plan) -> Result<(), AdminError> {
@@ -280,12 +287,12 @@ impl Applier {
             kind: name.kind.clone(),
             tenant: name.tenant.clone(),
             name: name.name.clone(),
-            if_revision: stored.as_ref().map(|stored| stored.revision),
+            if_revision: self.draft.if_revision.or(stored.as_ref().map(|stored| stored.revision)),
         };
         let before = stored.map(|stored| self.presenter().show(state, &stored.value));
-        let exists = before.is_some();
+        let is_expected = before.is_some() || self.draft.if_revision.is_some_and(|revision| revision != 0);
         let needed = PlannedChange { name, position, write, before, new_secret: None, forbidden: false };
-        self.add(plan, needed, exists)
+        self.add(plan, needed, is_expected)
     }
 
     /// One forbidden change refuses all. Who only asks what would change, or changes nothing, may instead be allowed to

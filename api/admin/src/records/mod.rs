@@ -6,6 +6,7 @@ pub(crate) mod apply;
 mod defaults;
 mod from_wire;
 pub(crate) mod handlers;
+pub(crate) mod kinds;
 mod order;
 mod people;
 pub(crate) mod read;

@@ -1,8 +1,5 @@
 //! Reads records of any kind.
 
-use std::ops::Bound;
-
-use imbl::OrdMap;
 use only1mcp_domain::apply::required_for_change;
 use only1mcp_domain::command::{Changes, RecordChange};
 use only1mcp_domain::command::{Command, RecordWrite};
@@ -11,6 +8,7 @@ use only1mcp_domain::limits;
 use only1mcp_domain::model::{AnyRecord, RecordName};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
+use prost::Message as _;
 
 use super::access::needed_to_read;
 use super::apply::{check_kind, name_message, read_name};
@@ -18,8 +16,9 @@ use super::to_wire::{RecordPresenter, Secrets};
 use crate::call::AdminCall;
 use crate::core::Core;
 use crate::error::AdminError;
-use crate::page::Listing;
+use crate::page::{Listing, page_size};
 use crate::ports::View;
+use crate::search::Search;
 use crate::wire;
 
 /// Shows a stored record to a caller who may read it.
@@ -56,8 +55,17 @@ pub(crate) async fn get(
     core.authorize_need(call, &view, &name.tenant, &needed_to_read(&name.kind))?;
     let record = view.state.record(&name);
     let record = record.ok_or_else(|| AdminError::not_found_in(&name.kind, (&name.tenant, &name.name)))?;
-    let record = known(core, call, &view, &view.state, &name, &record);
-    Ok(pb::GetRecordResponse { read: core.read_info(&view), record: Some(record) })
+    let may = |write| {
+        required_for_change(&view.state, &write).is_ok_and(|needed| core.has_required(call, &view, needed))
+    };
+    let shown = known(core, call, &view, &view.state, &name, &record);
+    let RecordName { kind, tenant, name } = name;
+    Ok(pb::GetRecordResponse {
+        read: core.read_info(&view),
+        record: Some(shown),
+        may_change: may(RecordWrite::Put { record: Box::new(record.value), if_revision: None }),
+        may_delete: may(RecordWrite::Delete { kind, tenant, name, if_revision: None }),
+    })
 }
 
 pub(crate) async fn list(
@@ -69,25 +77,38 @@ pub(crate) async fn list(
     let tenant = call.tenant(&message.tenant)?;
     let view = core.view(call, message.consistency).await?;
     core.authorize_need(call, &view, &tenant, &needed_to_read(&message.kind))?;
-    let filters = [tenant.as_str(), &message.kind];
+    let search = Search::parse(&message.search)?;
+    let filters = [tenant.as_str(), &message.kind, &message.search];
+    // Without a search, the digest is that of older nodes, so their page tokens stay valid.
+    let filters = filters.get(..if message.search.is_empty() { 2 } else { 3 }).unwrap_or_default();
     let newest = view.clone();
-    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
-    let state = &list.view.state;
+    let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, filters)?;
+    let (state, after) = (&list.view.state, list.after.as_deref());
+    // One more than a page can look at, which shows that there is a next page.
+    let count =
+        1 + if search.is_empty() { page_size(message.page_size)? } else { limits::PAGE_LOOKED_AT_MAX };
     // Operators see every tenant in the list of tenants.
-    let records: OrdMap<String, Versioned<AnyRecord>> = if message.kind == "tenant" && tenant.is_system() {
-        let all = state.tenants.iter().map(|(id, record)| {
-            let value = record.value.clone().into();
-            (id.to_string(), Versioned { revision: record.revision, value })
+    let records: Vec<(String, Versioned<AnyRecord>)> = if message.kind == "tenant" && tenant.is_system() {
+        let rest = state.tenants.iter().filter(|(id, _)| after.is_none_or(|after| id.as_str() > after));
+        let rest = rest.take(count).map(|(id, record)| {
+            (id.to_string(), Versioned { revision: record.revision, value: record.value.clone().into() })
         });
-        all.collect()
+        rest.collect()
     } else {
-        state.records_of_kind(&message.kind, &tenant).unwrap_or_default().into_iter().collect()
+        state.records_after(&message.kind, &tenant, after, count)
     };
-    let start = list.after.clone().map_or(Bound::Unbounded, Bound::Excluded);
-    let (rows, next_page_token) =
-        list.take(&core.pins, &records, start, |_| true, |_| true, ToString::to_string);
+    let presenter = RecordPresenter { core, call, view: &newest, secrets: Secrets::Hidden };
+    // The encoding holds each text of the record as the caller sees it, so a search reveals no secret.
+    let matches = |name: &String, record: &Versioned<AnyRecord>| {
+        search.is_empty() || {
+            let encoded = presenter.show(state, &record.value).encode_to_vec();
+            search.matches(&[name.as_str(), &String::from_utf8_lossy(&encoded)])
+        }
+    };
+    let range = records.iter().map(|(name, record)| (name, record));
+    let (rows, next_page_token) = list.take_from(&core.pins, range, matches, String::clone);
     let records =
-        rows.into_iter().map(|record| known(core, call, &newest, state, &record.value.name(), record));
+        rows.into_iter().map(|(_, record)| known(core, call, &newest, state, &record.value.name(), record));
     Ok(pb::ListRecordsResponse {
         read: core.read_info(&list.view),
         records: records.collect(),

@@ -114,9 +114,10 @@ services! {
     Records in records_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
         unary TRY_PROVIDER: InTenant(GlobalAdmin) => records::handlers::try_provider;
         // Each record is checked by itself: changes by the domain's table, reading by `records/access.rs`.
-        unary APPLY: Authenticated => records::apply::apply, write(ApplyRequest);
+        unary APPLY: Authenticated => records::apply::apply, conditional(ApplyRequest);
         unary GET_RECORD: Authenticated => records::read::get;
         unary LIST_RECORDS: Authenticated => records::read::list;
+        unary LIST_KINDS: Authenticated => records::kinds::list;
         unary DELETE_RECORD: OfCommand(GlobalAdmin) => records::read::delete,
             conditional(DeleteRecordRequest);
         stream WATCH_RECORDS: Authenticated => records::watch::watch;

@@ -13,7 +13,7 @@ use crate::world::{World, code};
 
 /// RPCs that need only valid credentials. They show the caller's own identity and rights, or the same data to every
 /// tenant.
-const OPEN: [&str; 9] = [
+const OPEN: [&str; 10] = [
     "Sql/DescribeTables",
     "Tenants/ListTemplates",
     "Principals/WhoAmI",
@@ -23,6 +23,7 @@ const OPEN: [&str; 9] = [
     "Decisions/CheckMany",
     "Decisions/WhatCan",
     "Records/GetSchema",
+    "Records/ListKinds",
 ];
 /// RPCs that a viewer may also call, because it has ServerView or they list only its own.
 const VIEWER: [&str; 4] =
@@ -66,7 +67,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 144);
+    assert_eq!(described.len(), 145);
 }
 
 #[tokio::test]

@@ -164,7 +164,8 @@ async fn rehearse_in(
     period: Option<pb::TrailPeriod>,
     text: &str,
 ) -> Result<(Vec<String>, pb::RehearsalSummary), Status> {
-    let request = pb::RehearsePolicyRequest { period, change: Some(file(text).request()) };
+    let request =
+        pb::RehearsePolicyRequest { period, change: Some(file(text).request()), duration_ms_max: 0 };
     let mut stream = client(world, key).rehearse_policy(request).await?.into_inner();
     let mut lines = Vec::new();
     loop {

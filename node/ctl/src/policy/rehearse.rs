@@ -42,7 +42,11 @@ pub(super) async fn rehearse(
 ) -> anyhow::Result<()> {
     let (document, change) = args.change.load()?;
     let ask = async |session: &Session, period| {
-        let message = pb::RehearsePolicyRequest { period: Some(period), change: Some(change.clone()) };
+        let message = pb::RehearsePolicyRequest {
+            period: Some(period),
+            change: Some(change.clone()),
+            duration_ms_max: 0,
+        };
         let mut request = tonic::Request::new(message);
         without_deadline(&mut request);
         let answer = session.policy().rehearse_policy(request).await;

@@ -117,6 +117,7 @@ pub(crate) async fn list(
             tenant: tenant.to_owned(),
             page_size: PAGE_SIZE,
             page_token,
+            search: String::new(),
         };
         session.records().list_records(request).await
     });

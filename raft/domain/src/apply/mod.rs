@@ -43,5 +43,5 @@ pub use epoch::first_node_of_next_epoch;
 pub use holdings::Holdings;
 pub use kinds::upstream::header_values;
 pub use people::own_key::{OwnKeyRefusal, OwnKeyTerms};
-pub use records::{NamedRecords, RecordUsage};
+pub use records::{KindSummary, NamedRecords, RecordUsage};
 pub use rows::StateHasher;

@@ -77,6 +77,10 @@ impl Kind for ExchangeRate {
         Required::operator()
     }
 
+    fn needed_to_create(_tenant: &TenantId) -> Required {
+        Required::operator()
+    }
+
     fn needed_to_delete(_tenant: &TenantId) -> Required {
         Required::operator()
     }

@@ -76,8 +76,15 @@ impl Kind for Principal {
             WriteMode::Change => false,
             WriteMode::Either => !state.principals.contains_key(&self.key()),
         };
-        let permission = if creates { Permission::UserCreate } else { Permission::UserModify };
-        Required::within(&self.tenant, permission)
+        if creates {
+            Self::needed_to_create(&self.tenant)
+        } else {
+            Required::within(&self.tenant, Self::PERMISSION)
+        }
+    }
+
+    fn needed_to_create(tenant: &TenantId) -> Required {
+        Required::within(tenant, Permission::UserCreate)
     }
 
     fn needed_to_delete(tenant: &TenantId) -> Required {

@@ -126,6 +126,10 @@ impl Kind for Tenant {
         Required::operator()
     }
 
+    fn needed_to_create(_tenant: &TenantId) -> Required {
+        Required::operator()
+    }
+
     fn needed_to_delete(_tenant: &TenantId) -> Required {
         Required::operator()
     }

@@ -127,10 +127,15 @@ impl Kind for Upstream {
             return Required::operator();
         }
         let known = state.upstreams.contains_key(&self.key());
-        Required::within(
-            &self.tenant,
-            if known { Permission::ServerModify } else { Permission::ServerCreate },
-        )
+        if known {
+            Required::within(&self.tenant, Self::PERMISSION)
+        } else {
+            Self::needed_to_create(&self.tenant)
+        }
+    }
+
+    fn needed_to_create(tenant: &TenantId) -> Required {
+        Required::within(tenant, Permission::ServerCreate)
     }
 
     fn needed_to_delete(tenant: &TenantId) -> Required {

@@ -131,6 +131,11 @@ pub(in crate::apply) trait Kind:
         Required::within(self.tenant(), Self::PERMISSION)
     }
 
+    /// The least authority that is needed to create a record in `tenant`.
+    fn needed_to_create(tenant: &TenantId) -> Required {
+        Required::within(tenant, Self::PERMISSION)
+    }
+
     fn needed_to_delete(tenant: &TenantId) -> Required {
         Required::within(tenant, Self::PERMISSION)
     }

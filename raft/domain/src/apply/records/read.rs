@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use imbl::ordmap::DiffItem;
 
+use crate::apply::authority::Required;
 use crate::apply::change::Change;
 use crate::apply::kinds::{each_kind, visit_kind};
 use crate::apply::records::{EachKind, Key as _, Kind, KindVisitor, RecordVisitor, apply_all};
@@ -15,6 +16,15 @@ use crate::state::{State, Versioned};
 
 /// The records of one kind and tenant, by name.
 pub type NamedRecords = BTreeMap<String, Versioned<AnyRecord>>;
+
+/// A kind of record, for one tenant.
+#[derive(Clone, Debug)]
+pub struct KindSummary {
+    pub name: &'static str,
+    pub count: usize,
+    /// The least authority that is needed to create a record.
+    pub needed_to_create: Required,
+}
 
 impl AnyRecord {
     pub fn name(&self) -> RecordName {
@@ -92,6 +102,55 @@ impl State {
             }
         }
         visit_kind(kind, List(self, tenant))
+    }
+
+    /// Returns at most `count` records of a tenant that follow the name `after`, in the order of their keys. Only these are
+    /// copied.
+    pub fn records_after(
+        &self,
+        kind: &str,
+        tenant: &TenantId,
+        after: Option<&str>,
+        count: usize,
+    ) -> Vec<(String, Versioned<AnyRecord>)> {
+        struct Page<'s>(&'s State, &'s TenantId, Option<&'s str>, usize);
+        impl KindVisitor for Page<'_> {
+            type Output = Vec<(String, Versioned<AnyRecord>)>;
+
+            fn visit<T: Kind>(self) -> Self::Output {
+                let Self(state, tenant, after, count) = self;
+                let after = after.and_then(|name| T::Key::parse(tenant, name));
+                let mut page = Vec::new();
+                for (key, record) in T::Key::of_tenant(T::records(state), tenant) {
+                    if page.len() == count {
+                        break;
+                    }
+                    if after.as_ref().is_none_or(|after| key > after) && record.value.tenant() == tenant {
+                        page.push((key.name(), any(record)));
+                    }
+                }
+                page
+            }
+        }
+        visit_kind(kind, Page(self, tenant, after, count)).unwrap_or_default()
+    }
+
+    /// Returns the kinds that the feature level supports.
+    pub fn kind_summaries(&self, tenant: &TenantId) -> Vec<KindSummary> {
+        struct Summaries<'s>(&'s State, &'s TenantId, Vec<KindSummary>);
+        impl EachKind for Summaries<'_> {
+            fn visit<T: Kind>(&mut self) {
+                let Self(state, tenant, out) = self;
+                if state.feature_level() >= T::SINCE_LEVEL {
+                    let (count, needed_to_create) =
+                        (state.count_of::<T>(tenant), T::needed_to_create(tenant));
+                    out.push(KindSummary { name: T::NAME, count, needed_to_create });
+                }
+            }
+        }
+        let mut summaries = Summaries(self, tenant, Vec::new());
+        each_kind(&mut summaries);
+        summaries.2
     }
 
     /// Returns the records that differ from those of an earlier state, and `None` for each that is gone. As states share

@@ -19,14 +19,35 @@ use crate::state::State;
 type ProviderField = (&'static str, &'static [Protocol], Vec<String>);
 
 impl Provider {
+    /// Returns the fields that a provider of this type must leave empty.
+    pub fn unsupported_fields(&self) -> Vec<&'static str> {
+        const CLIENTS: &[Protocol] = &[OpenId, OAuth];
+        let older: [(&str, &[Protocol]); 4] = [
+            ("issuer", &[OpenId, Tokens]),
+            ("client_id", CLIENTS),
+            ("client_secret", CLIENTS),
+            ("scopes", CLIENTS),
+        ];
+        let all = older
+            .into_iter()
+            .chain(self.all_newer_fields().into_iter().map(|(name, types, _)| (name, types)));
+        all.filter(|(_, types)| !types.contains(&self.protocol())).map(|(name, _)| name).collect()
+    }
+
     /// The fields of feature level 11 and later that are set.
     pub(super) fn newer_fields(&self) -> Vec<ProviderField> {
+        let mut fields = self.all_newer_fields();
+        fields.retain(|(_, _, values)| !values.is_empty());
+        fields
+    }
+
+    fn all_newer_fields(&self) -> Vec<ProviderField> {
         const ANY: &[Protocol] = Protocol::ALL;
         const COMPANY: &[Protocol] = &[OpenId, OAuth, Saml, Ldap, Tokens];
         let one = |value: &str| Vec::from_iter((!value.is_empty()).then(|| value.to_owned()));
         let pairs =
             |map: &BTreeMap<String, String>| map.iter().map(|(from, to)| format!("{from}={to}")).collect();
-        let mut fields: Vec<ProviderField> = vec![
+        vec![
             ("type", ANY, one(&self.r#type)),
             ("preset", COMPANY, one(&self.preset)),
             ("attribute_mapping", COMPANY, pairs(&self.attribute_mapping)),
@@ -51,9 +72,7 @@ impl Provider {
             ("audience", &[Tokens], one(&self.audience)),
             ("service_key", &[Saml], one(&self.service_key)),
             ("idp_initiated", &[Saml], one(if self.idp_initiated { "true" } else { "" })),
-        ];
-        fields.retain(|(_, _, values)| !values.is_empty());
-        fields
+        ]
     }
 
     pub(super) fn newer_bytes(&self) -> usize {
@@ -122,11 +141,15 @@ impl Provider {
         ensure(is_known, "preset", "is none of okta, entra, google, keycloak, ping, github")?;
         let protocol = self.protocol();
         let foreign = format!("means nothing for the type {}", protocol.name());
-        ensure(matches!(protocol, OpenId | Tokens) || self.issuer.is_empty(), "issuer", &foreign)?;
-        let is_client = matches!(protocol, OpenId | OAuth);
-        ensure(is_client || self.client_id.is_empty(), "client_id", &foreign)?;
-        ensure(is_client || self.client_secret.is_empty(), "client_secret", &foreign)?;
-        ensure(is_client || self.scopes.is_empty(), "scopes", &foreign)?;
+        let unsupported = self.unsupported_fields();
+        for (name, is_empty) in [
+            ("issuer", self.issuer.is_empty()),
+            ("client_id", self.client_id.is_empty()),
+            ("client_secret", self.client_secret.is_empty()),
+            ("scopes", self.scopes.is_empty()),
+        ] {
+            ensure(is_empty || !unsupported.contains(&name), name, &foreign)?;
+        }
         for (name, types, values) in self.newer_fields() {
             ensure(types.contains(&protocol), name, &foreign)?;
             if name == "projects" { long_list(state, name, values.len()) } else { list(name, values.len()) }?;

@@ -14,14 +14,12 @@ const RECIPIENTS_MAX: usize = 16;
 
 pub(super) fn all(sink: &Sink, old: Option<&Sink>, level: u32) -> Check {
     let takes_token = sink.kind() == ServiceNow && level >= limits::FEATURE_LEVEL_INTEROP;
-    let takes_names = !sink.kind().takes_trail() && level >= limits::FEATURE_LEVEL_INTEROP;
     let types: Vec<&str> = SinkType::ALL.iter().map(|kind| kind.name()).collect();
     ensure(types.contains(&sink.r#type.as_str()), "type", &format!("is none of {}", types.join(", ")))?;
     word("id", sink.id.as_str(), "-_")?;
     for (name, types, values) in sink.fields_set() {
         let is_known = types.contains(&sink.kind())
-            || (takes_token && name == "header")
-            || (takes_names && name == "personal");
+            || (level >= limits::FEATURE_LEVEL_INTEROP && sink.kind().has_interop_field(name));
         ensure(is_known, name, &format!("means nothing for the type {}", sink.r#type))?;
         list(name, values.len())?;
         values.iter().try_for_each(|value| match name {

@@ -21,6 +21,13 @@ const WITH_TLS: &[SinkType] = &[
 /// A field: its name, the types that have it, and its texts.
 type SinkField = (&'static str, &'static [SinkType], Vec<String>);
 
+impl SinkType {
+    /// Whether the type has gained the field with [`crate::limits::FEATURE_LEVEL_INTEROP`].
+    pub(super) fn has_interop_field(self, name: &str) -> bool {
+        (self == ServiceNow && name == "header") || (!self.takes_trail() && name == "personal")
+    }
+}
+
 impl Sink {
     /// Whether it is a database that is reached without TLS.
     pub fn is_local_database(&self) -> bool {
@@ -29,14 +36,29 @@ impl Sink {
             && is_on_loopback(&self.url.replacen("postgres", "http", 1))
     }
 
+    /// Returns the fields that a sink of this type must leave empty at any feature level, named as in files.
+    pub fn unsupported_fields(&self) -> Vec<&'static str> {
+        let unsupported = self
+            .fields()
+            .into_iter()
+            .filter(|(name, types, _)| !types.contains(&self.kind()) && !self.kind().has_interop_field(name));
+        unsupported.map(|(name, ..)| name).collect()
+    }
+
     pub(super) fn fields_set(&self) -> Vec<SinkField> {
+        let mut fields = self.fields();
+        fields.retain(|(_, _, values)| !values.is_empty());
+        fields
+    }
+
+    fn fields(&self) -> Vec<SinkField> {
         fn one<T: Default + PartialEq + ToString>(value: &T) -> Vec<String> {
             Vec::from_iter((*value != T::default()).then(|| value.to_string()))
         }
         let pairs = |map: &BTreeMap<String, String>| {
             map.iter().map(|(name, value)| format!("{name}={value}")).collect()
         };
-        let mut fields: Vec<SinkField> = vec![
+        vec![
             ("type", ANY, one(&self.r#type)),
             ("url", ADDRESSED, one(&self.url)),
             ("user", &[Elastic, Otlp, Postgres, S3, Jira, ServiceNow], one(&self.user)),
@@ -76,8 +98,6 @@ impl Sink {
             ("framing", &[Syslog], one(&self.framing)),
             ("roles", &[S3], pairs(&self.roles)),
             ("external_id", &[S3], one(&self.external_id)),
-        ];
-        fields.retain(|(_, _, values)| !values.is_empty());
-        fields
+        ]
     }
 }
