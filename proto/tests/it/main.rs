@@ -43,3 +43,4 @@ mod random;
 mod released;
 mod round_trip;
 mod secrets;
+mod self_service;

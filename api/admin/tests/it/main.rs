@@ -37,6 +37,7 @@ mod retention;
 mod samples;
 mod schedules;
 mod scripted_engine;
+mod self_service;
 mod sink_defaults;
 mod sql;
 mod statements;

@@ -101,7 +101,7 @@ fn chart(by_day: &pb::ReportCostsResponse, first_day: u64) -> Markup {
     let title = format!("Daily spend in the last {CHART_DAYS} days");
     let widget =
         WidgetView { id: "spend".to_owned(), title, kind: WidgetType::LineChart, result: Ok(result) };
-    html! { div.dashboard { (widget.markup()) } }
+    html! { div.dashboard { div.widgets { (widget.markup()) } } }
 }
 
 fn tools(by_tool: &pb::ReportCostsResponse) -> Markup {

@@ -61,6 +61,7 @@ mod oracle_rule_records;
 mod oracle_rules;
 mod oracle_world;
 mod other_engines;
+mod own_keys;
 mod past;
 mod placement;
 mod policy_bounds;
