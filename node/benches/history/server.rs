@@ -62,11 +62,16 @@ impl<'a> Server<'a> {
 
     /// Returns the response from the HTTP port if its status is 200.
     fn get(&self, path: &str) -> Option<String> {
+        self.get_as(self.key, path)
+    }
+
+    /// Like [`Server::get`], with another key.
+    pub fn get_as(&self, key: &str, path: &str) -> Option<String> {
         let address = self.config.http_address();
         let mut stream = TcpStream::connect(&address).ok()?;
-        stream.set_read_timeout(Some(Duration::from_secs(10))).ok()?;
+        stream.set_read_timeout(Some(Duration::from_secs(120))).ok()?;
         let request =
-            format!("GET {path} HTTP/1.0\r\nhost: {address}\r\nauthorization: Bearer {}\r\n\r\n", self.key);
+            format!("GET {path} HTTP/1.0\r\nhost: {address}\r\nauthorization: Bearer {key}\r\n\r\n");
         stream.write_all(request.as_bytes()).ok()?;
         let mut response = String::new();
         stream.read_to_string(&mut response).ok()?;

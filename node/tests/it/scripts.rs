@@ -35,7 +35,7 @@ async fn run_script(cluster: &Cluster, script: &str) {
     assert!(status.success(), "{script} ended with {status}:\n{output}");
 }
 
-async fn start(number: u16) -> Cluster {
+pub async fn start(number: u16) -> Cluster {
     let cluster = Cluster::start(number).await;
     lift_quotas(&cluster).await;
     cluster
