@@ -115,6 +115,8 @@ pub enum AdminError {
     Sql(#[from] SqlError),
     #[error(transparent)]
     Chargeback(#[from] ChargebackError),
+    #[error("the gateway did not answer the request: {detail}")]
+    ToolsUnavailable { detail: String },
     #[error("this node has stopped")]
     Stopped,
     #[error("a rule of this server does not hold: {detail}")]
@@ -181,6 +183,7 @@ impl AdminError {
             Self::PeriodTooLong | Self::ReportUnfinished => "PERIOD_TOO_LONG",
             Self::Sql(error) => error.code(),
             Self::Chargeback(error) => error.code(),
+            Self::ToolsUnavailable { .. } => "TOOLS_UNAVAILABLE",
             Self::Stopped => "STOPPED",
             Self::Internal { .. } => "INTERNAL",
         };
@@ -207,6 +210,7 @@ impl AdminError {
             | Self::WrongRegion { .. }
             | Self::TooOld
             | Self::FeatureLevelLow { .. }
+            | Self::ToolsUnavailable { .. }
             | Self::TenantKey { .. } => Code::FailedPrecondition,
             Self::PageTokenStale
             | Self::NotRead { .. }
@@ -257,6 +261,7 @@ impl AdminError {
             | Self::PeriodTooLong
             | Self::PastNotKept { .. }
             | Self::Sql(_)
+            | Self::ToolsUnavailable { .. }
             | Self::Internal { .. } => None,
         }
     }

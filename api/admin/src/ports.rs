@@ -1,9 +1,11 @@
 //! The ports through which administration uses the rest of the node. `node/` implements them, and in tests an in-memory
 //! cluster.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 pub use only1mcp_cluster::{
     AuditReadError, Committed, MembershipError, NotEncrypted, Opened, PersonalPort, ProposeError, ReadError,
@@ -28,11 +30,13 @@ use only1mcp_index::{Probe, Span, Step};
 use only1mcp_proto::admin::MemberMetrics;
 use only1mcp_proto::model::CapacityUsage;
 pub use only1mcp_totals::TotalsKey;
+use serde_json::value::RawValue;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::backup::BackupPort;
 pub use crate::sql::{EngineExit, EngineProcess, SqlPort, SqlSlots};
+pub use crate::traffic::LiveTraffic;
 
 /// The principal that the caller's client certificate names. The listener puts it into the request's extensions.
 /// Without it only an API key identifies a caller.
@@ -364,6 +368,39 @@ pub trait HostPort: Send + Sync + 'static {
     fn send_mail(&self, sender: Sender, letter: Email) -> BoxFuture<'_, Result<(), String>>;
 }
 
+/// One member's health of upstreams, by owner and id.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct NodeHealth {
+    pub node: NodeId,
+    /// `None` if it did not answer.
+    pub upstreams: Option<BTreeMap<(TenantId, UpstreamId), UpstreamHealth>>,
+}
+
+/// The gateways of the cluster. They treat a caller as an MCP client with the same key, and return JSON-RPC responses.
+pub trait GatewayPort: Send + Sync + 'static {
+    /// The result has `tools`, each with `name`, `definition`, `callable` and `hidden`, and `unavailable`. The gateway does
+    /// not authorize `include_hidden`.
+    fn list_tools(
+        &self,
+        caller: Caller,
+        tenant: TenantId,
+        upstream: Option<UpstreamId>,
+        include_hidden: bool,
+    ) -> BoxFuture<'_, Bytes>;
+
+    fn call_tool(
+        &self,
+        caller: Caller,
+        tenant: TenantId,
+        name: String,
+        arguments: Box<RawValue>,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Bytes>;
+
+    /// Asks every member about the tenant's and the shared upstreams.
+    fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>>;
+}
+
 /// A mail to one person.
 pub struct Email {
     pub to: String,
@@ -428,4 +465,6 @@ pub struct Ports {
     pub sql: Option<Arc<dyn SqlPort>>,
     /// Shared by the queries of requests and of schedules.
     pub sql_slots: Arc<SqlSlots>,
+    pub gateway: Arc<dyn GatewayPort>,
+    pub traffic: Arc<LiveTraffic>,
 }

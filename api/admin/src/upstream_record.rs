@@ -1,9 +1,11 @@
 //! Builds the API's record of an upstream. Callers who may change the upstream see its whole address and arguments. For
 //! others, parts that may be secrets are removed.
 
+use std::cell::LazyCell;
+
 use only1mcp_domain::apply::{Required, required};
 use only1mcp_domain::command::{Command, RecordCommand};
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{Permission, ToolPin, Upstream};
 use only1mcp_domain::redact::Secrets;
 use only1mcp_domain::state::Versioned;
 use only1mcp_proto::admin as pb;
@@ -11,7 +13,7 @@ use only1mcp_proto::model as m;
 
 use crate::call::AdminCall;
 use crate::core::Core;
-use crate::ports::View;
+use crate::ports::{NodeHealth, UpstreamHealth, UpstreamStatus, View};
 
 /// Builds upstream records for one caller, by the policy of `view`.
 pub(crate) struct RecordBuilder<'a> {
@@ -26,30 +28,68 @@ pub(crate) fn unchanged_put(upstream: &Upstream) -> Command {
 }
 
 impl RecordBuilder<'_> {
-    pub(crate) fn build(&self, record: &Versioned<Upstream>) -> pb::UpstreamRecord {
-        let upstream = &record.value;
-        let health = self.core.ports.host.upstream_health(&upstream.tenant, &upstream.id);
-        let mut health = health.map(|health| pb::UpstreamHealth {
+    /// `nodes` is empty unless the health on all members was asked for.
+    pub(crate) fn build(&self, record: &Versioned<Upstream>, nodes: &[NodeHealth]) -> pb::UpstreamRecord {
+        let (upstream, state) = (&record.value, &self.view.state);
+        let may_change = self.may_change(upstream);
+        // The upstream's own error texts may repeat secrets that it was sent.
+        let secrets = LazyCell::new(|| {
+            Secrets::all(self.core.ports.personal.upstream(state, upstream).as_ref().unwrap_or(upstream))
+        });
+        let shown = |text: &String| if may_change { text.clone() } else { secrets.redact(text) };
+        let to_wire = |health: &UpstreamHealth| pb::UpstreamHealth {
             status: health.status.name().to_owned(),
-            detail: health.detail,
+            detail: shown(&health.detail),
             tools: health.tools,
             in_flight: health.in_flight,
             since_ms: health.since.map(|at| at.0),
-            left_out: health.left_out,
+            left_out: health.left_out.iter().map(shown).collect(),
+        };
+        let key = (upstream.tenant.clone(), upstream.id.clone());
+        let unused =
+            || pb::UpstreamHealth { status: UpstreamStatus::Unused.name().to_owned(), ..Default::default() };
+        let nodes = nodes.iter().map(|NodeHealth { node, upstreams }| pb::NodeUpstreamHealth {
+            node: node.0,
+            node_name: state.nodes.get(node).map(|node| node.value.name.clone()).unwrap_or_default(),
+            health: upstreams.as_ref().map(|all| all.get(&key).map_or_else(unused, to_wire)),
         });
-        let revision = record.revision;
-        if self.may_change(upstream) {
-            return pb::UpstreamRecord { upstream: Some(m::Upstream::redacted(upstream)), revision, health };
+        pb::UpstreamRecord {
+            upstream: Some(match may_change {
+                true => m::Upstream::redacted(upstream),
+                false => m::Upstream::redacted(&upstream.with_redacted_addresses()),
+            }),
+            revision: record.revision,
+            health: self.core.ports.host.upstream_health(&key.0, &key.1).as_ref().map(to_wire),
+            nodes: nodes.collect(),
+            pinned: state.is_pinned(upstream),
+            pending_tools: u32::try_from(self.pending_tools(upstream)).unwrap_or(u32::MAX),
+            may_change,
         }
-        if let Some(health) = &mut health {
-            // The upstream's own error texts may repeat secrets that it was sent.
-            let readable = self.core.ports.personal.upstream(&self.view.state, upstream);
-            let secrets = Secrets::all(readable.as_ref().unwrap_or(upstream));
-            health.detail = secrets.redact(&health.detail);
-            health.left_out.iter_mut().for_each(|item| *item = secrets.redact(item));
+    }
+
+    /// Returns the pins that are pending or marked, if the caller may read them.
+    pub(crate) fn tool_changes(&self, upstream: &Upstream) -> Vec<&ToolPin> {
+        let mut pins = self.view.state.tool_pins(&upstream.tenant, &upstream.id);
+        pins.retain(|pin| !pin.seen.is_empty() || !pin.marks.is_empty());
+        if !pins.is_empty()
+            && !self.core.decide(self.call, self.view, &upstream.tenant, &Permission::ServerView).is_allow()
+        {
+            pins.clear();
         }
-        let upstream = upstream.with_redacted_addresses();
-        pb::UpstreamRecord { upstream: Some(m::Upstream::redacted(&upstream)), revision, health }
+        pins.sort_by(|a, b| a.tool.cmp(&b.tool));
+        pins
+    }
+
+    fn pending_tools(&self, upstream: &Upstream) -> usize {
+        self.tool_changes(upstream).iter().filter(|pin| !pin.seen.is_empty()).count()
+    }
+
+    pub(crate) fn needs_attention(&self, upstream: &Upstream, nodes: &[NodeHealth]) -> bool {
+        let key = (upstream.tenant.clone(), upstream.id.clone());
+        let mut health = nodes.iter().filter_map(|node| node.upstreams.as_ref()?.get(&key));
+        upstream.enabled
+            && (health.any(|health| health.status == UpstreamStatus::Failing)
+                || self.pending_tools(upstream) > 0)
     }
 
     pub(crate) fn may_change(&self, upstream: &Upstream) -> bool {

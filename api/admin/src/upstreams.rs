@@ -3,9 +3,10 @@
 use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::ids::{TenantId, UpstreamId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::Upstream;
+use only1mcp_domain::model::{AnyRecord, ToolPin, Upstream};
 use only1mcp_domain::state::{State, Versioned};
 use only1mcp_proto::admin as pb;
+use only1mcp_proto::codec::write_plain;
 use only1mcp_proto::model as m;
 
 use crate::call::AdminCall;
@@ -96,8 +97,18 @@ pub(crate) async fn get_upstream(
     let records = visible_upstreams(&view.state, &key.0)?;
     let record = records.get(&key).ok_or_else(|| AdminError::not_found_in("upstream", (&key.0, &key.1)))?;
     let read = core.read_info(&view);
-    let record = RecordBuilder { core, call, view: &view }.build(record);
-    Ok(pb::GetUpstreamResponse { read, record: Some(record) })
+    let nodes = if message.all_nodes { core.ports.gateway.health_by_node(&key.0).await } else { Vec::new() };
+    let builder = RecordBuilder { core, call, view: &view };
+    let pins = if message.with_tool_changes { builder.tool_changes(&record.value) } else { Vec::new() };
+    let tool_changes = pins.into_iter().filter_map(pin_to_wire).collect();
+    Ok(pb::GetUpstreamResponse { read, record: Some(builder.build(record, &nodes)), tool_changes })
+}
+
+fn pin_to_wire(pin: &ToolPin) -> Option<m::ToolPin> {
+    match write_plain(&AnyRecord::ToolPin(pin.clone()))?.kind? {
+        m::plain_record::Kind::ToolPin(pin) => Some(pin),
+        _ => None,
+    }
 }
 
 pub(crate) async fn list_upstreams(
@@ -107,16 +118,24 @@ pub(crate) async fn list_upstreams(
 ) -> Result<pb::ListUpstreamsResponse, AdminError> {
     let tenant = call.tenant(&message.tenant)?;
     let view = core.read(call, message.consistency, &tenant).await?;
-    let filters = [tenant.as_str()];
+    let asks_nodes = message.all_nodes || message.needing_attention;
+    let nodes = if asks_nodes { core.ports.gateway.health_by_node(&tenant).await } else { Vec::new() };
+    let search = message.search.to_lowercase();
+    let filters = [tenant.as_str(), &search, if message.needing_attention { "attention" } else { "" }];
     // Later pages come from an older state, but the newest one decides what the caller may see.
     let newest = view.clone();
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let start = wire::start(&tenant, list.after.as_deref())?;
     let upstreams = visible_upstreams(&list.view.state, &tenant)?;
-    let (rows, next_page_token) =
-        list.take(&core.pins, &upstreams, start, |(t, _)| *t == tenant, |_| true, |(_, id)| id.to_string());
     let builder = RecordBuilder { core, call, view: &newest };
-    let records = rows.into_iter().map(|record| builder.build(record)).collect();
+    let matches = |record: &Versioned<Upstream>| {
+        let upstream = &record.value;
+        [upstream.id.as_str(), &upstream.description].iter().any(|text| text.to_lowercase().contains(&search))
+            && (!message.needing_attention || builder.needs_attention(upstream, &nodes))
+    };
+    let (rows, next_page_token) =
+        list.take(&core.pins, &upstreams, start, |(t, _)| *t == tenant, matches, |(_, id)| id.to_string());
+    let records = rows.into_iter().map(|record| builder.build(record, &nodes)).collect();
     let read = core.read_info(&list.view);
     Ok(pb::ListUpstreamsResponse { read, records, next_page_token })
 }

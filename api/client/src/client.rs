@@ -23,6 +23,8 @@ use only1mcp_proto::admin::sql_client::SqlClient;
 use only1mcp_proto::admin::statements_client::StatementsClient;
 use only1mcp_proto::admin::subjects_client::SubjectsClient;
 use only1mcp_proto::admin::tenants_client::TenantsClient;
+use only1mcp_proto::admin::tools_client::ToolsClient;
+use only1mcp_proto::admin::traffic_client::TrafficClient;
 use only1mcp_proto::admin::upstreams_client::UpstreamsClient;
 use only1mcp_proto::admin::webhooks_client::WebhooksClient;
 use tokio::time::{Instant, sleep};
@@ -66,6 +68,8 @@ clients! {
     approvals ApprovalsClient;
     policy PolicyClient;
     upstreams UpstreamsClient;
+    tools ToolsClient;
+    traffic TrafficClient;
     budgets BudgetsClient;
     webhooks WebhooksClient;
     sinks SinksClient;

@@ -5,16 +5,21 @@ use std::sync::Arc;
 
 use axum::extract::Request;
 use axum::response::Response;
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::activity::Caller;
+use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
 use only1mcp_domain::model::Upstream;
+use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant, sleep, timeout, timeout_at};
 
 use crate::adoption::{Adopter, share_copies};
 use crate::catalogue::Catalogue;
 use crate::config::Config;
 use crate::dispatch::Dispatcher;
-use crate::http::{DedicatedCluster, Frontend, answer, handle_forwarded, named_in, router};
+use crate::http::{
+    DedicatedCluster, DelegatedRequest, Frontend, Operation, answer, handle_forwarded, named_in, router,
+};
 use crate::metrics::{CallsByName, MetricsSnapshot};
 use crate::placement::Placement;
 use crate::pool::UpstreamPool;
@@ -110,6 +115,42 @@ impl Gateway {
     pub fn upstream_health(&self) -> Vec<UpstreamHealth> {
         let now_ms = self.shared.cluster.now_ms();
         self.pool.upstream_states().iter().map(|state| state.report(now_ms)).collect()
+    }
+
+    /// Returns what each member knows of the tenant's and the shared upstreams; `None` for one that does not answer.
+    pub fn upstream_health_by_node<'a>(
+        &'a self,
+        tenant: &'a TenantId,
+    ) -> BoxFuture<'a, Vec<(NodeId, Option<Vec<UpstreamHealth>>)>> {
+        Box::pin(self.pool.health_by_node(tenant))
+    }
+
+    /// Lists the tools in `tenant` of a caller that is already authenticated. Returns a JSON-RPC response, whose result
+    /// `catalogue/inventory.rs` describes.
+    pub fn list_tools_as(
+        &self,
+        caller: Caller,
+        tenant: &TenantId,
+        upstream: Option<&UpstreamId>,
+        include_hidden: bool,
+    ) -> BoxFuture<'_, Bytes> {
+        let operation = Operation::List { upstream: upstream.map(ToString::to_string), include_hidden };
+        Box::pin(self.frontend.answer_delegated(DelegatedRequest::new(caller, tenant, operation), false))
+    }
+
+    /// Calls a tool for such a caller, and returns the JSON-RPC response. The call is canceled at `deadline`.
+    pub fn call_tool_as(
+        &self,
+        caller: Caller,
+        tenant: &TenantId,
+        name: String,
+        arguments: Box<RawValue>,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Bytes> {
+        let timeout_ms =
+            u64::try_from(deadline.duration_since(Instant::now()).as_millis()).unwrap_or(u64::MAX);
+        let operation = Operation::Call { name, arguments, timeout_ms };
+        Box::pin(self.frontend.answer_delegated(DelegatedRequest::new(caller, tenant, operation), false))
     }
 
     /// Returns the exposed names in an upstream's last list of tools; `None` before the first list.

@@ -396,11 +396,14 @@ impl Joined {
             personal: self.personal.clone(),
             sql: super::ports::sql::engine(),
             sql_slots: Arc::default(),
+            gateway: Arc::new(super::ports::gateway::AdminGateway(gateway.clone())),
+            traffic: Arc::default(),
         };
         self.tasks.spawn(erasure::run(self.personal.clone()));
         let reports = Arc::new(only1mcp_admin::ScheduledReports::new(ports.clone()));
         self.tasks.spawn(runner.with_reports(reports).run());
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
+        self.tasks.spawn(only1mcp_admin::maintain_call_summaries(ports.clone()));
         let routes = only1mcp_admin::routes(ports)?;
         let console = super::ports::console::router(self.handle.clone(), routes.clone());
         let _ = later.set((gateway.clone(), gateway.router().merge(login).merge(scraped).merge(console)));

@@ -3,6 +3,7 @@
 //! A key is the day since the Unix epoch (4 bytes, big-endian), a slot (1 byte: the hour, or a constant below), and 19
 //! bytes of a MAC over the tenant, the layer and the first position covered. So obsolete totals are found without
 //! reading them, and a file name does not reveal its tenant. The MAC's key changes when a cluster is restored, as its history may.
+//! The slots 64 to 88 belong to the call summaries of `api/admin`, which deletes its own files.
 
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::limits::SQL_COLUMN_DAYS;

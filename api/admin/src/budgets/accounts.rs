@@ -31,7 +31,8 @@ pub(crate) async fn list(
     let limit = optional_limit("limit", &message.limit)?;
     let view = core.read(call, message.consistency, &tenant).await?;
     let closed = if message.include_closed { "closed" } else { "" };
-    let filters = [tenant.as_str(), message.limit.as_str(), message.subject.as_str(), closed];
+    let percent = message.budget_percent_min.to_string();
+    let filters = [tenant.as_str(), message.limit.as_str(), message.subject.as_str(), closed, &percent];
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let view = &list.view;
     let start = match &list.after {
@@ -46,6 +47,8 @@ pub(crate) async fn list(
         |key, account| {
             (message.include_closed || Period { start: key.start, end: account.end }.contains(view.now))
                 && (message.subject.is_empty() || *key.subject == *message.subject)
+                && (message.budget_percent_min == 0
+                    || has_used_budget(view, key, account, message.budget_percent_min))
         },
         format_key,
     );
@@ -54,6 +57,13 @@ pub(crate) async fn list(
     let to_wire = |(key, account): &(&AccountKey, &Account)| to_wire(view, key, account, observed.as_ref());
     let accounts = rows.iter().map(to_wire).collect();
     Ok(pb::ListAccountsResponse { read: core.read_info(view), accounts, next_page_token })
+}
+
+fn has_used_budget(view: &View, key: &AccountKey, account: &Account, percent: u32) -> bool {
+    matches!(key.limit, LimitId::Budget(_))
+        && limit_of_account(&view.state, key).is_some_and(|limit| {
+            account.posted.saturating_mul(100) >= limit.amount.saturating_mul(percent.into())
+        })
 }
 
 async fn observe_cluster(core: &Core, call: &AdminCall) -> ClusterStatus {

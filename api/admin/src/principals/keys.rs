@@ -188,7 +188,8 @@ pub(crate) async fn list(
         ));
     }
     let key_id = secret::without_secret(&message.key_id);
-    let narrowed = format!("{:?} {:?} {key_id}", message.statuses, message.logins);
+    let narrowed =
+        format!("{:?} {:?} {key_id} {}", message.statuses, message.logins, message.expires_before_ms);
     let filters = [tenant.as_str(), &message.principal, &narrowed];
     let list = Listing::start(&core.pins, call, view, message.page_size, &message.page_token, &filters)?;
     let start = match &list.after {
@@ -200,6 +201,8 @@ pub(crate) async fn list(
         let key = &record.value;
         key.tenant == tenant
             && (message.principal.is_empty() || key.principal.as_str() == message.principal)
+            && (message.expires_before_ms == 0
+                || key.expires_at.is_some_and(|at| at.0 < message.expires_before_ms))
             && message.logins.is_none_or(|logins| logins == key.login.is_some())
             && (message.statuses.is_empty() || message.statuses.iter().any(|name| name == status(key, now)))
     };

@@ -168,6 +168,16 @@ services! {
         unary TRY_UPSTREAM: InTenant(ServerModify) => upstreams::try_upstream;
     }
 
+    // The gateway decides what the caller may list and call.
+    Tools in tools_methods {
+        unary LIST_TOOLS: Authenticated => crate::tools::list;
+        unary CALL_TOOL: Authenticated => crate::tools::call;
+    }
+
+    Traffic in traffic_methods {
+        unary SUMMARIZE_CALLS: InTenant(AuditView) => crate::traffic::report::summarize;
+    }
+
     Budgets in budgets_methods {
         unary PUT_BUDGET: InTenant(CostBudgetSet) => budgets::definitions::put, conditional(PutBudgetRequest);
         unary GET_BUDGET: InTenant(CostView) => budgets::definitions::get;

@@ -26,8 +26,14 @@ const OPEN: [&str; 10] = [
     "Records/ListKinds",
 ];
 /// RPCs that a viewer may also call, because it has ServerView or they list only its own.
-const VIEWER: [&str; 4] =
-    ["Approvals/ListApprovals", "Approvals/ListOffers", "Upstreams/GetUpstream", "Upstreams/ListUpstreams"];
+const VIEWER: [&str; 6] = [
+    "Tools/ListTools",
+    "Tools/CallTool",
+    "Approvals/ListApprovals",
+    "Approvals/ListOffers",
+    "Upstreams/GetUpstream",
+    "Upstreams/ListUpstreams",
+];
 /// RPCs that name no tenant and that any tenant's administrator may call, because the chain's state, the retention
 /// settings and the exchange rates are the same for all.
 const SHARED: [&str; 7] = [
@@ -67,7 +73,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 145);
+    assert_eq!(described.len(), 148);
 }
 
 #[tokio::test]

@@ -37,6 +37,7 @@ mod retention;
 mod samples;
 mod schedules;
 mod scripted_engine;
+mod scripted_gateway;
 mod sink_defaults;
 mod sql;
 mod statements;

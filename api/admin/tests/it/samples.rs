@@ -206,6 +206,9 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Upstreams/SetUpstreamEnabled" => pb::SetUpstreamEnabledRequest {
             tenant: t(), upstream: "files".into(), enabled: true, ..Default::default()
         },
+        "Tools/ListTools" => pb::ListToolsRequest { tenant: t(), ..Default::default() },
+        "Tools/CallTool" => pb::CallToolRequest { tenant: t(), name: "files__read".into(), ..Default::default() },
+        "Traffic/SummarizeCalls" => pb::SummarizeCallsRequest { tenant: t(), days: 31, ..Default::default() },
         "Upstreams/TryUpstream" => pb::TryUpstreamRequest { tenant: t(), upstream: "files".into() },
         "Upstreams/SetToolEnabled" => pb::SetToolEnabledRequest {
             tenant: t(), upstream: "files".into(), tool: "read".into(), enabled: true, ..Default::default()

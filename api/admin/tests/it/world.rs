@@ -182,6 +182,8 @@ impl World {
             sinks: Arc::new(crate::no_sinks::NoSinks),
             sql: Some(Arc::new(crate::scripted_engine::ScriptedEngine)),
             sql_slots: Arc::default(),
+            gateway: Arc::new(crate::scripted_gateway::ScriptedGateway),
+            traffic: Arc::default(),
         };
         let routes = only1mcp_admin::routes(ports.clone()).unwrap();
         tokio::spawn(

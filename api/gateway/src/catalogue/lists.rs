@@ -29,8 +29,8 @@ pub(crate) const UNAVAILABLE: &str = "only1mcp/unavailable";
 pub(crate) struct Gathered {
     state: Arc<State>,
     /// Without a list: the caller has to log in there.
-    lists: Vec<(Arc<Upstream>, Option<Arc<Listed>>)>,
-    unavailable: Vec<serde_json::Value>,
+    pub(super) lists: Vec<(Arc<Upstream>, Option<Arc<Listed>>)>,
+    pub(super) unavailable: Vec<serde_json::Value>,
 }
 
 pub(crate) struct Shown<'g> {
@@ -106,6 +106,15 @@ impl Catalogue {
     ) -> Gathered {
         let mut upstreams = caller.upstreams(&*self.directory);
         upstreams.retain(|upstream| from.is_none_or(|from| upstream.id >= *from));
+        self.gather_from(upstreams, session, kind).await
+    }
+
+    pub(super) async fn gather_from(
+        self: &Arc<Self>,
+        upstreams: Vec<Arc<Upstream>>,
+        session: Option<&Arc<Session>>,
+        kind: ListKind,
+    ) -> Gathered {
         let fetched =
             join_all(upstreams.iter().map(|upstream| self.pool.items(upstream, session, kind))).await;
         let mut gathered =

@@ -2,6 +2,7 @@
 
 mod definition;
 mod instructions;
+mod inventory;
 mod lists;
 mod marks;
 mod pins;

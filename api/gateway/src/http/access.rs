@@ -291,7 +291,7 @@ fn is_token(presented: &str) -> bool {
 }
 
 /// Returns the client's request id if it is valid, otherwise a random one.
-fn request_id(given: &str) -> String {
+pub(super) fn request_id(given: &str) -> String {
     let plain = !given.is_empty()
         && given.len() <= limits::NAME_BYTES_MAX
         && given.bytes().all(|byte| byte.is_ascii_graphic());

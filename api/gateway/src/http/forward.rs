@@ -16,12 +16,14 @@ use tokio_util::sync::CancellationToken;
 use crate::config::{Config, ms};
 use crate::http::Frontend;
 use crate::http::answer::{Answer, empty, error};
+use crate::http::delegated::DELEGATED;
 use crate::http::incoming::{Incoming, IncomingBody};
 use crate::http::routes::handle;
 use crate::http::stream::Events;
 use crate::json::{Message, RequestId, RpcError};
 use crate::lifecycle::Lifecycle;
 use crate::metrics::Metrics;
+use crate::pool::HEALTH;
 use crate::ports::{ForwardError, Forwarded, ForwardedAnswer, HomeNodes};
 use crate::shared::Shared;
 use crate::waiting::RESULTS;
@@ -162,6 +164,11 @@ fn ending_with_answer(events: Events, id: RequestId, left: CancellationToken) ->
 pub(crate) async fn handle_forwarded(frontend: Arc<Frontend>, request: Forwarded) -> ForwardedAnswer {
     let peer_answer = match request.method.as_str() {
         RESULTS => frontend.dispatcher.results.answer(&request.body),
+        HEALTH => frontend.dispatcher.pool.answer_health(&request.body),
+        DELEGATED => match serde_json::from_slice(&request.body) {
+            Ok(delegated) => Some(Box::pin(frontend.answer_delegated(delegated, true)).await.into()),
+            Err(_) => None,
+        },
         _ => frontend.store.answer_node(&request),
     };
     if let Some(answer) = peer_answer {

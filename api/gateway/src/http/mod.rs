@@ -3,6 +3,7 @@
 mod access;
 mod answer;
 mod cors;
+mod delegated;
 mod forward;
 mod frontend;
 mod get_delete;
@@ -19,6 +20,7 @@ mod routes;
 mod sessionless;
 mod stream;
 
+pub(crate) use delegated::{DelegatedRequest, Operation};
 pub(crate) use forward::handle_forwarded;
 pub(crate) use frontend::Frontend;
 pub use proxy::DedicatedCluster;

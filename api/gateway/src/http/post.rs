@@ -282,7 +282,7 @@ impl Frontend {
 }
 
 /// Returns a call's answer for a client that takes no stream. What comes before it goes to the session's own stream.
-async fn last_message(sender: &Sender, mut reader: EventReader) -> Option<Line> {
+pub(super) async fn last_message(sender: &Sender, mut reader: EventReader) -> Option<Line> {
     loop {
         let event = reader.next().await?;
         if event.last {

@@ -6,6 +6,7 @@ mod caller_headers;
 mod connections;
 mod leases;
 mod listing;
+mod peer_health;
 mod relay;
 mod shared_listing;
 mod slot;
@@ -16,6 +17,7 @@ mod warm;
 pub(crate) use caller_headers::forwardable;
 pub(crate) use connections::UpstreamPool;
 pub(crate) use leases::Leases;
+pub(crate) use peer_health::HEALTH;
 pub(crate) use relay::{
     Outgoing, answered_number, expose_error, expose_questions, expose_result, notification_out,
     reject_server_request, request_out, server_request_number,

@@ -22,7 +22,7 @@ use crate::upstream::spare::Spare;
 const CONCURRENCY_MAX: usize = 100_000;
 
 /// The last known health of an upstream on this node.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Health {
     /// Not used yet.
     Unknown,

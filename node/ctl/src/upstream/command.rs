@@ -164,7 +164,7 @@ pub(crate) async fn run(connection: &Connection, session: &Session, command: Com
         Command::List { tenant } => list(session, tenant).await,
         Command::Show(which) => {
             let (consistency, tenant, upstream) = (session.consistency(), which.tenant, which.id);
-            let request = pb::GetUpstreamRequest { consistency, tenant, upstream };
+            let request = pb::GetUpstreamRequest { consistency, tenant, upstream, ..Default::default() };
             let answer = session.upstreams().get_upstream(request).await?.into_inner();
             session.printer.record(&to_json(&answer.record.context("the server's answer is incomplete")?))
         }
@@ -371,6 +371,7 @@ async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
             tenant: tenant.clone(),
             page_size: PAGE_SIZE,
             page_token,
+            ..Default::default()
         };
         session.upstreams().list_upstreams(request).await
     });

@@ -88,6 +88,7 @@ async fn pins(
         consistency: session.consistency(),
         tenant: tenant.clone(),
         upstream: id.clone(),
+        ..Default::default()
     };
     let found = session
         .upstreams()

@@ -8,7 +8,7 @@ use futures_util::future::{BoxFuture, join_all};
 use only1mcp_admin::ports::{
     AdminRefusal, AuditReadError, ClusterPort, ClusterStatus, Committed, Consistency, CostPosition, DryRun,
     Email, HostPort, MemberObservation, MembershipError, NodeRecall, PersonalPort, ProposeError, ReadError,
-    RetentionDue, UpstreamHealth, UpstreamStatus, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
+    RetentionDue, UpstreamHealth, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
 };
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{AuditRead, ItemKind, Refusal};
@@ -20,7 +20,7 @@ use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::model::{NodeRole, Provider, Sender, Upstream};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
-use only1mcp_gateway::{Gateway, Health, ProbeFailure};
+use only1mcp_gateway::{Gateway, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
 use only1mcp_proto::admin::MemberMetrics;
@@ -455,21 +455,7 @@ impl HostPort for AdminHost {
         let found = self.gateway.upstream_health();
         let health =
             found.into_iter().find(|health| health.tenant == *tenant && health.upstream == *upstream)?;
-        let (status, detail) = match health.health {
-            Health::Unknown => (UpstreamStatus::Unused, String::new()),
-            Health::Ok => (UpstreamStatus::Healthy, String::new()),
-            Health::Failing { error, failures } => {
-                (UpstreamStatus::Failing, format!("{error} ({failures} in a row)"))
-            }
-        };
-        Some(UpstreamHealth {
-            status,
-            detail,
-            tools: health.tools.map(|tools| u32::try_from(tools).unwrap_or(u32::MAX)),
-            left_out: health.left_out,
-            in_flight: u32::try_from(health.calls_in_flight).unwrap_or(u32::MAX),
-            since: Some(TimestampMs(health.since_ms)),
-        })
+        Some(super::gateway::admin_health(health))
     }
 
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>> {

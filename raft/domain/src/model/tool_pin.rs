@@ -20,6 +20,11 @@ pub struct ToolPin {
 }
 
 impl State {
+    /// Returns the pins of an upstream, in no useful order.
+    pub fn tool_pins(&self, tenant: &TenantId, upstream: &UpstreamId) -> Vec<&ToolPin> {
+        crate::lookup::under(&self.plain.tool_pins, tenant, upstream)
+    }
+
     pub fn tool_pin(&self, tenant: &TenantId, upstream: &UpstreamId, tool: &str) -> Option<&ToolPin> {
         self.plain.tool_pins.get(&(tenant.clone(), RecordId::under(upstream, tool))).map(|pin| &pin.value)
     }

@@ -1,0 +1,153 @@
+//! `SummarizeCalls`: adds up the summaries of a period and of the one before it.
+
+use std::cmp::Reverse;
+use std::ops::Range;
+
+use only1mcp_domain::activity::AuditReadKind;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::limits::PAGE_ROWS_MAX;
+use only1mcp_proto::admin as pb;
+use only1mcp_totals::{DAY_MS, HOUR_MS};
+use prost::Message;
+
+use super::live::Progress;
+use super::store::{Slice, Store};
+use super::summary::{Counts, MINUTE_MS, Summary, SummaryHead, Table, Timeline};
+use crate::audit::read_record::record_read;
+use crate::call::AdminCall;
+use crate::core::Core;
+use crate::error::AdminError;
+
+const DAYS_MAX: u64 = 30;
+const TOP_DEFAULT: usize = 10;
+
+pub(crate) async fn summarize(
+    core: &Core,
+    call: &AdminCall,
+    message: pb::SummarizeCallsRequest,
+) -> Result<pb::SummarizeCallsResponse, AdminError> {
+    let tenant = call.tenant(&message.tenant)?;
+    let view = core.read(call, message.consistency, &tenant).await?;
+    let days = u64::from(message.days.max(1));
+    if days > DAYS_MAX {
+        return Err(AdminError::invalid("days", format!("at most {DAYS_MAX}")));
+    }
+    let top_max = match message.top_max as usize {
+        0 => TOP_DEFAULT,
+        top_max @ ..=PAGE_ROWS_MAX => top_max,
+        _ => return Err(AdminError::invalid("top_max", format!("at most {PAGE_ROWS_MAX}"))),
+    };
+    record_read(
+        core,
+        call,
+        AuditReadKind::Query,
+        (tenant.clone(), false),
+        format!("call summary days={days}"),
+        0,
+    )?;
+
+    let (traffic, now_ms) = (&core.ports.traffic, view.state.log_time.0);
+    let hour = now_ms / HOUR_MS;
+    let is_counted = traffic.reach(Progress { hour, audit_index: view.state.chain.index.0 }).await;
+    let store = Store::new(&*core.ports.totals, &view.state);
+    let mut reader = Reader { store, tenant: &tenant, missing_hours: u64::from(!is_counted) };
+    let first_hour =
+        if days == 1 { hour.saturating_sub(23) } else { (hour / 24).saturating_sub(days - 1) * 24 };
+    let period_ms = first_hour * HOUR_MS..(now_ms + 1).next_multiple_of(MINUTE_MS);
+
+    let live = traffic.summary(hour, &tenant);
+    // The hour may have ended since the state was read. Then it is stored.
+    let stored_hours = first_hour..hour + u64::from(is_counted && live.is_none());
+    let mut sum = live.unwrap_or_default();
+    reader.read(stored_hours, |summary: Summary| sum.add(summary)).await;
+
+    let [from_ms, to_ms] = [period_ms.start, period_ms.end].map(|ms| ms.saturating_sub(days * DAY_MS));
+    let mut previous = None;
+    if from_ms / DAY_MS >= reader.store.first_day {
+        let (mut timeline, whole_days) =
+            (Timeline::default(), from_ms / DAY_MS * 24..to_ms.div_ceil(DAY_MS) * 24);
+        reader.read(whole_days, |head: SummaryHead| timeline.add(head.timeline)).await;
+        previous = Some(figures(&timeline, from_ms..to_ms));
+    }
+    if reader.missing_hours > 0 {
+        traffic.missed.notify_one();
+    }
+    Ok(pb::SummarizeCallsResponse {
+        read: core.read_info(&view),
+        steps: steps(&sum.timeline, &period_ms, days),
+        period: Some(figures(&sum.timeline, period_ms)),
+        previous,
+        active_principals: sum.principals.rows.len() as u64,
+        lists_truncated: [&sum.tools, &sum.principals, &sum.upstreams].iter().any(|table| table.is_truncated),
+        tools: ranked(sum.tools, top_max),
+        principals: ranked(sum.principals, top_max),
+        upstreams: ranked(sum.upstreams, usize::MAX),
+        reasons: ranked(sum.reasons, usize::MAX),
+        missing_hours: u32::try_from(reader.missing_hours).unwrap_or(u32::MAX),
+    })
+}
+
+struct Reader<'a> {
+    store: Store<'a>,
+    tenant: &'a TenantId,
+    missing_hours: u64,
+}
+
+impl Reader<'_> {
+    /// Passes the summaries that cover `hours` to `add`: those of whole days where they exist.
+    async fn read<M: Message + Default>(&mut self, hours: Range<u64>, mut add: impl FnMut(M)) {
+        for day in hours.start / 24..hours.end.div_ceil(24) {
+            let of_day = Slice::Day(day).hours();
+            let wanted = of_day.start.max(hours.start)..of_day.end.min(hours.end);
+            if wanted == of_day
+                && let Some(summary) = self.store.load(Slice::Day(day), self.tenant).await
+            {
+                add(summary);
+            } else if day < self.store.yesterday() {
+                self.missing_hours += wanted.end - wanted.start;
+            } else {
+                for hour in wanted {
+                    match self.store.load(Slice::Hour(hour), self.tenant).await {
+                        Some(summary) => add(summary),
+                        None => self.missing_hours += 1,
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn counts(Counts { calls, refusals, errors }: Counts) -> Option<pb::CallCounts> {
+    Some(pb::CallCounts { calls, refusals, errors })
+}
+
+fn figures(timeline: &Timeline, period_ms: Range<u64>) -> pb::CallFigures {
+    let (sums, latency) = timeline.during(&period_ms);
+    pb::CallFigures {
+        from_ms: period_ms.start,
+        to_ms: period_ms.end,
+        counts: counts(sums),
+        latency_p50_ms: latency.percentile_ms(50),
+        latency_p95_ms: latency.percentile_ms(95),
+    }
+}
+
+fn steps(timeline: &Timeline, period_ms: &Range<u64>, days: u64) -> Vec<pb::CallFigures> {
+    let step_ms = match days {
+        ..=1 => HOUR_MS,
+        2..=7 => 6 * HOUR_MS,
+        _ => DAY_MS,
+    };
+    let numbers = period_ms.start / step_ms..period_ms.end.div_ceil(step_ms);
+    numbers.map(|step| figures(timeline, step * step_ms..period_ms.end.min((step + 1) * step_ms))).collect()
+}
+
+fn ranked(table: Table, rows_max: usize) -> Vec<pb::NamedCallCounts> {
+    let mut rows = Vec::from_iter(table.rows);
+    let rank = |row: &Counts| Reverse((row.calls, row.refusals + row.errors));
+    rows.sort_unstable_by(|(a_name, a), (b_name, b)| (rank(a), a_name).cmp(&(rank(b), b_name)));
+    rows.into_iter()
+        .take(rows_max)
+        .map(|(name, row)| pb::NamedCallCounts { name, counts: counts(row) })
+        .collect()
+}

@@ -1,0 +1,172 @@
+//! Stores summaries beside the cost totals, under keys of the same shape (`raft/totals/src/key.rs`).
+//!
+//! A slice has one summary for each tenant with calls. Its manifest, which names those tenants, is written last. So a
+//! tenant without calls needs no file, and a lost file is noticed.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use only1mcp_domain::command::Secret32;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_domain::secret::mac;
+use only1mcp_domain::state::State;
+use only1mcp_totals::{DAY_MS, HOUR_MS, TotalsKey};
+use prost::Message;
+
+use super::summary::{ByTenant, Summary};
+use crate::ports::TotalsPort;
+
+/// The longest period of a report, and the one before it.
+const DAYS_KEPT_MAX: u64 = 60;
+/// Slots that cost totals do not use.
+const FIRST_HOUR_SLOT: u8 = 64;
+const DAY_SLOT: u8 = FIRST_HOUR_SLOT + 24;
+const MANIFEST: &str = "*";
+
+/// The time that one summary covers. Units: hours or days since the Unix epoch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Slice {
+    Hour(u64),
+    Day(u64),
+}
+
+impl Slice {
+    pub(super) fn period_ms(self) -> Range<u64> {
+        let (number, length_ms) = match self {
+            Self::Hour(hour) => (hour, HOUR_MS),
+            Self::Day(day) => (day, DAY_MS),
+        };
+        number * length_ms..(number + 1) * length_ms
+    }
+
+    pub(super) fn hours(self) -> Range<u64> {
+        let period_ms = self.period_ms();
+        period_ms.start / HOUR_MS..period_ms.end / HOUR_MS
+    }
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+struct Manifest {
+    #[prost(string, repeated, tag = "1")]
+    tenants: Vec<String>,
+}
+
+/// The stored summaries, as of one state.
+pub(super) struct Store<'a> {
+    files: &'a dyn TotalsPort,
+    /// It changes when a cluster is restored, as its history may.
+    secret: Secret32,
+    formed_at_ms: u64,
+    pub(super) today: u64,
+    /// Older summaries are deleted, so that none outlives its audit events.
+    pub(super) first_day: u64,
+}
+
+impl<'a> Store<'a> {
+    pub(super) fn new(files: &'a dyn TotalsPort, state: &State) -> Self {
+        let (today, retention) = (state.log_time.0 / DAY_MS, state.retention.days);
+        let days_kept = DAYS_KEPT_MAX.min(retention.default.min(retention.data_access).into());
+        let system = state.tenants.get(&TenantId::system());
+        Self {
+            files,
+            secret: state.cluster.as_ref().map_or(Secret32([0; 32]), |cluster| cluster.session_key.clone()),
+            formed_at_ms: system.map_or(u64::MAX, |system| system.value.created_at.0),
+            today,
+            first_day: (today + 1).saturating_sub(days_kept),
+        }
+    }
+
+    /// The hours of this day and the next are kept.
+    pub(super) fn yesterday(&self) -> u64 {
+        self.today.saturating_sub(1)
+    }
+
+    /// Whether the slice has files at all. It has none if it ended before the cluster was formed.
+    pub(super) fn has_files(&self, slice: Slice) -> bool {
+        slice.period_ms().end > self.formed_at_ms
+    }
+
+    fn key(&self, slice: Slice, name: &str) -> TotalsKey {
+        let (day, slot) = match slice {
+            Slice::Hour(hour) => (hour / 24, FIRST_HOUR_SLOT + u8::try_from(hour % 24).unwrap_or_default()),
+            Slice::Day(day) => (day, DAY_SLOT),
+        };
+        let digest = mac(&self.secret, &format!("only1mcp call summaries\n{day}\n{slot}\n{name}"));
+        let day = u32::try_from(day).unwrap_or(u32::MAX);
+        let mut bytes = day.to_be_bytes().into_iter().chain([slot]).chain(digest.0);
+        std::array::from_fn(|_| bytes.next().unwrap_or_default())
+    }
+
+    pub(super) async fn save(&self, slice: Slice, summaries: &ByTenant) -> Result<(), String> {
+        if !self.has_files(slice) {
+            return Ok(());
+        }
+        for (tenant, summary) in summaries {
+            self.files.write(self.key(slice, tenant.as_str()), summary.encode_to_vec()).await?;
+        }
+        let manifest = Manifest { tenants: summaries.keys().map(ToString::to_string).collect() };
+        self.files.write(self.key(slice, MANIFEST), manifest.encode_to_vec()).await
+    }
+
+    /// Returns `None` if the file is missing or damaged.
+    async fn read<M: Message + Default>(&self, slice: Slice, name: &str) -> Option<M> {
+        if !self.has_files(slice) {
+            return Some(M::default());
+        }
+        M::decode(self.files.read(self.key(slice, name)).await.ok()??.as_slice()).ok()
+    }
+
+    /// Returns a tenant's summary, or its head. `None` if the slice has to be built.
+    pub(super) async fn load<M: Message + Default>(&self, slice: Slice, tenant: &TenantId) -> Option<M> {
+        if let Some(summary) = self.read(slice, tenant.as_str()).await {
+            return Some(summary);
+        }
+        let manifest: Manifest = self.read(slice, MANIFEST).await?;
+        if !manifest.tenants.iter().any(|named| named == tenant.as_str()) {
+            return Some(M::default());
+        }
+        // The slice may have been saved since the first read.
+        let summary = self.read(slice, tenant.as_str()).await;
+        if summary.is_none() {
+            let _ = self.files.remove(self.key(slice, MANIFEST)).await;
+        }
+        summary
+    }
+
+    /// Adds up the hours of a day. `None` if one of them is missing.
+    pub(super) async fn sum_hours(&self, day: u64) -> Option<ByTenant> {
+        let mut sum = ByTenant::new();
+        for hour in Slice::Day(day).hours().map(Slice::Hour) {
+            for tenant in self.read::<Manifest>(hour, MANIFEST).await?.tenants {
+                let summary: Summary = self.read(hour, &tenant).await?;
+                sum.entry(TenantId::new(&tenant).ok()?).or_default().add(summary);
+            }
+        }
+        Some(sum)
+    }
+
+    /// Deletes the summaries that are too old, and returns the slices before `hour` that have none, the newest first.
+    pub(super) async fn sweep(&self, hour: u64) -> Result<Vec<Slice>, String> {
+        let keys = BTreeSet::from_iter(self.files.keys().await?);
+        for key in &keys {
+            if self.is_obsolete(key) {
+                self.files.remove(*key).await?;
+            }
+        }
+        let hours = (self.yesterday() * 24..hour).rev().map(Slice::Hour);
+        let slices = hours.chain((self.first_day..hour / 24).rev().map(Slice::Day));
+        Ok(slices
+            .filter(|slice| self.has_files(*slice) && !keys.contains(&self.key(*slice, MANIFEST)))
+            .collect())
+    }
+
+    fn is_obsolete(&self, key: &TotalsKey) -> bool {
+        let [a, b, c, d, slot, ..] = *key;
+        let day = u64::from(u32::from_be_bytes([a, b, c, d]));
+        match slot {
+            FIRST_HOUR_SLOT..DAY_SLOT => day < self.yesterday(),
+            DAY_SLOT => day < self.first_day,
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! A gateway with three tools, which answers a call with what it was given.
+
+use bytes::Bytes;
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, ready};
+use only1mcp_admin::ports::{GatewayPort, NodeHealth, UpstreamHealth, UpstreamStatus};
+use only1mcp_domain::activity::Caller;
+use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+pub struct ScriptedGateway;
+
+fn respond(result: &Value) -> BoxFuture<'static, Bytes> {
+    ready(json!({"result": result}).to_string().into()).boxed()
+}
+
+impl GatewayPort for ScriptedGateway {
+    fn list_tools(&self, _: Caller, _: TenantId, _: Option<UpstreamId>, _: bool) -> BoxFuture<'_, Bytes> {
+        let tools = ["write", "read", "list"].map(|name| {
+            let definition = json!({"description": format!("Can {name} a FILE")});
+            json!({"name": format!("files__{name}"), "definition": definition, "callable": true, "hidden": false})
+        });
+        respond(&json!({"tools": tools, "unavailable": []}))
+    }
+
+    fn call_tool(
+        &self,
+        caller: Caller,
+        _: TenantId,
+        name: String,
+        arguments: Box<RawValue>,
+        _: Instant,
+    ) -> BoxFuture<'_, Bytes> {
+        respond(&json!({"principal": caller.principal.as_str(), "name": name, "arguments": arguments.get()}))
+    }
+
+    /// `files` fails on node 1, and node 2 does not answer.
+    fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>> {
+        let health = UpstreamHealth {
+            status: UpstreamStatus::Failing,
+            detail: "it said QUERYKEY".to_owned(),
+            tools: None,
+            left_out: Vec::new(),
+            in_flight: 0,
+            since: None,
+        };
+        let upstreams = Some([((tenant.clone(), UpstreamId::new("files").unwrap()), health)].into());
+        ready(vec![
+            NodeHealth { node: NodeId(1), upstreams },
+            NodeHealth { node: NodeId(2), upstreams: None },
+        ])
+        .boxed()
+    }
+}

@@ -1,0 +1,76 @@
+//! Collects what the other nodes know of the health of upstreams. Each node knows only its own connections.
+
+use futures_util::future::join_all;
+use only1mcp_domain::ids::{NodeId, TenantId, UpstreamId};
+use serde::{Deserialize, Serialize};
+use tokio::time::Duration;
+
+use crate::peer_rpc;
+use crate::pool::UpstreamPool;
+use crate::upstream::{Health, UpstreamHealth};
+
+/// The method of the request between nodes. Its body is the tenant's id.
+pub(crate) const HEALTH: &str = "upstream-health";
+const ANSWER_WITHIN: Duration = Duration::from_millis(500);
+
+/// Nodes of different versions exchange it as JSON.
+#[derive(Serialize, Deserialize)]
+struct Report {
+    owner: String,
+    upstream: String,
+    health: Health,
+    since_ms: u64,
+    calls_in_flight: usize,
+    tools: Option<usize>,
+}
+
+impl Report {
+    fn into_health(self) -> Option<UpstreamHealth> {
+        Some(UpstreamHealth {
+            tenant: TenantId::new(&self.owner).ok()?,
+            upstream: UpstreamId::new(&self.upstream).ok()?,
+            health: self.health,
+            since_ms: self.since_ms,
+            calls_in_flight: self.calls_in_flight,
+            tools: self.tools,
+            left_out: Vec::new(),
+        })
+    }
+}
+
+impl UpstreamPool {
+    /// Returns this node's health of the tenant's and the shared upstreams.
+    fn reports(&self, tenant: &str) -> Vec<Report> {
+        let now_ms = self.cluster.now_ms();
+        let mut states = self.upstream_states();
+        states.retain(|state| state.upstream.tenant.as_str() == tenant || state.upstream.tenant.is_system());
+        let reports = states.iter().map(|state| state.report(now_ms)).map(|health| Report {
+            owner: health.tenant.to_string(),
+            upstream: health.upstream.to_string(),
+            health: health.health,
+            since_ms: health.since_ms,
+            calls_in_flight: health.calls_in_flight,
+            tools: health.tools,
+        });
+        reports.collect()
+    }
+
+    pub(crate) fn answer_health(&self, body: &[u8]) -> Option<Vec<u8>> {
+        serde_json::to_vec(&self.reports(serde_json::from_slice(body).ok()?)).ok()
+    }
+
+    /// Returns the reports of all members, this one first; `None` for one that does not answer.
+    pub(crate) async fn health_by_node(
+        &self,
+        tenant: &TenantId,
+    ) -> Vec<(NodeId, Option<Vec<UpstreamHealth>>)> {
+        let (homes, tenant) = (&*self.store.homes, tenant.as_str());
+        let ask = |node| async move {
+            (node, peer_rpc::ask::<Vec<Report>>(homes, ANSWER_WITHIN, node, HEALTH, &tenant).await)
+        };
+        let others = join_all(homes.others().into_iter().map(ask)).await;
+        let all = [(self.cluster.node(), Some(self.reports(tenant)))].into_iter().chain(others);
+        let health = |reports: Vec<Report>| reports.into_iter().filter_map(Report::into_health).collect();
+        all.map(|(node, reports)| (node, reports.map(health))).collect()
+    }
+}

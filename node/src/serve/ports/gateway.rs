@@ -1,0 +1,69 @@
+//! Implements the port through which administration uses the gateway.
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use only1mcp_admin::ports::{GatewayPort, NodeHealth, UpstreamHealth, UpstreamStatus};
+use only1mcp_domain::activity::Caller;
+use only1mcp_domain::ids::{TenantId, UpstreamId};
+use only1mcp_domain::time::TimestampMs;
+use only1mcp_gateway::{Gateway, Health};
+use serde_json::value::RawValue;
+use tokio::time::Instant;
+
+pub struct AdminGateway(pub Gateway);
+
+pub(super) fn admin_health(health: only1mcp_gateway::UpstreamHealth) -> UpstreamHealth {
+    let (status, detail) = match health.health {
+        Health::Unknown => (UpstreamStatus::Unused, String::new()),
+        Health::Ok => (UpstreamStatus::Healthy, String::new()),
+        Health::Failing { error, failures } => {
+            (UpstreamStatus::Failing, format!("{error} ({failures} in a row)"))
+        }
+    };
+    UpstreamHealth {
+        status,
+        detail,
+        tools: health.tools.map(|tools| u32::try_from(tools).unwrap_or(u32::MAX)),
+        left_out: health.left_out,
+        in_flight: u32::try_from(health.calls_in_flight).unwrap_or(u32::MAX),
+        since: Some(TimestampMs(health.since_ms)),
+    }
+}
+
+impl GatewayPort for AdminGateway {
+    fn list_tools(
+        &self,
+        caller: Caller,
+        tenant: TenantId,
+        upstream: Option<UpstreamId>,
+        include_hidden: bool,
+    ) -> BoxFuture<'_, Bytes> {
+        self.0.list_tools_as(caller, &tenant, upstream.as_ref(), include_hidden)
+    }
+
+    fn call_tool(
+        &self,
+        caller: Caller,
+        tenant: TenantId,
+        name: String,
+        arguments: Box<RawValue>,
+        deadline: Instant,
+    ) -> BoxFuture<'_, Bytes> {
+        self.0.call_tool_as(caller, &tenant, name, arguments, deadline)
+    }
+
+    fn health_by_node<'a>(&'a self, tenant: &'a TenantId) -> BoxFuture<'a, Vec<NodeHealth>> {
+        Box::pin(async move {
+            let keyed = |health: only1mcp_gateway::UpstreamHealth| {
+                ((health.tenant.clone(), health.upstream.clone()), admin_health(health))
+            };
+            let nodes = self.0.upstream_health_by_node(tenant).await.into_iter();
+            nodes
+                .map(|(node, reports)| NodeHealth {
+                    node,
+                    upstreams: reports.map(|all| all.into_iter().map(keyed).collect()),
+                })
+                .collect()
+        })
+    }
+}
