@@ -32,6 +32,7 @@ const RECORDS_REQUEST_BYTES_MAX: usize = 16 << 20;
 services! {
     Cluster in cluster_methods {
         unary STATUS: InSystem(GlobalRead) => cluster::status::status;
+        unary READ_METRICS: InSystem(GlobalRead) => cluster::status::read_metrics;
         unary CREATE_JOIN_TOKEN: InSystem(GlobalAdmin) => cluster::join_token::create,
             secret(CreateJoinTokenRequest token_id);
         unary REMOVE_NODE: InSystem(GlobalAdmin) => cluster::handlers::remove_node, write(RemoveNodeRequest);
@@ -60,7 +61,7 @@ services! {
         unary CREATE_PRINCIPAL: InTenant(UserCreate) => principals::definitions::create_principal,
             write(CreatePrincipalRequest);
         unary GET_PRINCIPAL: InTenant(GlobalRead) => principals::definitions::get_principal;
-        unary LIST_PRINCIPALS: InTenant(GlobalRead) => principals::definitions::list_principals;
+        unary LIST_PRINCIPALS: InTenant(GlobalRead) => principals::list::list;
         unary UPDATE_PRINCIPAL: InTenant(UserModify) => principals::definitions::update_principal,
             conditional(UpdatePrincipalRequest);
         unary DELETE_PRINCIPAL: InTenant(UserDelete) => principals::definitions::delete_principal,
@@ -76,6 +77,20 @@ services! {
         unary WHO_AM_I: Authenticated => principals::who_am_i::who_am_i;
         // Only a caller with GlobalRead or AuditView gets any (`people/names.rs`).
         unary GET_NAMES: Authenticated => people::names::get_names;
+        unary LIST_GROUPS: InTenant(GlobalRead) => principals::groups::list;
+    }
+
+    SelfService in self_service_methods {
+        unary LIST_OWN_KEYS: Authenticated => crate::self_service::keys::list;
+        // The tenant's login policy decides, in `apply`.
+        unary CREATE_OWN_KEY: Authenticated => crate::self_service::keys::create,
+            secret(CreateOwnKeyRequest key_id);
+        unary LIST_OWN_CONNECTIONS: Authenticated => crate::self_service::connections::list;
+        unary DISCONNECT_UPSTREAM: Authenticated => crate::self_service::connections::disconnect,
+            write(DisconnectUpstreamRequest);
+        unary LIST_OWN_LIMITS: Authenticated => crate::self_service::limits::list;
+        unary LIST_OWN_CALLS: Authenticated => crate::self_service::calls::list;
+        unary GET_OWN_ENDPOINTS: Authenticated => crate::self_service::endpoints::get;
     }
 
     Roles in roles_methods {
@@ -99,9 +114,10 @@ services! {
     Records in records_methods, request_bytes_max = RECORDS_REQUEST_BYTES_MAX {
         unary TRY_PROVIDER: InTenant(GlobalAdmin) => records::handlers::try_provider;
         // Each record is checked by itself: changes by the domain's table, reading by `records/access.rs`.
-        unary APPLY: Authenticated => records::apply::apply, write(ApplyRequest);
+        unary APPLY: Authenticated => records::apply::apply, conditional(ApplyRequest);
         unary GET_RECORD: Authenticated => records::read::get;
         unary LIST_RECORDS: Authenticated => records::read::list;
+        unary LIST_KINDS: Authenticated => records::kinds::list;
         unary DELETE_RECORD: OfCommand(GlobalAdmin) => records::read::delete,
             conditional(DeleteRecordRequest);
         stream WATCH_RECORDS: Authenticated => records::watch::watch;
@@ -150,6 +166,16 @@ services! {
             write(SetToolEnabledRequest);
         // Only operators may try an upstream that starts a process, as with any change of it.
         unary TRY_UPSTREAM: InTenant(ServerModify) => upstreams::try_upstream;
+    }
+
+    // The gateway decides what the caller may list and call.
+    Tools in tools_methods {
+        unary LIST_TOOLS: Authenticated => crate::tools::list;
+        unary CALL_TOOL: Authenticated => crate::tools::call;
+    }
+
+    Traffic in traffic_methods {
+        unary SUMMARIZE_CALLS: InTenant(AuditView) => crate::traffic::report::summarize;
     }
 
     Budgets in budgets_methods {
@@ -208,10 +234,11 @@ services! {
             write(DeleteExchangeRateRequest);
     }
 
-    // For the caller's own calls, CostViewOwn also opens reports, exports and FORECAST_COSTS: see `costs/scope.rs`.
+    // For the caller's own calls, CostViewOwn also opens reports, lists, exports and FORECAST_COSTS: see `costs/scope.rs`.
     Costs in costs_methods {
         unary REPORT_COSTS: InTenant(CostView) => costs::report::report;
         stream EXPORT_COSTS: InTenant(CostView) => costs::export::export;
+        unary LIST_COST_RECORDS: InTenant(CostView) => costs::list::list;
         unary CORRECT_COST: InTenant(CostBudgetSet) => costs::correct::correct, write(CorrectCostRequest);
     }
 

@@ -13,7 +13,7 @@ use crate::world::{World, code};
 
 /// RPCs that need only valid credentials. They show the caller's own identity and rights, or the same data to every
 /// tenant.
-const OPEN: [&str; 9] = [
+const OPEN: [&str; 10] = [
     "Sql/DescribeTables",
     "Tenants/ListTemplates",
     "Principals/WhoAmI",
@@ -23,10 +23,17 @@ const OPEN: [&str; 9] = [
     "Decisions/CheckMany",
     "Decisions/WhatCan",
     "Records/GetSchema",
+    "Records/ListKinds",
 ];
 /// RPCs that a viewer may also call, because it has ServerView or they list only its own.
-const VIEWER: [&str; 4] =
-    ["Approvals/ListApprovals", "Approvals/ListOffers", "Upstreams/GetUpstream", "Upstreams/ListUpstreams"];
+const VIEWER: [&str; 6] = [
+    "Tools/ListTools",
+    "Tools/CallTool",
+    "Approvals/ListApprovals",
+    "Approvals/ListOffers",
+    "Upstreams/GetUpstream",
+    "Upstreams/ListUpstreams",
+];
 /// RPCs that name no tenant and that any tenant's administrator may call, because the chain's state, the retention
 /// settings and the exchange rates are the same for all.
 const SHARED: [&str; 7] = [
@@ -51,6 +58,11 @@ fn methods() -> Vec<String> {
         .collect()
 }
 
+/// Returns the RPCs that can name another tenant or principal. `self_service.rs` tests the others.
+fn methods_with_a_subject() -> impl Iterator<Item = String> {
+    methods().into_iter().filter(|method| !method.starts_with("SelfService/"))
+}
+
 fn path(method: &str) -> String {
     format!("/only1mcp.admin.v1.{method}")
 }
@@ -61,7 +73,7 @@ fn authority_table_lists_exactly_all_rpcs() {
     let mut table: BTreeSet<String> = authority::methods().map(|(name, _)| name.to_owned()).collect();
     assert!(table.remove("Reflection/ServerReflectionInfo"));
     assert_eq!(described, table);
-    assert_eq!(described.len(), 134);
+    assert_eq!(described.len(), 148);
 }
 
 #[tokio::test]
@@ -83,7 +95,7 @@ async fn viewer_reaches_only_the_listed_rpcs() {
     let world = World::new().await;
     let put = sample("Upstreams/PutUpstream", "acme");
     call(&world, Some(world.key("acme/admin")), &path("Upstreams/PutUpstream"), put).await.unwrap();
-    for method in methods() {
+    for method in methods_with_a_subject() {
         let answer =
             call(&world, Some(world.key("acme/viewer")), &path(&method), sample(&method, "acme")).await;
         if OPEN.contains(&method.as_str()) || VIEWER.contains(&method.as_str()) {
@@ -113,7 +125,7 @@ async fn tenant_administrator_cannot_reach_another_tenant() {
     let put = sample("Upstreams/PutUpstream", "other");
     call(&world, Some(world.key("other/admin")), &path("Upstreams/PutUpstream"), put).await.unwrap();
     let before = world.memory.state();
-    for method in methods() {
+    for method in methods_with_a_subject() {
         let answer =
             call(&world, Some(world.key("acme/admin")), &path(&method), sample(&method, "other")).await;
         if OPEN.contains(&method.as_str()) || SHARED.contains(&method.as_str()) {
@@ -129,7 +141,7 @@ async fn tenant_administrator_cannot_reach_another_tenant() {
 #[tokio::test]
 async fn operator_is_authorized_for_every_rpc() {
     let world = World::new().await;
-    for method in methods() {
+    for method in methods_with_a_subject() {
         let answer = call(&world, Some(&world.root_key), &path(&method), sample(&method, "acme")).await;
         let status = answer.err().map(|status| status.code());
         assert!(

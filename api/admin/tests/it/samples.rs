@@ -25,11 +25,12 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
     samples! { method,
         "Policy/TestPolicy" => pb::TestPolicyRequest { tenant: t(), ..Default::default() },
         "Policy/LintPolicy" => pb::LintPolicyRequest { tenant: t(), change: None },
-        "Policy/RehearsePolicy" => pb::RehearsePolicyRequest { period: period(), change: None },
+        "Policy/RehearsePolicy" => pb::RehearsePolicyRequest { period: period(), ..Default::default() },
         "Policy/SumObserved" => pb::SumObservedRequest { period: period() },
         "Principals/GetNames" => pb::GetNamesRequest { tenant: t(), principals: Vec::new() },
         "Audit/CheckDigest" => pb::CheckDigestRequest { tenant: t(), admission_index: 1, ..Default::default() },
         "Cluster/Status" => pb::StatusRequest {},
+        "Cluster/ReadMetrics" => pb::ReadMetricsRequest { names: vec!["ready".into()] },
         "Cluster/CreateJoinToken" => pb::CreateJoinTokenRequest::default(),
         "Cluster/RemoveNode" => pb::RemoveNodeRequest { node: 9, ..Default::default() },
         "Cluster/TransferLeader" => pb::TransferLeaderRequest { node: 1 },
@@ -93,6 +94,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
             tenant: t(), principal: "developer".into(), ..Default::default()
         },
         "Principals/ListPrincipals" => pb::ListPrincipalsRequest { tenant: t(), ..Default::default() },
+        "Principals/ListGroups" => pb::ListGroupsRequest { tenant: t(), ..Default::default() },
         "Principals/UpdatePrincipal" => pb::UpdatePrincipalRequest {
             principal: Some(m::Principal {
                 tenant: t(), id: "developer".into(), kind: m::PrincipalKind::Person.into(), ..Default::default()
@@ -118,6 +120,13 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Principals/RunAs" => pb::RunAsRequest {
             tenant: t(), principal: "nobody".into(), reason: "a test".into(), ttl_ms: 60_000, ..Default::default()
         },
+        "SelfService/ListOwnKeys" => pb::ListOwnKeysRequest::default(),
+        "SelfService/CreateOwnKey" => pb::CreateOwnKeyRequest { label: "laptop".into(), ..Default::default() },
+        "SelfService/ListOwnConnections" => pb::ListOwnConnectionsRequest::default(),
+        "SelfService/DisconnectUpstream" => pb::DisconnectUpstreamRequest { upstream: "files".into(), options: None },
+        "SelfService/ListOwnLimits" => pb::ListOwnLimitsRequest::default(),
+        "SelfService/ListOwnCalls" => pb::ListOwnCallsRequest::default(),
+        "SelfService/GetOwnEndpoints" => pb::GetOwnEndpointsRequest::default(),
         "Principals/WhoAmI" => pb::WhoAmIRequest::default(),
         "Roles/PutRole" => pb::PutRoleRequest {
             role: Some(m::Role {
@@ -174,6 +183,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         },
         "Records/GetRecord" => pb::GetRecordRequest { name: Some(name()), ..Default::default() },
         "Records/ListRecords" => pb::ListRecordsRequest { kind: "role".into(), tenant: t(), ..Default::default() },
+        "Records/ListKinds" => pb::ListKindsRequest { tenant: t(), ..Default::default() },
         "Records/DeleteRecord" => pb::DeleteRecordRequest { name: Some(name()), ..Default::default() },
         "Records/WatchRecords" => pb::WatchRecordsRequest { tenant: t(), kinds: vec!["role".into()] },
         "Records/TryProvider" => pb::TryProviderRequest { tenant: t(), provider: "company".into() },
@@ -196,6 +206,9 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Upstreams/SetUpstreamEnabled" => pb::SetUpstreamEnabledRequest {
             tenant: t(), upstream: "files".into(), enabled: true, ..Default::default()
         },
+        "Tools/ListTools" => pb::ListToolsRequest { tenant: t(), ..Default::default() },
+        "Tools/CallTool" => pb::CallToolRequest { tenant: t(), name: "files__read".into(), ..Default::default() },
+        "Traffic/SummarizeCalls" => pb::SummarizeCallsRequest { tenant: t(), days: 31, ..Default::default() },
         "Upstreams/TryUpstream" => pb::TryUpstreamRequest { tenant: t(), upstream: "files".into() },
         "Upstreams/SetToolEnabled" => pb::SetToolEnabledRequest {
             tenant: t(), upstream: "files".into(), tool: "read".into(), enabled: true, ..Default::default()
@@ -243,6 +256,7 @@ pub fn sample(method: &str, tenant: &str) -> Vec<u8> {
         "Forecasts/ForecastCosts" => pb::ForecastCostsRequest { tenant: t(), ..Default::default() },
         "Forecasts/ForecastBudgets" => pb::ForecastBudgetsRequest { tenant: t(), ..Default::default() },
         "Costs/ExportCosts" => pb::ExportCostsRequest { tenant: t(), ..Default::default() },
+        "Costs/ListCostRecords" => pb::ListCostRecordsRequest { tenant: t(), to_ms: 1_000, ..Default::default() },
         "Sql/RunQuery" => pb::RunQueryRequest { tenant: t(), query: "SELECT 1".into(), ..Default::default() },
         "Sql/DescribeTables" => pb::DescribeTablesRequest {},
         "Costs/CorrectCost" => pb::CorrectCostRequest {

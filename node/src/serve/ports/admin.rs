@@ -8,7 +8,7 @@ use futures_util::future::{BoxFuture, join_all};
 use only1mcp_admin::ports::{
     AdminRefusal, AuditReadError, ClusterPort, ClusterStatus, Committed, Consistency, CostPosition, DryRun,
     Email, HostPort, MemberObservation, MembershipError, NodeRecall, PersonalPort, ProposeError, ReadError,
-    RetentionDue, UpstreamHealth, UpstreamStatus, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
+    RetentionDue, UpstreamHealth, UpstreamTest, UpstreamTestFailure, View, WriteFailure,
 };
 use only1mcp_consensus::Handle;
 use only1mcp_domain::activity::{AuditRead, ItemKind, Refusal};
@@ -20,9 +20,11 @@ use only1mcp_domain::ledger::LimitId;
 use only1mcp_domain::model::{NodeRole, Provider, Sender, Upstream};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_enforcer::Enforcer;
-use only1mcp_gateway::{Gateway, Health, ProbeFailure};
+use only1mcp_gateway::{Gateway, ProbeFailure};
 use only1mcp_identity::{Diagnosis, Fetch, try_provider};
 use only1mcp_index::{Probe, Span, Step};
+use only1mcp_proto::admin::MemberMetrics;
+use only1mcp_proto::model::CapacityUsage;
 use only1mcp_proto::{codec, peer};
 use only1mcp_senders::{Mail, MailClient};
 use only1mcp_storage::free_bytes;
@@ -31,6 +33,7 @@ use tokio::time::{Duration, Instant, sleep, timeout_at};
 
 use crate::host::{HostClock, HostEntropy};
 use crate::serve::http::certificates::Certificates;
+use crate::serve::http::metrics::MetricsService;
 use crate::serve::http::readiness::{Readiness, clock_offset_ms};
 use crate::serve::members::recall;
 use crate::serve::members::timing_change;
@@ -55,6 +58,7 @@ pub struct AdminCluster {
     pub directory: PathBuf,
     pub certificates: Certificates,
     pub capacity: LatestCapacity,
+    pub metrics: MetricsService,
 }
 
 impl AdminCluster {
@@ -326,6 +330,16 @@ impl ClusterPort for AdminCluster {
         })
     }
 
+    fn metrics<'a>(&'a self, names: &'a [String], deadline: Instant) -> BoxFuture<'a, Vec<MemberMetrics>> {
+        Box::pin(self.metrics.read_all(&self.handle, names, deadline))
+    }
+
+    fn tenant_capacity(&self, tenant: &TenantId) -> Vec<CapacityUsage> {
+        let report = self.capacity.get();
+        let own = report.at_least(0).filter(|usage| usage.tenant.as_ref() == Some(tenant));
+        to_wire(&own.cloned().collect::<Vec<_>>())
+    }
+
     fn transfer_leader(&self, to: NodeId, deadline: Instant) -> BoxFuture<'_, Result<(), MembershipError>> {
         Box::pin(self.handle.transfer_leader(to, deadline))
     }
@@ -441,21 +455,7 @@ impl HostPort for AdminHost {
         let found = self.gateway.upstream_health();
         let health =
             found.into_iter().find(|health| health.tenant == *tenant && health.upstream == *upstream)?;
-        let (status, detail) = match health.health {
-            Health::Unknown => (UpstreamStatus::Unused, String::new()),
-            Health::Ok => (UpstreamStatus::Healthy, String::new()),
-            Health::Failing { error, failures } => {
-                (UpstreamStatus::Failing, format!("{error} ({failures} in a row)"))
-            }
-        };
-        Some(UpstreamHealth {
-            status,
-            detail,
-            tools: health.tools.map(|tools| u32::try_from(tools).unwrap_or(u32::MAX)),
-            left_out: health.left_out,
-            in_flight: u32::try_from(health.calls_in_flight).unwrap_or(u32::MAX),
-            since: Some(TimestampMs(health.since_ms)),
-        })
+        Some(super::gateway::admin_health(health))
     }
 
     fn known_tools(&self, tenant: &TenantId, upstream: &UpstreamId) -> Option<Arc<[String]>> {
