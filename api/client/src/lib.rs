@@ -3,6 +3,7 @@
 //!
 //! This crate prints nothing, renders nothing and opens no socket. Start at `client.rs`.
 
+pub mod audit;
 mod client;
 pub mod connect;
 mod pager;

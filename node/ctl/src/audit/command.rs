@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use clap::{Args, Subcommand};
 use only1mcp_domain::audit::{self, ChainedEvent};
-use only1mcp_domain::ids::{AuditIndex, Digest};
+use only1mcp_domain::ids::AuditIndex;
 use only1mcp_domain::model::SlotPart;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use super::{check, export, prove, retention, story, verify_chain};
 use crate::client::session::Session;
 use crate::parse::{past_time, time_text};
-use only1mcp_client::Pager;
+use only1mcp_client::audit::{AuditError, digest};
 use only1mcp_proofs::exported::readable;
 use only1mcp_proofs::hex;
 
@@ -247,31 +247,16 @@ pub(crate) async fn find(
     oldest_first: bool,
     limit: usize,
 ) -> anyhow::Result<Vec<Value>> {
-    let mut records = Vec::new();
-    let mut pager = Pager::new();
-    while let Some(page_token) = pager.next_token() {
-        let request = pb::QueryAuditRequest {
-            consistency: session.consistency(),
-            filter: Some(filter.clone()),
-            oldest_first,
-            page_size: u32::try_from((limit - records.len()).min(500))?,
-            page_token,
-            ..Default::default()
-        };
-        let page = pager.advance(session.audit().query_audit(request).await?);
-        let is_filtered = page.knows_fields || (filter.fields.is_empty() && filter.text.is_empty());
-        anyhow::ensure!(
-            is_filtered,
-            "this node is too old to search by fields or words: ask an upgraded one"
-        );
-        for record in &page.records {
-            records.push(to_json(record)?);
-        }
-        if records.len() >= limit {
-            break;
-        }
+    let events = Box::pin(only1mcp_client::audit::find(session, filter, oldest_first, limit)).await;
+    events.map_err(failure)?.iter().map(|event| to_json(&event.record)).collect()
+}
+
+/// Unwraps the server's error, which is printed with its code and a hint.
+pub(super) fn failure(error: AuditError) -> anyhow::Error {
+    match error {
+        AuditError::Api(status) => status.into(),
+        other => other.into(),
     }
-    Ok(records)
 }
 
 async fn query(session: &Session, args: QueryArgs) -> anyhow::Result<()> {
@@ -349,10 +334,6 @@ async fn watch(session: &Session, request: pb::WatchAuditRequest) -> anyhow::Res
         session.printer.event(text, &record)?;
     }
     Ok(())
-}
-
-pub(super) fn digest(bytes: &[u8]) -> anyhow::Result<Digest> {
-    Ok(Digest(bytes.try_into().context("the server's answer holds a hash that is none")?))
 }
 
 pub(super) fn sealed(record: &pb::AuditRecord) -> anyhow::Result<ChainedEvent> {

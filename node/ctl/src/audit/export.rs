@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
+use only1mcp_client::audit::digest;
 use only1mcp_domain::audit::ChainHead;
 use only1mcp_domain::ids::AuditIndex;
 use only1mcp_proofs::exported::{Expired, ExportSigned, FORMAT, Head, Header, Line, Trailer};
@@ -14,7 +15,7 @@ use serde_json::json;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tonic::Streaming;
 
-use super::command::{digest, personal, sealed, without_deadline};
+use super::command::{personal, sealed, without_deadline};
 use super::export_file::{ExportFile, Lines, ResumePoint};
 use super::progress::Progress;
 use crate::client::session::Session;

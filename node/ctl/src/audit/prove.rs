@@ -3,17 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, bail};
-use only1mcp_domain::audit::Signers;
+use only1mcp_client::audit::{bundle, digest, hashes, pinned};
 use only1mcp_domain::audit::merkle::{TreeHead, is_consistent};
-use only1mcp_domain::ids::{Digest, NodeId, PublicKey};
-use only1mcp_proofs::{
-    Bundle, CONSISTENCY_FORMAT, Checkpoint, Consistency, Note, Origin, PROOF_FORMAT, Pinned, Receipt,
-};
+use only1mcp_proofs::{CONSISTENCY_FORMAT, Checkpoint, Consistency, Note, Receipt};
 use only1mcp_proto::admin as pb;
 use serde_json::{Value, json};
 
 use crate::client::session::Session;
-use only1mcp_proofs::hex;
 
 /// Writes `content` to `file` and prints `sentence`, or prints only `content` if no file is given.
 fn write(file: Option<&Path>, content: &str, session: &Session, sentence: &str) -> anyhow::Result<()> {
@@ -25,31 +21,11 @@ fn write(file: Option<&Path>, content: &str, session: &Session, sentence: &str) 
     session.printer.done(sentence, &json!({"file": file.display().to_string()}))
 }
 
-fn digest(bytes: &[u8]) -> anyhow::Result<Digest> {
-    Ok(Digest(bytes.try_into().context("the server's answer holds a hash that is none")?))
-}
-
-fn path(hashes: &[bytes::Bytes]) -> anyhow::Result<Vec<String>> {
-    hashes.iter().map(|hash| digest(hash).map(|hash| hash.to_string())).collect()
-}
-
 pub(crate) async fn keys(session: &Session, file: Option<PathBuf>) -> anyhow::Result<()> {
     let request = pb::GetSignersRequest { consistency: session.consistency() };
     let answer = session.audit().get_signers(request).await?.into_inner();
-    let mut signers = Signers::default();
-    for signer in &answer.signers {
-        let key = match signer.key.as_ref() {
-            [] => None,
-            key => Some(PublicKey(key.try_into().context("the server's answer holds a key that is none")?)),
-        };
-        signers.0.insert(NodeId(signer.node), key);
-    }
-    if signers.keys().next().is_none() {
-        bail!("no node signs yet: the cluster is below feature level 3, or has just begun");
-    }
-    let origin = Origin { cluster: digest(&answer.cluster_id)?, epoch: answer.epoch };
-    let count = signers.0.len();
-    let pinned = Pinned { origin, index: answer.index, signers };
+    let pinned = pinned(&answer)?;
+    let (count, origin) = (pinned.signers.0.len(), pinned.origin);
     let shown = file.as_deref().map(|file| file.display().to_string()).unwrap_or_default();
     write(file.as_deref(), &pinned.text(), session, &format!("{count} signers of {origin}, in {shown}"))
 }
@@ -78,8 +54,8 @@ pub(crate) async fn checkpoint(
     let Some((kept, old, before)) = old else {
         return write(file.as_deref(), &answer.checkpoint, session, &sentence);
     };
-    let hashes = answer.path.iter().map(|hash| digest(hash)).collect::<anyhow::Result<Vec<_>>>()?;
-    if !is_consistent(before, tree_of(&answer.checkpoint)?, &hashes) {
+    let path = answer.path.iter().map(|hash| digest(hash)).collect::<Result<Vec<_>, _>>()?;
+    if !is_consistent(before, tree_of(&answer.checkpoint)?, &path) {
         bail!(
             "{}: the cluster's trail does not begin with the {old_size} events of this checkpoint \
              (CONSISTENCY_INVALID). One of the two was changed, or the checkpoint is of another cluster",
@@ -90,7 +66,7 @@ pub(crate) async fn checkpoint(
         format: CONSISTENCY_FORMAT.to_owned(),
         old,
         new: answer.checkpoint,
-        path: path(&answer.path)?,
+        path: hashes(&answer.path)?,
     };
     let content = serde_json::to_string_pretty(&consistency)? + "\n";
     write(
@@ -135,25 +111,14 @@ pub(crate) async fn prove(
     let from_receipt = receipt.as_ref().map(|receipt| receipt.audit_index);
     let index = from_receipt.or(index).context("name a receipt, or an event with --index")?;
     let answer = session.audit().prove_audit(pb::ProveAuditRequest { index }).await?.into_inner();
-    let sealed =
-        answer.record.and_then(|record| record.sealed).context("the server's answer is incomplete")?;
-    let hash = digest(&sealed.hash)?.to_string();
-    if let Some(receipt) = receipt.filter(|receipt| receipt.event_hash != hash) {
+    let bundle = bundle(index, answer)?;
+    let hash = &bundle.hash;
+    if let Some(receipt) = receipt.filter(|receipt| receipt.event_hash != *hash) {
         bail!(
             "the node has another event {index} than the receipt says: {hash} in place of {}",
             receipt.event_hash
         );
     }
-    let bundle = Bundle {
-        format: PROOF_FORMAT.to_owned(),
-        index,
-        previous: digest(&answer.previous)?.to_string(),
-        digest: digest(&sealed.digest)?.to_string(),
-        hash,
-        bytes: (!sealed.canonical.is_empty()).then(|| hex(&sealed.canonical)),
-        checkpoint: answer.checkpoint,
-        path: path(&answer.path)?,
-    };
     let content = serde_json::to_string_pretty(&bundle)? + "\n";
     let shown = file.as_deref().map(|file| file.display().to_string()).unwrap_or_default();
     let sentence =

@@ -1,0 +1,104 @@
+//! Decoded events, and the search for them across pages.
+
+use only1mcp_domain::audit::{self, AuditEvent};
+use only1mcp_domain::ids::Digest;
+use only1mcp_proto::admin as pb;
+use tonic::Status;
+
+use crate::{AdminClient, PAGE_SIZE, Pager};
+
+#[derive(Debug, thiserror::Error)]
+pub enum AuditError {
+    #[error("{}", .0.message())]
+    Api(#[from] Status),
+    #[error("there is no such {0} in this tenant's trail: name another with --tenant")]
+    NotFound(&'static str),
+    #[error("{0}")]
+    Other(String),
+}
+
+impl AuditError {
+    pub(super) fn other(text: &str) -> Self {
+        Self::Other(text.to_owned())
+    }
+
+    pub(super) fn incomplete() -> Self {
+        Self::other("the server's answer is incomplete")
+    }
+}
+
+/// An event whose content the caller may read.
+#[derive(Clone, Debug)]
+pub struct Event {
+    pub index: u64,
+    /// Decoded from the bytes that the chain covers.
+    pub content: AuditEvent,
+    /// As the server sent it, with the hashes and the decrypted personal data.
+    pub record: pb::AuditRecord,
+}
+
+impl Event {
+    pub fn decode(record: pb::AuditRecord) -> Result<Self, AuditError> {
+        let sealed = record.sealed.as_ref().ok_or_else(AuditError::incomplete)?;
+        let index = sealed.index;
+        let content = audit::decode(&sealed.canonical)
+            .map_err(|error| AuditError::Other(format!("event {index} cannot be read: {error}")))?;
+        Ok(Self { index, content, record })
+    }
+
+    /// Returns a detail, or an empty text.
+    pub fn detail(&self, name: &str) -> &str {
+        self.content.detail(name).unwrap_or_default()
+    }
+
+    /// Returns the id of the key that the actor used, or an empty text.
+    pub fn key(&self) -> &str {
+        self.content.actor.via.strip_prefix("key:").unwrap_or_default()
+    }
+
+    /// Returns the id of the event's call, or an empty text.
+    pub fn call(&self) -> String {
+        self.content.field("call").into_owned()
+    }
+}
+
+/// Reads a hash of a response.
+pub fn digest(bytes: &[u8]) -> Result<Digest, AuditError> {
+    bytes
+        .try_into()
+        .map(Digest)
+        .map_err(|_| AuditError::other("the server's answer holds a hash that is none"))
+}
+
+/// Reads page after page, until `limit` events are found.
+pub async fn find(
+    client: &AdminClient,
+    filter: pb::AuditFilter,
+    oldest_first: bool,
+    limit: usize,
+) -> Result<Vec<Event>, AuditError> {
+    let (mut events, mut pager) = (Vec::new(), Pager::new());
+    while let Some(page_token) = pager.next_token() {
+        let request = pb::QueryAuditRequest {
+            consistency: client.consistency(),
+            filter: Some(filter.clone()),
+            oldest_first,
+            page_size: u32::try_from(limit - events.len()).map_or(PAGE_SIZE, |left| left.min(PAGE_SIZE)),
+            page_token,
+            ..Default::default()
+        };
+        let page = pager.advance(client.audit().query_audit(request).await?);
+        if !(page.knows_fields || (filter.fields.is_empty() && filter.text.is_empty())) {
+            return Err(AuditError::other(
+                "this node is too old to search by fields or words: ask an upgraded one",
+            ));
+        }
+        for record in page.records {
+            events.push(Event::decode(record)?);
+        }
+        if events.len() >= limit {
+            break;
+        }
+    }
+    Ok(events)
+}
