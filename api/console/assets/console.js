@@ -80,7 +80,7 @@ async function openPanel(link) {
 function follow(body) {
   const events = new EventSource(body.dataset.live ?? '');
   /** @param {string} state */
-  const report = (state) => all('[data-live-status]').forEach((status) => (status.textContent = state));
+  const report = (state) => all('[data-live-status]').forEach((status) => (status.textContent = status.dataset.liveStatus = state));
   events.onopen = () => report('Live');
   events.onerror = () => report(events.readyState === EventSource.CLOSED ? 'Disconnected' : 'Reconnecting');
   events.onmessage = (event) => {

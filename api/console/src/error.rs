@@ -2,6 +2,7 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use only1mcp_client::audit::AuditError;
 use only1mcp_design::{Card, Empty, Icon, Tone, callout, icons};
 use tonic::{Code, Status};
 
@@ -19,6 +20,16 @@ pub(crate) enum ConsoleError {
     NotFound,
     #[error("Your roles do not allow this. Ask an administrator if you need access.")]
     Forbidden,
+}
+
+impl From<AuditError> for ConsoleError {
+    fn from(error: AuditError) -> Self {
+        match error {
+            AuditError::Api(status) => Self::Api(status),
+            AuditError::NotFound(_) => Self::NotFound,
+            AuditError::Other(text) => Self::Invalid(text),
+        }
+    }
 }
 
 impl ConsoleError {

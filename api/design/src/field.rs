@@ -25,6 +25,7 @@ pub struct Field {
     is_required: bool,
     is_code: bool,
     is_read_only: bool,
+    has_seconds: bool,
 }
 
 impl Field {
@@ -69,6 +70,7 @@ impl Field {
             is_required: false,
             is_code: false,
             is_read_only: false,
+            has_seconds: false,
         }
     }
 
@@ -103,6 +105,11 @@ impl Field {
         Self { is_code: true, ..self }
     }
 
+    /// Lets the user enter the seconds of a time.
+    pub fn with_seconds(self) -> Self {
+        Self { has_seconds: true, ..self }
+    }
+
     pub fn read_only(self, is_read_only: bool) -> Self {
         Self { is_read_only, ..self }
     }
@@ -117,7 +124,7 @@ impl Field {
                 Control::Input(kind) => {
                     input.mono[self.is_code] type=(kind) name=(name) value=(value) placeholder=[placeholder]
                         autocomplete="off" spellcheck=[spellcheck] list=[&list] aria-invalid=[invalid]
-                        required[self.is_required] readonly[self.is_read_only];
+                        step=[self.has_seconds.then_some("1")] required[self.is_required] readonly[self.is_read_only];
                     @if let Some(id) = &list { datalist id=(id) { @for value in &self.suggestions { option value=(value) {} } } }
                 },
                 // HTML drops a line break that follows the start tag, so the value's own first one survives.

@@ -201,6 +201,41 @@ async fn failed_calls_are_found_by_principal_and_item() {
 }
 
 #[tokio::test]
+async fn joined_results_name_their_caller_and_item() {
+    let world = World::new().await;
+    let mut journal = Journal::open(&world);
+    journal.post(vec![admitted(1, "developer", "files__read"), admitted(2, "viewer", "mail__send")]);
+    journal.post_unrelated(1_200);
+    journal.post(vec![ended(1, CallOutcome::TimedOut), ended(2, CallOutcome::Success)]);
+    let joined = |principal| pb::AuditFilter { join_calls: true, ..filter(principal, "", "") };
+    assert_eq!(query_calls(&world, &joined("viewer"), true, 50).await.0, [2, 2]);
+    let request = pb::QueryAuditRequest { filter: Some(joined("")), page_size: 3, ..Default::default() };
+    let page = world.audit(world.key("acme/admin")).query_audit(request).await.unwrap().into_inner();
+    let origins = page.records.iter().map(|record| record.origin.as_ref());
+    let origins: Vec<_> = origins.map(|origin| origin.map(|of| (&*of.principal, &*of.item))).collect();
+    assert_eq!(origins, [Some(("viewer", "mail__send")), Some(("developer", "files__read")), None]);
+}
+
+#[tokio::test]
+async fn timed_search_is_bounded_and_says_how_far_it_got() {
+    let world = World::new().await;
+    Journal::open(&world).post(vec![admitted(1, "developer", "a__b"), admitted(2, "developer", "a__b")]);
+    let mut client = world.audit(world.key("acme/admin"));
+    let request = |search_ms| pb::QueryAuditRequest { page_size: 1, search_ms, ..Default::default() };
+    let page = client.query_audit(request(5_000)).await.unwrap().into_inner();
+    assert_eq!(page.reached_ms, page.records[0].event.as_ref().unwrap().log_time_ms);
+    assert_eq!(client.query_audit(request(5_001)).await.unwrap_err().code(), tonic::Code::InvalidArgument);
+}
+
+#[tokio::test]
+async fn query_for_an_export_is_recorded_as_one() {
+    let world = World::new().await;
+    let request = pb::QueryAuditRequest { export: true, ..Default::default() };
+    world.audit(world.key("acme/admin")).query_audit(request).await.unwrap();
+    assert_eq!(world.memory.audit_reads.lock().unwrap().last().unwrap().kind, AuditReadKind::Export);
+}
+
+#[tokio::test]
 async fn read_back_max() {
     let world = World::new().await;
     *world.memory.indexes.exists.lock().unwrap() = |_| false;

@@ -67,6 +67,29 @@ async fn key_lists_hold_no_secrets() {
 }
 
 #[tokio::test]
+async fn keys_are_listed_by_principal_status_type_and_id() {
+    let world = World::new().await;
+    let mut client = world.principals(world.key("acme/admin"));
+    let revoked = key_id(&world.make_key("acme", "developer").await).to_string();
+    client.revoke_key(pb::RevokeKeyRequest { key_id: revoked.clone(), ..Default::default() }).await.unwrap();
+    let all = pb::ListKeysRequest::default;
+    for (request, count) in [
+        (pb::ListKeysRequest { principal: "developer".into(), ..all() }, 2),
+        (pb::ListKeysRequest { statuses: vec!["revoked".into()], ..all() }, 1),
+        (pb::ListKeysRequest { logins: Some(true), ..all() }, 0),
+        (pb::ListKeysRequest { logins: Some(false), ..all() }, 4),
+        (pb::ListKeysRequest { key_id: revoked.clone(), ..all() }, 1),
+        (pb::ListKeysRequest { key_id: revoked, principal: "viewer".into(), ..all() }, 0),
+        (pb::ListKeysRequest { key_id: key_id(world.key("other/admin")).to_string(), ..all() }, 0),
+    ] {
+        let records = client.list_keys(request.clone()).await.unwrap().into_inner().records;
+        assert_eq!(records.len(), count, "{request:?}");
+    }
+    let unknown = pb::ListKeysRequest { statuses: vec!["lost".into()], ..all() };
+    assert_eq!(client.list_keys(unknown).await.unwrap_err().code(), Code::InvalidArgument);
+}
+
+#[tokio::test]
 async fn keys_of_a_suspended_tenant_are_refused() {
     let world = World::new().await;
     let request = pb::SetTenantStatusRequest {

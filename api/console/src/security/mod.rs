@@ -1,7 +1,70 @@
-//! Pages.
+//! Pages for security staff: the audit log with its stories and proofs, the access explorer, and API keys.
 
-use crate::route::Route;
+mod abilities;
+mod chain;
+mod event;
+mod explanation;
+mod explorer;
+mod export;
+mod filter;
+mod keys;
+mod live;
+mod period;
+mod person;
+mod revoke;
+mod rows;
+mod search;
+mod sentence;
+mod story;
+
+use only1mcp_design::icons;
+use only1mcp_proto::admin::audit_methods::{
+    EXPORT_AUDIT, GET_CHECKPOINT, GET_SIGNERS, PROVE_AUDIT, QUERY_AUDIT, WATCH_AUDIT,
+};
+use only1mcp_proto::admin::decisions_methods::WHO_CAN;
+use only1mcp_proto::admin::principals_methods::{GET_PRINCIPAL, LIST_KEYS, REVOKE_KEY, UPDATE_PRINCIPAL};
+pub(crate) use revoke::{disable_person_button, revoke_key_button};
+
+use crate::route::{Route, Section};
 
 pub(crate) fn routes() -> Vec<Route> {
-    Vec::new()
+    vec![
+        Route::get("audit", |visit| Box::pin(search::show(visit))).needs(&QUERY_AUDIT).menu(
+            Section::Security,
+            "Audit log",
+            icons::LuScrollText,
+        ),
+        Route::get("audit/export", |visit| Box::pin(export::download(visit)))
+            .needs(&QUERY_AUDIT)
+            .needs(&EXPORT_AUDIT),
+        Route::get("audit/live", |visit| Box::pin(live::show(visit))).needs(&WATCH_AUDIT),
+        Route::get("audit/live/rows", |visit| Box::pin(live::rows(visit))).needs(&WATCH_AUDIT),
+        Route::get("audit/events/{index}", |visit| Box::pin(event::show(visit))).needs(&QUERY_AUDIT),
+        Route::get("audit/events/{index}/proof", |visit| Box::pin(chain::proof(visit))).needs(&PROVE_AUDIT),
+        Route::get("audit/events/{index}/story", |visit| Box::pin(story::of_event(visit)))
+            .needs(&QUERY_AUDIT),
+        Route::get("audit/calls/{id}", |visit| Box::pin(story::of_call(visit))).needs(&QUERY_AUDIT),
+        Route::get("audit/people/{id}", |visit| Box::pin(story::of_person(visit))).needs(&QUERY_AUDIT),
+        Route::get("audit/chain", |visit| Box::pin(chain::show(visit))).needs(&GET_CHECKPOINT),
+        Route::get("audit/chain/checkpoint", |visit| Box::pin(chain::checkpoint(visit)))
+            .needs(&GET_CHECKPOINT),
+        Route::get("audit/chain/keys", |visit| Box::pin(chain::keys(visit))).needs(&GET_SIGNERS),
+        Route::get("access", |visit| Box::pin(explorer::show(visit))).needs(&WHO_CAN).menu(
+            Section::Security,
+            "Access explorer",
+            icons::LuScanSearch,
+        ),
+        Route::get("keys", |visit| Box::pin(keys::show(visit))).needs(&LIST_KEYS).menu(
+            Section::Security,
+            "API keys",
+            icons::LuKeyRound,
+        ),
+        Route::post("keys/{id}/revoke", |visit| Box::pin(revoke::key(visit))).needs(&REVOKE_KEY),
+        Route::post("people/{id}/disable", |visit| Box::pin(revoke::set_enabled(visit, false)))
+            .needs(&GET_PRINCIPAL)
+            .needs(&UPDATE_PRINCIPAL),
+        Route::post("people/{id}/enable", |visit| Box::pin(revoke::set_enabled(visit, true)))
+            .needs(&GET_PRINCIPAL)
+            .needs(&UPDATE_PRINCIPAL),
+    ]
 }

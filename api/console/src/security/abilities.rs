@@ -1,0 +1,209 @@
+//! The explorer's lists: the people who can call a tool, and the tools that a person can call.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, callout, format, icons};
+use only1mcp_files::values::time_text;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+use pb::ability::Answer;
+
+use super::disable_person_button;
+use super::explorer::Inquiry;
+use crate::error::ConsoleError;
+use crate::names::Names;
+use crate::params::segment;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command};
+
+/// The granted role, and the roles that it inherits the permission from.
+pub(super) fn role_path(visit: &Visit, path: Option<&pb::RolePath>) -> Markup {
+    html! {
+        @if let Some(path) = path {
+            span title={ "Grant " (path.grant) } {
+                @for (position, role) in path.roles.iter().enumerate() {
+                    @if position > 0 { span.muted { " › " } }
+                    (visit.anchor(&format!("roles/{}", segment(role)), role))
+                }
+                @if path.roles.is_empty() { "Grant " code { (path.grant) } }
+            }
+        }
+    }
+}
+
+fn conditions(conditions: &[String], approval_rules: &[String]) -> Markup {
+    html! {
+        @for condition in conditions { div { (visible(condition)) } }
+        @for rule in approval_rules { div { "an approval under rule " code { (rule) } } }
+        @if conditions.is_empty() && approval_rules.is_empty() { span.muted { "None" } }
+    }
+}
+
+/// The cells "Access", "Through role" and "Conditions".
+fn cells(visit: &Visit, ability: Option<&pb::Ability>) -> [Markup; 3] {
+    let Some(ability) = ability else { return Default::default() };
+    let answer = match ability.answer() {
+        Answer::Yes => badge(Tone::Success, "Allowed"),
+        Answer::WithApproval => badge(Tone::Info, "With approval"),
+        Answer::Conditional | Answer::Unspecified => badge(Tone::Warning, "Conditional"),
+    };
+    [
+        answer,
+        role_path(visit, ability.path.as_ref()),
+        conditions(&ability.conditions, &ability.approval_rules),
+    ]
+}
+
+fn table(label: &str, first: &str) -> Table {
+    Table::new(label).column(first).column("Access").column("Through role").column("Conditions")
+}
+
+/// Leads to the explanation for one person and one tool.
+fn why(visit: &Visit, principal: &str, tool: &str, as_of: &str) -> Markup {
+    let url = visit.url_with("access", &[("tool", tool), ("principal", principal), ("as_of", as_of)]);
+    html! { a.button.small href=(url) { "Why?" } }
+}
+
+/// What stands for a page without rows, which may be followed by others.
+fn nothing(visit: &Visit, next_page_token: &str, title: &str, text: &str) -> Empty {
+    match (next_page_token.is_empty(), visit.query.get(PAGE_PARAM).is_empty()) {
+        (false, _) => Empty::new(
+            icons::LuHourglass,
+            "No matches on this page",
+            "Go to the next page to check the rest.",
+        ),
+        (true, false) => {
+            Empty::new(icons::LuSearchX, "No further matches", "The earlier pages have all of them.")
+        }
+        (true, true) => Empty::new(icons::LuSearchX, title, text),
+    }
+}
+
+fn summary(count: usize, singular: &str, plural: &str, next_page_token: &str) -> String {
+    let more = if next_page_token.is_empty() { "" } else { " on this page" };
+    if count == 0 {
+        String::new()
+    } else {
+        format!("{}{more}", format::quantity(count as u64, singular, plural))
+    }
+}
+
+pub(super) fn command(visit: &Visit, inquiry: &Inquiry<'_>, name: &str, more: &[&str]) -> Markup {
+    let time = |ms: u64| if ms == 0 { String::new() } else { time_text(ms) };
+    let (as_of, until) = (time(inquiry.as_of_ms), time(inquiry.until_ms));
+    let options = [
+        ["--tenant", visit.tenant.as_str()],
+        ["--principal", inquiry.person.id.as_str()],
+        ["--tool", inquiry.tool],
+        [if until.is_empty() { "--as-of" } else { "--from" }, as_of.as_str()],
+        ["--to", until.as_str()],
+    ];
+    let mut arguments = vec!["decide", name];
+    arguments.extend(options.into_iter().filter(|[_, value]| !value.is_empty()).flatten());
+    arguments.extend(more);
+    ctl_command(&arguments)
+}
+
+pub(super) async fn who_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Markup, ConsoleError> {
+    let is_period = inquiry.until_ms != 0;
+    let (as_of_ms, from_ms) = if is_period { (0, inquiry.as_of_ms) } else { (inquiry.as_of_ms, 0) };
+    let request = pb::WhoCanRequest {
+        consistency: visit.admin.consistency(),
+        question: Some(pb::Question { as_of_ms, ..inquiry.question(visit) }),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        from_ms,
+        to_ms: inquiry.until_ms,
+    };
+    let page = visit.admin.decisions().who_can(request).await?.into_inner();
+    let ids = page.entries.iter().map(|entry| entry.principal.clone()).collect();
+    let names = Names::load(visit, ids).await;
+    let (can, next) = (inquiry.can(), page.next_page_token.as_str());
+    let advice = "Check the name, which has the form upstream__tool. Add a person to see what they lack.";
+    let mut table = table("People with access", "Person");
+    if is_period {
+        table = table.column("When (UTC)");
+    }
+    table = table.actions().empty(nothing(visit, next, &format!("Nobody {can} call this tool"), advice));
+    for entry in &page.entries {
+        let id = entry.principal.as_str();
+        for period in &entry.periods {
+            let mut row =
+                vec![html! { (names.link(visit, id)) @if names.text(id) != id { span.subtext { (id) } } }];
+            row.extend(cells(visit, period.ability.as_ref()));
+            row.extend(
+                is_period
+                    .then(|| html! { (format::time(period.from_ms)) " to " (format::time(period.to_ms)) }),
+            );
+            let as_of =
+                if is_period { period.from_ms.to_string() } else { visit.query.get("as_of").to_owned() };
+            row.push(html! {
+                (why(visit, id, inquiry.tool, &as_of))
+                // Whoever can call now is enabled.
+                @if inquiry.as_of_ms == 0 { (disable_person_button(visit, id, names.text(id), true)) }
+            });
+            table.push(row);
+        }
+    }
+    let calls = visit.link("audit", &[("item", inquiry.tool)]);
+    let card = Card::new(&format!("Who {can} call {}", visible(inquiry.tool)))
+        .note(&inquiry.when())
+        .action(html! { @if let Some(url) = calls { a.button.small href=(url) { "Who did call it?" } } })
+        .flush(table)
+        .flush(visit.pagination(&summary(page.entries.len(), "account", "accounts", next), next));
+    Ok(html! { (card) (command(visit, inquiry, "who-can", &[])) })
+}
+
+pub(super) async fn what_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Markup, ConsoleError> {
+    let request = pb::WhatCanRequest {
+        consistency: visit.admin.consistency(),
+        question: Some(inquiry.question(visit)),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+    };
+    let page = visit.admin.decisions().what_can(request).await?.into_inner();
+    let (can, person, next) = (inquiry.can(), inquiry.person, page.next_page_token.as_str());
+    let empty =
+        nothing(visit, next, "No known tools", "Enter a tool to see what this account lacks to call it.");
+    let mut tools = table("Tools", "Tool").actions().empty(empty);
+    for tool in &page.tools {
+        let url = visit.url_with("access", &[("tool", &tool.name), ("as_of", visit.query.get("as_of"))]);
+        let mut row =
+            vec![html! { a href=(url) title="Who else can call it" { code { (visible(&tool.name)) } } }];
+        row.extend(cells(visit, tool.ability.as_ref()));
+        row.push(why(visit, &person.id, &tool.name, visit.query.get("as_of")));
+        tools.push(row);
+    }
+    let mut permissions =
+        Table::new("Permissions").column("Permission").column("Through role").column("Conditions");
+    for held in &page.permissions {
+        let permission = html! { code { (visible(&held.permission)) } };
+        permissions.push([
+            permission,
+            role_path(visit, held.path.as_ref()),
+            conditions(&held.conditions, &[]),
+        ]);
+    }
+    let note = match page.permissions_left_out {
+        0 => "Deny rules and restrictions apply on top of these.".to_owned(),
+        count => format!(
+            "Deny rules and restrictions apply on top of these. {} more are not shown.",
+            format::count(count)
+        ),
+    };
+    let when = match inquiry.as_of_ms {
+        0 => inquiry.when(),
+        _ => format!(
+            "{}. Of the past, only pinned tools and those that a permission names are known.",
+            inquiry.when()
+        ),
+    };
+    let card = Card::new(&format!("What {} {can} call", person.name)).note(&when).flush(tools);
+    Ok(html! {
+        @if !page.upstreams_not_listed.is_empty() {
+            (callout(Tone::Warning, format!("Tools may be missing. These upstreams gave no list: {}.", page.upstreams_not_listed.join(", "))))
+        }
+        (card.flush(visit.pagination(&summary(page.tools.len(), "tool", "tools", next), next)))
+        @if !page.permissions.is_empty() { (Card::new("Permissions").note(&note).flush(permissions)) }
+        (command(visit, inquiry, "what-can", &[]))
+    })
+}

@@ -1,0 +1,201 @@
+//! The page of one audit event: what happened, what changed, who did it, and its place in the chain.
+
+use maud::{Markup, Render as _, html};
+use only1mcp_client::audit::{Event, find};
+use only1mcp_design::{Card, Tone, badge, copyable, diff, facts, format, icon, icons};
+use only1mcp_domain::audit::EventOutcome;
+use only1mcp_domain::model::SlotPart;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::{Layout, visible, visible_json};
+
+use super::person::Person;
+use super::sentence::Narrator;
+use super::{chain, disable_person_button, keys, rows};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reasons;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+
+/// Returns the index in the path.
+pub(super) fn index(visit: &Visit) -> Result<u64, ConsoleError> {
+    visit.params.get("index").parse().ok().filter(|index| *index > 0).ok_or(ConsoleError::NotFound)
+}
+
+/// Reads the event of the path. Errors: it is of another tenant, or retention has dropped it.
+pub(super) async fn load(visit: &Visit) -> Result<Event, ConsoleError> {
+    let (tenant, index) = (visit.tenant.clone(), index(visit)?);
+    let filter = pb::AuditFilter {
+        tenant,
+        from_index: index,
+        to_index: index,
+        join_calls: true,
+        ..Default::default()
+    };
+    Box::pin(find(&visit.admin, filter, false, 1)).await?.pop().ok_or(ConsoleError::NotFound)
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let event = load(visit).await?;
+    let (narrator, actor, place) = tokio::join!(
+        Box::pin(Narrator::new(&visit.admin, &visit.tenant, std::slice::from_ref(&event))),
+        Box::pin(actor_card(visit, &event)),
+        Box::pin(chain::place_card(visit, &event)),
+    );
+    let story = match event.content.call {
+        Some(call) => format!("audit/calls/{call}"),
+        None => format!("audit/events/{}/story", event.index),
+    };
+    Page::new(&format!("Event {}", event.index))
+        .parent("Audit log", visit.url("audit"))
+        .badge(rows::outcome(&event))
+        .description(narrator.sentence(&event))
+        .action(visit.link_button(&story, "", html! { (icon(icons::LuWaypoints)) "Open the story" }))
+        .add(html! {
+            div.with-aside {
+                div.stack { (summary(visit, &event)) (change(&event)) (place) }
+                div.stack { (actor) }
+            }
+        })
+        .reply()
+}
+
+fn text(value: &str) -> Markup {
+    html! { (visible(value)) }
+}
+
+fn id(value: &str) -> Markup {
+    if value.is_empty() { Markup::default() } else { copyable(&visible(value)) }
+}
+
+/// Returns the actor's `ip_address` or `user_agent`, which is encrypted if the actor is a person.
+pub(super) fn context(event: &Event, name: &str) -> String {
+    let mut parts = event.record.event.iter().flat_map(|event| &event.personal);
+    let Some(part) = parts.find(|part| part.part == u32::from(SlotPart::Context.number())) else {
+        return event.content.field(name).into_owned();
+    };
+    match part.inside.iter().find(|field| field.name == name) {
+        Some(field) => field.value.clone(),
+        None if part.status == "open" => String::new(),
+        None => format!("({})", part.status),
+    }
+}
+
+fn summary(visit: &Visit, event: &Event) -> Card {
+    let content = &event.content;
+    let (kind, item) = match &event.record.origin {
+        Some(origin) => (origin.item_kind.as_str(), origin.item.as_str()),
+        None => (content.resource.kind.as_str(), content.resource.id.as_str()),
+    };
+    let is_refusal = content.outcome == EventOutcome::Denied && content.actor.tenant == visit.tenant;
+    let moment = content.log_time.0.to_string();
+    let question = [("principal", content.actor.id.as_str()), ("tool", item), ("as_of", moment.as_str())];
+    let why = visit.link("access", &question).filter(|_| kind == "tool" && is_refusal);
+    let reason = html! {
+        @if content.outcome != EventOutcome::Success {
+            (reasons::sentence(&content.reason)) " " code.muted { (content.reason) }
+            @if let Some(url) = why { " " a href=(url) { "Explain" } }
+            span.subtext { (reasons::advice(&content.reason)) (visible(event.detail("rejection"))) }
+        }
+    };
+    let resource = html! {
+        @if !item.is_empty() {
+            span.muted { (kind.replace('_', " ")) } " "
+            a href=(visit.url_with("audit", &[("item", item)])) title="All events about it" { code { (visible(item)) } }
+        }
+    };
+    let allowed_by = html! {
+        @if !event.detail("role_path").is_empty() {
+            "Role " (event.detail("role_path").replace(" > ", " › ")) span.subtext { "Grant " (event.detail("grant")) }
+        }
+    };
+    let number =
+        |name: &str, show: fn(u64) -> String| text(&event.detail(name).parse().map(show).unwrap_or_default());
+    let main = facts([
+        ("Time (UTC)", format::time(content.log_time.0)),
+        ("Action", html! { code { (visible(&content.action)) } }),
+        ("Resource", resource),
+        ("Reason", reason),
+        ("Allowed by", allowed_by),
+        ("Stated reason", text(event.detail("why"))),
+        ("Project", text(event.detail("project"))),
+        ("Duration", number("duration_ms", format::duration)),
+        ("Result size", number("result_bytes", format::bytes)),
+        ("Call", id(&event.call())),
+    ]);
+    let technical = [
+        ("Kind", text(content.kind.name())),
+        ("Severity", text(content.severity.name())),
+        ("Node", html! { @if content.node.0 != 0 { (content.node.0) } }),
+        ("Policy revision", text(&content.field("revision"))),
+        ("Decision", id(&content.field("decision"))),
+        ("Request", id(&content.request_id)),
+        ("MCP session", id(&content.session_id)),
+    ];
+    let details: Vec<_> = content.details.iter().map(|(name, value)| (visible(name), value)).collect();
+    let details = details.iter().map(|(name, value)| (name.as_str(), html! { code { (visible(value)) } }));
+    Card::new("What happened").body(html! {
+        (main)
+        details { summary { "All recorded fields" } (facts(technical.into_iter().chain(details))) }
+    })
+}
+
+fn change(event: &Event) -> Markup {
+    let lines = |json: &Option<String>, part: SlotPart| {
+        let Some(json) = json else { return String::new() };
+        let parts = event.record.event.iter().flat_map(|event| &event.personal);
+        let personal = parts.filter(|one| one.part == u32::from(part.number())).flat_map(|one| &one.inside);
+        let personal = personal.filter(|field| !field.value.is_empty());
+        let personal = personal.map(|field| format!("{}: {}\n", visible(&field.name), visible(&field.value)));
+        [visible_json(json, Layout { indented: true, ascii: false }) + "\n"]
+            .into_iter()
+            .chain(personal)
+            .collect::<String>()
+    };
+    let before = lines(&event.content.before_state, SlotPart::Before);
+    let after = lines(&event.content.after_state, SlotPart::After);
+    if before == after {
+        return Markup::default();
+    }
+    Card::new("What changed").body(diff("Change of the record", &before, &after)).render()
+}
+
+/// Says who acted and with which key, with the buttons that stop either. Empty for what a node did.
+pub(super) async fn actor_card(visit: &Visit, event: &Event) -> Markup {
+    let actor = &event.content.actor;
+    let (tenant, principal) = match &event.record.origin {
+        Some(origin) => (origin.principal_tenant.as_str(), origin.principal.as_str()),
+        None if actor.via.starts_with("node:") => return Markup::default(),
+        None => (actor.tenant.as_str(), actor.id.as_str()),
+    };
+    let origin =
+        [("Address", text(&context(event, "ip_address"))), ("Client", text(&context(event, "user_agent")))];
+    if tenant != visit.tenant {
+        let who = [("Account", text(principal)), ("Tenant", text(tenant)), ("Credential", text(&actor.via))];
+        return Card::new("Who did it").body(facts(who.into_iter().chain(origin))).render();
+    }
+    let person = Person::get(visit, principal).await;
+    let (is_enabled, key) =
+        tokio::join!(Box::pin(person.is_enabled(visit)), Box::pin(keys::get(visit, event.key())));
+    let account = html! {
+        (visit.anchor(&format!("audit/people/{}", segment(principal)), html! { bdi { (person.name) } }))
+        @if is_enabled == Some(false) { " " (badge(Tone::Danger, "Disabled")) }
+        @if person.name != principal { span.subtext { (principal) } }
+    };
+    let credential = html! {
+        @if let Some(key) = &key {
+            a href=(visit.url_with("audit", &[("key", event.key())])) { bdi { (visible(&keys::label(key))) } } " " (keys::status(key))
+            span.subtext { (event.key()) }
+        } @else if event.record.origin.is_none() { code { (actor.via) } }
+    };
+    let impersonator =
+        html! { @if let Some(by) = &event.content.impersonator { (by.id) " of " (by.tenant) } };
+    let buttons = html! {
+        @if let Some(key) = &key { (keys::revoke_button(visit, key)) }
+        @if let Some(is_enabled) = is_enabled { (disable_person_button(visit, principal, &person.name, is_enabled)) }
+    };
+    let who = [("Account", account), ("Impersonated by", impersonator), ("Credential", credential)];
+    let body = html! { (facts(who.into_iter().chain(origin))) @if !buttons.0.is_empty() { div.actions { (buttons) } } };
+    Card::new("Who did it").body(body).render()
+}

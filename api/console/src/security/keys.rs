@@ -1,0 +1,177 @@
+//! The tenant's API keys and logins.
+
+use maud::{Markup, Render as _, html};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icons};
+use only1mcp_domain::secret::without_secret;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::person::{self, Person};
+use super::{disable_person_button, revoke_key_button};
+use crate::error::ConsoleError;
+use crate::names::Names;
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+
+/// The statuses of keys that can still be used.
+const VALID: [&str; 3] = ["active", "rotating", "waiting"];
+const STATUSES: [(&str, &str); 4] =
+    [("", "Valid"), ("expired", "Expired"), ("revoked", "Revoked"), ("all", "Any")];
+const TYPES: [(&str, &str); 3] = [("", "Keys and logins"), ("keys", "API keys"), ("logins", "Logins")];
+
+/// Returns a key of this tenant, if it still exists and the caller may read it.
+pub(super) async fn get(visit: &Visit, id: &str) -> Option<pb::KeyRecord> {
+    if id.is_empty() || !visit.may(&pb::principals_methods::LIST_KEYS) {
+        return None;
+    }
+    let request =
+        pb::ListKeysRequest { tenant: visit.tenant.clone(), key_id: id.to_owned(), ..Default::default() };
+    visit.admin.principals().list_keys(request).await.ok()?.into_inner().records.pop()
+}
+
+pub(super) fn label(record: &pb::KeyRecord) -> String {
+    match &record.key {
+        Some(m::ApiKeyInfo { login: Some(login), .. }) if !login.client.is_empty() => {
+            format!("Login from {}", login.client)
+        }
+        Some(key) if !key.label.is_empty() => key.label.clone(),
+        Some(key) if key.login.is_some() => "Login".to_owned(),
+        _ => "Unnamed key".to_owned(),
+    }
+}
+
+pub(super) fn status(record: &pb::KeyRecord) -> Markup {
+    match record.status.as_str() {
+        "revoked" => badge(Tone::Danger, "Revoked"),
+        "expired" => badge(Tone::Neutral, "Expired"),
+        _ if record.principal_disabled => badge(Tone::Warning, "Account disabled"),
+        "rotating" => badge(Tone::Warning, "Being replaced"),
+        "waiting" => badge(Tone::Info, "Needs second factor"),
+        _ => badge(Tone::Success, "Active"),
+    }
+}
+
+/// Empty if the key is no longer valid.
+pub(super) fn revoke_button(visit: &Visit, record: &pb::KeyRecord) -> Markup {
+    let key = record.key.as_ref().filter(|_| VALID.contains(&record.status.as_str()));
+    key.map(|key| revoke_key_button(visit, &key.id, &label(record))).unwrap_or_default()
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let filters = visit.filters(html! {
+        (person::field(visit))
+        (Field::select("type", "Type", TYPES).value(visit.query.get("type")))
+        (Field::select("status", "Status", STATUSES).value(visit.query.get("status")))
+        (Field::text("key", "Key ID").value(without_secret(visit.query.get("key"))))
+    });
+    let page = Page::new("API keys")
+        .description("Every key and login of this tenant. A revocation is enforced on all nodes before it is confirmed.")
+        .add(filters);
+    let person = match Person::of_query(visit).await {
+        Ok(person) => person,
+        Err(choices) => return page.add(choices).reply(),
+    };
+    let (bar, list) = tokio::join!(Box::pin(person.bar(visit)), Box::pin(list(visit, &person.id)));
+    match list {
+        Ok(list) => {
+            page.add(bar).add(list).add(ctl_command(&["key", "list", "--tenant", &visit.tenant])).reply()
+        }
+        Err(error) => page.status(error.status()).add(error.callout()).reply(),
+    }
+}
+
+async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
+    let key_id = without_secret(visit.query.get("key"));
+    let statuses = match visit.query.get("status") {
+        // A search for one key should find it.
+        "" if key_id.is_empty() => VALID.map(str::to_owned).to_vec(),
+        "" | "all" => Vec::new(),
+        status => vec![status.to_owned()],
+    };
+    let request = pb::ListKeysRequest {
+        consistency: visit.admin.consistency(),
+        tenant: visit.tenant.clone(),
+        principal: principal.to_owned(),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        statuses,
+        logins: Some(visit.query.get("type")).filter(|kind| !kind.is_empty()).map(|kind| kind == "logins"),
+        key_id: key_id.to_owned(),
+        ..Default::default()
+    };
+    let page = visit.admin.principals().list_keys(request).await?.into_inner();
+    let owners =
+        page.records.iter().filter_map(|record| Some(record.key.as_ref()?.principal.clone())).collect();
+    let names = Names::load(visit, owners).await;
+    let empty = match (page.next_page_token.is_empty(), visit.query.iter().next()) {
+        (false, _) => Empty::new(
+            icons::LuHourglass,
+            "No matches so far",
+            "Go to the next page to search the remaining keys.",
+        ),
+        (true, Some(_)) => {
+            Empty::new(icons::LuSearchX, "No keys match", "Choose another status, or remove a filter.")
+        }
+        (true, None) => Empty::new(
+            icons::LuKeyRound,
+            "No valid keys",
+            "People get a login when they connect a client. Create a key on a person’s page.",
+        ),
+    };
+    let columns = ["Key", "Owner", "Status", "Scope", "Last used", "Created", "Expires"];
+    let mut table =
+        columns.into_iter().fold(Table::new("API keys and logins"), Table::column).actions().empty(empty);
+    for record in &page.records {
+        if let Some(key) = &record.key {
+            table.push(cells(visit, &names, record, key));
+        }
+    }
+    let summary = match page.records.len() {
+        0 => String::new(),
+        count => format::quantity(count as u64, "key or login", "keys and logins"),
+    };
+    Ok(panel(table).flush(visit.pagination(&summary, &page.next_page_token)).render())
+}
+
+fn cells(visit: &Visit, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyInfo) -> [Markup; 8] {
+    let time = |ms: Option<u64>| {
+        ms.map_or_else(|| html! { span.muted { "Never" } }, |ms| format::relative(ms, visit.now_ms))
+    };
+    let name = html! { bdi { (visible(&label(record))) } };
+    let ends_at_ms = [key.expires_at_ms, key.revoked_at_ms].into_iter().flatten().min();
+    [
+        html! {
+            @if let Some(url) = visit.link("audit", &[("key", &key.id)]) { a href=(url) title="Events of this key" { (name) } } @else { (name) }
+            span.subtext.mono { (key.id) }
+        },
+        names.link(visit, &key.principal),
+        status(record),
+        scope(key),
+        time(key.last_used_at_ms),
+        format::relative(key.created_at_ms, visit.now_ms),
+        time(ends_at_ms),
+        html! {
+            (revoke_button(visit, record))
+            // The bar above the table has this button if the list is of one person.
+            @if visit.query.get("principal").is_empty() {
+                (disable_person_button(visit, &key.principal, names.text(&key.principal), !record.principal_disabled))
+            }
+        },
+    ]
+}
+
+fn scope(key: &m::ApiKeyInfo) -> Markup {
+    let tools = visible(&key.tools.join(", "));
+    html! {
+        @if key.tools.is_empty() { span.muted { "All roles" } } @else { code.clamp { (tools) } }
+        @if !key.projects.is_empty() { span.subtext { "Projects: " (key.projects.join(", ")) } }
+        @if let Some(login) = &key.login {
+            span.subtext { "Through " (login.provider) @if login.second_factor { ", with a second factor" } }
+        }
+        @if let Some(rule) = &key.token { span.subtext { "Tokens of " (visible(&rule.issuer)) } }
+        @if let Some(by) = &key.run_as { span.subtext { "Impersonated by " (by.principal) } }
+    }
+}

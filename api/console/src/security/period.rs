@@ -1,0 +1,85 @@
+//! The period of a search: `since` (a duration or a time), or `from` and `to`.
+
+use only1mcp_design::{Field, format};
+use only1mcp_files::values::{duration, time_ms};
+
+use crate::error::ConsoleError;
+use crate::params::Params;
+
+const PRESETS: [(&str, &str); 7] = [
+    ("15m", "Last 15 minutes"),
+    ("1h", "Last hour"),
+    ("24h", "Last 24 hours"),
+    ("7d", "Last 7 days"),
+    ("30d", "Last 30 days"),
+    ("90d", "Last 90 days"),
+    (ALL, "All time"),
+];
+pub(super) const ALL: &str = "all";
+
+/// Returns `from_ms..to_ms`, where 0 is no bound. `from` and `to` take precedence over `since`.
+pub(super) fn parse(query: &Params, default: &str, now_ms: u64) -> Result<(u64, u64), ConsoleError> {
+    let (from_ms, to_ms) = (moment(query.get("from"), now_ms)?, moment(query.get("to"), now_ms)?);
+    if to_ms != 0 && to_ms <= from_ms {
+        return Err(ConsoleError::Invalid("The end of the period must be after its start.".to_owned()));
+    }
+    match since(query, default) {
+        _ if from_ms != 0 || to_ms != 0 => Ok((from_ms, to_ms)),
+        ALL => Ok((0, 0)),
+        since => Ok((moment(since, now_ms)?, 0)),
+    }
+}
+
+fn since<'a>(query: &'a Params, default: &'a str) -> &'a str {
+    Some(query.get("since")).filter(|since| !since.is_empty()).unwrap_or(default)
+}
+
+/// Parses a time, or a duration before now. An empty text is 0.
+pub(super) fn moment(text: &str, now_ms: u64) -> Result<u64, ConsoleError> {
+    if text.is_empty() {
+        return Ok(0);
+    }
+    let parsed = time_ms(text).or_else(|_| duration(text).map(|ms| now_ms.saturating_sub(ms)));
+    parsed.map(|ms| ms.max(1)).map_err(|_| {
+        ConsoleError::Invalid(format!(
+            "{text:?} is not a time. Enter 2026-12-31T10:00, or a duration such as 7d."
+        ))
+    })
+}
+
+/// The choice of `since`.
+pub(super) fn presets(query: &Params, default: &str) -> Field {
+    if !query.get("from").is_empty() || !query.get("to").is_empty() {
+        return Field::select("since", "Period", [("", "Custom")]);
+    }
+    let since = since(query, default);
+    let mut options = PRESETS.to_vec();
+    if options.iter().all(|(value, _)| *value != since) {
+        options.push((since, since));
+    }
+    // The default stays out of the URL.
+    let options = options.into_iter().map(|(value, text)| (if value == default { "" } else { value }, text));
+    Field::select("since", "Period", options).value(if since == default { "" } else { since })
+}
+
+/// A field for a time, which shows any notation of [`moment`] as a date and time.
+pub(super) fn time_field(query: &Params, name: &str, label: &str, now_ms: u64) -> Field {
+    let ms = moment(query.get(name), now_ms).ok().filter(|ms| *ms != 0);
+    let value = ms.map(|ms| format::text(ms, "%Y-%m-%dT%H:%M:%S")).unwrap_or_default();
+    Field::input("datetime-local", name, label).value(&value).with_seconds()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exact_times_take_precedence_over_presets() {
+        let period = |query: &str| parse(&Params::parse(query.as_bytes()), "1h", 10_000_000).ok();
+        assert_eq!(period(""), Some((6_400_000, 0)));
+        assert_eq!(period("since=all"), Some((0, 0)));
+        assert_eq!(period("since=7d"), Some((1, 0)));
+        assert_eq!(period("since=15m&from=1970-01-01T00:01&to=120000"), Some((60_000, 120_000)));
+        assert_eq!((period("from=2&to=2"), period("since=yesterday")), (None, None));
+    }
+}

@@ -1,0 +1,152 @@
+//! Finds the person that a filter names by id, email address or name, and offers what can be done about them.
+
+use maud::{Markup, Render as _, html};
+use only1mcp_design::{Card, Field, Table, Tone, badge};
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::disable_person_button;
+use crate::params::segment;
+use crate::visit::Visit;
+
+const CHOICES_MAX: u32 = 20;
+
+#[derive(Default)]
+pub(super) struct Person {
+    /// Empty if the filter names nobody.
+    pub(super) id: String,
+    pub(super) name: String,
+    /// False for a deleted account, an operator, or a typing error.
+    pub(super) exists: bool,
+    /// It was found by a part of its name or id.
+    is_guess: bool,
+}
+
+impl Person {
+    fn known(id: &str, name: &str) -> Self {
+        Self {
+            id: id.to_owned(),
+            name: visible(if name.is_empty() { id } else { name }),
+            exists: true,
+            is_guess: false,
+        }
+    }
+
+    /// Looks up an id or an email address.
+    pub(super) async fn get(visit: &Visit, text: &str) -> Self {
+        let request = pb::GetNamesRequest { tenant: visit.tenant.clone(), principals: vec![text.to_owned()] };
+        let response = visit.admin.principals().get_names(request).await;
+        match response.ok().and_then(|response| response.into_inner().names.pop()) {
+            Some(found) => Self::known(&found.id, &found.display_name),
+            None => Self { exists: false, ..Self::known(text, "") },
+        }
+    }
+
+    /// Resolves the parameter `principal`. With `exact`, it is never taken for a name.
+    /// Errors: a list to choose from, if several people match.
+    pub(super) async fn of_query(visit: &Visit) -> Result<Self, Markup> {
+        let text = visit.query.get("principal");
+        if text.is_empty() {
+            return Ok(Self::default());
+        }
+        let exact = Self::get(visit, text).await;
+        if exact.exists
+            || !visit.query.get("exact").is_empty()
+            || !visit.may(&pb::principals_methods::LIST_PRINCIPALS)
+        {
+            return Ok(exact);
+        }
+        let request = pb::ListPrincipalsRequest {
+            tenant: visit.tenant.clone(),
+            search: text.to_owned(),
+            page_size: CHOICES_MAX,
+            ..Default::default()
+        };
+        let Ok(response) = visit.admin.principals().list_principals(request).await else { return Ok(exact) };
+        let page = response.into_inner();
+        let found: Vec<_> = page.records.into_iter().filter_map(|record| record.principal).collect();
+        match found.as_slice() {
+            [] => Ok(exact),
+            [one] => Ok(Self { is_guess: true, ..Self::known(&one.id, &one.display_name) }),
+            several => {
+                let mut table = Table::new("Matching people").column("Name").column("Email").column("ID");
+                for one in several {
+                    let name = Self::known(&one.id, &one.display_name).name;
+                    table.push([
+                        html! { a href=(visit.here_with(&[("principal", &one.id)])) { bdi { (name) } } },
+                        html! { (visible(&one.email)) },
+                        html! { code { (one.id) } },
+                    ]);
+                }
+                let note = match page.next_page_token.is_empty() {
+                    true => "Choose one.",
+                    false => "Choose one, or type more of the name. Not all are listed.",
+                };
+                Err(Card::new("Several people match")
+                    .note(note)
+                    .action(exact_link(visit))
+                    .flush(table)
+                    .render())
+            }
+        }
+    }
+
+    /// A line that says who was found, with the other pages about them and the button that disables them.
+    pub(super) async fn bar(&self, visit: &Visit) -> Markup {
+        if self.id.is_empty() {
+            return Markup::default();
+        }
+        let query = [("principal", self.id.as_str())];
+        let story = format!("audit/people/{}", segment(&self.id));
+        let profile = format!("people/{}", segment(&self.id));
+        let mut pages = vec![("Story", story.as_str(), &[][..]), ("Events", "audit", query.as_slice())];
+        if self.exists {
+            pages.push(("Access", "access", query.as_slice()));
+            pages.push(("Keys", "keys", query.as_slice()));
+            pages.push(("Profile", profile.as_str(), &[][..]));
+        }
+        let is_enabled = self.is_enabled(visit).await;
+        html! {
+            div.card.person-bar {
+                div.actions {
+                    strong { bdi { (self.name) } }
+                    @if self.name != self.id { code.muted { (self.id) } }
+                    @if !self.exists { (badge(Tone::Neutral, "No such account now")) }
+                    @if is_enabled == Some(false) { (badge(Tone::Danger, "Disabled")) }
+                    @if self.is_guess { (exact_link(visit)) }
+                }
+                div.actions {
+                    @for (text, path, query) in pages {
+                        @if let Some(url) = visit.link(path, query).filter(|_| path != visit.path) {
+                            a.button.small href=(url) { (text) }
+                        }
+                    }
+                    @if let Some(is_enabled) = is_enabled { (disable_person_button(visit, &self.id, &self.name, is_enabled)) }
+                }
+            }
+        }
+    }
+
+    /// `None` if the account does not exist, or the caller may not read it.
+    pub(super) async fn is_enabled(&self, visit: &Visit) -> Option<bool> {
+        if !self.exists || !visit.may(&pb::principals_methods::GET_PRINCIPAL) {
+            return None;
+        }
+        let request = pb::GetPrincipalRequest {
+            consistency: visit.admin.consistency(),
+            tenant: visit.tenant.clone(),
+            principal: self.id.clone(),
+        };
+        let response = visit.admin.principals().get_principal(request).await.ok()?;
+        Some(response.into_inner().record?.principal?.enabled)
+    }
+}
+
+/// The text may be the id of a deleted account.
+fn exact_link(visit: &Visit) -> Markup {
+    html! { a href=(visit.here_with(&[("exact", "true")])) { "Use “" (visible(visit.query.get("principal"))) "” as an exact ID" } }
+}
+
+pub(super) fn field(visit: &Visit) -> Field {
+    Field::text("principal", "Person").placeholder("Name, email or ID").value(visit.query.get("principal"))
+}

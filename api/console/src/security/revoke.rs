@@ -1,0 +1,146 @@
+//! Revokes a key, and disables or enables a person. Each waits until the whole cluster enforces it.
+
+use http::Method;
+use maud::{Markup, html};
+use only1mcp_design::{Tone, callout};
+use only1mcp_domain::secret::without_secret;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+use pb::write_result::Wait;
+
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+/// A button that revokes a key or login after a confirmation, and returns to this page. Empty if the caller may not.
+pub(crate) fn revoke_key_button(visit: &Visit, key_id: &str, label: &str) -> Markup {
+    let content = html! {
+        p {
+            @if !label.is_empty() { strong { bdi { (visible(label)) } } " " }
+            code { (key_id) } " stops working on every node, and its open sessions are closed. This cannot be undone."
+        }
+        @if visit.caller.tenant == visit.tenant && visit.caller.key_id == key_id {
+            (callout(Tone::Warning, "You are logged in with it, so you will be logged out."))
+        }
+        (return_field(visit))
+        (ctl_command(&["key", "revoke", key_id, "--tenant", &visit.tenant, "--wait"]))
+    };
+    visit.confirm(
+        &format!("keys/{}/revoke", segment(key_id)),
+        "small danger",
+        "Revoke",
+        "Revoke this key?",
+        content,
+    )
+}
+
+/// A button that disables a principal, or enables a disabled one, after a confirmation, and returns to this page. Empty
+/// if the caller may not.
+pub(crate) fn disable_person_button(
+    visit: &Visit,
+    principal_id: &str,
+    name: &str,
+    is_enabled: bool,
+) -> Markup {
+    let (verb, label, class, effect) = match is_enabled {
+        true => (
+            "disable",
+            "Disable account",
+            "small danger",
+            "is refused on every node, with every key and login. Roles are kept, and you can enable the account again.",
+        ),
+        false => (
+            "enable",
+            "Enable account",
+            "small",
+            "regains all roles, and keys that are still valid work again.",
+        ),
+    };
+    let name = visible(if name.is_empty() { principal_id } else { name });
+    let content = html! {
+        p { strong { bdi { (name) } } " " @if name != principal_id { code { (principal_id) } " " } (effect) }
+        @if is_enabled && visit.caller.tenant == visit.tenant && visit.caller.principal == principal_id {
+            (callout(Tone::Warning, "This is your own account. Another administrator would have to enable it."))
+        }
+        (return_field(visit))
+        (ctl_command(&["principal", verb, principal_id, "--tenant", &visit.tenant, "--wait"]))
+    };
+    let question = if is_enabled { format!("Disable {name}?") } else { format!("Enable {name}?") };
+    visit.confirm(&format!("people/{}/{verb}", segment(principal_id)), class, label, &question, content)
+}
+
+fn return_field(visit: &Visit) -> Markup {
+    let here = visit.here_with(&[]);
+    html! { input type="hidden" name="return" value=(here.strip_prefix(&visit.url("")).unwrap_or_default()); }
+}
+
+/// Returns the page that the form names, if it is one of this tenant's, and otherwise the start page.
+fn return_url(visit: &Visit) -> String {
+    let target = visit.form.get("return");
+    let path = target.split_once('?').map_or(target, |(path, _)| path);
+    let is_page = target.bytes().all(|byte| byte.is_ascii_graphic()) && visit.may_request(&Method::GET, path);
+    visit.url(if is_page { target } else { "" })
+}
+
+fn waiting(visit: &Visit, if_revision: Option<u64>) -> Option<pb::WriteOptions> {
+    Some(pb::WriteOptions { wait: true, if_revision, ..visit.write_options() })
+}
+
+pub(super) async fn key(visit: &Visit) -> Outcome {
+    let key_id = without_secret(visit.params.get("id"));
+    let request = pb::RevokeKeyRequest {
+        options: waiting(visit, None),
+        tenant: visit.tenant.clone(),
+        key_id: key_id.to_owned(),
+    };
+    let send = || async { visit.admin.principals().revoke_key(request.clone()).await };
+    let result = visit.admin.repeat(send).await?.result;
+    report(visit, result.unwrap_or_default().wait(), &format!("Key {key_id} is revoked"))
+}
+
+pub(super) async fn set_enabled(visit: &Visit, is_enabled: bool) -> Outcome {
+    let request = pb::GetPrincipalRequest {
+        consistency: visit.admin.consistency(),
+        tenant: visit.tenant.clone(),
+        principal: visit.params.get("id").to_owned(),
+    };
+    let record = visit.admin.principals().get_principal(request).await?.into_inner().record;
+    let record = record.ok_or(ConsoleError::NotFound)?;
+    let mut principal = record.principal.ok_or(ConsoleError::NotFound)?;
+    let name =
+        visible(if principal.display_name.is_empty() { &principal.id } else { &principal.display_name });
+    let state = if is_enabled { "enabled" } else { "disabled" };
+    if principal.enabled == is_enabled {
+        return Reply::redirect(return_url(visit), format!("{name} is already {state}."));
+    }
+    principal.enabled = is_enabled;
+    let options = waiting(visit, Some(record.revision));
+    let request = pb::UpdatePrincipalRequest { options, principal: Some(principal) };
+    let send = || async { visit.admin.principals().update_principal(request.clone()).await };
+    let result = visit.admin.repeat(send).await?.result;
+    report(visit, result.unwrap_or_default().wait(), &format!("{name} is {state}"))
+}
+
+/// INVARIANT: P4
+fn report(visit: &Visit, wait: Wait, change: &str) -> Outcome {
+    if wait == Wait::Everywhere {
+        let notice = format!("{change}. Every node has applied the change or has stopped admitting calls.");
+        return Reply::redirect(return_url(visit), notice);
+    }
+    let warning = html! {
+        (change) ", but not every node confirmed it in time. The change is stored and cannot be lost. A node that \
+        lacks it stops admitting calls once its state is older than the cluster's staleness bound."
+    };
+    Page::new("Not confirmed by every node")
+        .add(callout(Tone::Warning, warning))
+        .add(html! {
+            div.actions {
+                a.button.primary href=(return_url(visit)) { "Continue" }
+                (visit.link_button("cluster", "", "Check the nodes"))
+            }
+        })
+        .reply()
+}

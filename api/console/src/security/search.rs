@@ -1,0 +1,119 @@
+//! The audit log: a page of the events that match the filter, newest first.
+
+use maud::{Markup, Render as _, html};
+use only1mcp_design::{Empty, Tone, callout, format, icon, icons};
+use only1mcp_proto::admin as pb;
+
+use super::person::Person;
+use super::sentence::Narrator;
+use super::{export, filter, period, rows};
+use crate::error::ConsoleError;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+
+/// How long a page searches before it shows what it has.
+pub(super) const SEARCH_MS: u32 = 120;
+/// The same, after the user has chosen to continue.
+const CONTINUED_SEARCH_MS: u32 = 4_000;
+const CONTINUED_PARAM: &str = "continued";
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let page = filter::page(visit).add(filter::form(visit, true));
+    let person = match Person::of_query(visit).await {
+        Ok(person) => person,
+        Err(choices) => return page.add(choices).reply(),
+    };
+    let (bar, results) = tokio::join!(Box::pin(person.bar(visit)), Box::pin(results(visit, &person.id)));
+    match results {
+        Ok(results) => page.action(export::button(visit, &person.id)).add(bar).add(results).reply(),
+        Err(error) => page.status(error.status()).add(error.callout()).reply(),
+    }
+}
+
+async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
+    // A page token is valid for one filter only, so all pages count their period from the time of the first.
+    let (started, page_token) = visit.query.get(PAGE_PARAM).split_once('.').unwrap_or_default();
+    let started_ms = started.parse().unwrap_or(visit.now_ms);
+    let (from_ms, to_ms) = period::parse(&visit.query, period::ALL, started_ms)?;
+    let request = pb::QueryAuditRequest {
+        consistency: visit.admin.consistency(),
+        filter: Some(pb::AuditFilter { from_ms, to_ms, ..filter::parse(visit, principal).await? }),
+        page_size: PAGE_ROWS,
+        page_token: page_token.to_owned(),
+        search_ms: if visit.query.get(CONTINUED_PARAM).is_empty() { SEARCH_MS } else { CONTINUED_SEARCH_MS },
+        ..Default::default()
+    };
+    let response = visit.admin.audit().query_audit(request).await?.into_inner();
+    let events = rows::decode(response.records)?;
+    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
+    let next = match response.next_page_token.as_str() {
+        "" => String::new(),
+        token => format!("{started_ms}.{token}"),
+    };
+    let is_unfinished = !next.is_empty() && events.len() < PAGE_ROWS as usize;
+    let mut table = rows::table().empty(empty(visit, is_unfinished, !page_token.is_empty()));
+    let events_url = visit.url("audit/events/");
+    for event in &events {
+        table.push(rows::cells(&narrator, &events_url, event));
+    }
+    let count = format::quantity(events.len() as u64, "event", "events");
+    let summary = match (events.is_empty(), next.is_empty()) {
+        (true, _) => String::new(),
+        (false, true) => format!("{count}. There are no older matches."),
+        (false, false) => format!("{count}, newest first"),
+    };
+    Ok(html! {
+        @if is_unfinished { (unfinished(visit, response.reached_ms, &next)) }
+        div.events { (panel(table).flush(visit.pagination(&summary, if is_unfinished { "" } else { &next }))) }
+        (hidden_note(visit))
+    })
+}
+
+fn unfinished(visit: &Visit, reached_ms: u64, next: &str) -> Markup {
+    let content = html! {
+        div.unfinished {
+            span {
+                strong { "This search is not finished." } " "
+                @if reached_ms == 0 { "Older events were" } @else { "Events before " (format::time(reached_ms)) " UTC were" }
+                " not searched yet. An exact person, tool or period makes it faster."
+            }
+            a.button.primary.small rel="next" href=(visit.here_with(&[(PAGE_PARAM, next), (CONTINUED_PARAM, "true")])) {
+                (icon(icons::LuSearch)) "Continue search"
+            }
+        }
+    };
+    callout(Tone::Warning, content)
+}
+
+fn empty(visit: &Visit, is_unfinished: bool, is_later_page: bool) -> Markup {
+    let (symbol, title, text) = match (is_unfinished, is_later_page, filter::is_set(&visit.query)) {
+        (true, ..) => {
+            (icons::LuHourglass, "No matches so far", "Continue the search to look at older events.")
+        }
+        (false, true, _) => {
+            (icons::LuSearchX, "No older matches", "The search has reached the start of the period.")
+        }
+        (false, false, true) => (
+            icons::LuSearchX,
+            "No events match",
+            "The whole period was searched. Choose a longer one, or remove a filter.",
+        ),
+        (false, false, false) => {
+            (icons::LuScrollText, "No events yet", "Calls, logins and changes appear here as they happen.")
+        }
+    };
+    Empty::new(symbol, title, text).render()
+}
+
+/// Says what the default view leaves out.
+pub(super) fn hidden_note(visit: &Visit) -> Markup {
+    html! {
+        @if filter::hides_routine(&visit.query) {
+            p.subtext {
+                "This view leaves out the results of successful calls, and reads of the log and of costs. "
+                a href=(visit.here_with(&[("show", "all"), (PAGE_PARAM, "")])) { "Show every event" }
+            }
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! Says what an audit event records, as a sentence with names.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use only1mcp_client::AdminClient;
+use only1mcp_client::audit::Event;
+use only1mcp_domain::audit::{EventActor, EventOutcome};
+use only1mcp_text::visible;
+use serde_json::Value;
+
+use crate::names::Names;
+
+/// The last part of an action, in the past tense and as an infinitive.
+const VERBS: [(&str, &str, &str); 15] = [
+    ("create", "created", "create"),
+    ("update", "changed", "change"),
+    ("put", "saved", "save"),
+    ("delete", "deleted", "delete"),
+    ("revoke", "revoked", "revoke"),
+    ("rotate", "rotated", "rotate"),
+    ("disable", "disabled", "disable"),
+    ("close", "closed", "close"),
+    ("correct", "corrected", "correct"),
+    ("erase", "erased", "erase"),
+    ("register", "registered", "register"),
+    ("remove", "removed", "remove"),
+    ("run", "ran", "run"),
+    ("set_enabled", "changed the status of", "change the status of"),
+    ("set_status", "changed the status of", "change the status of"),
+];
+
+/// Actions whose sentence needs no object, likewise.
+const PHRASES: [(&str, &str, &str); 13] = [
+    ("session.open", "opened an MCP session", "open an MCP session"),
+    ("session.end", "ended an MCP session", "end an MCP session"),
+    ("session.close", "closed an MCP session", "close an MCP session"),
+    ("login.renew", "renewed a login", "renew a login"),
+    ("login.expire", "ended an expired login", "end an expired login"),
+    ("audit.query", "searched the audit log", "search the audit log"),
+    ("audit.watch", "followed the audit log", "follow the audit log"),
+    ("audit.verify", "verified the audit log", "verify the audit log"),
+    ("audit.export", "exported the audit log", "export the audit log"),
+    ("cost.report", "read costs", "read costs"),
+    ("cost.export", "exported costs", "export costs"),
+    ("node.start", "started", "start"),
+    ("node.stop", "stopped", "stop"),
+];
+
+/// Describes events of one tenant, whose people it knows by name.
+pub(super) struct Narrator {
+    tenant: String,
+    names: Names,
+}
+
+/// Returns a field of the changed record, as it is after the change, or was before its deletion.
+fn state(event: &Event, field: &str) -> String {
+    let json = event.content.after_state.as_ref().or(event.content.before_state.as_ref());
+    let record: Value = json.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
+    record.get(field).and_then(Value::as_str).unwrap_or_default().to_owned()
+}
+
+/// Returns the id of the principal that an event is about, other than as its actor.
+fn subject(event: &Event) -> String {
+    match event.content.resource.kind.as_str() {
+        "principal" => event.content.resource.id.clone(),
+        "approval" => event.detail("principal").to_owned(),
+        "grant" | "api_key" => state(event, "principal"),
+        _ => String::new(),
+    }
+}
+
+fn code(text: &str) -> Markup {
+    html! { code { (visible(text)) } }
+}
+
+impl Narrator {
+    pub(super) async fn new(admin: &AdminClient, tenant: &str, events: &[Event]) -> Self {
+        let mut ids = BTreeSet::new();
+        for event in events {
+            ids.extend([event.content.actor.id.clone(), subject(event)]);
+            ids.extend(event.content.impersonator.as_ref().map(|by| by.id.clone()));
+            ids.extend(event.record.origin.as_ref().map(|origin| origin.principal.clone()));
+        }
+        ids.remove("");
+        Self { tenant: tenant.to_owned(), names: Names::fetch(admin, tenant, ids).await }
+    }
+
+    /// Returns a name. Only people of this tenant have one: another tenant may use the same id.
+    pub(super) fn name<'a>(&'a self, tenant: &str, id: &'a str) -> &'a str {
+        if tenant == self.tenant { self.names.text(id) } else { id }
+    }
+
+    fn person(&self, tenant: &str, id: &str) -> Markup {
+        html! {
+            strong title=(id) { bdi { (visible(self.name(tenant, id))) } }
+            @if tenant != self.tenant { @if tenant == "system" { " (operator)" } @else { " (of " (tenant) ")" } }
+        }
+    }
+
+    pub(super) fn actor(&self, actor: &EventActor) -> Markup {
+        match actor.via.strip_prefix("node:") {
+            Some(node) => html! { "Node " (node) },
+            None => self.person(&actor.tenant, &actor.id),
+        }
+    }
+
+    pub(super) fn sentence(&self, event: &Event) -> Markup {
+        if let Some(sentence) = self.without_actor(event) {
+            return sentence;
+        }
+        let content = &event.content;
+        let actor = html! {
+            @if let Some(by) = &content.impersonator { (self.actor(by)) ", acting as " (self.actor(&content.actor)) "," }
+            @else { (self.actor(&content.actor)) }
+        };
+        let (past, infinitive, object) = self.predicate(event);
+        let is_done = content.outcome == EventOutcome::Success;
+        html! { (actor) " " @if is_done { (past) } @else { "tried to " (infinitive) } " " (object) }
+    }
+
+    /// Describes the events whose actor, a node, only reports them.
+    fn without_actor(&self, event: &Event) -> Option<Markup> {
+        let content = &event.content;
+        let (id, is_done) = (content.resource.id.as_str(), content.outcome == EventOutcome::Success);
+        Some(match content.action.as_str() {
+            "call.complete" => html! {
+                @if let Some(origin) = &event.record.origin {
+                    (self.person(&origin.principal_tenant, &origin.principal)) "’s call to " (code(&origin.item))
+                } @else { "The call" }
+                @match content.outcome {
+                    EventOutcome::Success => { " succeeded" },
+                    EventOutcome::Failure => { " failed" },
+                    EventOutcome::Denied => { " was withheld" },
+                    EventOutcome::Unknown => { " has no known result" },
+                }
+            },
+            "authenticate" => html! { "Authentication failed" },
+            "login.create" => {
+                html! { (self.person(&self.tenant, id)) @if is_done { " logged in" } @else { " failed to log in" } }
+            }
+            "tool_pin.see" => html! { "Upstream " (code(id)) " listed new or changed tools" },
+            "alert.raise" => html! { "Alert " (code(id)) " fired" },
+            "alert.repeat" => html! { "Alert " (code(id)) " is still firing" },
+            "alert.resolve" => html! { "Alert " (code(id)) " resolved" },
+            "budget.overrun" => html! { "A call overran its hold on " (code(event.detail("account_limit"))) },
+            action if action.starts_with("budget.") && !event.detail("percent").is_empty() => html! {
+                "Limit " (code(event.detail("account_limit"))) " reached " (event.detail("percent")) "%"
+            },
+            _ => return None,
+        })
+    }
+
+    /// Returns the verb in the past tense and as an infinitive, and its object.
+    fn predicate(&self, event: &Event) -> (&'static str, &'static str, Markup) {
+        let (action, resource) = (event.content.action.as_str(), &event.content.resource);
+        let subject = subject(event);
+        let whom = |preposition: &str| html! { @if !subject.is_empty() { (preposition) (self.person(&self.tenant, &subject)) } };
+        let wanted = || html! { (code(event.detail("name"))) };
+        let role = state(event, "role");
+        match action {
+            "tools/call" => return ("called", "call", code(&resource.id)),
+            "prompts/get" => return ("got prompt", "get prompt", code(&resource.id)),
+            "resources/read" => return ("read", "read", code(&resource.id)),
+            "grant.create" | "grant.put" if !role.is_empty() => {
+                return ("granted role", "grant role", html! { (code(&role)) (whom(" to ")) });
+            }
+            "grant.revoke" if !role.is_empty() => {
+                return ("revoked role", "revoke role", html! { (code(&role)) (whom(" from ")) });
+            }
+            "approval.ask" => return ("requested approval for", "request approval for", wanted()),
+            "approval.break_glass" => {
+                return ("took emergency access to", "take emergency access to", wanted());
+            }
+            "approval.approve" => {
+                return ("approved", "approve a request", html! { (wanted()) (whom(" for ")) });
+            }
+            "approval.refuse" => return ("refused", "refuse a request", html! { (wanted()) (whom(" to ")) }),
+            "approval.end" => {
+                return ("ended the approval of", "end an approval", html! { (wanted()) (whom(" for ")) });
+            }
+            _ if resource.kind == "rpc" => return ("used", "use", code(&resource.id)),
+            _ => {}
+        }
+        if let Some((_, past, infinitive)) = PHRASES.into_iter().find(|(known, ..)| *known == action) {
+            return (past, infinitive, Markup::default());
+        }
+        let label = state(event, "label");
+        let object = match resource.kind.as_str() {
+            "principal" => whom("the account of "),
+            "api_key" => {
+                html! { "key " (code(if label.is_empty() { &resource.id } else { &label })) (whom(" of ")) }
+            }
+            kind => html! { (kind.replace('_', " ")) " " (code(&resource.id)) },
+        };
+        let verb = action.rsplit('.').next().unwrap_or_default();
+        match (switched(event), VERBS.into_iter().find(|(known, ..)| *known == verb)) {
+            (Some(true), _) => ("enabled", "enable", object),
+            (Some(false), _) => ("disabled", "disable", object),
+            (None, Some((_, past, infinitive))) => (past, infinitive, object),
+            (None, None) => ("performed", "perform", html! { (code(action)) " on " (object) }),
+        }
+    }
+}
+
+/// Returns the new value of the record's `enabled`, if the event changed it.
+fn switched(event: &Event) -> Option<bool> {
+    let enabled =
+        |json: &Option<String>| serde_json::from_str::<Value>(json.as_ref()?).ok()?.get("enabled")?.as_bool();
+    let (before, after) = (enabled(&event.content.before_state)?, enabled(&event.content.after_state)?);
+    (before != after).then_some(after)
+}

@@ -1,0 +1,209 @@
+//! The story of a call, an event or a person, as a timeline. It takes several searches, so it is loaded after its page.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use maud::{Markup, html};
+use only1mcp_client::audit::{AuditError, Event, Story};
+use only1mcp_design::{Card, Empty, Stat, Tone, callout, format, icons, stats};
+use only1mcp_domain::audit::{EventKind, EventOutcome};
+use only1mcp_domain::ids::{CallId, PrincipalId};
+use tokio::time::error::Elapsed;
+use tokio::time::timeout;
+
+use super::person::Person;
+use super::sentence::Narrator;
+use super::{event, period, rows};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{ctl_command, deferred};
+
+/// Of each part of a story.
+const EVENTS_MAX: usize = 1_000;
+/// After this time, a story shows what it has found.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(8);
+const PERIOD_DEFAULT: &str = "24h";
+
+fn is_fragment(visit: &Visit) -> bool {
+    !visit.query.get(FRAGMENT_PARAM).is_empty()
+}
+
+fn placeholder(visit: &Visit) -> Markup {
+    deferred("the story", &visit.here_with(&[(FRAGMENT_PARAM, "story")]))
+}
+
+fn frame(visit: &Visit, title: &str, option: &str, value: &str) -> Outcome {
+    Page::new(title)
+        .parent("Audit log", visit.url("audit"))
+        .description("What led up to it and what followed: the key, the grant, approvals, the session and related changes.")
+        .add(placeholder(visit))
+        .add(ctl_command(&["audit", "story", "--tenant", &visit.tenant, option, value]))
+        .reply()
+}
+
+pub(super) async fn of_call(visit: &Visit) -> Outcome {
+    let id = CallId::parse_hex(visit.params.get("id")).ok_or(ConsoleError::NotFound)?.to_string();
+    if !is_fragment(visit) {
+        return frame(visit, "Story of a call", "--call", &id);
+    }
+    let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
+    let ended = timeout(SEARCH_TIMEOUT, Box::pin(story.of_call(&id))).await;
+    Box::pin(around_event(visit, story, ended)).await
+}
+
+pub(super) async fn of_event(visit: &Visit) -> Outcome {
+    let index = event::index(visit)?;
+    if !is_fragment(visit) {
+        return frame(visit, &format!("Story of event {index}"), "--index", &index.to_string());
+    }
+    let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
+    let ended = timeout(SEARCH_TIMEOUT, Box::pin(story.of_index(index))).await;
+    Box::pin(around_event(visit, story, ended)).await
+}
+
+type Ended = Result<Result<(), AuditError>, Elapsed>;
+
+/// Says so if the story lacks events.
+fn warning(story: &Story<'_>, ended: Ended) -> Result<Markup, ConsoleError> {
+    let text = match ended {
+        Ok(Err(error)) => return Err(error.into()),
+        Ok(Ok(())) if story.truncated.is_empty() => return Ok(Markup::default()),
+        Ok(Ok(())) => {
+            format!("It has only {} events of each kind. The audit log has all.", format::count(EVENTS_MAX))
+        }
+        Err(_) => {
+            "The search took too long. Reload the page, or use the command below, which has no time limit."
+                .to_owned()
+        }
+    };
+    Ok(callout(Tone::Warning, html! { strong { "This story is incomplete." } " " (text) }))
+}
+
+fn is_focus(part: &str) -> bool {
+    matches!(part, "the call" | "the event")
+}
+
+/// Says what an event has to do with the subject.
+fn caption(part: &str) -> String {
+    match part {
+        "the call" => "This call".to_owned(),
+        "the event" => "This event".to_owned(),
+        "its api_key" => "The key that was used".to_owned(),
+        "its grant" => "The grant that allowed it".to_owned(),
+        "its upstream" => "The upstream’s last change".to_owned(),
+        "its approval" => "The approval".to_owned(),
+        "its session" => "The MCP session".to_owned(),
+        "what was approved" => "What was approved".to_owned(),
+        "done to them" => "Concerns this account".to_owned(),
+        other => other
+            .strip_prefix("same ")
+            .map(|kind| format!("Same {}", kind.replace('_', " ")))
+            .unwrap_or_default(),
+    }
+}
+
+/// One step of a timeline. `result` is the event that ended its call.
+fn step(visit: &Visit, narrator: &Narrator, part: &str, event: &Event, result: Option<&Event>) -> Markup {
+    let decisive = result.filter(|result| result.content.outcome != EventOutcome::Success).unwrap_or(event);
+    let notes = [caption(part), rows::note(event), result.map(rows::note).unwrap_or_default()];
+    let notes: Vec<_> = notes.into_iter().filter(|note| !note.is_empty()).collect();
+    html! {
+        li class=(rows::verdict(decisive).0.class()) aria-current=[is_focus(part).then_some("step")] {
+            (format::time(event.content.log_time.0))
+            div { (rows::link(narrator, &visit.url("audit/events/"), event)) span.subtext { (notes.join(" · ")) } }
+            (rows::outcome(decisive))
+        }
+    }
+}
+
+async fn around_event(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome {
+    let warning = warning(&story, ended)?;
+    let (parts, events): (Vec<String>, Vec<Event>) = story.events.into_values().unzip();
+    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
+    let focus = parts.iter().position(|part| is_focus(part)).and_then(|position| events.get(position));
+    let Some(focus) = focus else { return Ok(Reply::Fragment(warning)) };
+    let actor = Box::pin(event::actor_card(visit, focus)).await;
+    let steps = html! {
+        ol.story { @for (part, event) in parts.iter().zip(&events) { (step(visit, &narrator, part, event, None)) } }
+    };
+    Ok(Reply::Fragment(html! {
+        (warning)
+        div.with-aside { (Card::new("Timeline").note("Oldest first, in UTC").flush(steps)) div.stack { (actor) } }
+    }))
+}
+
+pub(super) async fn of_person(visit: &Visit) -> Outcome {
+    let id = visit.params.get("id");
+    PrincipalId::new(id).map_err(|_| ConsoleError::NotFound)?;
+    let (from_ms, to_ms) = period::parse(&visit.query, PERIOD_DEFAULT, visit.now_ms)?;
+    if is_fragment(visit) {
+        let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
+        // Log time may be slightly ahead of this node's clock.
+        let to_ms = if to_ms == 0 { visit.now_ms + 60_000 } else { to_ms };
+        let ended = timeout(SEARCH_TIMEOUT, Box::pin(story.of_person(id, from_ms, to_ms))).await;
+        return Box::pin(around_person(visit, story, ended)).await;
+    }
+    let person = Person::get(visit, id).await;
+    let filters = visit.filters(html! {
+        (period::presets(&visit.query, PERIOD_DEFAULT))
+        (period::time_field(&visit.query, "from", "From (UTC)", visit.now_ms))
+        (period::time_field(&visit.query, "to", "To (UTC)", visit.now_ms))
+    });
+    let bar = person.bar(visit).await;
+    Page::new(&format!("Story of {}", person.name))
+        .parent("Audit log", visit.url("audit"))
+        .description("What this account did, how its calls ended, and what was changed about it.")
+        .add(bar)
+        .add(filters)
+        .add(placeholder(visit))
+        .add(ctl_command(&["audit", "story", "--tenant", &visit.tenant, "--principal", id]))
+        .reply()
+}
+
+async fn around_person(visit: &Visit, story: Story<'_>, ended: Ended) -> Outcome {
+    let warning = warning(&story, ended)?;
+    let (mut parts, mut events, mut results) = (Vec::new(), Vec::new(), BTreeMap::new());
+    for (part, event) in story.events.into_values().rev() {
+        if event.content.action == "call.complete" {
+            results.insert(event.call(), event);
+        } else {
+            parts.push(part);
+            events.push(event);
+        }
+    }
+    let narrator = Narrator::new(&visit.admin, &visit.tenant, &events).await;
+    if events.is_empty() {
+        let empty = Empty::new(
+            icons::LuHistory,
+            "Nothing in this period",
+            "Choose a longer period to see earlier activity.",
+        );
+        return Ok(Reply::Fragment(html! { (warning) (Card::new("").flush(empty)) }));
+    }
+    let is_call = |event: &Event| event.content.kind == EventKind::AccessGranted;
+    let figure = |label: &str, count: usize| Stat::new(label, format::count(count));
+    let figures = stats([
+        figure("Calls", events.iter().filter(|event| is_call(event)).count()),
+        figure(
+            "Failed calls",
+            results.values().filter(|result| result.content.outcome == EventOutcome::Failure).count(),
+        ),
+        figure(
+            "Refusals",
+            events.iter().filter(|event| event.content.outcome == EventOutcome::Denied).count(),
+        ),
+        figure("Events about the account", parts.iter().filter(|part| *part == "done to them").count()),
+    ]);
+    let steps = html! {
+        ol.story {
+            @for (part, event) in parts.iter().zip(&events) {
+                (step(visit, &narrator, part, event, results.get(&event.call()).filter(|_| is_call(event))))
+            }
+        }
+    };
+    Ok(Reply::Fragment(
+        html! { (warning) (figures) (Card::new("Timeline").note("Newest first, in UTC").flush(steps)) },
+    ))
+}
