@@ -12,9 +12,11 @@ use crate::keys::KeysConfig;
 
 mod archive;
 mod cluster;
+mod console;
 
 pub use archive::ArchiveConfig;
 pub use cluster::ClusterConfig;
+pub use console::{ConsoleConfig, ConsolePortName};
 
 /// Why a configuration cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -43,6 +45,9 @@ pub struct NodeConfig {
     pub peer: PeerConfig,
     pub admin: AdminConfig,
     pub http: HttpConfig,
+    /// The web console. Without this section, it is served on the admin port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console: Option<ConsoleConfig>,
     /// Trust settings for HTTPS upstreams.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upstreams: Option<TrustConfig>,
@@ -444,6 +449,9 @@ impl NodeConfig {
         if let Some(cluster) = &self.cluster {
             cluster.check(self, &mut refuse);
         }
+        if let Some(console) = &self.console {
+            console.check(&mut refuse);
+        }
         if let Some(archive) = &self.archive {
             archive.check(&mut refuse);
         }
@@ -561,6 +569,8 @@ keys: { file: node.keys }
             (GOOD.to_owned() + "join: { peers: [], token_file: t }\n", "join.peers"),
             (GOOD.to_owned() + "upstreams: { cas: x.pem }\n", "cas"),
             (GOOD.to_owned() + "webhooks: { cas: x.pem }\n", "cas"),
+            (GOOD.to_owned() + "console: { port: off }\n", "expected one of `http`, `admin`, `none`"),
+            (GOOD.to_owned() + "console: { url: mcp.example.com }\n", "console.url"),
             (GOOD.to_owned() + "disk_low_bytes: 4194303\n", "disk_low_bytes"),
             (GOOD.to_owned() + "form: { heartbeat_ms: 400 }\n", "heartbeat_ms"),
             (GOOD.replace("keys: { file: node.keys }", ""), "plaintext: true"),

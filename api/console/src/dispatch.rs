@@ -8,14 +8,21 @@ use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse as _, Redirect, Response};
 use axum::routing::{any, get};
+use futures_util::StreamExt as _;
 use http::Method;
 use http::header::{self, HeaderName, HeaderValue};
 use http::request::Parts;
 use only1mcp_client::{AdminClient, Api};
+use only1mcp_design::format;
 use only1mcp_domain::ids::TenantId;
+use only1mcp_login::{ConsoleLogins, SessionError};
 use only1mcp_proto::admin as pb;
+use tokio::time::{sleep, timeout};
+use tonic::{Code, Status};
 
 use crate::error::ConsoleError;
+use crate::login::{self, Notice};
+use crate::origin::Origins;
 use crate::params::Params;
 use crate::port::ConsolePort;
 use crate::reply::{Outcome, Reply};
@@ -27,10 +34,12 @@ use crate::{assets, layout, route};
 pub const ROOT: &str = "/console";
 /// The largest form. An OpenAPI document in an upstream's YAML is the largest field.
 const FORM_BYTES_MAX: usize = 8 << 20;
+/// How long a form may take to arrive.
+const FORM_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a request is repeated while the cluster elects a leader.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Set by the script when it loads part of a page.
-const FRAGMENT_HEADER: &str = "x-fragment";
+pub(crate) const FRAGMENT_HEADER: &str = "x-fragment";
 /// Where the start page leads: the first of these that the caller may open.
 const START_PAGES: [&str; 6] = ["overview", "cluster", "audit", "costs", "me/tools", "upstreams"];
 
@@ -50,13 +59,15 @@ const SECURITY_HEADERS: [(HeaderName, &str); 6] = [
 /// The console of one node.
 pub struct Console {
     api: Api,
-    port: Arc<dyn ConsolePort>,
+    pub(crate) port: Arc<dyn ConsolePort>,
+    pub(crate) logins: ConsoleLogins,
+    pub(crate) origins: Origins,
 }
 
 impl Console {
     /// `api` leads to the node's admin services, and adds no credentials.
-    pub fn new(api: Api, port: Arc<dyn ConsolePort>) -> Self {
-        Self { api, port }
+    pub fn new(api: Api, port: Arc<dyn ConsolePort>, logins: ConsoleLogins, origins: Origins) -> Self {
+        Self { api, port, logins, origins }
     }
 
     /// Returns the routes of `/` and of everything below [`ROOT`].
@@ -75,23 +86,46 @@ impl Console {
         if let Some(name) = path.strip_prefix("-/assets/") {
             return assets::serve(name, &query).ok_or(ConsoleError::NotFound);
         }
+        if let Some(tenant) = path.strip_prefix("-/logo/") {
+            return self.logins.logo(tenant, query.get("v")).ok_or(ConsoleError::NotFound);
+        }
+        if request.method == Method::POST && self.origins.is_cross_origin(&request) {
+            return Err(ConsoleError::Csrf);
+        }
+        if let Some(step) = path.strip_prefix("-/") {
+            return Box::pin(login::serve(self, &request, step, &query, body)).await;
+        }
         let (tenant, path) = path.split_once('/').unwrap_or((path, ""));
         if !tenant.is_empty() && TenantId::new(tenant).is_err() {
             return Err(ConsoleError::NotFound);
         }
-        let session = Session::open(&request).ok_or(ConsoleError::Forbidden)?;
-        let admin = self.client(&request, &session);
-        let who_am_i =
-            || async { admin.principals().who_am_i(pb::WhoAmIRequest { tenant: tenant.to_owned() }).await };
-        let caller = admin.repeat(who_am_i).await?;
-        // INVARIANT: P7
-        if !tenant.is_empty() && tenant != caller.tenant && caller.permissions.is_empty() {
-            return Err(ConsoleError::Forbidden);
-        }
-        let form = match request.method {
-            Method::POST => read_form(body).await?,
-            _ => Params::default(),
+        let to_login = |notice| login::redirect_to_login(self, &request, tenant, notice);
+        let session = match Box::pin(self.authenticate(&request)).await {
+            Ok(Some(session)) => session,
+            Ok(None) => return to_login(None),
+            Err(SessionError::Idle) => return to_login(Some(Notice::Idle)),
+            Err(SessionError::Ended) => return to_login(Some(Notice::Ended)),
+            Err(error @ SessionError::Unavailable) => return Err(error.into()),
         };
+        let admin = self.client(&request, session.authorization.clone());
+        let caller = match Self::who_am_i(&admin, tenant).await {
+            Err(status) if status.code() == Code::Unauthenticated && session.has_cookie() => {
+                return to_login(Some(Notice::Ended));
+            }
+            caller => caller?,
+        };
+        if !tenant.is_empty() && tenant != caller.tenant {
+            // INVARIANT: P7
+            if caller.permissions.is_empty() {
+                return Ok(login::refuse_other_tenant(self, &request, tenant));
+            }
+            self.port.appearance(tenant).ok_or(ConsoleError::NotFound)?;
+        }
+        let mut form = Params::default();
+        if request.method == Method::POST {
+            form = read_form(body, FORM_BYTES_MAX).await?;
+            session.check_form(&form)?;
+        }
         let mut visit = Visit {
             tenant: if tenant.is_empty() { caller.tenant.clone() } else { tenant.to_owned() },
             admin,
@@ -106,19 +140,26 @@ impl Console {
             port: self.port.clone(),
             writes: 0.into(),
         };
-        Ok(match handle(&mut visit, &request.method).await {
-            Ok(reply) => reply.into_response(&visit),
+        let mut response = match handle(&mut visit, &request.method).await {
+            Ok(reply) => within_session(reply, &visit.session).into_response(&visit),
             Err(error) if visit.headers.contains_key(FRAGMENT_HEADER) => {
                 (error.status(), Reply::Fragment(error.callout()).into_response(&visit)).into_response()
             }
             Err(error) => Reply::Page(Box::new(error.page(&visit))).into_response(&visit),
-        })
+        };
+        visit.session.record_activity(response.headers_mut());
+        Ok(response)
     }
 
-    /// Returns a client whose calls carry the session's credentials, and the browser's address and name.
-    fn client(&self, request: &Parts, session: &Session) -> AdminClient {
+    pub(crate) async fn who_am_i(admin: &AdminClient, tenant: &str) -> Result<pb::WhoAmIResponse, Status> {
+        let request = || pb::WhoAmIRequest { tenant: tenant.to_owned() };
+        admin.repeat(|| async { admin.principals().who_am_i(request()).await }).await
+    }
+
+    /// Returns a client whose calls carry `authorization`, and the browser's address and name. A client certificate is
+    /// not passed on, because a browser would present it to any site's form.
+    pub(crate) fn client(&self, request: &Parts, authorization: HeaderValue) -> AdminClient {
         let (port, source) = (self.port.clone(), self.port.source(&request.extensions));
-        let authorization = session.authorization.clone();
         let user_agent = request.headers.get(header::USER_AGENT).cloned();
         let api = self.api.clone().with(move |call| {
             call.headers_mut().insert(header::AUTHORIZATION, authorization.clone());
@@ -161,12 +202,20 @@ async fn handle(visit: &mut Visit, method: &Method) -> Outcome {
     (route.handler)(visit).await
 }
 
-async fn read_form(body: Body) -> Result<Params, ConsoleError> {
-    let too_large = |_| {
-        let limit = FORM_BYTES_MAX >> 20;
+fn within_session(reply: Reply, session: &Session) -> Reply {
+    match (reply, session.stream_time()) {
+        (Reply::Rows(rows), Some(time)) => Reply::Rows(rows.take_until(sleep(time)).boxed()),
+        (reply, _) => reply,
+    }
+}
+
+pub(crate) async fn read_form(body: Body, bytes_max: usize) -> Result<Params, ConsoleError> {
+    let form = timeout(FORM_TIMEOUT, axum::body::to_bytes(body, bytes_max)).await.ok().and_then(Result::ok);
+    let form = form.ok_or_else(|| {
+        let limit = format::bytes(bytes_max as u64);
         ConsoleError::Invalid(format!(
-            "The form is incomplete, or larger than {limit} MiB. Use ctl for larger files."
+            "The form is incomplete, or larger than {limit}. Use ctl for larger files."
         ))
-    };
-    Ok(Params::parse(&axum::body::to_bytes(body, FORM_BYTES_MAX).await.map_err(too_large)?))
+    })?;
+    Ok(Params::parse(&form))
 }

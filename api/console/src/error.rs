@@ -3,6 +3,7 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Icon, Tone, callout, icons};
+use only1mcp_login::SessionError;
 use tonic::{Code, Status};
 
 use crate::page::Page;
@@ -19,6 +20,23 @@ pub(crate) enum ConsoleError {
     NotFound,
     #[error("Your roles do not allow this. Ask an administrator if you need access.")]
     Forbidden,
+    #[error("You are not logged in, or your session has ended. Reload the page to log in.")]
+    NoSession,
+    #[error(
+        "This form came from another site or an earlier session. Go back, reload the page and try again."
+    )]
+    Csrf,
+}
+
+impl From<SessionError> for ConsoleError {
+    fn from(error: SessionError) -> Self {
+        match error {
+            SessionError::Idle | SessionError::Ended => Self::NoSession,
+            SessionError::Unavailable => {
+                Status::unavailable("your login cannot be checked at the moment; try again").into()
+            }
+        }
+    }
 }
 
 impl ConsoleError {
@@ -40,7 +58,8 @@ impl ConsoleError {
             },
             Self::Invalid(_) => StatusCode::BAD_REQUEST,
             Self::NotFound => StatusCode::NOT_FOUND,
-            Self::Forbidden => StatusCode::FORBIDDEN,
+            Self::Forbidden | Self::Csrf => StatusCode::FORBIDDEN,
+            Self::NoSession => StatusCode::UNAUTHORIZED,
         }
     }
 
@@ -51,6 +70,8 @@ impl ConsoleError {
             Self::Invalid(_) => "INVALID_ARGUMENT".to_owned(),
             Self::NotFound => "NOT_FOUND".to_owned(),
             Self::Forbidden => "NO_PERMISSION".to_owned(),
+            Self::NoSession => "NO_CREDENTIALS".to_owned(),
+            Self::Csrf => "CSRF_REJECTED".to_owned(),
         }
     }
 
@@ -68,6 +89,7 @@ impl ConsoleError {
 
     pub(crate) fn heading(&self) -> (&'static str, Icon) {
         match self.status() {
+            _ if matches!(self, Self::Csrf) => ("Nothing was changed", icons::LuShieldAlert),
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => ("You do not have access", icons::LuLock),
             StatusCode::NOT_FOUND => ("Not found", icons::LuSearchX),
             StatusCode::SERVICE_UNAVAILABLE => ("The cluster did not respond", icons::LuCloudOff),

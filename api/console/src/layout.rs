@@ -1,7 +1,7 @@
 //! The frame around every page: sidebar, breadcrumbs, search, and the side panel.
 
 use maud::{DOCTYPE, Markup, Render, html};
-use only1mcp_design::{Empty, Tone, callout, icon, icons};
+use only1mcp_design::{Standalone, THEME_COOKIE, Tone, callout, icon, icons, initial, logo};
 
 use crate::assets;
 use crate::dispatch::ROOT;
@@ -12,9 +12,6 @@ use crate::route::{MenuEntry, ROUTES, Section};
 use crate::session::CSRF_FIELD;
 use crate::visit::Visit;
 
-/// Set by the script's theme switch. Without it, the theme follows the operating system.
-const THEME_COOKIE: &str = "only1mcp-theme";
-
 /// A complete HTML document around `body`.
 pub(crate) fn document(
     title: &str,
@@ -24,7 +21,7 @@ pub(crate) fn document(
 ) -> Markup {
     html! {
         (DOCTYPE)
-        html lang="en" data-theme=[theme.filter(|theme| ["light", "dark"].contains(theme))] {
+        html lang="en" data-theme=[theme.and_then(only1mcp_design::theme)] {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -43,14 +40,12 @@ pub(crate) fn document(
 
 /// The page for an error that leaves no frame to show it in.
 pub(crate) fn failure(error: &ConsoleError) -> Markup {
-    let (title, symbol) = error.heading();
-    let next = html! { a.button href={ (ROOT) "/" } { "Go to the start page" } };
-    let body = html! {
-        main.standalone {
-            h1.visually-hidden { (title) }
-            div.card { (Empty::new(symbol, title, &error.sentence()).action(next)) }
-        }
+    let (title, _) = error.heading();
+    let content = html! {
+        p { (error.sentence()) " " code { (error.code()) } }
+        a.button href={ (ROOT) "/" } { "Go to the start page" }
     };
+    let body = Standalone { name: "", logo_url: None, title, outcome: Some(Tone::Danger), content };
     document(title, &Appearance::default(), None, body)
 }
 
@@ -88,18 +83,6 @@ pub(crate) fn menu(visit: &Visit) -> Vec<(&'static str, &'static MenuEntry)> {
     open.filter_map(|route| Some((route.info.path, route.menu.as_ref()?))).collect()
 }
 
-/// The tenant's logo, or else its initial.
-pub(crate) fn logo(appearance: &Appearance) -> Markup {
-    html! {
-        @if let Some(url) = &appearance.logo_url { img.logo src=(url) alt=""; }
-        @else { span.logo.initial aria-hidden="true" { (initial(&appearance.name)) } }
-    }
-}
-
-fn initial(name: &str) -> String {
-    name.chars().take(1).flat_map(char::to_uppercase).collect()
-}
-
 fn sidebar(
     visit: &Visit,
     page: &Page,
@@ -116,7 +99,7 @@ fn sidebar(
     html! {
         aside.sidebar #sidebar popover aria-label="Sidebar" {
             div.brand {
-                a href=(visit.url("")) { (logo(appearance)) span { (appearance.name) span.subtext { "Only1MCP" } } }
+                a href=(visit.url("")) { (logo(&appearance.name, appearance.logo_url.as_deref())) span { (appearance.name) span.subtext { "Only1MCP" } } }
                 @if let Some(url) = visit.link("tenants", &[]) {
                     a.icon-button href=(url) aria-label="Switch tenant" title="Switch tenant" { (icon(icons::LuChevronsUpDown)) }
                 }

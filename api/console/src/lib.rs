@@ -5,10 +5,13 @@
 //! works with). Each directory holds the pages of one audience.
 
 mod assets;
+mod cookie;
 mod dispatch;
 mod error;
 mod layout;
+mod login;
 mod names;
+mod origin;
 mod page;
 mod params;
 mod port;
@@ -40,5 +43,6 @@ mod security;
 mod upstreams;
 
 pub use dispatch::{Console, ROOT};
+pub use origin::Origins;
 pub use port::{Appearance, ConsolePort};
 pub use route::{RouteInfo, routes};

@@ -3,6 +3,9 @@
 use std::net::IpAddr;
 
 use http::Extensions;
+use only1mcp_login::Branding;
+
+use crate::dispatch::ROOT;
 
 /// How a tenant's pages look. It is public, like the tenant's login page.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -10,8 +13,15 @@ pub struct Appearance {
     pub name: String,
     /// As `#1f5fbf`; empty for the default.
     pub color: String,
-    /// A path on this host, or a `data:` URL.
+    /// A path on this host.
     pub logo_url: Option<String>,
+}
+
+impl Appearance {
+    pub fn new(tenant: &str, branding: Branding) -> Self {
+        let logo_url = branding.logo_version.map(|version| format!("{ROOT}/-/logo/{tenant}?v={version}"));
+        Self { name: branding.name, color: branding.color, logo_url }
+    }
 }
 
 pub trait ConsolePort: Send + Sync + 'static {
@@ -23,6 +33,9 @@ pub trait ConsolePort: Send + Sync + 'static {
 
     /// Returns the address of the client, given the extensions of its request.
     fn source(&self, request: &Extensions) -> Option<IpAddr>;
+
+    /// Returns whether the request arrived over TLS, given its extensions.
+    fn is_encrypted(&self, request: &Extensions) -> bool;
 
     /// Marks an admin request as coming from `source`, for network conditions and the audit trail.
     fn set_source(&self, request: &mut Extensions, source: IpAddr);

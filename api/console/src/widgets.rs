@@ -14,7 +14,7 @@ pub(crate) const PAGE_PARAM: &str = "page";
 /// The rows of a list on one page.
 pub(crate) const PAGE_ROWS: u32 = 50;
 
-fn random_id() -> String {
+pub(crate) fn random_id() -> String {
     let mut bytes = [0; 16];
     aws_lc_rs::rand::fill(&mut bytes)
         .map(|()| format!("{:032x}", u128::from_be_bytes(bytes)))

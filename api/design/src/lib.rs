@@ -8,6 +8,7 @@ mod components;
 mod diff;
 mod field;
 pub mod format;
+mod standalone;
 mod table;
 
 pub use accent::accent_styles;
@@ -18,7 +19,17 @@ pub use components::{
 pub use diff::diff;
 pub use field::Field;
 pub use icondata_lu as icons;
+pub use standalone::{Standalone, divider, initial, logo};
 pub use table::Table;
 
 /// The tokens, and the styles of HTML elements and of this crate's components.
-pub const STYLES: &str = concat!(include_str!("tokens.css"), include_str!("components.css"));
+pub const STYLES: &str =
+    concat!(include_str!("tokens.css"), include_str!("components.css"), include_str!("standalone.css"));
+
+/// Set by the console's theme switch. Without it, the theme follows the operating system.
+pub const THEME_COOKIE: &str = "only1mcp-theme";
+
+/// Returns the root element's `data-theme` for a value of [`THEME_COOKIE`].
+pub fn theme(cookie: &str) -> Option<&'static str> {
+    ["light", "dark"].into_iter().find(|theme| *theme == cookie)
+}

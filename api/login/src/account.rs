@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
+use only1mcp_design::Tone;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ApiKey;
 use only1mcp_identity::Person;
@@ -32,7 +33,7 @@ pub(crate) async fn begin(
 ) -> Result<Answer, Answer> {
     let site = flow.store.site(&tenant, &visit)?;
     let asked = AuthRequest::new(&site)?;
-    let page = site.page("Log in to your account").text("There you see your logins and second factors.");
+    let page = site.page("Log in to your account").text("Manage your logins and second factors.");
     Ok(asked.keep(&site, with_providers(page, &site, &asked).done()))
 }
 
@@ -57,18 +58,24 @@ impl PendingLogin<'_> {
     pub(crate) fn account_page(&self, alert: &str) -> Result<Answer, Answer> {
         let Self { site, key, .. } = self;
         let holder = self.holder().map_err(|stop| stop.answer(site))?;
-        let mut page = site.page("You are logged in").alert(alert);
-        page = page
-            .text(&format!("You are {}. Connect your applications to:", holder.name()))
-            .code(&format!("{}/mcp", site.issuer));
-        page = page.heading("Logins");
+        let mut page = site
+            .page("Your account")
+            .text(&format!("You are logged in as {}.", holder.name()))
+            .alert(alert)
+            .heading("Gateway address")
+            .note("Add this URL to your MCP client.")
+            .codes(&[format!("{}/mcp", site.issuer)])
+            .heading("Logins")
+            .row("This page", &format!("Since {}", time_text(key.created_at)), None);
         for other in self.other_logins() {
-            let text = format!("End {} (since {})", other.label, time_text(other.created_at));
-            page = page.form(self.form("end", None).hidden("login", other.id.as_str()).plain_button(&text));
+            let name = if other.label.is_empty() { "Unnamed application" } else { &other.label };
+            let form = self.form("end", None).hidden("login", other.id.as_str()).row_button("End", name);
+            page = page.row(name, &format!("Since {}", time_text(other.created_at)), form);
         }
-        page = self.with_factors(page.form(self.form("logout", None).button("Log out everywhere")), &holder);
-        if site.state.keys_of(&key.tenant, &key.principal).any(|key| key.run_as.is_some()) {
-            page = self.with_impersonators(page.heading("In your name"));
+        page = self
+            .with_factors(page.form(self.form("logout", None).plain_button("Log out everywhere")), &holder);
+        if self.keys().any(|key| key.run_as.is_some()) {
+            page = self.with_impersonators(page.heading("Impersonation history"));
         }
         Ok(page.done())
     }
@@ -76,12 +83,8 @@ impl PendingLogin<'_> {
     fn with_impersonators<'s>(&self, page: Page<'s>) -> Page<'s> {
         self.keys().filter_map(|key| Some((key, key.run_as.as_ref()?))).fold(page, |page, (key, by)| {
             let until = key.revoked_at.or(key.expires_at).map(time_text).unwrap_or_default();
-            page.text(&format!(
-                "{}, from {} until {until}. Reason: {}",
-                by.principal,
-                time_text(key.created_at),
-                by.reason
-            ))
+            let detail = format!("{} to {until}. Reason: {}", time_text(key.created_at), by.reason);
+            page.row(by.principal.as_str(), &detail, None)
         })
     }
 
@@ -93,9 +96,10 @@ impl PendingLogin<'_> {
     /// Notifies the person of an impersonation, once per browser.
     pub(crate) fn notice(&self) -> Option<Answer> {
         self.latest_run_as().filter(|key| self.visit.cookie(NOTED) != Some(key.id.as_str()))?;
-        let page = self.with_impersonators(self.site.page("Somebody has acted in your name"));
+        let page = self
+            .with_impersonators(self.site.page("An administrator acted in your name").outcome(Tone::Warning));
         Some(
-            page.text("If that surprises you, tell your security team.")
+            page.text("If you did not expect this, contact your security team.")
                 .form(self.form("noted", None).button("Continue"))
                 .done(),
         )
@@ -134,9 +138,11 @@ impl PendingLogin<'_> {
         let answer =
             match voucher.and_then(|voucher| voucher.logout_address(id_token.as_deref().filter(is_its))) {
                 Some(address) => see_other(&address),
-                None => {
-                    site.page("You are logged out").text("All your logins at this gateway have ended.").done()
-                }
+                None => site
+                    .page("You are logged out")
+                    .outcome(Tone::Success)
+                    .text("All your logins at this gateway have ended.")
+                    .done(),
             };
         Ok(site.with_cookie(self.asked.forget(site, answer), (ID_TOKEN, ""), 0))
     }

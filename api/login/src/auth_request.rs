@@ -12,9 +12,10 @@ use url::Url;
 
 use crate::answer::{Answer, see_other};
 use crate::cipher::Purpose;
+use crate::console::ConsoleReturn;
 use crate::cookies::LONG_COOKIE_BYTES_MAX;
+use crate::form::Form;
 use crate::http_request::HttpRequest;
-use crate::page::Form;
 use crate::site::Site;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -35,6 +36,8 @@ pub(crate) struct AuthRequest {
     pub(crate) upstream: Option<crate::upstream::LinkRequest>,
     /// The approval that the person wants to see.
     pub(crate) approval: Option<String>,
+    /// Set for a login to the console.
+    pub(crate) console: Option<ConsoleReturn>,
     /// Whether the provider has rejected a scope once.
     #[serde(default)]
     pub(crate) without_optional_scopes: bool,
@@ -78,6 +81,11 @@ impl AuthRequest {
         }
     }
 
+    /// Whether a client or the console gets the login. Any other login serves only this browser's next pages.
+    pub(crate) fn is_for_client(&self) -> bool {
+        self.redirect.is_some() || self.console.is_some()
+    }
+
     pub(crate) fn form(&self, site: &Site, page: &str) -> Form {
         Form::to(&site.path(page)).hidden("request", &self.id)
     }
@@ -90,7 +98,7 @@ impl AuthRequest {
             }
             Some(_) => site.problem(
                 StatusCode::BAD_REQUEST,
-                "Your application sends a longer state than a browser can keep.",
+                "Your application sent a longer state parameter than a browser can store.",
             ),
             None => site.unavailable(),
         }
@@ -134,7 +142,7 @@ impl Site {
 
     pub(crate) fn expired(&self) -> Answer {
         let what = format!(
-            "This login has expired, or was begun in another browser. Connect your application again, or open {}/account.",
+            "This login has expired or was started in another browser. Start again from your application or the console, or open {}/account.",
             self.issuer
         );
         self.problem(StatusCode::BAD_REQUEST, &what)

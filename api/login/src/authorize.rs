@@ -4,17 +4,20 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use http::StatusCode;
+use only1mcp_design::Tone;
 use only1mcp_domain::model::{Protocol, Provider};
 use only1mcp_identity::{ADMINISTRATION, LoginRequest, ProviderError};
+use only1mcp_text::visible;
 use url::Url;
 
 use crate::answer::{Answer, see_other};
 use crate::auth_request::{AuthRequest, short};
 use crate::browser::BrowserFlow;
 use crate::cipher::Purpose;
+use crate::form::Form;
 use crate::http_request::HttpRequest;
 use crate::own::password;
-use crate::page::{Form, Page};
+use crate::page::Page;
 use crate::register::{Client, is_on_loopback, is_private_scheme};
 use crate::site::Site;
 
@@ -53,7 +56,7 @@ pub(crate) async fn ask(
         Some(own) if is_on_loopback(own) => {
             asked.back(&site, &[("error", error), ("error_description", why)])
         }
-        _ => bad(&format!("Your application's request is refused ({error}): {why}.")),
+        _ => bad(&format!("Your application's request was rejected ({error}): {why}.")),
     };
     if visit.get("response_type") != "code" {
         return Ok(refused("unsupported_response_type", "only the response type code is supported"));
@@ -69,28 +72,27 @@ pub(crate) async fn ask(
 
 /// Asks whether a client may act for the person. `publisher` is the host that describes the client, if one does.
 fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer {
-    let client = if asked.client.is_empty() { "An application" } else { &asked.client };
-    let (wants, may) = if asked.resource.ends_with(ADMINISTRATION) {
-        ("administer", "administer what you may administer")
+    let client = if asked.client.is_empty() { "An application".to_owned() } else { visible(&asked.client) };
+    let (wants, access) = if asked.resource.ends_with(ADMINISTRATION) {
+        ("administer", "Everything that your roles let you administer")
     } else {
-        ("use the tools of", "use the tools that you may use")
+        ("use the tools of", "The tools that your roles let you use")
     };
-    let host = match &asked.redirect {
+    let target = match &asked.redirect {
         Some(url) if is_private_scheme(url) => {
             format!("the application on your device that opens {}: links", url.scheme())
         }
         url => url.as_ref().and_then(Url::host_str).unwrap_or_default().to_owned(),
     };
     let named = publisher.map_or_else(
-        || "It chose its name itself.".to_owned(),
-        |host| format!("Its name comes from {host}."),
+        || "The application chose its own name, which is not verified.".to_owned(),
+        |host| format!("The application's name comes from {host}."),
     );
     let page = site
         .page(&format!("{client} wants to {wants} {}", site.name()))
-        .text(&format!(
-            "It will {may}, in your name, until the login ends. You will be redirected to {host}."
-        ))
-        .text(&format!("{named} Only continue if you just connected it yourself."));
+        .text("It will act on your behalf until this login expires or you end it.")
+        .facts(&[("Access", access.to_owned()), ("Redirects to", target)])
+        .callout(Tone::Warning, &format!("{named} Continue only if you just connected it yourself."));
     with_providers(page, site, asked).form(asked.form(site, "login").plain_button("Cancel")).done()
 }
 
@@ -104,9 +106,10 @@ pub(crate) fn title(provider: &Provider) -> &str {
 }
 
 pub(crate) fn with_providers<'s>(page: Page<'s>, site: &Site, asked: &AuthRequest) -> Page<'s> {
-    site.providers.iter().filter(|provider| !provider.is_unfinished()).fold(page, |page, provider| {
+    let providers = site.providers.iter().filter(|provider| !provider.is_unfinished());
+    providers.enumerate().fold(page, |page, (position, provider)| {
         let form = asked.form(site, "login").hidden("provider", provider.id.as_str());
-        page.form(form.button(&format!("Continue with {}", title(provider))))
+        page.form(form.button_of_rank(&format!("Continue with {}", title(provider)), position == 0))
     })
 }
 
@@ -121,13 +124,24 @@ pub(crate) async fn submit_consent(
         return Ok(asked
             .back(&site, &[("error", "access_denied"), ("error_description", "the person did not agree")]));
     };
-    if matches!(provider.protocol(), Protocol::Ldap | Protocol::Password) {
-        return Ok(password::page(&site, &asked, provider, ""));
-    }
-    flow.send_to_provider(&site, &asked, provider, &visit).await
+    flow.authenticate_at(&site, &asked, provider, &visit).await
 }
 
 impl BrowserFlow {
+    /// Asks for the password, or sends the person to the provider.
+    pub(crate) async fn authenticate_at(
+        &self,
+        site: &Site,
+        asked: &AuthRequest,
+        provider: &Provider,
+        visit: &HttpRequest,
+    ) -> Result<Answer, Answer> {
+        if matches!(provider.protocol(), Protocol::Ldap | Protocol::Password) {
+            return Ok(password::page(site, asked, provider, ""));
+        }
+        self.send_to_provider(site, asked, provider, visit).await
+    }
+
     pub(crate) async fn send_to_provider(
         &self,
         site: &Site,

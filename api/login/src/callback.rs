@@ -10,8 +10,8 @@ use only1mcp_identity::{ProviderError, reported, same_issuer};
 use crate::answer::Answer;
 use crate::auth_request::AuthRequest;
 use crate::browser::BrowserFlow;
+use crate::form::Form;
 use crate::http_request::HttpRequest;
-use crate::page::Form;
 use crate::site::Site;
 
 pub(crate) async fn with_code(
@@ -52,15 +52,17 @@ impl BrowserFlow {
         (provider, answer): (&str, &str),
         visit: &HttpRequest,
     ) -> Result<Answer, Answer> {
-        let provider =
-            site.provider(provider).ok_or_else(|| site.refused("There is no such login any more."))?;
+        let provider = site
+            .provider(provider)
+            .ok_or_else(|| site.refused("This identity provider is no longer available."))?;
         // Another server's answer must not be taken for this one's (RFC 9207).
         let has_issuer = provider.protocol() == Protocol::OpenId && !provider.is_github();
         if has_issuer && !visit.get("iss").is_empty() && !same_issuer(visit.get("iss"), &provider.realm()) {
             self.port.failed(Some(provider), visit.source, "the response names another issuer");
-            return Err(
-                asked.forget(site, site.refused("Another provider answered than the one that you chose."))
-            );
+            return Err(asked.forget(
+                site,
+                site.refused("The response came from a different provider than the one you chose."),
+            ));
         }
         if answer.is_empty() {
             return self.handle_provider_error(site, asked, provider, visit).await;

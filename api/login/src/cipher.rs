@@ -23,6 +23,10 @@ pub(crate) enum Purpose {
     Challenge,
     UpstreamLink,
     UpstreamRequest,
+    ConsoleStart,
+    ConsoleCode,
+    ConsoleSession,
+    ConsoleActivity,
 }
 
 pub(crate) struct Cipher {
@@ -36,6 +40,11 @@ impl Cipher {
         let key = secret::mac(cluster, "seals logins");
         let key = LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &key.0).ok()?);
         Some(Self { key, tenant: tenant.to_owned() })
+    }
+
+    /// For values that arrive at URLs without a tenant. They name their tenant themselves.
+    pub(crate) fn of_console(cluster: &Secret32) -> Option<Self> {
+        Self::new(cluster, "")
     }
 
     fn associated(&self, purpose: Purpose) -> Aad<Vec<u8>> {

@@ -1,5 +1,5 @@
 //! Continues a login after authentication: a second factor if one is required, any notices, and then the redirect to
-//! the client or the account page.
+//! the client, the console or the account page.
 
 use std::sync::Arc;
 
@@ -14,9 +14,9 @@ use crate::auth_request::AuthRequest;
 use crate::browser::BrowserFlow;
 use crate::cipher::Purpose;
 use crate::complete_login::{LoginAttempt, LoginError, login_id};
+use crate::form::Form;
 use crate::http_request::HttpRequest;
 use crate::own::{Credentials, StepError};
-use crate::page::Form;
 use crate::site::Site;
 use crate::token::{CODE_MS, Code};
 
@@ -45,7 +45,7 @@ impl BrowserFlow {
             return Err(site.unavailable());
         }
         let id = login_id(&site.state, &format!("request\n{}", asked.id));
-        let is_for_client = asked.redirect.is_some();
+        let is_for_client = asked.is_for_client();
         let lasts_ms = if is_for_client { site.state.session_ms(provider) } else { limits::LOGIN_STEPS_MS };
         let attempt = LoginAttempt {
             provider,
@@ -145,7 +145,7 @@ impl PendingLogin<'_> {
     async fn act(&self) -> Result<Answer, StepError> {
         let has_factor =
             self.site.state.credential(&self.key.tenant, &self.key.principal).has_second_factor();
-        let in_account = !self.login.waits && self.asked.redirect.is_none();
+        let in_account = !self.login.waits && !self.asked.is_for_client();
         let may_add = in_account || (self.login.waits && !has_factor);
         let method = Method::parse(self.visit.get("method"));
         match (self.visit.get("do"), method) {
@@ -173,6 +173,7 @@ impl PendingLogin<'_> {
         }
         let answer = match (self.notice(), &asked.redirect) {
             (Some(notice), _) => notice,
+            (None, None) if let Some(back) = &asked.console => self.to_console(back)?,
             (None, None) if asked.upstream.is_some() => {
                 Box::pin(self.flow.upstream_tokens.send_to_upstream(site, asked, &self.key.principal)).await?
             }

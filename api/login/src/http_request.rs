@@ -59,8 +59,8 @@ impl<S: Send + Sync> FromRequest<S> for HttpRequest {
                 .or_insert(value);
         }
         let host = authority.unwrap_or_else(|| text(HOST));
-        let user_agent = text(USER_AGENT).chars().take(limits::EVENT_TEXT_BYTES_MAX / 4).collect();
-        Ok(Self { source, user_agent, host, body, parameters, headers })
+        let user_agent = text(USER_AGENT);
+        Ok(Self { source, host, body, parameters, headers, ..Self::default() }.with_user_agent(&user_agent))
     }
 }
 
@@ -68,6 +68,11 @@ impl HttpRequest {
     /// A request that has only a source address.
     pub(crate) fn from(source: Option<IpAddr>) -> Self {
         Self { source, ..Self::default() }
+    }
+
+    /// Keeps as much of the name as an audit event holds.
+    pub(crate) fn with_user_agent(self, name: &str) -> Self {
+        Self { user_agent: name.chars().take(limits::EVENT_TEXT_BYTES_MAX / 4).collect(), ..self }
     }
 
     /// Returns a parameter; empty if there is none.

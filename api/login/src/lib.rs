@@ -9,21 +9,25 @@
 //! secret, see `only1mcp_domain::model::Login`.
 //!
 //! `upstream/` is the OAuth client that obtains tokens for upstreams. `approval/` serves the pages on which people
-//! decide approval requests. `routes.rs` assembles the components, each of which owns its state.
+//! decide approval requests. `console/` holds the sessions of the web console. `routes.rs` assembles the components, each
+//! of which owns its state.
 
 mod account;
 mod answer;
 mod approval;
 mod auth_request;
 mod authorize;
+mod branding;
 mod browser;
 mod callback;
 mod cipher;
 mod client_document;
 mod complete_login;
+mod console;
 mod continue_login;
 mod cookies;
 mod foreign;
+mod form;
 mod http_request;
 mod jwt_bearer;
 mod logout;
@@ -40,6 +44,11 @@ mod store;
 mod token;
 mod upstream;
 
+pub use self::branding::Branding;
+pub use self::console::{
+    Browser, ConsoleLogins, ConsoleReturn, ConsoleSession, LoginOptions, ProviderOption, SessionAccess,
+    SessionError,
+};
 pub use self::port::{LoginPort, PolicyView, ProposalError};
 pub use self::routes::{HttpClients, Logins};
 pub use self::site::strip_virtual_server;

@@ -1,5 +1,5 @@
-//! Builds the HTML pages: small, in the tenant's color, without external resources, and readable without styles.
-//! `maud` escapes all text. Only passkeys need a script.
+//! Builds the HTML pages, in the design of `api/design` with the tenant's color and logo. They are readable without
+//! styles, and load nothing from another host. `maud` escapes all text. Only passkeys need a script.
 
 use std::fmt::Write as _;
 
@@ -9,137 +9,45 @@ use base64::engine::general_purpose::STANDARD;
 use http::StatusCode;
 use http::header::{
     CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, REFERRER_POLICY, X_CONTENT_TYPE_OPTIONS,
+    X_FRAME_OPTIONS,
 };
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Markup, PreEscaped, Render as _, html};
+use only1mcp_design::{Standalone, Tone, callout, divider, format};
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_factors::PASSKEY_SCRIPT;
 use sha2::{Digest as _, Sha256};
 
 use crate::answer::Answer;
+use crate::branding::Branding;
+use crate::form::Form;
 use crate::site::Site;
 
-const STYLE: &str = include_str!("page.css");
-const COLOUR: &str = "#1f5fbf";
-
-/// Black or white, whichever is easier to read on the color. Source: WCAG 2, "relative luminance".
-fn contrast_color(colour: &str) -> &'static str {
-    let [_, red, green, blue] =
-        u32::from_str_radix(colour.trim_start_matches('#'), 16).unwrap_or(0).to_be_bytes();
-    let light = |part: u8| ((f64::from(part) / 255.0 + 0.055) / 1.055).powf(2.4);
-    if 0.2126 * light(red) + 0.7152 * light(green) + 0.0722 * light(blue) > 0.179 { "#000" } else { "#fff" }
-}
+/// There is no `form-action`, because it also applies to the redirects that lead on to providers and clients.
+const POLICY: &str =
+    "default-src 'none'; style-src 'self'; img-src 'self'; frame-ancestors 'none'; base-uri 'none'";
 
 pub(crate) fn time_text(at: TimestampMs) -> String {
-    let time = i64::try_from(at.0).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
-    time.map(|time| time.strftime("%Y-%m-%d %H:%M UTC").to_string()).unwrap_or_default()
-}
-
-/// What is typed into a field, so that browsers and password managers can help.
-#[derive(Clone, Copy)]
-pub(crate) enum Input {
-    Name,
-    Password,
-    NewPassword,
-    Digits,
-    BackupCode,
-    Phone,
-    Key,
-}
-
-#[derive(Clone)]
-pub(crate) struct Form {
-    action: String,
-    /// The ceremony and its options.
-    passkey: Option<(&'static str, String)>,
-    inside: Vec<Markup>,
-}
-
-impl Form {
-    pub(crate) fn to(action: &str) -> Self {
-        Self { action: action.to_owned(), passkey: None, inside: Vec::new() }
-    }
-
-    fn add(mut self, markup: Markup) -> Self {
-        self.inside.push(markup);
-        self
-    }
-
-    pub(crate) fn hidden(self, name: &str, value: &str) -> Self {
-        self.add(html! { input type="hidden" name=(name) value=(value); })
-    }
-
-    pub(crate) fn field(self, label: &str, input: Input) -> Self {
-        let input = match input {
-            Input::Name => {
-                html! { input name="name" autocomplete="username" autocapitalize="none" autofocus required; }
-            }
-            Input::Password => {
-                html! { input name="password" type="password" autocomplete="current-password" required; }
-            }
-            Input::NewPassword => {
-                html! { input name="password" type="password" autocomplete="new-password" required; }
-            }
-            Input::Digits => {
-                html! { input name="code" inputmode="numeric" autocomplete="one-time-code" autofocus required; }
-            }
-            Input::BackupCode => {
-                html! { input name="code" autocomplete="off" autocapitalize="none" required; }
-            }
-            Input::Key => html! { input name="key" type="password" autocomplete="off" required; },
-            Input::Phone => html! { input name="phone" type="tel" autocomplete="tel" required; },
-        };
-        self.add(html! { label { (label) (input) } })
-    }
-
-    pub(crate) fn button(self, text: &str) -> Self {
-        self.add(html! { button { (text) } })
-    }
-
-    /// A button of a form that has several. It sends `name` with its value.
-    pub(crate) fn button_for(self, (name, value): (&str, &str), text: &str, class: &str) -> Self {
-        self.add(html! { button name=(name) value=(value) class=(class) { (text) } })
-    }
-
-    /// A field in which the return key presses no button.
-    pub(crate) fn lines(self, name: &str, label: &str) -> Self {
-        self.add(html! { label { (label) textarea name=(name) required {} } })
-    }
-
-    /// Values and their texts. The first is chosen.
-    pub(crate) fn choice(self, name: &str, label: &str, options: &[(String, String)]) -> Self {
-        self.add(html! {
-            label { (label) select name=(name) { @for (value, text) in options { option value=(value) { (text) } } } }
-        })
-    }
-
-    /// A secondary button.
-    pub(crate) fn plain_button(self, text: &str) -> Self {
-        self.add(html! { button.plain { (text) } })
-    }
-
-    /// Makes the browser `create` or `get` a passkey first, and submit the result as `answer`.
-    pub(crate) fn passkey(self, ceremony: &'static str, options: &str) -> Self {
-        let form = Self { passkey: Some((ceremony, options.to_owned())), ..self };
-        form.hidden("answer", "").add(html! { p role="alert" {} })
-    }
+    format::text(at.0, "%Y-%m-%d %H:%M UTC")
 }
 
 pub(crate) struct Page<'s> {
     site: &'s Site,
     status: StatusCode,
     title: String,
+    outcome: Option<Tone>,
     body: Vec<Markup>,
     script: &'static str,
 }
 
 impl Site {
     pub(crate) fn page(&self, title: &str) -> Page<'_> {
-        Page { site: self, status: StatusCode::OK, title: title.to_owned(), body: Vec::new(), script: "" }
+        let title = title.to_owned();
+        Page { site: self, status: StatusCode::OK, title, outcome: None, body: Vec::new(), script: "" }
     }
 
     /// An error page that says why the login failed and what to do.
     pub(crate) fn problem(&self, status: StatusCode, what: &str) -> Answer {
-        Page { status, ..self.page("You are not logged in") }.text(what).done()
+        self.page("Login failed").status(status).outcome(Tone::Danger).text(what).done()
     }
 
     pub(crate) fn refused(&self, what: &str) -> Answer {
@@ -160,6 +68,11 @@ impl Page<'_> {
         self
     }
 
+    /// Puts a symbol above the title of a page that reports how something ended.
+    pub(crate) fn outcome(self, tone: Tone) -> Self {
+        Self { outcome: Some(tone), ..self }
+    }
+
     pub(crate) fn heading(self, text: &str) -> Self {
         self.markup(html! { h2 { (text) } })
     }
@@ -168,20 +81,43 @@ impl Page<'_> {
         self.markup(html! { p { (text) } })
     }
 
-    /// A text to copy.
-    pub(crate) fn code(self, text: &str) -> Self {
-        self.markup(html! { p { code { (text) } } })
+    /// A text of less importance.
+    pub(crate) fn note(self, text: &str) -> Self {
+        self.markup(html! { p.muted { (text) } })
+    }
+
+    pub(crate) fn callout(self, tone: Tone, text: &str) -> Self {
+        self.markup(callout(tone, text))
+    }
+
+    /// Separates what follows as an alternative, if `is_needed`.
+    pub(crate) fn alternative(self, is_needed: bool) -> Self {
+        if is_needed { self.markup(divider("or")) } else { self }
+    }
+
+    /// Texts to copy.
+    pub(crate) fn codes(self, texts: &[String]) -> Self {
+        self.markup(html! { div.codes { @for text in texts { code { (text) } } } })
     }
 
     /// A text whose lines and spaces count.
     pub(crate) fn block(self, text: &str) -> Self {
-        self.markup(html! { pre { (text) } })
+        self.markup(html! { div.code-block { pre { (text) } } })
     }
 
     /// Names and values. Those without a value are left out.
     pub(crate) fn facts(self, facts: &[(&'static str, String)]) -> Self {
-        let known = facts.iter().filter(|(_, value)| !value.is_empty());
-        self.markup(html! { dl { @for (name, value) in known { dt { (name) } dd { (value) } } } })
+        self.markup(only1mcp_design::facts(facts.iter().map(|(name, value)| (*name, value.render()))))
+    }
+
+    /// An entry of a list, with a line of detail and an optional action.
+    pub(crate) fn row(self, name: &str, detail: &str, form: impl Into<Option<Form>>) -> Self {
+        self.markup(html! {
+            div.row {
+                div { strong { bdi { (name) } } span.subtext { (detail) } }
+                @if let Some(form) = form.into() { (form) }
+            }
+        })
     }
 
     pub(crate) fn status(self, status: StatusCode) -> Self {
@@ -190,21 +126,13 @@ impl Page<'_> {
 
     /// What was wrong with the last attempt; nothing if it is empty.
     pub(crate) fn alert(self, text: &str) -> Self {
-        if text.is_empty() {
-            return self;
-        }
-        Self { status: StatusCode::FORBIDDEN, ..self }.markup(html! { p role="alert" { (text) } })
+        if text.is_empty() { self } else { self.status(StatusCode::FORBIDDEN).callout(Tone::Danger, text) }
     }
 
     pub(crate) fn form(self, form: impl Into<Option<Form>>) -> Self {
-        let Some(Form { action, passkey, inside }) = form.into() else { return self };
-        let script = if passkey.is_some() { PASSKEY_SCRIPT } else { self.script };
-        let (ceremony, options) = passkey.unzip();
-        Self { script, ..self }.markup(html! {
-            form method="post" action=(action) data-passkey=[ceremony] data-options=[options] {
-                @for part in inside { (part) }
-            }
-        })
+        let Some(form) = form.into() else { return self };
+        let script = if form.needs_script() { PASSKEY_SCRIPT } else { self.script };
+        Self { script, ..self }.markup(form.render())
     }
 
     /// Submits the form automatically.
@@ -213,53 +141,39 @@ impl Page<'_> {
     }
 
     pub(crate) fn done(self) -> Answer {
-        let Self { site, status, title, body, script } = self;
-        let colour = site.state.login_policy(&site.tenant.id).map(|policy| &*policy.colour);
-        let colour = colour.filter(|colour| !colour.is_empty()).unwrap_or(COLOUR);
-        let mut allowed =
-            "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'"
-                .to_owned();
+        let Self { site, status, title, outcome, body, script } = self;
+        let mut policy = POLICY.to_owned();
         if !script.is_empty() {
-            let _ = write!(allowed, "; script-src 'sha256-{}'", STANDARD.encode(Sha256::digest(script)));
+            let _ = write!(policy, "; script-src 'sha256-{}'", STANDARD.encode(Sha256::digest(script)));
         }
+        let branding = Branding::of(&site.state, &site.tenant.id).unwrap_or_default();
+        let asset = |name: &str, version: &str| site.path(&format!("assets/{name}?v={version}"));
+        let logo_url = branding.logo_version.as_ref().map(|version| asset("logo", version));
+        let content = html! { @for part in body { (part) } };
         let text = html! {
             (DOCTYPE)
-            html lang="en" {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width";
-                title { (title) }
-                style { ":root{--colour:" (colour) ";--on-colour:" (contrast_color(colour)) "}" (PreEscaped(STYLE)) }
-                header { (site.name()) }
-                main { h1 { (title) } @for part in body { (part) } }
-                @if !script.is_empty() { script { (PreEscaped(script)) } }
+            html lang="en" data-theme=[site.theme] {
+                head {
+                    meta charset="utf-8";
+                    meta name="viewport" content="width=device-width, initial-scale=1";
+                    title { (title) }
+                    link rel="stylesheet" href=(asset("page.css", &branding.styles_version()));
+                    @if let Some(url) = &logo_url { link rel="icon" href=(url); }
+                }
+                body {
+                    (Standalone { name: &branding.name, logo_url: logo_url.as_deref(), title: &title, outcome, content })
+                    @if !script.is_empty() { script { (PreEscaped(script)) } }
+                }
             }
         };
         let headers = [
             (CONTENT_TYPE, "text/html; charset=utf-8"),
             (CACHE_CONTROL, "no-store"),
-            (CONTENT_SECURITY_POLICY, &allowed),
+            (CONTENT_SECURITY_POLICY, &policy),
             (REFERRER_POLICY, "no-referrer"),
             (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+            (X_FRAME_OPTIONS, "DENY"),
         ];
         (status, headers, text.into_string()).into_response()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_cannot_break_out_of_a_page() {
-        let field = Form::to("").hidden("name", "<script>\"&é").inside.remove(0).into_string();
-        assert_eq!(field, r#"<input type="hidden" name="name" value="&lt;script&gt;&quot;&amp;é">"#);
-    }
-
-    #[test]
-    fn buttons_are_readable_in_any_colour() {
-        assert_eq!(
-            ["#ffcc00", "#00ff00", COLOUR, "#000000"].map(contrast_color),
-            ["#000", "#000", "#fff", "#fff"]
-        );
     }
 }

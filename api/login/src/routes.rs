@@ -8,6 +8,7 @@ use axum::routing::{any, get, post};
 use only1mcp_identity::{Fetch, OwnTokens, Providers, Tokens};
 
 use crate::browser::BrowserFlow;
+use crate::console::ConsoleLogins;
 use crate::foreign::ForeignTokens;
 use crate::own::{invitation, password};
 use crate::port::LoginPort;
@@ -15,8 +16,8 @@ use crate::store::LoginStore;
 use crate::token::TokenIssuer;
 use crate::upstream::UpstreamTokens;
 use crate::{
-    account, answer, approval, authorize, callback, continue_login, logout, register, scim, site, token,
-    upstream,
+    account, answer, approval, authorize, branding, callback, console, continue_login, logout, register,
+    scim, site, token, upstream,
 };
 
 /// The largest form or registration.
@@ -69,6 +70,10 @@ impl Logins {
         Self { store, flow, token_issuer, foreign, upstream_tokens }
     }
 
+    pub fn console(&self) -> ConsoleLogins {
+        ConsoleLogins::new(self.token_issuer.clone())
+    }
+
     pub fn router(&self) -> Router {
         Router::new()
             .merge(store_routes().with_state(self.store.clone()))
@@ -86,6 +91,8 @@ fn store_routes() -> Router<Arc<LoginStore>> {
             "/.well-known/oauth-authorization-server/t/{tenant}",
             get(site::metadata).options(answer::preflight).fallback(site::metadata),
         )
+        .route("/t/{tenant}/assets/page.css", get(branding::styles))
+        .route("/t/{tenant}/assets/logo", get(branding::logo))
         .route("/t/{tenant}/saml/{provider}", get(site::saml_metadata))
         .route("/t/{tenant}/register", post(register::register).options(answer::preflight))
         .route("/t/{tenant}/scim/{provider}/{*path}", any(scim::serve))
@@ -97,6 +104,7 @@ fn browser_routes() -> Router<Arc<BrowserFlow>> {
     Router::new()
         .route("/t/{tenant}/authorize", get(authorize::ask))
         .route("/t/{tenant}/account", get(account::begin))
+        .route("/t/{tenant}/console", get(console::begin))
         .route("/t/{tenant}/approvals/{id}", get(approval::open).post(approval::take))
         .route("/t/{tenant}/invitation", get(invitation::show).post(invitation::accept))
         .route("/t/{tenant}/login", post(authorize::submit_consent))

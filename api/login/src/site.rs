@@ -6,6 +6,7 @@ use axum::extract::{Path, State};
 use axum::response::IntoResponse as _;
 use http::StatusCode;
 use http::header::CONTENT_TYPE;
+use only1mcp_design::{THEME_COOKIE, theme};
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::ids::{ApiKeyId, TenantId};
 use only1mcp_domain::limits;
@@ -16,6 +17,7 @@ use only1mcp_identity::ADMINISTRATION;
 use serde_json::json;
 
 use crate::answer::{Answer, later, ok};
+use crate::branding::display_name;
 use crate::cipher::Cipher;
 use crate::http_request::HttpRequest;
 use crate::jwt_bearer::JWT_BEARER_GRANT;
@@ -32,6 +34,8 @@ pub(crate) struct Site {
     pub(crate) issuer: String,
     pub(crate) secret: Secret32,
     pub(crate) cipher: Cipher,
+    /// The theme that the person chose in the console.
+    pub(crate) theme: Option<&'static str>,
 }
 
 impl LoginStore {
@@ -51,7 +55,8 @@ impl LoginStore {
         };
         let here = providers.iter().find(|provider| host(provider).eq_ignore_ascii_case(&visit.host));
         let address = here.or(providers.first()).map(|provider| provider.address.clone()).ok_or_else(none)?;
-        Site::new(state, now, &id, &address).ok_or_else(none)
+        let site = Site::new(state, now, &id, &address).ok_or_else(none)?;
+        Ok(Site { theme: visit.cookie(THEME_COOKIE).and_then(theme), ..site })
     }
 }
 
@@ -83,7 +88,16 @@ impl Site {
         let (secret, tenant) =
             (state.cluster.as_ref()?.session_key.clone(), state.tenants.get(id)?.value.clone());
         let cipher = Cipher::new(&secret, id.as_str())?;
-        Some(Self { state, now, tenant, providers, issuer: format!("{address}/t/{id}"), secret, cipher })
+        Some(Self {
+            state,
+            now,
+            tenant,
+            providers,
+            issuer: format!("{address}/t/{id}"),
+            secret,
+            cipher,
+            theme: None,
+        })
     }
 
     pub(crate) fn provider(&self, id: &str) -> Option<&Provider> {
@@ -126,8 +140,7 @@ impl Site {
 
     /// The tenant's display name.
     pub(crate) fn name(&self) -> &str {
-        let shown = self.tenant.branding.as_ref().map(|branding| branding.display_name.as_str());
-        shown.filter(|shown| !shown.is_empty()).unwrap_or(&self.tenant.name)
+        display_name(&self.tenant)
     }
 }
 

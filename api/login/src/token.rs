@@ -9,6 +9,7 @@ use http::StatusCode;
 use only1mcp_domain::command::Command;
 use only1mcp_domain::limits::FEATURE_LEVEL_PEOPLE;
 use only1mcp_domain::model::{ApiKey, Login, Protocol, Provider, Renewal};
+use only1mcp_domain::outcome::Rejection;
 use only1mcp_identity::{ADMINISTRATION, Access, OwnTokens, ProviderError, Providers, Token, Tokens};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -59,6 +60,32 @@ struct Refresh {
 
 fn invalid(why: &str) -> Answer {
     refuse("invalid_grant", why)
+}
+
+/// Why a login was not renewed.
+pub(crate) enum RenewalError {
+    Ended,
+    Rejected(Rejection),
+    Unavailable(String),
+}
+
+impl From<ProposalError> for RenewalError {
+    fn from(error: ProposalError) -> Self {
+        match error {
+            ProposalError::Rejected(why) => Self::Rejected(why),
+            ProposalError::Unavailable(why) => Self::Unavailable(why),
+        }
+    }
+}
+
+impl RenewalError {
+    fn answer(self) -> Answer {
+        match self {
+            Self::Ended => invalid("the login has ended: log in again"),
+            Self::Rejected(why) => invalid(&format!("the login cannot be renewed: {why}")),
+            Self::Unavailable(why) => later(&why),
+        }
+    }
 }
 
 pub(crate) async fn token(
@@ -126,43 +153,52 @@ impl TokenIssuer {
     }
 
     async fn renew(&self, tenant: &str, visit: &HttpRequest, used: Refresh) -> Result<Answer, Answer> {
-        let ended = || invalid("the login has ended: log in again");
         // Another node may have committed the login a moment ago.
         self.port.wait(used.index).await;
         let site = self.store.site(tenant, visit)?;
-        let (key, login) = site.login(&used.key).ok_or_else(ended)?;
+        let committed = self.commit_renewal(&site, &used.key, used.renewals, visit).await;
+        let index = committed.map_err(RenewalError::answer)?;
+        // The login ended if the token was an old one, or the provider refused.
+        let site = self.store.site(tenant, visit)?;
+        let (key, _) = site.login(&used.key).ok_or_else(|| RenewalError::Ended.answer())?;
+        self.issue_tokens(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
+    }
+
+    /// Rechecks the person at the provider, and commits the renewal that follows `renewals` others. Returns its log index.
+    /// The renewal may have ended the login.
+    pub(crate) async fn commit_renewal(
+        &self,
+        site: &Site,
+        key: &str,
+        renewals: u64,
+        visit: &HttpRequest,
+    ) -> Result<u64, RenewalError> {
+        let (key, login) = site.login(key).ok_or(RenewalError::Ended)?;
         let provider =
             site.state.login_providers(&site.tenant.id).find(|provider| provider.id == login.provider);
-        let provider = provider.ok_or_else(ended)?;
+        let provider = provider.ok_or(RenewalError::Ended)?;
         // The provider is not asked for a fresh code, and only once for concurrent renewals.
-        let is_next = used.renewals > 0 && used.renewals == login.renewals;
-        let asked = if is_next { self.refresh_at_provider(&site, provider, key, login).await } else { None };
+        let is_next = renewals > 0 && renewals == login.renewals;
+        let asked = if is_next { self.refresh_at_provider(site, provider, key, login).await } else { None };
         let refused = matches!(asked, Some(Err(())));
         let (groups, provider_token) = match asked {
             Some(Ok(response)) => response,
             Some(Err(())) if site.state.feature_level() >= FEATURE_LEVEL_PEOPLE => (None, Vec::new()),
             Some(Err(())) => {
-                self.store.end(key, visit).await?;
-                return Err(ended());
+                let unavailable =
+                    |_| RenewalError::Unavailable("no majority of the cluster answers".to_owned());
+                self.store.end(key, visit).await.map_err(unavailable)?;
+                return Err(RenewalError::Ended);
             }
             // The gateway's own people have no groups, so what `*` gives now is all there is to know.
             None => {
                 ((provider.protocol() == Protocol::Password).then(Vec::new), login.provider_token.clone())
             }
         };
-        let (tenant_id, id) = (site.tenant.id.clone(), key.id.clone());
-        let renewal =
-            Renewal { tenant: tenant_id, key: id, renewals: used.renewals, groups, refused, provider_token };
+        let (tenant, id) = (site.tenant.id.clone(), key.id.clone());
+        let renewal = Renewal { tenant, key: id, renewals, groups, refused, provider_token };
         let command = Command::RenewLogin(Box::new(renewal));
-        let entry = self.store.entry(&site.tenant.id, &key.principal, visit, command);
-        let index = self.port.propose(entry).await.map_err(|error| match error {
-            ProposalError::Rejected(why) => invalid(&format!("the login cannot be renewed: {why}")),
-            ProposalError::Unavailable(why) => later(&why),
-        })?;
-        // The login ended if the token was an old one, or the provider refused.
-        let site = self.store.site(tenant, visit)?;
-        let (key, _) = site.login(&used.key).ok_or_else(ended)?;
-        self.issue_tokens(&site, key, Refresh { renewals: used.renewals + 1, index, ..used })
+        Ok(self.port.propose(self.store.entry(&site.tenant.id, &key.principal, visit, command)).await?)
     }
 
     /// Returns a service's API key: its client secret, or the one that its signed assertion proves (RFC 7523).

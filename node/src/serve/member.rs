@@ -316,7 +316,7 @@ impl Joined {
         let ways =
             only1mcp_login::HttpClients { providers: issuers.clone(), upstreams, untrusted: strangers };
         let logins = only1mcp_login::Logins::new(Arc::new(login), ways, (own.clone(), tokens.clone()));
-        let login = logins.router();
+        let (login, console_logins) = (logins.router(), logins.console());
         let gateway_port = Arc::new(GatewayPort::new(
             enforcer.clone(),
             cluster,
@@ -405,14 +405,16 @@ impl Joined {
         self.tasks.spawn(only1mcp_admin::maintain_cost_totals(ports.clone()));
         self.tasks.spawn(only1mcp_admin::maintain_call_summaries(ports.clone()));
         let routes = only1mcp_admin::routes(ports)?;
-        let console = super::ports::console::router(self.handle.clone(), routes.clone());
-        let _ = later.set((gateway.clone(), gateway.router().merge(login).merge(scraped).merge(console)));
+        let console =
+            super::ports::console::routes(config, self.handle.clone(), routes.clone(), console_logins);
+        let _ =
+            later.set((gateway.clone(), gateway.router().merge(login).merge(scraped).merge(console.http)));
         if let Some(config) = config.apply.clone() {
             let (handle, routes) = (self.handle.clone(), routes.clone());
             self.tasks.spawn(Follower { config, handle, routes, status: followed }.run());
         }
         let routes = metrics::beside_administration(routes, sources);
-        serve_admin(config, routes, admin_keeper, &self.ports_stop, &mut self.tasks).await?;
+        serve_admin(config, (routes, console.admin), admin_keeper, &self.ports_stop, &mut self.tasks).await?;
         let monitor = CapacityMonitor {
             handle: self.handle.clone(),
             enforcer: enforcer.clone(),
@@ -579,7 +581,7 @@ fn refuse_lost_log(identity: &Identity, log: &dyn RaftLog) -> anyhow::Result<()>
 
 async fn serve_admin(
     config: &NodeConfig,
-    routes: Routes,
+    (routes, console): (Routes, axum::Router),
     cert_store: &Arc<CertificateStore>,
     stop: &CancellationToken,
     tasks: &mut JoinSet<()>,
@@ -590,7 +592,7 @@ async fn serve_admin(
     let server_tls = ServerTls::new(cert_store.clone(), clients, &["h2", "http/1.1"])?;
     let incoming =
         tls::accept(listener, Some(server_tls), Arc::new(|_| true), AcceptLimits::default(), stop.clone());
-    let routes = routes.into_axum_router();
+    let routes = routes.into_axum_router().merge(console);
     let second_factor = config.admin.certificates_are_second_factor;
     let routes = routes.layer(axum::middleware::from_fn_with_state(second_factor, identify));
     tasks.spawn(tls::serve_http(incoming, routes.into(), tls::HttpLimits::default(), stop.clone()));

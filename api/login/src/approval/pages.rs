@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use http::StatusCode;
+use only1mcp_design::Tone;
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::ApprovalStep;
@@ -33,14 +34,17 @@ fn log_in_first(site: &Site, id: &str, alert: &str) -> Result<Answer, Answer> {
         approval: Some(id.to_owned()),
         ..AuthRequest::new(site)?
     };
-    let page = site.page("Log in to see an approval").alert(alert).text("Opening this page decides nothing.");
+    let page = site
+        .page("Log in to see an approval")
+        .text("You can review the request before you decide.")
+        .alert(alert);
     Ok(asked.keep(site, with_providers(page, site, &asked).done()))
 }
 
 /// Unrelated people do not learn that the approval exists.
 fn unknown(site: &Site) -> Answer {
-    let page = site.page("There is no such approval for you").status(StatusCode::NOT_FOUND);
-    page.text("It has been used or has ended, or you are not among those who decide it.").done()
+    let page = site.page("Approval not found").outcome(Tone::Neutral).status(StatusCode::NOT_FOUND);
+    page.text("It was already used or has expired, or you are not one of its approvers.").done()
 }
 
 impl BrowserFlow {
@@ -90,7 +94,11 @@ pub(crate) async fn take(
     }
     let site = flow.store.site(&tenant, &visit)?;
     let Some(pending) = flow.approver_login(&site, &visit, visit.get("request")).await? else {
-        return log_in_first(&site, &id, "Nothing was decided: you are not logged in, or no longer.");
+        return log_in_first(
+            &site,
+            &id,
+            "Nothing was decided: you are not logged in, or your login has expired.",
+        );
     };
     let case = ApprovalCase::find(&flow.store, &pending.key, &id).ok_or_else(|| unknown(&site))?;
     if let Err(reason) = pending.check(&case) {
@@ -131,9 +139,8 @@ impl PendingLogin<'_> {
         if case.could_approve(self.candidate()).is_err() {
             return unknown(&self.site);
         }
-        let why =
-            "Your role decides this only with a second factor, from certain networks or at certain hours.";
-        let account = format!("You set up a second factor at {}/account.", self.site.issuer);
+        let why = "Your role can decide this only with a second factor, from certain networks, or at certain hours.";
+        let account = format!("You can set up a second factor at {}/account.", self.site.issuer);
         self.site.page("You cannot decide this now").alert(why).text(&account).done()
     }
 
@@ -143,14 +150,14 @@ impl PendingLogin<'_> {
         let (approves, standing_ms) = match (visit.get("decision"), visit.get("standing_ms").parse()) {
             ("refuse", _) => (false, 0),
             ("approve", Ok(standing_ms)) => (true, standing_ms),
-            _ => return Err(again("press one of the buttons")),
+            _ => return Err(again("choose Approve or Refuse")),
         };
         let reason = one_line(visit.get("reason"));
         if reason.is_empty() {
-            return Err(again("give a reason"));
+            return Err(again("enter a reason"));
         }
         if approves && case.is_unreadable() {
-            return Err(again("nobody approves arguments that they have not seen"));
+            return Err(again("a call whose arguments are unavailable can only be refused"));
         }
         let step = ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of: None };
         match case.decide(&self.key, visit, step).await {
@@ -158,7 +165,8 @@ impl PendingLogin<'_> {
             Ok(()) => Ok(self.page_of_decision(case, approves, standing_ms)),
             Err(ProposalError::Rejected(why)) => Err(again(&why.to_string())),
             Err(ProposalError::Unavailable(_)) => Err(site
-                .page("Your decision may not have arrived")
+                .page("Your decision may not have been saved")
+                .outcome(Tone::Warning)
                 .status(StatusCode::SERVICE_UNAVAILABLE)
                 .text("Open the link again in a minute.")
                 .done()),

@@ -1,6 +1,7 @@
 //! Renders the pages of an approval for approvers and for the requester.
 
 use jiff::SignedDuration;
+use only1mcp_design::Tone;
 use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::{Approval, ApprovalStatus, ApprovalSubject};
 use only1mcp_text::{Layout, visible, visible_json};
@@ -8,7 +9,8 @@ use only1mcp_text::{Layout, visible, visible_json};
 use super::case::ApprovalCase;
 use crate::answer::Answer;
 use crate::continue_login::PendingLogin;
-use crate::page::{Form, Page, time_text};
+use crate::form::Form;
+use crate::page::{Page, time_text};
 
 /// The hours that are offered for a standing approval, or in place of a longer time that was asked for.
 const HOURS: [u64; 4] = [1, 2, 8, 24];
@@ -67,22 +69,22 @@ impl ApprovalCase<'_> {
         match self.approval.status {
             ApprovalStatus::Waiting => "Approval requested",
             ApprovalStatus::Approved => "This call is approved",
-            ApprovalStatus::Refused => "This was refused",
-            ApprovalStatus::Granted => "This is granted",
+            ApprovalStatus::Refused => "This request was refused",
+            ApprovalStatus::Granted => "Access was granted",
         }
     }
 
     fn with_facts<'s>(&self, page: Page<'s>) -> Page<'s> {
         let approval = &self.approval;
         page.facts(&[
-            ("Who asks", self.named(&approval.principal)),
-            ("For", link_request(approval)),
-            ("The reason given", visible(&approval.reason)),
-            ("Under the rule", approval.rule.to_string()),
-            ("Asked", time_text(approval.asked_at)),
-            ("Ends", time_text(approval.ends_at)),
+            ("Requested by", self.named(&approval.principal)),
+            ("Request", link_request(approval)),
+            ("Reason", visible(&approval.reason)),
+            ("Rule", approval.rule.to_string()),
+            ("Created", time_text(approval.asked_at)),
+            ("Expires", time_text(approval.ends_at)),
             ("Decided by", self.decider()),
-            ("The answer", visible(&approval.answer)),
+            ("Comment", visible(&approval.answer)),
         ])
     }
 
@@ -90,9 +92,9 @@ impl ApprovalCase<'_> {
     fn choices(&self) -> Vec<(String, String)> {
         let (is_call, for_ms) = (self.is_call(), self.approval.for_ms);
         let first =
-            if is_call { "this call, once".to_owned() } else { format!("{}, as asked", lasting(for_ms)) };
+            if is_call { "This call only".to_owned() } else { format!("{}, as requested", lasting(for_ms)) };
         let others = HOURS.into_iter().map(|hours| hours * 3_600_000).filter(|ms| is_call || *ms < for_ms);
-        let lead = if is_call { "all their calls of this tool, for " } else { "" };
+        let lead = if is_call { "All their calls of this tool, for " } else { "" };
         let others = others.map(|ms| (ms.to_string(), format!("{lead}{}", lasting(ms))));
         std::iter::once(("0".to_owned(), first)).chain(others).collect()
     }
@@ -102,8 +104,12 @@ impl PendingLogin<'_> {
     pub(super) fn page_of_asker(&self, case: &ApprovalCase<'_>) -> Answer {
         let page = case.with_facts(self.site.page(case.title()));
         match case.approval.status {
-            ApprovalStatus::Waiting => page.text("You have asked, so somebody else decides."),
-            ApprovalStatus::Approved => page.text("Make the call again, with the same arguments."),
+            ApprovalStatus::Waiting => {
+                page.callout(Tone::Info, "This is your own request, so somebody else decides it.")
+            }
+            ApprovalStatus::Approved => {
+                page.callout(Tone::Success, "Repeat the call with the same arguments.")
+            }
             ApprovalStatus::Refused | ApprovalStatus::Granted => page,
         }
         .done()
@@ -115,26 +121,26 @@ impl PendingLogin<'_> {
             return page.done();
         }
         let form: Form = self.asked.form(&self.site, &format!("approvals/{}", case.approval.id));
-        let mut form = form.lines("reason", "Your reason, which the audit trail keeps");
+        let mut form = form.lines("reason", "Reason", "It is recorded in the audit trail.");
         let mut can_approve = true;
         if case.is_call() {
             page = page.heading("Arguments");
             page = match case.arguments() {
-                Some(text) if text.is_empty() => page.text("The call has none."),
+                Some(text) if text.is_empty() => page.note("This call has no arguments."),
                 Some(text) => page.block(&visible_json(&text, Layout { indented: true, ascii: false })),
                 None => {
                     can_approve = false;
-                    page.text("They were erased, or are kept in another region. Here you can only refuse.")
+                    page.callout(Tone::Warning, "The arguments were erased or are stored in another region, so you can only refuse here.")
                 }
             };
         }
         if can_approve {
-            form = form.choice("standing_ms", "If you approve", &case.choices());
-            form = form.button_for(("decision", "approve"), "Approve", "");
+            form = form.choice("standing_ms", "Approve for", &case.choices());
+            form = form.button_for(("decision", "approve"), "Approve", "primary");
         }
         page.heading("Your decision")
-            .text(&format!("You are {}.", case.named(&self.key.principal)))
-            .form(form.button_for(("decision", "refuse"), "Refuse", "plain"))
+            .note(&format!("You are logged in as {}.", case.named(&self.key.principal)))
+            .form(form.button_for(("decision", "refuse"), "Refuse", "danger"))
             .done()
     }
 
@@ -152,9 +158,15 @@ impl PendingLogin<'_> {
             }
             for_ms => link_request(&Approval { for_ms, ..approval.clone() }),
         };
-        let page = self.site.page(if approves { "You have approved" } else { "You have refused" });
-        page.facts(&[("Who asked", case.named(&approval.principal)), ("What", given)])
+        let (title, tone) = match approves {
+            true => ("You have approved the request", Tone::Success),
+            false => ("You have refused the request", Tone::Neutral),
+        };
+        self.site
+            .page(title)
+            .outcome(tone)
             .text("You can close this page.")
+            .facts(&[("Requested by", case.named(&approval.principal)), ("Request", given)])
             .done()
     }
 }

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::{Credentials, StepError};
 use crate::auth_request::AuthRequest;
 use crate::cipher::Purpose;
+use crate::form::Form;
 use crate::http_request::HttpRequest;
-use crate::page::Form;
 use crate::site::Site;
 
 const PASSKEYS_MAX: usize = 8;
@@ -95,7 +95,7 @@ impl Credentials<'_> {
         let new = party.finish_registration(state, self.visit.get("answer"))?;
         self.secrets.passkeys.retain(|known| known.id() != new.id());
         if self.secrets.passkeys.len() >= PASSKEYS_MAX {
-            return Err(StepError::message("You have eight passkeys. Remove one first."));
+            return Err(StepError::message("You already have eight passkeys. Remove one first."));
         }
         self.secrets.passkeys.push(new);
         Ok(())

@@ -19,7 +19,7 @@ use crate::site::Site;
 const KNOWN_BROWSER: &str = "only1mcp-browser";
 const KNOWN_BROWSER_S: u64 = 365 * 24 * 3_600;
 const LOCKED: &str =
-    "There were too many attempts. Try again later, or ask your administrator to unlock you.";
+    "There were too many attempts. Try again later, or ask your administrator to unlock your account.";
 
 /// Why a step did not succeed.
 pub(crate) enum StepError {
@@ -44,7 +44,7 @@ impl StepError {
 impl From<FactorError> for StepError {
     fn from(error: FactorError) -> Self {
         match error {
-            FactorError::Wrong => Self::message("That is not right, or was used before. Try again."),
+            FactorError::Wrong => Self::message("That is incorrect or was already used. Try again."),
             FactorError::Invalid(what) => Self::Message(what),
             FactorError::Busy => Self::Unavailable,
         }

@@ -1,5 +1,6 @@
 //! Enrollment and removal of second factors, and password changes.
 
+use only1mcp_design::Tone;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{AuthStep, Counter, Method, Protocol};
 use only1mcp_factors::{BackupCodes, Totp};
@@ -9,37 +10,45 @@ use super::challenge::{Challenge, out_of_date};
 use super::{Credentials, StepError};
 use crate::answer::Answer;
 use crate::continue_login::PendingLogin;
-use crate::page::{Input, Page};
+use crate::form::Input;
+use crate::page::Page;
 
 impl PendingLogin<'_> {
     /// Adds the part of the account's page that is about second factors and the password.
     pub(crate) fn with_factors<'s>(&self, mut page: Page<'s>, holder: &Credentials<'_>) -> Page<'s> {
         let secrets = &holder.secrets;
         if self.site.offers(&self.provider, Method::BackupCode) {
-            page = self.with_new_factors(page.heading("Second factors"), holder);
-            for (number, passkey) in (1..).zip(&secrets.passkeys) {
-                let form = self.form("remove", Some(Method::WebAuthn)).hidden("passkey", passkey.id());
-                page = page.form(form.plain_button(&format!("Remove passkey {number}")));
+            page = page.heading("Second factors");
+            if !holder.credential.has_second_factor() {
+                page = page.note("You have none yet. Add one to protect your account.");
             }
-            let remove = |method, what: &str| {
-                self.form("remove", Some(method)).plain_button(&format!("Remove {what}"))
-            };
-            let codes = format!("Get new backup codes ({} are left)", secrets.backup_codes.left());
-            page = page
-                .form(secrets.totp.as_ref().map(|_| remove(Method::Totp, "the app")))
-                .form(secrets.phone.as_ref().map(|phone| remove(Method::Sms, phone)))
-                .form(
-                    holder
-                        .credential
-                        .has_second_factor()
-                        .then(|| self.form("change", Some(Method::BackupCode)).plain_button(&codes)),
-                );
+            let remove = |method| self.form("remove", Some(method));
+            for (number, passkey) in (1..).zip(&secrets.passkeys) {
+                let form = remove(Method::WebAuthn).hidden("passkey", passkey.id());
+                let form = form.row_button("Remove", &format!("passkey {number}"));
+                page = page.row(&format!("Passkey {number}"), "A security key or device", form);
+            }
+            if secrets.totp.is_some() {
+                let form = remove(Method::Totp).row_button("Remove", "the authenticator app");
+                page = page.row("Authenticator app", "Time-based codes", form);
+            }
+            if let Some(phone) = &secrets.phone {
+                page = page.row("Text messages", phone, remove(Method::Sms).row_button("Remove", phone));
+            }
+            if holder.credential.has_second_factor() {
+                let form =
+                    self.form("change", Some(Method::BackupCode)).row_button("Replace", "backup codes");
+                page = page.row("Backup codes", &format!("{} left", secrets.backup_codes.left()), form);
+            }
+            page = self.with_new_factors(page, holder);
         }
         if self.provider.protocol() != Protocol::Password {
             return page;
         }
         let form = self.form("change", Some(Method::Password)).field("New password", Input::NewPassword);
-        page.heading("Password").form(form.plain_button("Change the password, and end other logins"))
+        page.heading("Password")
+            .note("Changing it ends your other logins.")
+            .form(form.plain_button("Change password"))
     }
 
     pub(super) fn with_new_factors<'s>(&self, page: Page<'s>, holder: &Credentials<'_>) -> Page<'s> {
@@ -48,12 +57,12 @@ impl PendingLogin<'_> {
                 .then(|| self.form("begin", Some(method)))
         };
         let passkey = holder.ask_new_passkey(self.form("add", Some(Method::WebAuthn)), &self.asked);
-        page.form(passkey.map(|form| form.button("Add a passkey")))
-            .form(begin(Method::Totp).map(|form| form.button("Add an authenticator app")))
-            .form(begin(Method::Sms).map(|form| {
-                form.field("Mobile number, with + and the country", Input::Phone)
-                    .plain_button("Add the number")
-            }))
+        page.form(passkey.map(|form| form.plain_button("Add a passkey")))
+            .form(begin(Method::Totp).map(|form| form.plain_button("Add an authenticator app")))
+            .form(
+                begin(Method::Sms)
+                    .map(|form| form.field("Mobile number", Input::Phone).plain_button("Add the number")),
+            )
     }
 
     pub(crate) async fn begin_factor(&self, method: Method) -> Result<Answer, StepError> {
@@ -62,9 +71,8 @@ impl PendingLogin<'_> {
             Some(Method::Totp) => Ok(self.app_page(&holder, Totp::new()?, "")),
             Some(Method::Sms) => {
                 let phone = phone_number(self.visit.get("phone"));
-                let phone = phone.ok_or_else(|| {
-                    StepError::message("Write the number with + and the code of its country.")
-                })?;
+                let phone = phone
+                    .ok_or_else(|| StepError::message("Enter the number with + and its country code."))?;
                 Ok(self.message_page("add", &holder.send_code(phone).await?, ""))
             }
             _ => Err(out_of_date()),
@@ -75,10 +83,11 @@ impl PendingLogin<'_> {
         let site = &self.site;
         let page = site
             .page("Add an authenticator app")
-            .alert(alert)
-            .text("Scan the QR code with your app, or type in the key below it.");
-        let page =
-            page.markup(maud::PreEscaped(totp.picture(site.name(), holder.name()))).code(&totp.secret_text());
+            .text("Scan the QR code with your app, or enter the key below it.")
+            .alert(alert);
+        let page = page
+            .markup(maud::PreEscaped(totp.picture(site.name(), holder.name())))
+            .codes(&[totp.secret_text()]);
         let form = Challenge::NewTotp(totp).put_into(self.form("add", Some(Method::Totp)), site, &self.asked);
         page.form(form.field("Code from your app", Input::Digits).button("Continue"))
             .form(self.form("", None).plain_button("Back"))
@@ -99,7 +108,7 @@ impl PendingLogin<'_> {
                     return Ok(self.app_page(
                         &holder,
                         totp,
-                        "That code is not right. Check the clock of your phone.",
+                        "That code is incorrect. Check your phone's clock.",
                     ));
                 }
                 holder.secrets.totp = Some(totp);
@@ -107,7 +116,7 @@ impl PendingLogin<'_> {
             (Method::Sms, ref sent @ Challenge::Sent { ref phone, .. }) => {
                 if self.check_code(sent).is_err() {
                     holder.record_step(AuthStep::Failed, Some(method), counter).await?;
-                    return Ok(self.message_page("add", sent, "That code is not right, or has expired."));
+                    return Ok(self.message_page("add", sent, "That code is incorrect or has expired."));
                 }
                 holder.secrets.phone = Some(phone.clone());
             }
@@ -127,13 +136,9 @@ impl PendingLogin<'_> {
         holder.secrets.backup_codes = stored;
         let page = self
             .site
-            .page("Keep your backup codes")
-            .text("Each replaces your second factor once. They are not shown again.");
-        Ok(codes
-            .iter()
-            .fold(page, |page, code| page.code(code))
-            .form(self.form("", None).button("I have saved them"))
-            .done())
+            .page("Save your backup codes")
+            .text("Each code works once in place of your second factor. They will not be shown again.");
+        Ok(page.codes(&codes).form(self.form("", None).button("I have saved them")).done())
     }
 
     pub(crate) async fn change(&self, method: Method) -> Result<Answer, StepError> {
@@ -144,7 +149,8 @@ impl PendingLogin<'_> {
                 holder.secrets.password = Some(self.flow.passwords.hash(self.visit.get("password")).await?);
                 holder.remember_browser(
                     self.site
-                        .page("Your password is changed")
+                        .page("Password changed")
+                        .outcome(Tone::Success)
                         .form(self.form("", None).button("Continue"))
                         .done(),
                 )
@@ -167,7 +173,7 @@ impl PendingLogin<'_> {
             && !secrets.has(Method::WebAuthn)
         {
             return Err(StepError::message(
-                "You could not log in any more. Set a password or add another passkey first.",
+                "This is your only way to log in. Set a password or add another passkey first.",
             ));
         }
         if !Method::FACTORS.into_iter().any(|method| secrets.has(method)) {

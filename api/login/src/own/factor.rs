@@ -8,7 +8,7 @@ use super::challenge::{Challenge, out_of_date};
 use super::{Credentials, StepError};
 use crate::answer::Answer;
 use crate::continue_login::PendingLogin;
-use crate::page::Input;
+use crate::form::Input;
 
 /// How long an SMS code is valid.
 const MESSAGE_MS: u64 = 5 * 60_000;
@@ -18,10 +18,11 @@ impl PendingLogin<'_> {
         let Self { site, provider, asked, .. } = self;
         let holder = self.holder().map_err(|stop| stop.answer(site))?;
         if !holder.credential.has_second_factor() {
-            let page = site.page("Set up a second factor").alert(alert).text("Your role asks for one.");
+            let page =
+                site.page("Set up a second factor").text("One of your roles requires it.").alert(alert);
             if !Method::FACTORS.into_iter().any(|method| site.offers(provider, method)) {
                 return Ok(page
-                    .alert("None of those that your company allows works here. Tell your administrator.")
+                    .alert("None of the methods that your organization allows is available. Contact your administrator.")
                     .done());
             }
             return Ok(self.with_new_factors(page, &holder).done());
@@ -32,20 +33,23 @@ impl PendingLogin<'_> {
         };
         let passkey = form("show", Method::WebAuthn)
             .and_then(|form| site.ask_passkey(form, (provider, asked), &holder.secrets.passkeys));
+        let (app, message) = (form("show", Method::Totp), form("send", Method::Sms));
+        let (has_passkey, has_app, has_message) = (passkey.is_some(), app.is_some(), message.is_some());
         let page = site
             .page("Verify your second factor")
             .alert(alert)
             .form(passkey.map(|form| form.button("Use your passkey")))
-            .form(
-                form("show", Method::Totp)
-                    .map(|form| form.field("Code from your app", Input::Digits).button("Continue")),
-            )
-            .form(form("send", Method::Sms).map(|form| form.button("Send me a text message")))
-            .heading("Lost it?")
+            .alternative(has_passkey && has_app)
+            .form(app.map(|form| {
+                form.field("Code from your app", Input::Digits).button_of_rank("Continue", !has_passkey)
+            }))
+            .alternative((has_passkey || has_app) && has_message)
+            .form(message.map(|form| form.button_of_rank("Send me a text message", !has_passkey && !has_app)))
+            .heading("Lost your device?")
             .form(form("show", Method::BackupCode).map(|form| {
                 form.field("Backup code", Input::BackupCode).plain_button("Use the backup code")
             }));
-        Ok(page.text("Your administrator can reset your second factors.").done())
+        Ok(page.note("Your administrator can reset your second factors.").done())
     }
 
     pub(crate) async fn show_factor(&self, method: Method) -> Result<Answer, StepError> {
@@ -100,9 +104,9 @@ impl PendingLogin<'_> {
         let form = sent.put_into(self.form(what, Some(Method::Sms)), &self.site, &self.asked);
         let page = self
             .site
-            .page("We have sent you a text message")
-            .alert(alert)
-            .text("The code is valid for five minutes.");
+            .page("Check your phone")
+            .text("We sent you a text message with a code. It expires in five minutes.")
+            .alert(alert);
         page.form(form.field("Code from the text message", Input::Digits).button("Continue"))
             .form(self.form("", None).plain_button("Back"))
             .done()
@@ -120,7 +124,7 @@ impl Credentials<'_> {
         if counter == Counter::NewNumbers
             && site.state.lookup.grants_of(&site.tenant.id, &self.person.id).next().is_none()
         {
-            return Err(StepError::message("Only people who have a role here get text messages."));
+            return Err(StepError::message("Text messages are only available to people who have a role."));
         }
         self.record_step(AuthStep::AskedForCode, Some(Method::Sms), Some(counter)).await?;
         let code = digits()?;
@@ -131,7 +135,7 @@ impl Credentials<'_> {
         };
         sent.await.map_err(|error| {
             tracing::warn!(code = "MESSAGE_NOT_SENT", tenant = %site.tenant.id, %error, "a code was not sent");
-            StepError::message("The message could not be sent. Use another factor, or tell your administrator.")
+            StepError::message("The message could not be sent. Use another method, or contact your administrator.")
         })?;
         Ok(Challenge::Sent { phone, code, until: site.now.0 + MESSAGE_MS })
     }

@@ -12,8 +12,8 @@ use super::{Credentials, StepError};
 use crate::answer::Answer;
 use crate::auth_request::AuthRequest;
 use crate::browser::BrowserFlow;
+use crate::form::Input;
 use crate::http_request::HttpRequest;
-use crate::page::Input;
 use crate::people;
 use crate::site::Site;
 
@@ -31,7 +31,7 @@ fn invited<'h>(
     let Some((provider, person)) = provider.zip(person) else {
         flow.port.failed(provider, visit.source, "the invitation is used or has expired");
         return Err(
-            site.refused("This invitation was used, or has expired. Ask your administrator for another.")
+            site.refused("This invitation was used or has expired. Ask your administrator for a new one.")
         );
     };
     Credentials::open(flow, (site, provider), &person, visit).map_err(|stop| stop.answer(site))
@@ -47,12 +47,10 @@ fn page(holder: &Credentials<'_>, asked: &AuthRequest, alert: &str) -> Answer {
         holder.ask_new_passkey(form.clone(), asked).filter(|_| !holder.credential.has_second_factor());
     let name = if person.email.is_empty() { person.id.as_str() } else { &person.email };
     site.page("Choose how you log in")
+        .text(&format!("Your username is {name}."))
         .alert(alert)
-        .text(&format!("Your name here is {name}."))
-        .form(
-            form.field("New password, of 12 characters or more", Input::NewPassword)
-                .button("Set the password"),
-        )
+        .form(form.field("New password", Input::NewPassword).button("Set the password"))
+        .alternative(passkey.is_some())
         .form(passkey.map(|form| form.plain_button("Use a passkey instead")))
         .done()
 }

@@ -19,28 +19,29 @@ use crate::answer::Answer;
 use crate::auth_request::AuthRequest;
 use crate::authorize::title;
 use crate::browser::BrowserFlow;
+use crate::form::Input;
 use crate::http_request::HttpRequest;
-use crate::page::Input;
 use crate::people;
 use crate::site::Site;
 
 /// The minimum duration of a failed attempt, so that timing does not reveal whether the account exists.
 const REFUSAL_TIME: Duration = Duration::from_millis(500);
-const WRONG: &str = "The name or the password is wrong.";
+const WRONG: &str = "The username or password is wrong.";
 const WRONG_CAUSE: &str = "wrong name or password";
-const MAY_BE_LOCKED: &str = "After five wrong passwords, wait a quarter of an hour, or use a passkey or a browser in which \
-                             you have logged in before.";
+const MAY_BE_LOCKED: &str = "After five failed attempts, wait 15 minutes, or use a passkey or a browser in which you \
+                             have logged in before.";
 
 pub(crate) fn page(site: &Site, asked: &AuthRequest, provider: &Provider, alert: &str) -> Answer {
     let form = asked.form(site, "password").hidden("provider", provider.id.as_str());
     let is_own = provider.protocol() == Protocol::Password;
     let passkey = is_own.then(|| site.ask_passkey(form.clone(), (provider, asked), &[])).flatten();
-    let form = form.field(if is_own { "Mail address or user name" } else { "User name" }, Input::Name);
+    let form = form.field(if is_own { "Email or username" } else { "Username" }, Input::Name);
     site.page(&format!("Log in with {}", title(provider)))
         .alert(alert)
         .form(form.field("Password", Input::Password).button("Log in"))
+        .alternative(passkey.is_some())
         .form(passkey.map(|form| form.plain_button("Use a passkey")))
-        .text("If you have forgotten your password, ask your administrator.")
+        .note("Forgot your password? Ask your administrator.")
         .done()
 }
 

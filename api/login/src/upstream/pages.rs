@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use http::StatusCode;
+use only1mcp_design::Tone;
 use only1mcp_domain::decide::upstream_in;
 use only1mcp_domain::ids::{PrincipalId, TenantId, UpstreamId};
 use only1mcp_domain::limits;
@@ -22,8 +23,8 @@ use crate::auth_request::{AuthRequest, short};
 use crate::authorize::with_providers;
 use crate::cipher::Purpose;
 use crate::cookies::COOKIE_BYTES_MAX;
+use crate::form::Input;
 use crate::http_request::HttpRequest;
-use crate::page::Input;
 use crate::site::Site;
 use crate::upstream::UpstreamTokens;
 
@@ -108,7 +109,7 @@ impl UpstreamTokens {
         let link_request = asked.upstream.as_ref().ok_or_else(|| site.expired())?;
         if link_request.principal.as_ref().is_some_and(|meant| meant != principal.as_str()) {
             return Err(site.refused(
-                "This link was made for somebody else. Use one that your own application shows you.",
+                "This link was made for somebody else. Use the link that your own application shows you.",
             ));
         }
         let (site, upstream) = &self.site_of(site.tenant.id.as_str(), &link_request.upstream, Flow::Login)?;
@@ -170,18 +171,20 @@ impl UpstreamTokens {
 }
 
 fn first_page(site: &Site, upstream: &Upstream, asked: &AuthRequest, alert: &str) -> Answer {
-    let page = site.page(&format!("Log in at {}", upstream.id)).alert(alert);
-    let page = page
-        .text(&format!("Your applications can then use {} on your behalf. First log in here.", upstream.id));
-    let by_key = asked
-        .form(site, &format!("upstreams/{}", upstream.id))
-        .field("Your own API key, never one that you were sent", Input::Key);
+    let id = &upstream.id;
+    let page = site
+        .page(&format!("Connect {id}"))
+        .text(&format!(
+            "Confirm who you are, then log in at {id}. Your applications can then use it on your behalf."
+        ))
+        .alert(alert);
+    let by_key = asked.form(site, &format!("upstreams/{}", upstream.id)).field("API key", Input::Key);
     let by_key = if site.providers.is_empty() {
         by_key.button("Continue")
     } else {
         by_key.plain_button("Continue with the key")
     };
-    with_providers(page, site, asked).form(by_key).done()
+    with_providers(page, site, asked).alternative(!site.providers.is_empty()).form(by_key).done()
 }
 
 pub(crate) async fn begin(
@@ -246,13 +249,15 @@ pub(crate) async fn callback(
             && authorization.binding == protected.binding()
     });
     let authorization = authorization.ok_or_else(|| {
-        site.refused(&format!("This login has expired, or was begun in another browser. Open {pages} again."))
+        site.refused(&format!(
+            "This login has expired or was started in another browser. Open {pages} again."
+        ))
     })?;
     // Source: RFC 9207.
     if (authorization.names_itself || !(visit.get("iss").is_empty() || authorization.issuer.is_empty()))
         && visit.get("iss") != authorization.issuer
     {
-        return Err(failed(site, upstream, "another server has answered than was asked"));
+        return Err(failed(site, upstream, "the response came from a different authorization server"));
     }
     if visit.get("code").is_empty() {
         let cause = reported(visit.get("error"), visit.get("error_description"));
@@ -282,6 +287,7 @@ pub(crate) async fn callback(
         .map_err(|why| failed(site, upstream, &why.to_string()))?;
     let page = site
         .page(&format!("You are logged in at {id}"))
+        .outcome(Tone::Success)
         .text("Return to your application. You can close this page.");
     Ok(site.with_cookie(page.done(), (&cookie_of(upstream), ""), 0))
 }

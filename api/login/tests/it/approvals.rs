@@ -89,11 +89,11 @@ async fn decision_takes_a_reason_and_a_login_that_lasts() {
             .says("Nothing was decided");
     }
     world.pass_ms(LOGIN_STEPS_MS);
-    browser.press("Approve", &APPROVE).await.says("not logged in, or no longer");
+    browser.press("Approve", &APPROVE).await.says("your login has expired");
     assert_eq!(status(&world), ApprovalStatus::Waiting);
     let refusal = [("decision", "refuse"), ("reason", &longest)];
     browser.log_in(PASSWORD).await.press("Refuse", &refusal).await.says("You have refused");
-    assert!(!browser.open(&link()).await.says("This was refused").page.text.contains("<form"));
+    assert!(!browser.open(&link()).await.says("This request was refused").page.text.contains("<form"));
 }
 
 #[tokio::test(start_paused = true)]

@@ -18,7 +18,7 @@ pub fn next_code(world: &World, secret: &str) -> String {
 /// Returns the app's secret, and the backup codes.
 pub async fn add_app(world: &World, browser: &mut Browser<'_>) -> (String, Vec<String>) {
     let secret = browser.press("authenticator app", &[]).await.codes().remove(0);
-    browser.press("Code from your app", &[("code", "none")]).await.says("not right").says(&secret);
+    browser.press("Code from your app", &[("code", "none")]).await.says("incorrect").says(&secret);
     let codes = browser.press("Code from your app", &[("code", &next_code(world, &secret))]).await.codes();
     browser.press("I have saved them", &[]).await;
     (secret, codes)
@@ -36,7 +36,7 @@ async fn codes_count_once_also_at_the_same_moment() {
             ([world.typed(PASSWORD).await, world.typed(PASSWORD).await], [("code", &*code)]);
         join_all(both.iter_mut().map(|browser| browser.press(form, &typed))).await;
         assert_eq!(both.each_ref().map(Browser::is_in), [true, false]);
-        both[1].press(form, &typed).await.says("was used before");
+        both[1].press(form, &typed).await.says("was already used");
     }
 }
 
@@ -143,7 +143,7 @@ async fn role_has_people_of_a_provider_set_up_a_factor() {
         ..policy()
     });
     let mut ann = world.browser();
-    let back = world.be_ann(&ann.connect().await.says("--colour:#ffcc00").page).await;
+    let back = world.be_ann(&ann.connect().await.page).await;
     ann.open(&back).await.says("Set up a second factor");
     assert_eq!(add_app(&world, &mut ann).await.1.len(), 3);
     assert!(ann.is_in());

@@ -90,7 +90,7 @@ async fn person_ends_one_login_or_all() {
     let (mut account, mut other) = (world.account().await, world.account().await);
     assert!(!account.press("End Editor", &[]).await.says("End Account page").page.text.contains("Editor"));
     account
-        .press("Change the password", &[("password", "nine blue umbrellas")])
+        .press("Change password", &[("password", "nine blue umbrellas")])
         .await
         .press("Continue", &[])
         .await;

@@ -79,7 +79,7 @@ async fn provider_with_only_the_post_binding_gets_a_form() {
     let xml = addressed(&response("", &signed(&request)), &request);
     let mut other = world.browser();
     post(&world, &mut other, &xml, &state).await;
-    other.says("begun in another browser");
+    other.says("started in another browser");
     post(&world, &mut browser, &xml, &state).await;
     assert!(browser.is_in() && world.is_developer(), "{}", browser.page.text);
 }

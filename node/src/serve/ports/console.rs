@@ -5,19 +5,50 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::ConnectInfo;
-use axum::http::Extensions;
+use axum::http::{Extensions, StatusCode};
+use axum::routing::any;
 use only1mcp_admin::ports::SourceAddress;
 use only1mcp_consensus::Handle;
-use only1mcp_console::{Appearance, Console, ConsolePort};
+use only1mcp_console::{Appearance, Console, ConsolePort, Origins, ROOT};
 use only1mcp_domain::ids::TenantId;
+use only1mcp_login::{Branding, ConsoleLogins};
 use tonic::service::Routes;
 
+use crate::config::{ConsolePortName, NodeConfig};
 use crate::ctl::Api;
 use crate::host::HostClock;
+use crate::tls::ConnectionInfo;
 
-/// Returns the console's routes, which call the admin services of `admin`.
-pub fn router(handle: Handle, admin: Routes) -> Router {
-    Console::new(Api::new(admin), Arc::new(NodeConsole { handle })).router()
+const ELSEWHERE: &str =
+    "The web console is not served on this port. Operators: see `console.port` in node.yaml.\n";
+
+/// What each port serves at `/` and below `/console`.
+pub struct ConsoleRoutes {
+    pub http: Router,
+    pub admin: Router,
+}
+
+/// The console calls the admin services of `admin`.
+pub fn routes(config: &NodeConfig, handle: Handle, admin: Routes, logins: ConsoleLogins) -> ConsoleRoutes {
+    let settings = config.console.clone().unwrap_or_default();
+    let origins = Origins {
+        public: settings.origin(),
+        admin_port: (settings.port == ConsolePortName::Admin)
+            .then(|| format!("https://{}", config.admin_address())),
+    };
+    let console = Console::new(Api::new(admin), Arc::new(NodeConsole { handle }), logins, origins);
+    match settings.port {
+        ConsolePortName::Http => ConsoleRoutes { http: console.router(), admin: elsewhere() },
+        ConsolePortName::Admin => ConsoleRoutes { http: elsewhere(), admin: console.router() },
+        ConsolePortName::None => ConsoleRoutes { http: elsewhere(), admin: elsewhere() },
+    }
+}
+
+fn elsewhere() -> Router {
+    let paths = ["/".to_owned(), ROOT.to_owned(), format!("{ROOT}/"), format!("{ROOT}/{{*path}}")];
+    paths.iter().fold(Router::new(), |router, path| {
+        router.route(path, any(|| async { (StatusCode::NOT_FOUND, ELSEWHERE) }))
+    })
 }
 
 struct NodeConsole {
@@ -30,14 +61,12 @@ impl ConsolePort for NodeConsole {
     }
 
     fn appearance(&self, tenant: &str) -> Option<Appearance> {
-        let (state, id) = (self.handle.state(), TenantId::new(tenant).ok()?);
-        let tenant = &state.tenants.get(&id)?.value;
-        let name = tenant.branding.as_ref().map(|branding| &branding.display_name);
-        Some(Appearance {
-            name: name.filter(|name| !name.is_empty()).unwrap_or(&tenant.name).clone(),
-            color: state.login_policy(&id).map(|policy| policy.colour.clone()).unwrap_or_default(),
-            logo_url: None,
-        })
+        let branding = Branding::of(&self.handle.state(), &TenantId::new(tenant).ok()?)?;
+        Some(Appearance::new(tenant, branding))
+    }
+
+    fn is_encrypted(&self, request: &Extensions) -> bool {
+        request.get::<ConnectionInfo>().is_some_and(|connection| connection.encrypted)
     }
 
     fn source(&self, request: &Extensions) -> Option<IpAddr> {

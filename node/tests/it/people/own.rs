@@ -102,7 +102,7 @@ async fn stranger_locks_the_password_on_all_nodes(office: &mut Office) {
 
 async fn passkey_alone_lets_kim_in_until_it_is_reset(office: &mut Office, mailbox: &mut Script) {
     office.press("Use a passkey instead", &[]).await;
-    has(office.press("Remove passkey 1", &[]).await, &["could not log in any more"]);
+    has(office.press("Remove passkey 1", &[]).await, &["only way to log in"]);
     has(office.order(&["connect", DOCUMENT]).await, &["Described wants", "editor.example"]);
     office.press("password", &[]).await;
     office.press("Use a passkey", &[]).await;

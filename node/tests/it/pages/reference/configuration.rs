@@ -10,10 +10,11 @@ use super::{check_or_write, table};
 use crate::pages::fields;
 use crate::pages::page::root;
 
-const SOURCES: [&str; 4] = [
+const SOURCES: [&str; 5] = [
     "node/src/config.rs",
     "node/src/config/archive.rs",
     "node/src/config/cluster.rs",
+    "node/src/config/console.rs",
     "storage/keys/src/config.rs",
 ];
 
@@ -24,6 +25,7 @@ data_dir: x
 peer: { listen: '127.0.0.1:1' }
 admin: { listen: '127.0.0.1:1' }
 http: { listen: '127.0.0.1:1', tls: { cert: x, key: x } }
+console: {}
 upstreams: { ca: x }
 webhooks: { ca: x }
 witnesses: [{ url: x, key: x }]
