@@ -10,6 +10,7 @@ use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep};
 
 use crate::dev::child::Process;
+use crate::dev::login_links::LoginLinks;
 use crate::dev::plan::{self, Plan};
 use crate::dev::ports::Ports;
 use crate::dev::summary::{self, DevFile, DevNode, SavedKeys};
@@ -37,6 +38,7 @@ pub struct Cluster {
     /// The keys of people and services, as saved in the directory.
     pub saved_keys: SavedKeys,
     pub ready_after_ms: u128,
+    pub(super) login_links: LoginLinks,
     ports: Ports,
     demo: Process,
     /// The lock on `dir`, because two clusters in one directory would undo each other's work.
@@ -77,12 +79,14 @@ impl Cluster {
                 saved_keys = sample::create(&dir, plan.ports.demo()).await?;
             }
         }
+        files::add_console(&dir, &plan)?;
         let ca = dir.join("pki").join(pki::CA_BUNDLE_FILE);
         let mut cluster = Self {
             nodes: Vec::new(),
             saved_keys,
             ca,
             ready_after_ms: 0,
+            login_links: LoginLinks::default(),
             demo,
             dir,
             ports: plan.ports,
@@ -127,6 +131,7 @@ impl Cluster {
             self.saved_keys.write(&self.dir)?;
         }
         seed::people(self, plan.ports.demo()).await?;
+        self.login_links = LoginLinks::start(self).await?;
         if is_new { seed::wait_for_voters(self).await } else { Ok(()) }
     }
 
@@ -306,6 +311,7 @@ impl Cluster {
             root_key: self.saved_keys.root_key.clone(),
             nodes: self.nodes.iter().map(|node| node.file.clone()).collect(),
             tenants: self.saved_keys.tenants.clone(),
+            console: self.login_links.console.clone(),
         }
     }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use only1mcp_domain::time::TimestampMs;
 use only1mcp_keys::KeyFile;
 
+use crate::config::NodeConfig;
 use crate::dev::plan::{self, Plan};
 use crate::{pki, print};
 
@@ -27,6 +28,17 @@ pub fn make(dir: &Path, plan: &Plan) -> anyhow::Result<()> {
     }
     for number in 1..=plan.nodes {
         std::fs::write(plan::config(dir, number), configuration(plan, number)?)?;
+    }
+    Ok(())
+}
+
+/// Moves the console to the HTTP port in configurations that an earlier version wrote.
+pub fn add_console(dir: &Path, plan: &Plan) -> anyhow::Result<()> {
+    for path in (1..=plan.nodes).map(|number| plan::config(dir, number)) {
+        if NodeConfig::read(&path)?.console.is_none() {
+            let text = std::fs::read_to_string(&path)?;
+            std::fs::write(&path, format!("{}\nconsole:\n  port: http\n", text.trim_end()))?;
+        }
     }
     Ok(())
 }
@@ -94,6 +106,7 @@ fn configuration(plan: &Plan, number: u16) -> anyhow::Result<String> {
          peer: {{ listen: '127.0.0.1:{}', tls: {{ cert: pki/{name}.pem, key: pki/{name}-key.pem, ca: pki/ca.pem }} }}\n\
          admin: {{ listen: '127.0.0.1:{}', tls: {{ cert: pki/{name}.pem, key: pki/{name}-key.pem, ca: pki/ca.pem }} }}\n\
          http: {{ listen: '127.0.0.1:{}' }}\n\
+         console: {{ port: http }}\n\
          keys: {{ {keys} }}\n\
          form: {{ cluster_name: dev }}\n\
          shutdown_ms: 3000\n\
@@ -103,6 +116,6 @@ fn configuration(plan: &Plan, number: u16) -> anyhow::Result<String> {
         ports.http(number)?,
     );
     // Written from `NodeConfig` with every default, so that each field can be changed in place.
-    let config: crate::config::NodeConfig = serde_norway::from_str(&text)?;
+    let config: NodeConfig = serde_norway::from_str(&text)?;
     Ok(serde_norway::to_string(&config)?)
 }

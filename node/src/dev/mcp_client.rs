@@ -3,7 +3,8 @@
 use anyhow::Context as _;
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
-use hyper::Request;
+use hyper::http::request::Builder;
+use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
 use tokio::net::TcpStream;
@@ -106,18 +107,24 @@ impl McpClient {
 
 /// `GET url`: status and body.
 pub async fn get(url: &str) -> anyhow::Result<(u16, String)> {
+    let response = send(url, Request::builder(), String::new()).await?;
+    Ok((response.status().as_u16(), response.into_body()))
+}
+
+/// Sends a request with the method and headers of `request`.
+pub async fn send(url: &str, request: Builder, body: String) -> anyhow::Result<Response<String>> {
     let authority = url.strip_prefix("http://").context("plain HTTP only")?;
     let (host, path) = authority.split_once('/').context("a URL has a path")?;
     let fetch = async {
         let stream = TcpStream::connect(host).await?;
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         let driver = tokio::spawn(connection);
-        let request = Request::get(format!("/{path}")).header("host", host).body(Full::new(Bytes::new()))?;
-        let response = sender.send_request(request).await?;
-        let status = response.status().as_u16();
-        let body = response.into_body().collect().await?.to_bytes();
+        let request =
+            request.uri(format!("/{path}")).header("host", host).body(Full::new(Bytes::from(body)))?;
+        let (head, body) = sender.send_request(request).await?.into_parts();
+        let body = body.collect().await?.to_bytes();
         driver.abort();
-        anyhow::Ok((status, String::from_utf8_lossy(&body).into_owned()))
+        anyhow::Ok(Response::from_parts(head, String::from_utf8_lossy(&body).into_owned()))
     };
     timeout(TIMEOUT, fetch).await.with_context(|| format!("{url} does not answer"))?
 }

@@ -1,5 +1,6 @@
 //! The summary that `dev` prints once the cluster is ready, and its machine-readable files.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;
 
@@ -16,6 +17,15 @@ pub struct DevFile {
     pub root_key: String,
     pub nodes: Vec<DevNode>,
     pub tenants: Vec<DevTenant>,
+    #[serde(default)]
+    pub console: DevConsole,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct DevConsole {
+    pub url: String,
+    /// By `operator`, or `TENANT/ROLE`. They work while `dev` runs.
+    pub login_links: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -144,6 +154,12 @@ pub(super) fn print(cluster: &Cluster) {
     }
     if cluster.saved_keys.has_sample_data {
         sample::print_summary();
+    }
+    let DevConsole { url, login_links } = &cluster.login_links.console;
+    println!("\nThe web console is at {url}. While this command runs, these links log you in:\n");
+    let (operator, members): (Vec<_>, Vec<_>) = login_links.iter().partition(|(name, _)| !name.contains('/'));
+    for (name, link) in operator.into_iter().chain(members) {
+        println!("  {name:<16}{link}");
     }
     println!("\nPress Ctrl-C to stop the cluster.");
 }
