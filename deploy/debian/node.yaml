@@ -11,6 +11,8 @@ data_dir: /var/lib/only1mcp/data
 peer:  { listen: '127.0.0.1:7401' }
 admin: { listen: '127.0.0.1:7402' }
 http:  { listen: '127.0.0.1:7400' }
+# The web console is at https://127.0.0.1:7402/console/. To serve it to everyone who reaches the HTTP port:
+# console: { port: http }
 keys:  { file: /var/lib/only1mcp-keys/node.keys }
 cluster:
   peers: ['127.0.0.1:7401']

@@ -78,6 +78,10 @@ serviceMonitor:               # for the Prometheus Operator, with `key` of the S
   interval: 30s
   labels: {}
 
+console:                      # the web console
+  port: ''                    # http: for everyone who reaches the service; admin; or none. Default: admin
+  url: ''                     # https://HOST at which browsers reach it, for single sign-on on the admin port
+
 service:                      # for MCP clients
   type: ClusterIP
   port: 7400

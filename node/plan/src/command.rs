@@ -42,6 +42,9 @@ pub struct PlanArgs {
     /// Nodes encrypt their disks under the AWS KMS key alias/NAME of their region, instead of a key file.
     #[arg(long)]
     pub(crate) aws_kms: bool,
+    /// The port that serves the web console. On `http`, everyone who reaches the gateway can log in to administer it.
+    #[arg(long, default_value = "http", value_parser = ["http", "admin", "none"], value_name = "PORT")]
+    pub(crate) console: String,
     /// Output format.
     #[arg(long, value_enum, default_value = "table")]
     output: Output,

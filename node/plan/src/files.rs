@@ -76,6 +76,7 @@ fn configuration(plan: &Plan<'_>, node: &Node<'_>, by_terraform: bool) -> Writte
         "http": with(port(HTTP_PORT), by_terraform, json!({ "idle_timeout_ms": IDLE_TIMEOUT_MS })),
         "peer": port(PEER_PORT),
         "admin": port(ADMIN_PORT),
+        "console": { "port": plan.args.console },
         "keys": keys,
         "form": with(json!({ "cluster_name": plan.args.name }), plan.is_far(), far),
         "cluster": {
@@ -104,6 +105,7 @@ fn values(plan: &Plan<'_>, region: &str) -> Written {
         "timing": plan.timing(),
         "region": region,
         "zones": zones,
+        "console": { "port": plan.args.console },
         "replicas": replicas(region),
         "voters": count(&plan.zones, |zone| zone.region == region),
     });

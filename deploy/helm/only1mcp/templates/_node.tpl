@@ -30,6 +30,13 @@ zone: {{ first .Values.zones | quote }}
     {{- end }}
   {{- end }}
 {{- end }}
+{{- if or .Values.console.port .Values.console.url }}
+console:
+  port: {{ .Values.console.port | default "admin" }}
+  {{- with .Values.console.url }}
+  url: {{ quote . }}
+  {{- end }}
+{{- end }}
 cluster:
   peers: {{- include "only1mcp.peers" . | nindent 4 }}
   voter: {{ lt $ordinal (int .Values.voters) }}
