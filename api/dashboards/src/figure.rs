@@ -32,12 +32,16 @@ pub(crate) struct Slice {
     pub(crate) value: String,
     /// From 0 to 1.
     pub(crate) share: f64,
+    /// Its row in the result; `None` if it stands for several.
+    pub(crate) source: Option<usize>,
 }
 
 pub(crate) struct Chart {
     /// The heading of the labels.
     pub(crate) name: String,
     pub(crate) labels: Vec<String>,
+    /// The row of each label in the result.
+    pub(crate) sources: Vec<usize>,
     /// Where each label is on a horizontal axis, from 0 to 1.
     pub(crate) positions: Vec<f64>,
     pub(crate) series: Vec<Series>,
@@ -125,23 +129,21 @@ impl Figure {
 /// Returns `None` for values that are not parts of a whole: negative ones, such as refunds, or only zeros.
 fn pie(chart: &Chart) -> Option<Figure> {
     let series = chart.series.first()?;
-    let mut parts: Vec<(String, Decimal)> = chart
-        .labels
-        .iter()
-        .cloned()
-        .zip(series.values.iter().map(|value| value.unwrap_or_default()))
+    type Part = (String, Decimal, Option<usize>);
+    let rows = chart.labels.iter().zip(&series.values).zip(&chart.sources);
+    let mut parts: Vec<Part> = rows
+        .map(|((label, value), source)| (label.clone(), value.unwrap_or_default(), Some(*source)))
         .collect();
-    let sum = |parts: &[(String, Decimal)]| {
-        parts.iter().try_fold(Decimal::ZERO, |sum, part| sum.checked_add(part.1))
-    };
+    let sum = |parts: &[Part]| parts.iter().try_fold(Decimal::ZERO, |sum, part| sum.checked_add(part.1));
     let total = sum(&parts).filter(|total| !total.is_zero() && series.range().0.is_zero())?;
-    parts.sort_by_key(|(_, value)| std::cmp::Reverse(*value));
+    parts.sort_by_key(|(_, value, _)| std::cmp::Reverse(*value));
     if parts.len() > SLICES_MAX {
         let rest = parts.split_off(SLICES_MAX - 1);
-        parts.push((format!("{} others", rest.len()), sum(&rest)?));
+        parts.push((format!("{} others", rest.len()), sum(&rest)?, None));
     }
-    let slices = parts.into_iter().map(|(label, value)| Slice {
+    let slices = parts.into_iter().map(|(label, value, source)| Slice {
         label,
+        source,
         value: series.format.text(value),
         share: float(value) / float(total),
     });
@@ -157,8 +159,8 @@ impl Chart {
     fn of(result: &QueryResult, rows_max: usize, by_time: bool) -> Result<Self, String> {
         let formats = formats(result);
         let label_format = formats.first().copied().unwrap_or(Format::Text);
-        let mut rows: Vec<_> = (0_i64..).zip(result.rows.iter().take(rows_max)).collect();
-        let times = rows.iter().map(|(_, row)| Some((timestamp(cell(row, 0)?)?.as_second(), *row)));
+        let mut rows: Vec<_> = (0_i64..).zip(result.rows.iter().take(rows_max).enumerate()).collect();
+        let times = rows.iter().map(|(_, row)| Some((timestamp(cell(row.1, 0)?)?.as_second(), *row)));
         let times: Option<Vec<_>> = times.collect();
         if let Some(times) = times.filter(|_| by_time && matches!(label_format, Format::Time(_))) {
             rows = times;
@@ -167,7 +169,7 @@ impl Chart {
         let numbers = result.columns.iter().zip(&formats).enumerate().skip(1);
         let series = numbers.filter_map(|(index, (column, format))| {
             let Format::Number(format) = *format else { return None };
-            let values = rows.iter().map(|(_, row)| cell(row, index).and_then(decimal)).collect();
+            let values = rows.iter().map(|(_, (_, row))| cell(row, index).and_then(decimal)).collect();
             Some(Series { name: heading(&column.name), format, values })
         });
         let series: Vec<Series> = series.collect();
@@ -185,7 +187,8 @@ impl Chart {
         };
         Ok(Self {
             name: result.columns.first().map(|column| heading(&column.name)).unwrap_or_default(),
-            labels: rows.iter().map(|(_, row)| label(cell(row, 0))).collect(),
+            labels: rows.iter().map(|(_, (_, row))| label(cell(row, 0))).collect(),
+            sources: rows.iter().map(|(_, (source, _))| *source).collect(),
             positions: rows.iter().map(|(place, _)| position(*place)).collect(),
             series,
         })

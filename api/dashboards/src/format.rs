@@ -14,7 +14,7 @@ const COUNT_WORDS: [&str; 6] = ["count", "records", "centers", "percent", "share
 pub(crate) const NULL: &str = "–";
 
 /// Turns `total_spend_mtd` into `Total spend MTD`.
-pub(crate) fn heading(name: &str) -> String {
+pub fn heading(name: &str) -> String {
     let word = |word: &str| {
         let is_acronym = ["id", "ip", "mtd", "qtd", "ytd", "usd"].contains(&word);
         if is_acronym { word.to_uppercase() } else { word.to_owned() }
@@ -33,6 +33,26 @@ pub fn money_text(usd: &str) -> String {
     decimal(usd).map_or_else(|| usd.to_owned(), |value| NumberFormat::of(true, [value]).text(value))
 }
 
+/// Formats the amounts of one column of a table, so that their digits line up.
+#[derive(Clone, Copy)]
+pub struct MoneyColumn(NumberFormat);
+
+impl MoneyColumn {
+    pub fn of<'a>(all_usd: impl IntoIterator<Item = &'a str>) -> Self {
+        Self(NumberFormat::of(true, all_usd.into_iter().filter_map(decimal)))
+    }
+
+    /// Like [`MoneyColumn::of`], but rounds nothing, so that the amounts add up as they are shown.
+    pub fn exact<'a>(all_usd: impl IntoIterator<Item = &'a str>) -> Self {
+        let scales = all_usd.into_iter().filter_map(decimal).map(|value| value.normalize().scale());
+        Self(NumberFormat { is_money: true, places: scales.fold(2, u32::max) })
+    }
+
+    pub fn text(self, usd: &str) -> String {
+        Format::Number(self.0).text(Some(usd))
+    }
+}
+
 /// How all numbers of a column are written, so that their digits line up.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct NumberFormat {
@@ -41,7 +61,7 @@ pub(crate) struct NumberFormat {
 }
 
 impl NumberFormat {
-    fn of(is_money: bool, values: impl IntoIterator<Item = Decimal>) -> Self {
+    pub(crate) fn of(is_money: bool, values: impl IntoIterator<Item = Decimal>) -> Self {
         let (largest, scale) = values.into_iter().fold((Decimal::ZERO, 0_u32), |(largest, scale), value| {
             (largest.max(value.abs()), scale.max(value.normalize().scale()))
         });

@@ -4,8 +4,9 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use only1mcp_domain::model::WidgetType;
 
 use crate::figure::{Chart, Figure, Slice, Table, hidden_note};
+use crate::links::Links;
 use crate::svg;
-use crate::view::{DashboardView, WidgetView};
+use crate::view::{DashboardView, Row, WidgetView};
 
 /// The style sheet of [`DashboardView::markup`]. All its rules are scoped to the class `dashboard`.
 pub const STYLES: &str = include_str!("dashboard.css");
@@ -48,23 +49,36 @@ impl DashboardView {
 
 impl WidgetView {
     pub fn markup(&self) -> Markup {
+        self.frame(&self.figure(Links::default()))
+    }
+
+    /// Returns the widget's card with its title around `content`.
+    pub fn frame(&self, content: &Markup) -> Markup {
         let size = match self.kind {
             WidgetType::Metric => "small",
             WidgetType::PieChart | WidgetType::BarChart => "medium",
             WidgetType::LineChart | WidgetType::Table => "large",
         };
+        html! { section class={ "widget " (size) } { h2 { (self.title) } (content) } }
+    }
+
+    /// Returns the content of [`WidgetView::frame`], in which each value is a link. `url_of` gets the value's row, or
+    /// `None` for a sum of several rows.
+    pub fn linked_figure(&self, url_of: &dyn Fn(Option<&Row>) -> String) -> Markup {
+        let rows = self.result.as_ref().map(|result| result.rows.as_slice()).unwrap_or_default();
+        self.figure(Links(Some(&|source: Option<usize>| url_of(source.and_then(|row| rows.get(row))))))
+    }
+
+    fn figure(&self, links: Links<'_>) -> Markup {
         html! {
-            section class={ "widget " (size) } {
-                h2 { (self.title) }
-                @match Figure::of(self) {
-                    Figure::Failed(error) => div.failed { strong { "This widget could not be loaded" } p { (error) } },
-                    Figure::Empty => p.empty { "No data" },
-                    Figure::Metric(values) => (metric(&values)),
-                    Figure::Pie { slices, total } => (pie(&slices, &total)),
-                    Figure::Bars(chart, hidden) => { (bars(&chart)) (note(hidden)) },
-                    Figure::Lines(chart) => (lines(&chart)),
-                    Figure::Table(rows) => (table(&rows, &self.title)),
-                }
+            @match Figure::of(self) {
+                Figure::Failed(error) => div.failed { strong { "This widget could not be loaded" } p { (error) } },
+                Figure::Empty => p.empty { "No data" },
+                Figure::Metric(values) => (metric(&values, links)),
+                Figure::Pie { slices, total } => (pie(&slices, &total, links)),
+                Figure::Bars(chart, hidden) => { (bars(&chart, links)) (note(hidden)) },
+                Figure::Lines(chart) => (lines(&chart, links)),
+                Figure::Table(rows) => (table(&rows, &self.title, links, &[])),
             }
         }
     }
@@ -74,18 +88,18 @@ fn note(rows_hidden: u64) -> Markup {
     html! { @if let Some(note) = hidden_note(rows_hidden) { p.note { (note) } } }
 }
 
-fn metric(values: &[(String, String)]) -> Markup {
-    html! { dl.metric { @for (name, value) in values { div { dt { (name) } dd { (value) } } } } }
+fn metric(values: &[(String, String)], links: Links<'_>) -> Markup {
+    html! { dl.metric { @for (name, value) in values { div { dt { (name) } dd { (links.text(Some(0), value)) } } } } }
 }
 
-fn pie(slices: &[Slice], total: &str) -> Markup {
+fn pie(slices: &[Slice], total: &str, links: Links<'_>) -> Markup {
     html! {
         div.pie {
-            (svg::donut(slices, total))
+            (svg::donut(slices, total, links))
             table.legend {
                 @for (index, slice) in slices.iter().enumerate() {
                     tr {
-                        th scope="row" { (svg::swatch(index)) (slice.label) }
+                        th scope="row" { (svg::swatch(index)) (links.text(slice.source, &slice.label)) }
                         td.number { (slice.value) }
                         td.number.muted { (slice.percent()) }
                     }
@@ -95,17 +109,18 @@ fn pie(slices: &[Slice], total: &str) -> Markup {
     }
 }
 
-fn bars(chart: &Chart) -> Markup {
+fn bars(chart: &Chart, links: Links<'_>) -> Markup {
     html! {
         table.bars {
             thead { tr { th { (chart.name) } @for series in &chart.series { th.number { (series.name) } td {} } } }
             tbody {
                 @for (row, label) in chart.labels.iter().enumerate() {
+                    @let source = chart.sources.get(row).copied();
                     tr {
-                        th scope="row" { (label) }
+                        th scope="row" { (links.text(source, label)) }
                         @for (index, series) in chart.series.iter().enumerate() {
                             td.number { (series.text(row)) }
-                            td.track { (svg::bar(series, row, index)) }
+                            td.track { (links.shape(source, svg::bar(series, row, index))) }
                         }
                     }
                 }
@@ -114,7 +129,7 @@ fn bars(chart: &Chart) -> Markup {
     }
 }
 
-fn lines(chart: &Chart) -> Markup {
+fn lines(chart: &Chart, links: Links<'_>) -> Markup {
     let names = std::iter::once((chart.name.clone(), false))
         .chain(chart.series.iter().map(|one| (one.name.clone(), true)));
     let rows = chart.labels.iter().enumerate().map(|(row, label)| {
@@ -123,21 +138,27 @@ fn lines(chart: &Chart) -> Markup {
     let values = Table { columns: names.collect(), rows: rows.collect(), rows_hidden: 0 };
     html! {
         @for (index, series) in chart.series.iter().enumerate() {
-            figure { figcaption { (series.name) } (svg::line(chart, series, index)) }
+            figure { figcaption { (series.name) } (svg::line(chart, series, index, links)) }
         }
-        details { summary { "Show values" } (table(&values, &chart.name)) }
+        details { summary { "Show values" } (table(&values, &chart.name, links, &chart.sources)) }
     }
 }
 
-fn table(table: &Table, name: &str) -> Markup {
+/// `sources` has the position of each row in the result, unless that is its position in the table.
+fn table(table: &Table, name: &str, links: Links<'_>, sources: &[usize]) -> Markup {
     html! {
         // It can be scrolled, so it must be reachable by keyboard.
         div.scroll tabindex="0" role="group" aria-label=(name) {
             table.rows {
                 thead { tr { @for (name, is_number) in &table.columns { th.number[*is_number] { (name) } } } }
                 tbody {
-                    @for row in &table.rows {
-                        tr { @for (value, (_, is_number)) in row.iter().zip(&table.columns) { td.number[*is_number] { (value) } } }
+                    @for (position, row) in table.rows.iter().enumerate() {
+                        @let source = sources.get(position).copied().unwrap_or(position);
+                        tr {
+                            @for (column, (value, (_, is_number))) in row.iter().zip(&table.columns).enumerate() {
+                                td.number[*is_number] { @if column == 0 { (links.text(Some(source), value)) } @else { (value) } }
+                            }
+                        }
                     }
                 }
             }

@@ -4,14 +4,16 @@ use maud::{Markup, html};
 use rust_decimal::Decimal;
 
 use crate::figure::{Chart, Series, Slice, float, fraction};
+use crate::format::NumberFormat;
+use crate::links::Links;
 
 /// The height of a line chart's plot, in pixels.
-const PLOT_HEIGHT: f64 = 180.0;
+pub(crate) const PLOT_HEIGHT: f64 = 180.0;
 /// With more points, a line has no markers.
 const MARKERS_MAX: usize = 100;
 const GRID_STEPS_MAX: i64 = 5;
 
-fn percent(fraction: f64) -> String {
+pub(crate) fn percent(fraction: f64) -> String {
     format!("{:.2}%", fraction * 100.0)
 }
 
@@ -20,21 +22,21 @@ pub(crate) fn color(index: usize) -> String {
     format!("color-{index}")
 }
 
-pub(crate) fn donut(slices: &[Slice], total: &str) -> Markup {
+pub(crate) fn donut(slices: &[Slice], total: &str, links: Links<'_>) -> Markup {
     let starts =
         slices.iter().scan(0.0, |sum, slice| Some(std::mem::replace(sum, *sum + slice.share * 100.0)));
     // Slices are separated by a gap, so that they differ by more than their color.
     let gap = if slices.iter().filter(|slice| slice.share > 0.0).count() > 1 { 0.4 } else { 0.0 };
     html! {
-        svg.donut viewBox="0 0 180 180" role="img" aria-label={ "Pie chart, total " (total) } {
+        svg.donut viewBox="0 0 180 180" role=(links.role()) aria-label={ "Pie chart, total " (total) } {
             @for (index, (slice, start)) in slices.iter().zip(starts).enumerate() {
-                circle class=(color(index)) cx="90" cy="90" r="76" pathLength="100" transform="rotate(-90 90 90)"
+                (links.shape(slice.source, html! { circle class=(color(index)) cx="90" cy="90" r="76" pathLength="100" transform="rotate(-90 90 90)"
                     stroke-dasharray=(format!("{:.3} 200", (slice.share * 100.0 - gap).max(slice.share * 50.0)))
                     stroke-dashoffset=(format!("{:.3}", -start)) {
                     title { (slice.label) ": " (slice.value) }
-                }
+                } }))
             }
-            text.total.long[total.len() > 11] x="90" y="92" text-anchor="middle" { (total) }
+            (links.shape(None, html! { text.total.long[total.len() > 11] x="90" y="92" text-anchor="middle" { (total) } }))
             text x="90" y="110" text-anchor="middle" { "Total" }
         }
     }
@@ -97,31 +99,57 @@ fn labelled_rows(chart: &Chart) -> Vec<(usize, &'static str)> {
     [(0, "start"), (last, "end")].into_iter().chain(middle.map(|row| (row, "middle"))).collect()
 }
 
-pub(crate) fn line(chart: &Chart, series: &Series, index: usize) -> Markup {
-    let (ticks, step) =
-        grid(series).unwrap_or_else(|| (<[Decimal; 2]>::from(series.range()).into(), Decimal::ONE));
-    let range = ticks.first().zip(ticks.last()).map_or((0.0, 0.0), |(low, high)| (float(*low), float(*high)));
-    let y = |value: Decimal| PLOT_HEIGHT * (1.0 - fraction(float(value), range));
+/// The vertical axis of a plot.
+pub(crate) struct Axis {
+    ticks: Vec<Decimal>,
+    format: NumberFormat,
+}
+
+impl Axis {
+    pub(crate) fn of(series: &Series) -> Self {
+        let (ticks, step) =
+            grid(series).unwrap_or_else(|| (<[Decimal; 2]>::from(series.range()).into(), Decimal::ONE));
+        Self { ticks, format: series.format.for_step(step) }
+    }
+
+    /// Returns the distance of a value from the top of the plot, in pixels.
+    pub(crate) fn y(&self, value: Decimal) -> f64 {
+        let ends = self.ticks.first().zip(self.ticks.last());
+        let range = ends.map_or((0.0, 0.0), |(low, high)| (float(*low), float(*high)));
+        PLOT_HEIGHT * (1.0 - fraction(float(value), range))
+    }
+
+    /// Draws the grid lines with their labels.
+    pub(crate) fn markup(&self) -> Markup {
+        html! {
+            @for tick in &self.ticks {
+                @let at = format!("{:.1}", self.y(*tick));
+                line.grid.zero[tick.is_zero()] x2="100%" y1=(at) y2=(at) {}
+                text x="-8" y=(at) dy="4" text-anchor="end" { (self.format.text(*tick)) }
+            }
+        }
+    }
+}
+
+pub(crate) fn line(chart: &Chart, series: &Series, index: usize, links: Links<'_>) -> Markup {
+    let axis = Axis::of(series);
+    let y = |value: Decimal| axis.y(value);
     let points: Vec<Option<(f64, f64)>> =
         chart.positions.iter().zip(&series.values).map(|(x, value)| Some((*x, y((*value)?)))).collect();
     let (line, area) = paths(&points, y(Decimal::ZERO));
     let color = color(index % 7);
     html! {
-        svg.plot height=(PLOT_HEIGHT + 26.0) role="img" aria-label={ "Line chart of " (series.name) " by " (chart.name) } {
-            @for tick in &ticks {
-                @let at = format!("{:.1}", y(*tick));
-                line.grid.zero[tick.is_zero()] x2="100%" y1=(at) y2=(at) {}
-                text x="-8" y=(at) dy="4" text-anchor="end" { (series.format.for_step(step).text(*tick)) }
-            }
+        svg.plot height=(PLOT_HEIGHT + 26.0) role=(links.role()) aria-label={ "Line chart of " (series.name) " by " (chart.name) } {
+            (axis.markup())
             svg viewBox={ "0 0 1000 " (PLOT_HEIGHT) } preserveAspectRatio="none" width="100%" height=(PLOT_HEIGHT) {
                 path class={ "area " (color) } d=(area) {}
                 path class={ "line " (color) } d=(line) {}
             }
             @for (row, (point, label)) in points.iter().zip(&chart.labels).enumerate() {
                 @if let Some((x, y)) = point.filter(|_| points.len() <= MARKERS_MAX) {
-                    circle class={ "marker " (color) } cx=(percent(x)) cy=(format!("{y:.1}")) r="2.5" {
+                    (links.shape(chart.sources.get(row).copied(), html! { circle class={ "marker " (color) } cx=(percent(x)) cy=(format!("{y:.1}")) r="2.5" {
                         title { (label) ": " (series.text(row)) }
-                    }
+                    } }))
                 }
             }
             @for (row, anchor) in labelled_rows(chart) {
