@@ -5,10 +5,16 @@
 
 pub mod audit;
 mod client;
+pub mod comparison;
 pub mod connect;
+mod dashboard;
 mod pager;
+pub mod period;
+mod query;
 mod transport;
 
 pub use client::{AdminClient, error_code};
+pub use dashboard::decode_dashboard;
 pub use pager::{PAGE_SIZE, Page, Pager, RecordPage};
+pub use query::{QueryRows, csv_header, csv_row};
 pub use transport::Api;

@@ -2,14 +2,14 @@
 
 mod attribution;
 mod command;
-mod comparison;
 mod dimension;
 mod export;
 mod export_file;
 mod forecast;
 mod money;
-pub(crate) mod period;
 mod reconcile;
 mod report;
 
 pub(crate) use command::{Command, run};
+use only1mcp_client::comparison;
+pub(crate) use only1mcp_client::period;

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
 use clap::{Args, Subcommand};
-use only1mcp_dashboards::{Column, DashboardView, QueryResult, WidgetView, parameters};
-use only1mcp_domain::model::{AnyRecord, Dashboard};
-use only1mcp_proto::admin as pb;
+use only1mcp_client::decode_dashboard;
+use only1mcp_dashboards::{DashboardView, parameters};
+use only1mcp_domain::model::Dashboard;
 use serde_json::{Value, json};
 
 use crate::client::long_operation::showing_progress;
@@ -61,7 +61,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
         Command::List(TenantArgs { tenant }) => {
             let mut rows = Vec::new();
             for known in crate::records::list(session, "dashboard", &tenant).await? {
-                let Dashboard { id, title, widgets, .. } = decode(known)?;
+                let Dashboard { id, title, widgets, .. } = decode_dashboard(known)?;
                 let widgets: Vec<String> = widgets.into_iter().map(|widget| widget.id).collect();
                 rows.push(json!({"id": id.as_str(), "title": title, "widgets": widgets}));
             }
@@ -71,27 +71,13 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
     }
 }
 
-fn decode(known: pb::KnownRecord) -> anyhow::Result<Dashboard> {
-    if let Some(pb::record::Kind::Plain(plain)) = known.record.and_then(|record| record.kind)
-        && let AnyRecord::Dashboard(dashboard) = plain.try_into()?
-    {
-        return Ok(dashboard);
-    }
-    bail!("the server's answer is incomplete")
-}
-
 async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()> {
     ensure!(
         !session.printer.is_csv(),
         "a dashboard has several tables, which do not fit into CSV: use --output json"
     );
     let RecordArgs { id, tenant } = args.record;
-    let name = Some(pb::RecordName { kind: "dashboard".to_owned(), tenant, name: id });
-    let found = session
-        .records()
-        .get_record(pb::GetRecordRequest { consistency: session.consistency(), name })
-        .await?;
-    let dashboard = decode(found.into_inner().record.unwrap_or_default())?;
+    let dashboard = session.dashboard(&tenant, &id).await?;
     let given: BTreeMap<String, String> = args.params.into_iter().collect();
     let used: Vec<_> =
         dashboard.widgets.iter().flat_map(|widget| parameters(&widget.query, &given).into_keys()).collect();
@@ -100,10 +86,9 @@ async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()> {
     }
     let mut view = DashboardView::new(&dashboard, &given, only1mcp_tls::host::HostClock.now_ms());
     for widget in &dashboard.widgets {
-        let running =
-            run_query(session, &view.tenant, &widget.query, parameters(&widget.query, &view.params));
-        let result = showing_progress(|| format!("running the query of {}", widget.id), running).await;
-        view.widgets.push(WidgetView::new(widget, result));
+        let running = session.run_widget(&view, widget);
+        let shown = showing_progress(|| format!("running the query of {}", widget.id), running).await;
+        view.widgets.push(shown);
     }
     match args.html {
         Some(file) => {
@@ -116,46 +101,6 @@ async fn show(session: &Session, args: ShowArgs) -> anyhow::Result<()> {
     }
     let failed = view.widgets.iter().find_map(|widget| Some((&widget.id, widget.result.as_ref().err()?)));
     failed.map_or(Ok(()), |(id, error)| bail!("the query of widget {id} has failed: {error}"))
-}
-
-/// Errors: a message for the widget.
-async fn run_query(
-    session: &Session,
-    tenant: &str,
-    query: &str,
-    parameters: BTreeMap<String, String>,
-) -> Result<QueryResult, String> {
-    use pb::run_query_response::Part;
-    let failed = |status: tonic::Status| status.message().to_owned();
-    let request = pb::RunQueryRequest {
-        tenant: tenant.to_owned(),
-        query: query.to_owned(),
-        parameters,
-        time_limit_ms: 0,
-    };
-    let mut request = tonic::Request::new(request);
-    crate::audit::without_deadline(&mut request);
-    let mut parts = session.sql().run_query(request).await.map_err(failed)?.into_inner();
-    let mut result = QueryResult::default();
-    while let Some(part) = parts.message().await.map_err(failed)? {
-        match part.part {
-            Some(Part::Header(header)) => {
-                result.columns = header
-                    .columns
-                    .into_iter()
-                    .map(|one| Column { name: one.name, r#type: one.r#type })
-                    .collect();
-            }
-            Some(Part::Rows(rows)) => {
-                for row in rows.rows {
-                    result.push(row.values.into_iter().map(|value| value.text).collect());
-                }
-            }
-            Some(Part::Footer(_)) => return Ok(result),
-            None => {}
-        }
-    }
-    Err("the result ended early".to_owned())
 }
 
 fn to_json(view: &DashboardView) -> Value {

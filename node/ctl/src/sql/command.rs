@@ -7,7 +7,6 @@ use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use only1mcp_domain::limits;
 use only1mcp_proto::admin as pb;
-use pb::run_query_response::Part;
 use serde_json::{Value, json};
 
 use super::result::ResultWriter;
@@ -101,27 +100,17 @@ fn read_query(args: &SqlArgs) -> anyhow::Result<String> {
 async fn query(session: &Session, request: pb::RunQueryRequest) -> anyhow::Result<()> {
     let mut request = tonic::Request::new(request);
     audit::without_deadline(&mut request);
-    let mut client = session.sql();
-    let mut parts =
-        showing_progress(|| "running the query".to_owned(), client.run_query(request)).await?.into_inner();
-    let Some(Part::Header(header)) = parts.message().await?.and_then(|part| part.part) else {
-        bail!("the result begins without a header");
-    };
-    let mut writer = ResultWriter::new(&session.printer, header.columns, BufWriter::new(std::io::stdout()))?;
-    while let Some(part) = parts.message().await? {
-        match part.part {
-            Some(Part::Rows(rows)) => rows.rows.into_iter().try_for_each(|row| writer.write(row))?,
-            Some(Part::Footer(footer)) if footer.rows == writer.rows => {
-                writer.finish()?;
-                if footer.own_costs_only {
-                    eprintln!("cost_records held only your own calls, because you do not have CostView");
-                }
-                return Ok(());
-            }
-            Some(Part::Header(_) | Part::Footer(_)) | None => break,
-        }
+    let mut result = showing_progress(|| "running the query".to_owned(), session.query(request)).await?;
+    let mut writer =
+        ResultWriter::new(&session.printer, result.columns.clone(), BufWriter::new(std::io::stdout()))?;
+    while let Some(rows) = result.next_rows().await? {
+        rows.into_iter().try_for_each(|row| writer.write(row))?;
     }
-    bail!("the result broke off after {} rows", writer.rows)
+    writer.finish()?;
+    if result.own_costs_only {
+        eprintln!("cost_records held only your own calls, because you do not have CostView");
+    }
+    Ok(())
 }
 
 async fn describe(session: &Session, only: &str) -> anyhow::Result<()> {

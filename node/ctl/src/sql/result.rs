@@ -3,15 +3,15 @@
 use std::io::Write;
 
 use comfy_table::CellAlignment;
+use only1mcp_client::{csv_header, csv_row};
 use only1mcp_proto::admin as pb;
-use only1mcp_text::{csv_field, quoted_csv_field};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use crate::output::{Output, Printer, new_table, printable};
 
 pub(super) struct ResultWriter<W> {
-    pub(super) rows: u64,
+    rows: u64,
     format: Output,
     columns: Vec<pb::SqlColumn>,
     /// The rows of a table, which is laid out at the end.
@@ -22,22 +22,18 @@ pub(super) struct ResultWriter<W> {
 impl<W: Write> ResultWriter<W> {
     pub(super) fn new(printer: &Printer, columns: Vec<pb::SqlColumn>, mut out: W) -> anyhow::Result<Self> {
         if printer.is_csv() {
-            writeln!(
-                out,
-                "{}",
-                columns.iter().map(|column| csv_field(&column.name)).collect::<Vec<_>>().join(",")
-            )?;
+            out.write_all(csv_header(&columns).as_bytes())?;
         }
         Ok(Self { rows: 0, format: printer.format(), columns, held: Vec::new(), out })
     }
 
     pub(super) fn write(&mut self, row: pb::SqlRow) -> anyhow::Result<()> {
-        let values = row.values.into_iter().map(|value| value.text);
+        let values = row.values.iter().map(|value| value.text.clone());
         match self.format {
             Output::Table => {
                 self.held.push(values.map(|text| text.map_or("-".into(), |text| printable(&text))).collect())
             }
-            Output::Csv => writeln!(self.out, "{}", values.map(csv_value).collect::<Vec<_>>().join(","))?,
+            Output::Csv => self.out.write_all(csv_row(&row).as_bytes())?,
             Output::Json => {
                 let members = self.columns.iter().zip(values).map(|(column, text)| {
                     format!("{}: {}", Value::from(column.name.as_str()), json_value(column, text))
@@ -78,11 +74,6 @@ impl<W: Write> ResultWriter<W> {
         }
         Ok(self.out.flush()?)
     }
-}
-
-/// NULL is an empty field, and empty text is `""`, as in PostgreSQL.
-fn csv_value(text: Option<String>) -> String {
-    text.map(|text| if text.is_empty() { quoted_csv_field("") } else { csv_field(&text) }).unwrap_or_default()
 }
 
 /// JSON columns are embedded unparsed, so that their numbers keep all digits.

@@ -4,23 +4,22 @@
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp, ToSpan as _, ZonedDateTime};
-
-use crate::parse::{duration, time_in_zone};
+use only1mcp_files::values::{duration, time_in_zone};
 
 /// A period. The end is exclusive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct TimeRange {
-    pub(crate) from_ms: u64,
-    pub(crate) to_ms: u64,
+pub struct TimeRange {
+    pub from_ms: u64,
+    pub to_ms: u64,
 }
 
-pub(crate) fn zone(name: &str) -> Result<TimeZone, String> {
+pub fn zone(name: &str) -> Result<TimeZone, String> {
     let name = if name.is_empty() { "UTC" } else { name };
     TimeZone::get(name).map_err(|_| format!("{name:?} is no time zone that this host knows"))
 }
 
 /// Parses a period. Errors: the text is not a period, or the period is empty.
-pub(crate) fn range(text: &str, zone: &TimeZone, now_ms: u64) -> Result<TimeRange, String> {
+pub fn range(text: &str, zone: &TimeZone, now_ms: u64) -> Result<TimeRange, String> {
     let today = i64::try_from(now_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
     let today =
         today.ok_or("this host's clock is beyond all calendars")?.to_zoned_datetime(zone.clone()).date();

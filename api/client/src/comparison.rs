@@ -4,11 +4,11 @@ use jiff::tz::TimeZone;
 use jiff::{Span, Timestamp};
 use only1mcp_domain::money::PicoUsd;
 
-use super::period::TimeRange;
+use crate::period::TimeRange;
 
 /// Returns the period of as many months, days or milliseconds that ends where `period` begins. If `period` is still
 /// running, only as much of the earlier one counts, so that half a month is not compared with a whole one.
-pub(super) fn previous(period: TimeRange, zone: &TimeZone, now_ms: u64) -> Result<TimeRange, String> {
+pub fn previous(period: TimeRange, zone: &TimeZone, now_ms: u64) -> Result<TimeRange, String> {
     let TimeRange { from_ms, to_ms } = period;
     let earlier = by_calendar(period, zone).or_else(|| from_ms.checked_sub(to_ms - from_ms));
     let earlier = earlier.ok_or("the previous period would begin before 1970")?;
@@ -37,7 +37,7 @@ fn by_calendar(period: TimeRange, zone: &TimeZone) -> Option<u64> {
 }
 
 /// Formats the change from `previous` to `cost` in percent, to one decimal. `None` if `previous` is not positive.
-pub(super) fn percent(previous: PicoUsd, cost: PicoUsd) -> Option<String> {
+pub fn percent(previous: PicoUsd, cost: PicoUsd) -> Option<String> {
     let change = cost.0.checked_sub(previous.0).filter(|_| previous.0 > 0)?;
     let tenths = change.checked_abs()?.checked_mul(1_000)?.checked_add(previous.0 / 2)? / previous.0;
     let sign = if change < 0 && tenths > 0 { "-" } else { "" };
@@ -45,7 +45,7 @@ pub(super) fn percent(previous: PicoUsd, cost: PicoUsd) -> Option<String> {
 }
 
 /// Formats the change for a table.
-pub(super) fn change_text(previous: PicoUsd, cost: PicoUsd) -> String {
+pub fn change_text(previous: PicoUsd, cost: PicoUsd) -> String {
     match percent(previous, cost) {
         Some(percent) if percent.starts_with('-') => format!("{percent} %"),
         Some(percent) => format!("+{percent} %"),
@@ -57,7 +57,7 @@ pub(super) fn change_text(previous: PicoUsd, cost: PicoUsd) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cost::period::{range, zone};
+    use crate::period::{range, zone};
 
     /// 2026-03-31T12:00:00Z.
     const NOW_MS: u64 = 1_774_958_400_000;

@@ -1,0 +1,44 @@
+//! Reads dashboards, and runs the queries of their widgets.
+
+use std::time::Duration;
+
+use only1mcp_dashboards::{DashboardView, WidgetView, parameters};
+use only1mcp_domain::limits::SQL_TIME_MS_MAX;
+use only1mcp_domain::model::{AnyRecord, Dashboard, Widget};
+use only1mcp_proto::admin as pb;
+use tonic::{Request, Status};
+
+use crate::AdminClient;
+
+/// Returns the dashboard in a record of the kind `dashboard`.
+pub fn decode_dashboard(known: pb::KnownRecord) -> Result<Dashboard, Status> {
+    if let Some(pb::record::Kind::Plain(plain)) = known.record.and_then(|record| record.kind)
+        && let Ok(AnyRecord::Dashboard(dashboard)) = AnyRecord::try_from(plain)
+    {
+        return Ok(dashboard);
+    }
+    Err(Status::internal("the server's answer is incomplete"))
+}
+
+impl AdminClient {
+    pub async fn dashboard(&self, tenant: &str, id: &str) -> Result<Dashboard, Status> {
+        let name =
+            pb::RecordName { kind: "dashboard".to_owned(), tenant: tenant.to_owned(), name: id.to_owned() };
+        let request = pb::GetRecordRequest { consistency: self.consistency(), name: Some(name) };
+        decode_dashboard(self.records().get_record(request).await?.into_inner().record.unwrap_or_default())
+    }
+
+    /// Runs a widget's query in the tenant and with the parameters of `view`. An error is part of the widget.
+    pub async fn run_widget(&self, view: &DashboardView, widget: &Widget) -> WidgetView {
+        let mut request = Request::new(pb::RunQueryRequest {
+            tenant: view.tenant.clone(),
+            query: widget.query.clone(),
+            parameters: parameters(&widget.query, &view.params),
+            time_limit_ms: 0,
+        });
+        // The node limits the query's time. A client's usual deadline is meant for single responses.
+        request.set_timeout(Duration::from_millis(SQL_TIME_MS_MAX));
+        let result = async { self.query(request).await?.into_result().await }.await;
+        WidgetView::new(widget, result.map_err(|status| status.message().to_owned()))
+    }
+}
