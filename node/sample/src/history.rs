@@ -9,7 +9,7 @@ use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
 use crate::timeline::{self, Step};
-use crate::{DAY_MS, DAYS, TENANT, budgets, defaults, people, tools};
+use crate::{DAY_MS, DAYS, TENANT, budgets, dashboards, defaults, people, tools};
 
 const SEED: u64 = 1;
 
@@ -38,6 +38,7 @@ impl History {
         records.push(people::login_policy(&tenant)?);
         records.extend(members.iter().map(|member| member.create()));
         let mut dependent = budgets::records(&tenant, &steps, start, now, month)?;
+        dependent.extend(dashboards::records(&tenant)?);
         for member in &members {
             dependent.extend(member.key_grants_and_attribution()?);
         }

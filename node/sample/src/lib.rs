@@ -1,10 +1,11 @@
-//! The sample company of `only1mcp dev --sample-data`: its people, tools, prices and budgets, and the calls of its last
+//! The sample company of `only1mcp dev --sample-data`: its people, tools, prices, budgets and dashboards, and the calls of its last
 //! 90 days. Everything is generated from a fixed seed and the current time.
 //!
 //! This crate only describes the history. It does no I/O and reads no clock. Start at `history.rs`.
 
 mod budgets;
 mod calls;
+mod dashboards;
 pub mod defaults;
 mod history;
 mod people;
