@@ -62,6 +62,19 @@ async function load(placeholder) {
 }
 
 /**
+ * Loads the placeholders in an element two at a time, because a node runs only two queries of a tenant at once.
+ * @param {HTMLElement} container
+ */
+function loadInTurn(container) {
+  const waiting = all('[data-load]', container);
+  const work = async () => {
+    for (let next = waiting.shift(); next; next = waiting.shift()) await load(next);
+  };
+  work();
+  work();
+}
+
+/**
  * Shows the page behind a link in the side panel, or else follows the link.
  * @param {HTMLAnchorElement} link
  */
@@ -177,7 +190,8 @@ document.addEventListener('keydown', (event) => {
 
 addEventListener('pageshow', () => all('form[aria-busy]').forEach((form) => form.removeAttribute('aria-busy')));
 
-all('[data-load]').forEach(load);
+all('[data-load]:not([data-queue] *)').forEach(load);
+all('[data-queue]').forEach(loadInTurn);
 all('[data-live]').forEach(follow);
 document.querySelector('.sidebar [aria-current]')?.scrollIntoView({ block: 'nearest' });
 const palette = dialog('palette');

@@ -1,7 +1,17 @@
-//! Pages.
+//! The pages for finance: costs, dashboards, budgets, statements and SQL. Every total leads to the cost records behind it.
+
+mod budgets;
+mod costs;
+mod dashboards;
+mod download;
+mod money;
+mod sql;
+mod statements;
 
 use crate::route::Route;
 
 pub(crate) fn routes() -> Vec<Route> {
-    Vec::new()
+    let areas =
+        [costs::routes(), dashboards::routes(), budgets::routes(), statements::routes(), sql::routes()];
+    areas.into_iter().flatten().collect()
 }

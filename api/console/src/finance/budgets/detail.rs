@@ -1,0 +1,164 @@
+//! One budget with its accounts: one for each period, and for each person, tool or so on that it counts separately.
+
+use futures_util::future::try_join;
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Field, Stat, Table, Tone, format, icons, stats};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::{Dimension, Measure};
+use pb::CostDimension as By;
+
+use super::cells::{self, amount_text};
+use crate::error::ConsoleError;
+use crate::finance::costs::{Period, Scope};
+use crate::finance::money::share;
+use crate::names::Names;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS};
+
+async fn budget(visit: &Visit) -> Result<pb::Budget, ConsoleError> {
+    let (tenant, budget) = (visit.tenant.clone(), visit.params.raw("id").to_owned());
+    let found =
+        visit.admin.budgets().get_budget(pb::GetBudgetRequest { consistency: None, tenant, budget }).await?;
+    found.into_inner().record.and_then(|record| record.budget).ok_or(ConsoleError::NotFound)
+}
+
+async fn accounts(visit: &Visit) -> Result<pb::ListAccountsResponse, ConsoleError> {
+    let request = pb::ListAccountsRequest {
+        tenant: visit.tenant.clone(),
+        limit: format!("budget/{}", visit.params.raw("id")),
+        subject: visit.query.get("subject").to_owned(),
+        include_closed: !visit.query.get("past").is_empty(),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        ..Default::default()
+    };
+    Ok(visit.admin.budgets().list_accounts(request).await?.into_inner())
+}
+
+fn subject(account: &pb::Account) -> &str {
+    account.name.as_ref().map_or("", |name| name.subject.as_str())
+}
+
+fn start_ms(account: &pb::Account) -> u64 {
+    account.name.as_ref().map_or(0, |name| name.period_start_ms)
+}
+
+fn is_current(account: &pb::Account, forecast: &pb::BudgetForecast) -> bool {
+    forecast.subject == subject(account) && forecast.period_end_ms == account.period_end_ms
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (budget, listed) = Box::pin(try_join(budget(visit), accounts(visit))).await?;
+    let subjects: Vec<String> = listed.accounts.iter().map(|account| subject(account).to_owned()).collect();
+    let mut people: Vec<String> = budget.scope.iter().filter_map(|scope| scope.principal.clone()).collect();
+    if budget.per() == Dimension::Principal {
+        people.extend(subjects.iter().cloned());
+    }
+    let names = Names::load(visit, people.into_iter().collect()).await;
+    let request = pb::ForecastBudgetsRequest { budget: budget.id.clone(), subjects, ..Default::default() };
+    let forecasts =
+        if cells::has_forecast(&budget) { cells::forecasts(visit, request).await? } else { Vec::new() };
+    let edit = visit.link_button(&format!("records/budget/{}/edit", segment(&budget.id)), "", "Edit");
+    let zone = Some(budget.zone.as_str()).filter(|zone| !["", "UTC"].contains(zone));
+    let description = html! {
+        (cells::scope_text(&budget, &names)) ": " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
+        @if let Some(zone) = zone { ", by the calendar of " (zone) } ". " (budget.description)
+    };
+    let mut page = Page::new(&budget.id)
+        .parent("Budgets", visit.url("budgets"))
+        .badge(cells::enforcement(&budget))
+        .description(description)
+        .action(html! { @if visit.may(&pb::budgets_methods::PUT_BUDGET) { (edit) } });
+    if let Some(forecast) = forecasts.first().filter(|_| budget.per.is_none()) {
+        let current = listed.accounts.iter().find(|account| is_current(account, forecast));
+        page = page.add(figures(visit, &budget, forecast, current));
+    }
+    let filters = visit.filters(html! {
+        @if let Some(label) = cells::subject_label(&budget) {
+            (Field::input("search", "subject", label).value(visit.query.get("subject")).placeholder("Exact id"))
+        }
+        (Field::checkbox("past", "Include past periods", !visit.query.get("past").is_empty()))
+    });
+    let table = table(visit, &budget, &listed.accounts, &forecasts, &names);
+    page.add(filters)
+        .add(Card::new("Accounts").flush(table).flush(visit.pagination("", &listed.next_page_token)))
+        .reply()
+}
+
+/// Returns the URL of the costs that were posted on an account. Cost reports do not cover limits on tokens or calls.
+fn costs_url(visit: &Visit, budget: &pb::Budget, account: &pb::Account) -> Option<String> {
+    let scope = Scope::new(Period::since(start_ms(account), account.period_end_ms, visit.now_ms))
+        .on_budget(&budget.id);
+    let of = |by: By| scope.with(by, subject(account)).report_url(visit, None);
+    (budget.measure() == Measure::Cost).then(|| match budget.per() {
+        Dimension::Unspecified => scope.report_url(visit, None),
+        Dimension::Principal => of(By::Principal),
+        Dimension::Project => of(By::Project),
+        Dimension::Tool => of(By::Tool),
+        Dimension::Upstream => of(By::Upstream),
+        Dimension::CostCenter => of(By::CostCenter),
+        // An account names a model without its provider, and a report with it.
+        Dimension::Model => scope.report_url(visit, Some(By::Model.into())),
+    })
+}
+
+fn figures(
+    visit: &Visit,
+    budget: &pb::Budget,
+    forecast: &pb::BudgetForecast,
+    account: Option<&pb::Account>,
+) -> Markup {
+    let percent = share(&forecast.posted, &forecast.amount, 100).unwrap_or_default();
+    let used = Stat::new("Used", amount_text(budget, &forecast.posted))
+        .note(Tone::Neutral, format!("{percent}% of {}", amount_text(budget, &forecast.amount)))
+        .link(account.and_then(|account| costs_url(visit, budget, account)));
+    let (expected, range) = cells::projection(budget, forecast);
+    let (tone, date, note) = cells::runs_out(forecast, visit.now_ms);
+    let renewal = forecast.period_end_ms.map(|end_ms| {
+        let left = format!("In {}", format::duration(end_ms.saturating_sub(visit.now_ms)));
+        Stat::new("Starts again (UTC)", format::text(end_ms, "%b %-d, %Y")).note(Tone::Neutral, left)
+    });
+    let figures = [
+        used,
+        Stat::new("Forecast for the period", expected).note(Tone::Neutral, range),
+        Stat::new("Runs out (UTC)", date).note(tone, note),
+    ];
+    stats(figures.into_iter().chain(renewal))
+}
+
+fn table(
+    visit: &Visit,
+    budget: &pb::Budget,
+    accounts: &[pb::Account],
+    forecasts: &[pb::BudgetForecast],
+    names: &Names,
+) -> Table {
+    let label = cells::subject_label(budget);
+    let text = "The first call that the budget counts in a period opens an account.";
+    let mut table = label
+        .into_iter()
+        .fold(Table::new("Accounts"), Table::column)
+        .column("Period (UTC)")
+        .number("Used")
+        .column("Share used")
+        .number("Forecast")
+        .column("Runs out (UTC)")
+        .empty(Empty::new(icons::LuWallet, "No accounts", text));
+    for account in accounts {
+        let name = label.map(|_| html! { bdi title=(subject(account)) { (cells::subject_text(budget, subject(account), names)) } });
+        let period = account.period_end_ms.map(|end_ms| Period::between(start_ms(account), end_ms).label());
+        let used = amount_text(budget, &account.posted);
+        let forecast = forecasts.iter().find(|forecast| is_current(account, forecast));
+        table.push(name.into_iter().chain([
+            html! { (period.as_deref().unwrap_or("All time")) },
+            html! { @if let Some(url) = costs_url(visit, budget, account) { a href=(url) { (used) } } @else { (used) } },
+            cells::use_meter(&account.posted, &budget.amount),
+            forecast.map(|forecast| cells::projection_cell(budget, forecast)).unwrap_or_default(),
+            forecast.map(|forecast| cells::runs_out_cell(forecast, visit.now_ms)).unwrap_or_default(),
+        ]));
+    }
+    table
+}

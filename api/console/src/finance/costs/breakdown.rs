@@ -1,0 +1,121 @@
+//! The table of a report's groups. A name leads to the next breakdown, and a figure to its records.
+
+use maud::{Markup, html};
+use only1mcp_client::comparison;
+use only1mcp_dashboards::MoneyColumn;
+use only1mcp_design::{Card, Table, format, icon, icons};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_proto::admin as pb;
+use pb::CostDimension as By;
+
+use super::chart::slot;
+use super::dimension::Dimension;
+use super::scope::Scope;
+use crate::finance::money::{amount, is_unknown, pico, share};
+use crate::names::Names;
+use crate::visit::Visit;
+
+/// The most groups that a report returns.
+pub(super) const GROUPS_MAX: u32 = 1_000;
+const SHARE_SCALE: u32 = 1_000_000;
+
+/// Returns the change since the previous period, as `+12.5%`.
+pub(super) fn change_text(group: &pb::CostGroup) -> Option<String> {
+    if group.previous_cost.is_empty() || is_unknown(&group.cost, group.unpriced_calls) {
+        return None;
+    }
+    let (previous, cost) = (pico(&group.previous_cost), pico(&group.cost));
+    match comparison::percent(previous, cost) {
+        Some(percent) if percent.starts_with('-') => Some(format!("{percent}%")),
+        Some(percent) => Some(format!("+{percent}%")),
+        None => (previous == PicoUsd::ZERO && cost > previous).then(|| "New".to_owned()),
+    }
+}
+
+pub(super) async fn names(visit: &Visit, by: &Dimension, report: &pb::ReportCostsResponse) -> Names {
+    let people = report.groups.iter().filter(|group| by.by == By::Principal && !group.key.is_empty());
+    Names::load(visit, people.map(|group| group.key.clone()).collect()).await
+}
+
+/// Returns the scope of one group, and the URL of its breakdown. After the last dimension come the records.
+fn open(visit: &Visit, scope: &Scope, by: &Dimension, key: &str) -> (Scope, String) {
+    if let Some(slot) = key.parse().ok().filter(|_| by.is_calendar()).and_then(|ms| slot(by, ms)) {
+        let part = scope.during(scope.period.within(slot));
+        let url = part.report_url(visit, None);
+        return (part, url);
+    }
+    let part = scope.with(by.clone(), key);
+    let url = match part.first_open(by.finer()) {
+        Some(next) => part.report_url(visit, Some(next)),
+        None => part.records_url(visit),
+    };
+    (part, url)
+}
+
+pub(super) async fn card(
+    visit: &Visit,
+    scope: &Scope,
+    by: &Dimension,
+    report: &pb::ReportCostsResponse,
+) -> Card {
+    let names = names(visit, by, report).await;
+    let total = report.total.clone().unwrap_or_default();
+    let is_compared = !total.previous_cost.is_empty() && report.expired_before_ms == 0;
+    let money = MoneyColumn::of(report.groups.iter().chain([&total]).map(|group| group.cost.as_str()));
+    let table = Table::new("Breakdown").column(&by.label()).column("Share").number("Records");
+    let mut table = if is_compared { table.number("Change") } else { table }.number("Cost");
+    // The rest has no scope, because no filter selects it.
+    let mut push = |name: Markup, group: &pb::CostGroup, part: Option<&Scope>| {
+        let link = |url: Option<String>, content: Markup| {
+            html! { @if let Some(url) = url { a.figure href=(url) { (content) } } @else { (content) } }
+        };
+        let records = part.map(|part| part.records_url(visit));
+        let count = html! {
+            (link(records.clone(), html! { (format::count(group.records)) }))
+            @if group.unpriced_calls > 0 {
+                @let text = html! { (format::count(group.unpriced_calls)) " unpriced" };
+                span.subtext.toned.warning { (link(part.map(|part| part.unpriced_url(visit)), text)) }
+            }
+        };
+        let change =
+            is_compared.then(|| html! { span.muted { (change_text(group).as_deref().unwrap_or("–")) } });
+        let cost = link(records, amount(&group.cost, group.unpriced_calls, &money.text(&group.cost)));
+        table.push([name, share_bar(group, &total), count].into_iter().chain(change).chain([cost]));
+    };
+    // A comparison also returns the groups that only the previous period has.
+    for group in report.groups.iter().filter(|group| group.records > 0) {
+        let (part, url) = open(visit, scope, by, &group.key);
+        let id = (by.by == By::Principal).then_some(&group.key);
+        push(
+            html! { a href=(url) title=[id] { bdi { (by.value_text(&group.key, &names)) } } },
+            group,
+            Some(&part),
+        );
+    }
+    if let Some(rest) = report.rest.as_ref().filter(|rest| rest.records > 0) {
+        let name = html! {
+            @if report.groups.len() < GROUPS_MAX as usize {
+                a href=(visit.here_with(&[("all", "true")])) { "All others" }
+            } @else {
+                "All others" span.subtext { "Narrow the report with a filter to list them." }
+            }
+        };
+        push(name, rest, None);
+    }
+    let url = scope.url(visit, "costs/breakdown.csv", &[("by", &by.name())]);
+    Card::new(&format!("By {}", by.noun()))
+        .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
+        .flush(html! { div.cost-breakdown { (table) } })
+}
+
+fn share_bar(group: &pb::CostGroup, total: &pb::CostGroup) -> Markup {
+    let share = share(&group.cost, &total.cost, SHARE_SCALE);
+    html! {
+        @if let Some(share) = share.filter(|_| !is_unknown(&group.cost, group.unpriced_calls)) {
+            span.meter.info {
+                progress max=(SHARE_SCALE) value=(share) aria-label="Share of the total" {}
+                span { (format::percent(share, SHARE_SCALE.into())) }
+            }
+        }
+    }
+}

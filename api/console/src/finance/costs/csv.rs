@@ -1,0 +1,132 @@
+//! Downloads of a breakdown and of cost records, with exact amounts.
+
+use std::fmt::Write as _;
+
+use futures_util::stream;
+use jiff::tz::TimeZone;
+use only1mcp_client::period::TimeRange;
+use only1mcp_design::format;
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_proto::admin as pb;
+use only1mcp_reports::{ExportFormat, ExportWriter};
+use only1mcp_text::csv_field;
+use pb::CostDimension as By;
+use pb::export_costs_response::Part;
+use tonic::{Status, Streaming};
+
+use super::breakdown::{GROUPS_MAX, names};
+use super::overview::dimension;
+use super::records::is_unpriced_only;
+use super::scope::{Scope, report};
+use crate::finance::download::{self, CSV};
+use crate::finance::money::{is_unknown, pico};
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+
+const CHUNK_BYTES: usize = 64 << 10;
+
+fn file_name(visit: &Visit, scope: &Scope, content: &str) -> String {
+    let TimeRange { from_ms, to_ms } = scope.period.range;
+    format!(
+        "{}-{content}-{}_{}.csv",
+        visit.tenant,
+        format::text(from_ms, "%F"),
+        format::text(to_ms - 1, "%F")
+    )
+}
+
+/// The rows add up to the total. The cost of a group without any price is empty.
+pub(super) async fn breakdown(visit: &Visit) -> Outcome {
+    let scope = Scope::of_request(visit)?;
+    let by = dimension(visit, &scope);
+    let report = report(visit, scope.request(visit, &by, GROUPS_MAX)).await?;
+    let names = names(visit, &by, &report).await;
+    let groups = report.groups.iter().map(|group| {
+        let key = match by.by {
+            By::Day => format::text(group.key.parse().unwrap_or_default(), "%F"),
+            By::Month => format::text(group.key.parse().unwrap_or_default(), "%Y-%m"),
+            _ => group.key.clone(),
+        };
+        (key, by.value_text(&group.key, &names), group)
+    });
+    let rest = report.rest.iter().map(|rest| (String::new(), "All others".to_owned(), rest));
+    let mut text = format!("{},name,records,unpriced_calls,cost_usd\n", csv_field(&by.name()));
+    for (key, name, pb::CostGroup { records, unpriced_calls, cost, .. }) in groups.chain(rest) {
+        let cost = if is_unknown(cost, *unpriced_calls) { "" } else { cost.as_str() };
+        let _ = writeln!(text, "{},{},{records},{unpriced_calls},{cost}", csv_field(&key), csv_field(&name));
+    }
+    let file_name = file_name(visit, &scope, &format!("costs-by-{}", by.name()));
+    Ok(Reply::Download { file_name, content_type: CSV, body: text.into() })
+}
+
+/// The columns are those of `ctl cost export`, and `unpriced`.
+pub(super) async fn records(visit: &Visit) -> Outcome {
+    let scope = Scope::of_request(visit)?;
+    let TimeRange { from_ms, to_ms } = scope.period.range;
+    let (tenant, filter) = (visit.tenant.clone(), scope.conditions());
+    let request = pb::ExportCostsRequest { tenant, from_ms, to_ms, filter, own: false };
+    let attempt = || async { visit.admin.costs().export_costs(request.clone()).await };
+    let export = Box::new(Export {
+        parts: Box::pin(visit.admin.repeat(attempt)).await?,
+        writer: ExportWriter::new(
+            ExportFormat::Csv,
+            &TimeZone::UTC,
+            only1mcp_reports::Period { from_ms, to_ms },
+        ),
+        limit: scope.limit(),
+        unpriced_only: is_unpriced_only(visit),
+        has_ended: false,
+    });
+    let chunks = stream::try_unfold(export, |mut export| async move {
+        if export.has_ended {
+            return Ok(None);
+        }
+        export.next_chunk().await.map(|chunk| Some((chunk, export)))
+    });
+    download::csv(file_name(visit, &scope, "cost-records"), chunks)
+}
+
+struct Export {
+    parts: Streaming<pb::ExportCostsResponse>,
+    writer: ExportWriter,
+    /// An export cannot select by these two, so they are applied here.
+    limit: String,
+    unpriced_only: bool,
+    has_ended: bool,
+}
+
+impl Export {
+    async fn next_chunk(&mut self) -> Result<Vec<u8>, Status> {
+        let mut chunk = Vec::new();
+        while chunk.len() < CHUNK_BYTES && !self.has_ended {
+            let last_field = match self.parts.message().await?.and_then(|part| part.part) {
+                Some(Part::Header(_)) => self.writer.header(&mut chunk).map(|()| "unpriced")?,
+                Some(Part::Record(record)) => {
+                    let Some(record) = self.select(record) else { continue };
+                    self.writer
+                        .record(&mut chunk, &record)
+                        .map(|()| if record.unpriced { "yes" } else { "no" })?
+                }
+                Some(Part::Footer(_)) => {
+                    self.has_ended = true;
+                    continue;
+                }
+                None => return Err(Status::data_loss("the export ended early")),
+            };
+            chunk.pop();
+            chunk.extend_from_slice(format!(",{last_field}\n").as_bytes());
+        }
+        Ok(chunk)
+    }
+
+    /// Returns the record with the cost that the page shows for it, if the page shows it.
+    fn select(&self, mut record: pb::CostRecord) -> Option<pb::CostRecord> {
+        if !self.limit.is_empty() {
+            let charges =
+                record.charges.iter().filter(|one| one.limit == self.limit && one.measure == "cost");
+            let posted = charges.map(|charge| pico(&charge.amount).0).reduce(i128::saturating_add)?;
+            record.cost = PicoUsd(posted).to_string();
+        }
+        (record.unpriced || !self.unpriced_only).then_some(record)
+    }
+}

@@ -1,0 +1,161 @@
+//! The report of a period: its totals, a chart, and a breakdown by one dimension.
+
+use futures_util::future::try_join3;
+use maud::{Markup, html};
+use only1mcp_dashboards::money_text;
+use only1mcp_design::{Empty, Field, Stat, Tone, format, icons, stats};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_proto::admin as pb;
+use pb::CostDimension as By;
+
+use super::breakdown::{self, GROUPS_MAX, change_text};
+use super::chart;
+use super::controls::{controls, expiry_note, invalid_period, page};
+use super::dimension::{Dimension, NAMED};
+use super::period::{Period, month_of};
+use super::scope::{Scope, report};
+use crate::error::ConsoleError;
+use crate::finance::money::{pico, total_text};
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{deferred, panel};
+
+/// The groups of a breakdown, until the viewer asks for all.
+const GROUPS_SHOWN: u32 = 25;
+
+/// Returns the dimension that the request names. The form sends a tag's key in a parameter of its own.
+fn chosen_dimension(visit: &Visit) -> Option<Dimension> {
+    match visit.query.get("by") {
+        "tag" => Dimension::parse(&format!("tag:{}", visit.query.get("tag"))),
+        name => Dimension::parse(name),
+    }
+}
+
+pub(super) fn dimension(visit: &Visit, scope: &Scope) -> Dimension {
+    let has_tool = scope.first_open(&[By::Tool]).is_none();
+    let usual: &[By] = if has_tool { &[By::Principal] } else { &[By::Upstream, By::Tool] };
+    chosen_dimension(visit).or_else(|| scope.first_open(usual)).unwrap_or(By::Day.into())
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let scope = match Period::of_request(visit) {
+        Ok(period) => Scope::filtered_as(visit, period),
+        Err(error) => return invalid_period(visit, &error),
+    };
+    let by = dimension(visit, &scope);
+    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+        return Ok(Reply::Fragment(Box::pin(content(visit, &scope, &by)).await?));
+    }
+    // A filter needs the totals of every combination of values, which take longer to read.
+    let content = match scope.filter.is_empty() {
+        true => Box::pin(content(visit, &scope, &by)).await?,
+        false => deferred("costs", &visit.here_with(&[(FRAGMENT_PARAM, "report")])),
+    };
+    let controls = controls(visit, &scope, dimension_fields(visit, &by)).await;
+    page(visit, Some(&scope)).add(controls).add(content).reply()
+}
+
+fn dimension_fields(visit: &Visit, by: &Dimension) -> Markup {
+    let is_tag = by.by == By::Tag || visit.query.get("by") == "tag";
+    let options = NAMED.iter().map(|(_, name, label)| (*name, *label)).chain([("tag", "Tag…")]);
+    let key = if by.by == By::Tag { by.tag.as_str() } else { visit.query.get("tag") };
+    let error = if key.is_empty() || by.by == By::Tag { "" } else { "This is not the key of a tag." };
+    let chosen = if is_tag { "tag".to_owned() } else { by.name() };
+    html! {
+        (Field::select("by", "Group by", options).value(&chosen))
+        @if is_tag { (Field::text("tag", "Tag key").value(key).placeholder("ticket").error(error)) }
+    }
+}
+
+async fn content(visit: &Visit, scope: &Scope, by: &Dimension) -> Result<Markup, ConsoleError> {
+    let previous = scope.period.previous(visit.now_ms);
+    let groups_max = if visit.query.get("all").is_empty() { GROUPS_SHOWN } else { GROUPS_MAX };
+    // A report by time cannot be compared, so the chart's report is then the breakdown too.
+    let (grouping, unit) = match by.is_calendar() {
+        true => (Dimension::from(By::Unspecified), by.clone()),
+        false => (by.clone(), chart::unit(scope)),
+    };
+    let compare_with = previous
+        .as_ref()
+        .map(|other| pb::CostPeriod { from_ms: other.range.from_ms, to_ms: other.range.to_ms });
+    let (grouped, over_time, forecast) = try_join3(
+        report(visit, pb::ReportCostsRequest { compare_with, ..scope.request(visit, &grouping, groups_max) }),
+        report(visit, scope.request(visit, &unit, GROUPS_MAX)),
+        forecast(visit, scope),
+    )
+    .await?;
+    let total = grouped.total.clone().unwrap_or_default();
+    let details = match total.records {
+        0 => html! { (panel(no_costs(visit, scope))) },
+        _ => html! {
+            (chart::card(visit, scope, &unit, &over_time))
+            (breakdown::card(visit, scope, by, if by.is_calendar() { &over_time } else { &grouped }).await)
+        },
+    };
+    let is_comparable = grouped.expired_before_ms == 0;
+    let figures = figures(visit, scope, &total, previous.filter(|_| is_comparable), forecast);
+    Ok(html! { (stats(figures)) (details) (expiry_note(over_time.expired_before_ms)) })
+}
+
+/// Returns the forecast, if the scope is the current month.
+async fn forecast(visit: &Visit, scope: &Scope) -> Result<Option<Stat>, ConsoleError> {
+    if month_of(visit.now_ms) != Some(scope.period.range) || !scope.budget.is_empty() {
+        return Ok(None);
+    }
+    let request = pb::ForecastCostsRequest {
+        tenant: visit.tenant.clone(),
+        filter: scope.conditions(),
+        ..Default::default()
+    };
+    let attempt = || async { visit.admin.forecasts().forecast_costs(request.clone()).await };
+    let (value, note) = match Box::pin(visit.admin.repeat(attempt)).await?.projection {
+        Some(pb::Projection { expected, low, high }) => {
+            (money_text(&expected), format!("Between {} and {}", money_text(&low), money_text(&high)))
+        }
+        None => ("–".to_owned(), "Needs a few days of costs".to_owned()),
+    };
+    Ok(Some(Stat::new("Month-end forecast", value).note(Tone::Neutral, note)))
+}
+
+fn figures(
+    visit: &Visit,
+    scope: &Scope,
+    total: &pb::CostGroup,
+    previous: Option<Period>,
+    forecast: Option<Stat>,
+) -> Vec<Stat> {
+    let note = format!("{} · {}", scope.period.label(), format::quantity(total.records, "record", "records"));
+    let cost =
+        Stat::new("Total cost", total_text(&total.cost, total.unpriced_calls)).note(Tone::Neutral, note);
+    let mut figures = vec![cost.link(Some(scope.records_url(visit)))];
+    if let Some(previous) = previous {
+        let change = change_text(total).unwrap_or_else(|| "–".to_owned());
+        let note = format!("From {} in {}", money_text(&total.previous_cost), previous.label());
+        let url = scope.during(previous).report_url(visit, chosen_dimension(visit));
+        figures.push(Stat::new("Change", change).note(Tone::Neutral, note).link(Some(url)));
+    }
+    figures.extend(forecast);
+    if total.unpriced_calls > 0 {
+        let calls = Stat::new("Unpriced calls", format::count(total.unpriced_calls));
+        figures.push(
+            calls
+                .note(Tone::Warning, "Their usage is not in the total")
+                .link(Some(scope.unpriced_url(visit))),
+        );
+    }
+    if pico(&total.corrected) != PicoUsd::ZERO {
+        let refunds =
+            Stat::new("Refunds", money_text(&total.corrected)).note(Tone::Neutral, "Included in the total");
+        figures.push(refunds.link(Some(scope.with(By::Kind, "correction").records_url(visit))));
+    }
+    figures
+}
+
+pub(super) fn no_costs(visit: &Visit, scope: &Scope) -> Empty {
+    if !scope.filter_params().is_empty() {
+        return Empty::new(icons::LuSearchX, "No costs match", "Remove a filter, or choose another period.");
+    }
+    let text = "Each call through the gateway adds a cost record, at the price of its tool or model.";
+    let prices = visit.link_button("records/price", "", "View prices");
+    Empty::new(icons::LuCoins, "No costs in this period", text).action(prices)
+}

@@ -1,0 +1,147 @@
+//! The cost records behind a total, each with a link to the story of its call.
+
+use futures_util::future::try_join;
+use maud::{Markup, html};
+use only1mcp_dashboards::{MoneyColumn, heading};
+use only1mcp_design::{Card, Empty, Field, Table, Tone, badge, format, icon, icons};
+use only1mcp_domain::money::PicoUsd;
+use only1mcp_domain::price::Meter;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::controls::{controls, expiry_note, invalid_period, page};
+use super::overview::no_costs;
+use super::period::Period;
+use super::scope::{Scope, report};
+use crate::error::ConsoleError;
+use crate::finance::money::{amount, is_unknown, pico};
+use crate::names::Names;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, deferred, panel};
+
+pub(super) fn is_unpriced_only(visit: &Visit) -> bool {
+    !visit.query.get("unpriced").is_empty()
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let scope = match Period::of_request(visit) {
+        Ok(period) => Scope::filtered_as(visit, period),
+        Err(error) => return invalid_period(visit, &error),
+    };
+    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+        return Ok(Reply::Fragment(Box::pin(content(visit, &scope)).await?));
+    }
+    // Records that match a filter may be far apart.
+    let content = match scope.filter_params().is_empty() && !is_unpriced_only(visit) {
+        true => Box::pin(content(visit, &scope)).await?,
+        false => deferred("cost records", &visit.here_with(&[(FRAGMENT_PARAM, "records")])),
+    };
+    let unpriced = html! { (Field::checkbox("unpriced", "Only unpriced calls", is_unpriced_only(visit))) };
+    let controls = controls(visit, &scope, unpriced).await;
+    page(visit, Some(&scope)).add(controls).add(content).reply()
+}
+
+async fn list(visit: &Visit, scope: &Scope) -> Result<pb::ListCostRecordsResponse, ConsoleError> {
+    let request = pb::ListCostRecordsRequest {
+        tenant: visit.tenant.clone(),
+        from_ms: scope.period.range.from_ms,
+        to_ms: scope.period.range.to_ms,
+        filter: scope.conditions(),
+        limit: scope.limit(),
+        unpriced_only: is_unpriced_only(visit),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        ..Default::default()
+    };
+    let attempt = || async { visit.admin.costs().list_cost_records(request.clone()).await };
+    Ok(Box::pin(visit.admin.repeat(attempt)).await?)
+}
+
+async fn content(visit: &Visit, scope: &Scope) -> Result<Markup, ConsoleError> {
+    let sums = scope.request(visit, &pb::CostDimension::Unspecified.into(), 1);
+    let (sums, listed) = try_join(report(visit, sums), list(visit, scope)).await?;
+    let total = sums.total.unwrap_or_default();
+    let exact = |usd: &str| MoneyColumn::exact([usd]).text(usd);
+    let (count, unpriced) = (format::quantity(total.records, "record", "records"), total.unpriced_calls);
+    let title = match (is_unpriced_only(visit), total.records) {
+        (_, 0) => return Ok(html! { (panel(no_costs(visit, scope))) (expiry_note(sums.expired_before_ms)) }),
+        (true, _) if unpriced == 0 => {
+            let text = "All usage in this selection had a price.";
+            return Ok(html! { (panel(Empty::new(icons::LuCircleCheck, "No unpriced calls", text))) });
+        }
+        (true, _) => format::quantity(unpriced, "unpriced call", "unpriced calls"),
+        (false, _) if is_unknown(&total.cost, unpriced) => format!("{count}, unpriced"),
+        (false, _) => format!("{} in {count}", exact(&total.cost)),
+    };
+    let on_page =
+        PicoUsd(listed.records.iter().fold(0_i128, |sum, one| sum.saturating_add(pico(&one.cost).0)));
+    let mut summary = format::quantity(listed.records.len() as u64, "record", "records") + " on this page";
+    if on_page != PicoUsd::ZERO {
+        summary += &format!(", for {}", exact(&on_page.to_string()));
+    }
+    let url = scope.url(visit, "costs/records.csv", &[("unpriced", visit.query.get("unpriced"))]);
+    let table = table(visit, &listed.records).await;
+    let card = Card::new(&title)
+        .note(&format!("{}, oldest first", scope.period.label()))
+        .action(html! { a.button.small href=(url) { (icon(icons::LuDownload)) "Download CSV" } })
+        .flush(table)
+        .flush(visit.pagination(&summary, &listed.next_page_token));
+    Ok(html! { (card) (expiry_note(sums.expired_before_ms)) })
+}
+
+/// Returns the record of the call that a record is about.
+fn call_of(record: &pb::CostRecord) -> &pb::CostRecord {
+    record.corrected.as_deref().unwrap_or(record)
+}
+
+async fn table(visit: &Visit, records: &[pb::CostRecord]) -> Table {
+    let people = records.iter().map(call_of).filter(|call| call.caller_tenant == visit.tenant);
+    let names = Names::load(visit, people.map(|call| call.principal.clone()).collect()).await;
+    let money = MoneyColumn::exact(records.iter().map(|record| record.cost.as_str()));
+    let searching = "The search of this period is not finished. The next page continues it.";
+    let mut table = Table::new("Cost records")
+        .column("Posted (UTC)")
+        .column("Person")
+        .column("Tool")
+        .column("Project")
+        .column("Cost center")
+        .number("Tokens")
+        .number("Cost")
+        .empty(Empty::new(icons::LuSearch, "No records on this page", searching));
+    for record in records {
+        let call = call_of(record);
+        let story = visit.link(&format!("audit/calls/{}", segment(&call.call)), &[]);
+        let time = format::time(record.at_ms);
+        let is_tokens = |line: &&pb::CostLine| Meter::parse(&line.meter).is_some_and(Meter::is_token);
+        let tokens =
+            record.lines.iter().filter(is_tokens).fold(0_u64, |sum, line| sum.saturating_add(line.units));
+        table.push([
+            html! { @if let Some(url) = story { a href=(url) data-panel { (time) } } @else { (time) } },
+            match call.caller_tenant.as_str() {
+                "" => Markup::default(),
+                tenant if tenant == visit.tenant => names.link(visit, &call.principal),
+                tenant => html! { (tenant) "/" (call.principal) },
+            },
+            html! { (visible(&call.tool)) " " (remark(record)) span.subtext { (call.model) } },
+            html! { (call.project) },
+            html! { (visible(&call.cost_center)) },
+            html! { @if tokens > 0 { (format::count(tokens)) } },
+            amount(&record.cost, record.unpriced.into(), &money.text(&record.cost)),
+        ]);
+    }
+    table
+}
+
+/// Marks a record whose cost is not simply the price of a call.
+fn remark(record: &pb::CostRecord) -> Markup {
+    match record.kind.as_str() {
+        "correction" => badge(Tone::Info, "Refund"),
+        "call" if is_unknown(&record.cost, record.unpriced.into()) => Markup::default(),
+        "call" if record.unpriced => badge(Tone::Warning, "Partly unpriced"),
+        "call" if record.at_hold => badge(Tone::Neutral, "Usage unknown, charged its maximum"),
+        "call" => Markup::default(),
+        kind => badge(Tone::Neutral, &heading(kind)),
+    }
+}

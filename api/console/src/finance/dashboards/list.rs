@@ -1,0 +1,59 @@
+//! The list of dashboards.
+
+use std::collections::BTreeMap;
+
+use maud::html;
+use only1mcp_client::decode_dashboard;
+use only1mcp_dashboards::{DashboardView, QueryResult, WidgetView};
+use only1mcp_design::{Empty, Table, icon, icons};
+use only1mcp_domain::model::{Dashboard, Permission};
+use only1mcp_proto::admin as pb;
+
+use crate::error::ConsoleError;
+use crate::finance::{costs, sql};
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::panel;
+
+/// A dashboard may have 64 KiB, so this many fit into a response.
+const PAGE_SIZE: u32 = 250;
+
+/// Returns the tenant's dashboards and saved queries. It has at most 1,000.
+pub(crate) async fn all(visit: &Visit) -> Result<Vec<Dashboard>, ConsoleError> {
+    let fetch = |page_token: String| async move {
+        let (kind, tenant) = ("dashboard".to_owned(), visit.tenant.clone());
+        let request =
+            pb::ListRecordsRequest { consistency: None, kind, tenant, page_size: PAGE_SIZE, page_token };
+        visit.admin.records().list_records(request).await
+    };
+    let records = Box::pin(visit.admin.pages(fetch)).await?;
+    Ok(records.into_iter().map(decode_dashboard).collect::<Result<_, _>>()?)
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let dashboards = all(visit).await?;
+    let new = visit
+        .link("new/dashboard", &[("return", "dashboards")])
+        .filter(|_| visit.has(&Permission::CostBudgetSet));
+    let text = "A dashboard shows the results of SQL queries as figures, charts and tables.";
+    let empty = Empty::new(icons::LuLayoutDashboard, "No dashboards yet", text).action(visit.link_button(
+        "sql",
+        "",
+        "Try a query",
+    ));
+    let mut table = Table::new("Dashboards").column("Dashboard").column("Widgets").empty(empty);
+    for dashboard in dashboards.iter().filter(|dashboard| !sql::is_saved_query(dashboard)) {
+        let title = DashboardView::new(dashboard, &BTreeMap::new(), visit.now_ms).title;
+        let widgets =
+            dashboard.widgets.iter().map(|widget| WidgetView::new(widget, Ok(QueryResult::default())).title);
+        table.push([
+            visit.anchor(&format!("dashboards/{}", segment(dashboard.id.as_str())), title),
+            html! { span.muted.clamp { (widgets.collect::<Vec<_>>().join(" · ")) } },
+        ]);
+    }
+    costs::page(visit, None)
+        .action(html! { @if let Some(url) = new { a.button.primary href=(url) { (icon(icons::LuPlus)) "New dashboard" } } })
+        .add(panel(table))
+        .reply()
+}

@@ -1,0 +1,109 @@
+//! One dashboard. Its page has only the frames; the script loads the widgets, two at a time.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use only1mcp_dashboards::{
+    CostSource, DashboardView, QueryResult, Row, WidgetView, heading, parameter_names,
+};
+use only1mcp_design::{Field, icon, icons};
+use only1mcp_domain::model::{Dashboard, Permission, Widget};
+
+use crate::error::ConsoleError;
+use crate::finance::costs::{Dimension, Period, Scope};
+use crate::finance::sql::{self, PARAMETER_PREFIX};
+use crate::page::Page;
+use crate::params::{segment, with_query};
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+use crate::widgets::{ctl_command, deferred};
+
+/// Returns the dashboard, and its view with the parameters of the request.
+async fn load(visit: &Visit) -> Result<(Dashboard, DashboardView), ConsoleError> {
+    let dashboard = visit.admin.dashboard(&visit.tenant, visit.params.raw("id")).await?;
+    let mut given = sql::parameters_in(&visit.query);
+    given.retain(|_, value| !value.is_empty());
+    let view = DashboardView::new(&dashboard, &given, visit.now_ms);
+    Ok((dashboard, view))
+}
+
+/// Returns `url` with the parameters of the request.
+fn with_parameters(visit: &Visit, url: &str, more: &[(&str, &str)]) -> String {
+    let given = visit.query.iter().filter(|(name, _)| name.starts_with(PARAMETER_PREFIX));
+    with_query(url, more.iter().copied().chain(given))
+}
+
+fn query_url(visit: &Visit, dashboard: &Dashboard, widget: &Widget) -> String {
+    with_parameters(visit, &visit.url("sql"), &[("dashboard", dashboard.id.as_str()), ("widget", &widget.id)])
+}
+
+pub(super) async fn page(visit: &Visit) -> Outcome {
+    let (dashboard, view) = load(visit).await?;
+    let id = segment(dashboard.id.as_str());
+    let names: BTreeSet<String> =
+        dashboard.widgets.iter().flat_map(|widget| parameter_names(&widget.query)).collect();
+    let value = |name: &String| view.params.get(name).map_or("", String::as_str);
+    let fields = html! {
+        @for name in &names { (Field::text(&format!("{PARAMETER_PREFIX}{name}"), &heading(name)).value(value(name))) }
+    };
+    let frame = |widget: &Widget| {
+        let shown = WidgetView::new(widget, Ok(QueryResult::default()));
+        let url = visit.url(&format!("dashboards/{id}/widgets/{}", segment(&widget.id)));
+        let label = format!("Open the query of {}", shown.title);
+        shown.frame(&html! {
+            a.icon-button href=(query_url(visit, &dashboard, widget)) aria-label=(label) title="Open the query" {
+                (icon(icons::LuCode))
+            }
+            (deferred(&shown.title, &with_parameters(visit, &url, &[])))
+        })
+    };
+    let params: Vec<String> = names
+        .iter()
+        .filter(|name| !value(name).is_empty())
+        .map(|name| format!("--param={name}={}", value(name)))
+        .collect();
+    let command = ["dashboard", "show", dashboard.id.as_str(), "--tenant", visit.tenant.as_str()];
+    let command: Vec<&str> = command.into_iter().chain(params.iter().map(String::as_str)).collect();
+    let edit = match visit.has(&Permission::CostBudgetSet) {
+        true => visit.link_button(&format!("records/dashboard/{id}/edit"), "", "Edit"),
+        false => Markup::default(),
+    };
+    Page::new(&view.title)
+        .menu("costs")
+        .parent("Dashboards", visit.url("dashboards"))
+        .description("Select a value to see what it consists of. Times are in UTC.")
+        .action(edit)
+        .add(html! { @if !names.is_empty() { (visit.filters(fields)) } })
+        .add(html! { div.dashboard { div.widgets data-queue { @for widget in &dashboard.widgets { (frame(widget)) } } } })
+        .add(ctl_command(&command))
+        .reply()
+}
+
+pub(super) async fn widget(visit: &Visit) -> Outcome {
+    let (dashboard, view) = load(visit).await?;
+    let widget = dashboard.widgets.iter().find(|widget| widget.id == visit.params.raw("widget"));
+    let widget = widget.ok_or(ConsoleError::NotFound)?;
+    if let Some(name) =
+        parameter_names(&widget.query).into_iter().find(|name| !view.params.contains_key(name))
+    {
+        return Ok(Reply::Fragment(html! { p.empty { "Enter a value for " (heading(&name)) " above." } }));
+    }
+    if let Some(table) = sql::forbidden_table(visit, &widget.query).await? {
+        return Ok(Reply::Fragment(
+            html! { p.empty { "Your roles do not allow reading the table " (table) "." } },
+        ));
+    }
+    let shown = Box::pin(visit.admin.run_widget(&view, widget)).await;
+    let source = CostSource::of(&widget.query, &view.params, visit.now_ms);
+    let records_url = |row: &Row| {
+        let rows = source.as_ref()?.rows(row)?;
+        let mut scope = Scope::new(Period::since(rows.from_ms, rows.to_ms, visit.now_ms));
+        for (name, value) in &rows.filter {
+            scope = scope.with(Dimension::parse(name)?, value);
+        }
+        Some(scope.records_url(visit))
+    };
+    let url_of =
+        |row: Option<&Row>| row.and_then(records_url).unwrap_or_else(|| query_url(visit, &dashboard, widget));
+    Ok(Reply::Fragment(shown.linked_figure(&url_of)))
+}

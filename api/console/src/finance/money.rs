@@ -1,0 +1,56 @@
+//! Shows amounts. Usage without a price has an unknown cost, so it is never shown as zero.
+
+use maud::{Markup, html};
+use only1mcp_dashboards::money_text;
+use only1mcp_domain::money::PicoUsd;
+
+const UNPRICED: &str = "Unpriced";
+
+/// Parses an amount of the admin API. A missing one is zero.
+pub(super) fn pico(usd: &str) -> PicoUsd {
+    PicoUsd::parse(usd).unwrap_or_default()
+}
+
+/// Whether an amount says nothing about its calls, because all that is known of them is unpriced usage.
+pub(super) fn is_unknown(usd: &str, unpriced_calls: u64) -> bool {
+    unpriced_calls > 0 && pico(usd) == PicoUsd::ZERO
+}
+
+/// Returns an amount that stands alone.
+pub(super) fn total_text(usd: &str, unpriced_calls: u64) -> String {
+    if is_unknown(usd, unpriced_calls) { UNPRICED.to_owned() } else { money_text(usd) }
+}
+
+/// An amount in a table: `shown`, with the exact value in a tooltip.
+pub(super) fn amount(usd: &str, unpriced_calls: u64, shown: &str) -> Markup {
+    html! {
+        @if is_unknown(usd, unpriced_calls) { (UNPRICED) } @else { data value=(usd) title={ (usd) " USD" } { (shown) } }
+    }
+}
+
+/// Returns `part` of `whole` in units of `1 / scale`, rounded down. `None` unless `whole` is positive.
+pub(super) fn share(part: &str, whole: &str, scale: u32) -> Option<u64> {
+    let whole = Some(pico(whole).0).filter(|whole| *whole > 0)?;
+    u64::try_from(pico(part).0.checked_mul(scale.into())? / whole).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unpriced_usage_is_not_zero() {
+        assert_eq!(
+            [total_text("0", 0), total_text("0", 1), total_text("2", 1)],
+            ["$0.00", "Unpriced", "$2.00"]
+        );
+    }
+
+    #[test]
+    fn refunds_and_empty_totals_have_no_share() {
+        assert_eq!(
+            [share("1", "3", 100), share("-1", "3", 100), share("0", "0", 100)],
+            [Some(33), None, None]
+        );
+    }
+}

@@ -1,0 +1,33 @@
+//! The SQL page. A link only fills the editor: a query runs when its form is submitted.
+
+mod draft;
+mod editor;
+mod reference;
+mod run;
+mod saved;
+
+pub(super) use draft::{PARAMETER_PREFIX, parameters_in};
+use only1mcp_design::icons;
+use only1mcp_proto::admin::budgets_methods::PUT_BUDGET;
+use only1mcp_proto::admin::costs_methods::REPORT_COSTS;
+pub(super) use reference::forbidden_table;
+pub(super) use saved::is_saved_query;
+
+use crate::route::{Route, Section};
+
+/// Saved queries are dashboards. Reading those needs the permission of cost reports, and changing them that of budgets.
+pub(super) fn routes() -> Vec<Route> {
+    vec![
+        Route::get("sql", |visit| Box::pin(editor::show(visit))).needs(&REPORT_COSTS).menu(
+            Section::Finance,
+            "SQL",
+            icons::LuDatabase,
+        ),
+        Route::post("sql", |visit| Box::pin(run::show(visit))).needs(&REPORT_COSTS),
+        Route::post("sql/csv", |visit| Box::pin(run::download(visit))).needs(&REPORT_COSTS),
+        Route::post("sql/save", |visit| Box::pin(saved::save(visit))).needs(&REPORT_COSTS).needs(&PUT_BUDGET),
+        Route::post("sql/saved/{id}/delete", |visit| Box::pin(saved::delete(visit)))
+            .needs(&REPORT_COSTS)
+            .needs(&PUT_BUDGET),
+    ]
+}

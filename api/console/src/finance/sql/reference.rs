@@ -1,0 +1,93 @@
+//! The tables that the viewer may read, and example queries.
+
+use maud::html;
+use only1mcp_dashboards::table_names;
+use only1mcp_design::Card;
+use only1mcp_proto::admin as pb;
+
+use crate::error::ConsoleError;
+use crate::visit::Visit;
+
+const EXAMPLES: [(&str, &str); 6] = [
+    (
+        "Cost by cost center and month",
+        "SELECT to_char(timestamp, '%Y-%m') AS month, cost_center, sum(total_cost) AS cost\nFROM cost_records\n\
+         GROUP BY 1, 2\nORDER BY 1 DESC, 3 DESC",
+    ),
+    (
+        "Top spenders this month",
+        "SELECT user_id, count(*) AS calls, sum(total_cost) AS cost\nFROM cost_records\n\
+         WHERE timestamp >= date_trunc('month', now())\nGROUP BY 1\nORDER BY 3 DESC\nLIMIT 20",
+    ),
+    (
+        "Tokens and cost by model",
+        "SELECT model_name, sum(input_tokens) AS input_tokens, sum(output_tokens) AS output_tokens,\n       \
+         sum(total_cost) AS cost, bool_or(unpriced) AS has_unpriced_usage\nFROM cost_records\n\
+         WHERE model_name IS NOT NULL AND timestamp >= now() - INTERVAL '30 days'\nGROUP BY 1\nORDER BY 4 DESC",
+    ),
+    (
+        "One project by day",
+        "SELECT timestamp::date AS day, sum(total_cost) AS cost\nFROM cost_records\nWHERE project_id = $project\n\
+         GROUP BY 1\nORDER BY 1 DESC",
+    ),
+    (
+        "Slowest tools of the last day",
+        "SELECT tool_name, count(*) AS calls, max(duration_ms) AS slowest_ms\nFROM calls\n\
+         WHERE timestamp > now() - INTERVAL '1 day'\nGROUP BY 1\nORDER BY 3 DESC\nLIMIT 10",
+    ),
+    (
+        "Roles unused for 90 days",
+        "SELECT user_id, role\nFROM user_access_summary\nWHERE period = 'last_90_days' AND calls = 0\nORDER BY 1, 2",
+    ),
+];
+
+pub(super) async fn tables(visit: &Visit) -> Result<Vec<pb::SqlTable>, ConsoleError> {
+    Ok(visit.admin.sql().describe_tables(pb::DescribeTablesRequest {}).await?.into_inner().tables)
+}
+
+fn may_read(visit: &Visit, table: &pb::SqlTable) -> bool {
+    table.permissions.iter().all(|permission| visit.caller.permissions.contains(permission))
+}
+
+fn first_forbidden(visit: &Visit, tables: &[pb::SqlTable], query: &str) -> Option<String> {
+    let names = table_names(query);
+    tables
+        .iter()
+        .find(|table| names.contains(&table.name) && !may_read(visit, table))
+        .map(|table| table.name.clone())
+}
+
+/// Returns a table that the query names and the viewer may not read. This only spares the audit trail a refusal: the
+/// node authorizes what a query reads.
+pub(crate) async fn forbidden_table(visit: &Visit, query: &str) -> Result<Option<String>, ConsoleError> {
+    Ok(first_forbidden(visit, &Box::pin(tables(visit)).await?, query))
+}
+
+pub(super) fn tables_card(visit: &Visit, tables: &[pb::SqlTable]) -> Card {
+    let is_readable = |column: &&pb::sql_table::Column| {
+        column.permission.is_empty() || visit.caller.permissions.contains(&column.permission)
+    };
+    Card::new("Tables").flush(html! {
+        div.sql-list {
+            @for table in tables.iter().filter(|table| may_read(visit, table)) {
+                details {
+                    summary { code { (table.name) } }
+                    p.subtext { (table.description) }
+                    dl {
+                        @for column in table.columns.iter().filter(is_readable) {
+                            dt { code { (column.name) } span.muted { (column.r#type) } }
+                            dd.subtext { (column.description) }
+                        }
+                    }
+                }
+            }
+        }
+    })
+}
+
+pub(super) fn examples_card(visit: &Visit, tables: &[pb::SqlTable]) -> Card {
+    let allowed = EXAMPLES.into_iter().filter(|(_, query)| first_forbidden(visit, tables, query).is_none());
+    Card::new("Examples").flush(html! {
+        div.sql-list { @for (title, query) in allowed { a href=(visit.url_with("sql", &[("query", query)])) { (title) } } }
+    })
+}

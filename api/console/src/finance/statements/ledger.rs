@@ -1,0 +1,140 @@
+//! Which months of a tenant are closed, and which are open.
+
+use futures_util::future::try_join;
+use jiff::Timestamp;
+use only1mcp_chargeback::Month;
+use only1mcp_client::period::{TimeRange, range, zone};
+use only1mcp_dashboards::money_text;
+use only1mcp_proto::model::plain_record::Kind;
+use only1mcp_proto::{admin as pb, model as m};
+use only1mcp_text::grouped;
+use tonic::Streaming;
+
+use crate::error::ConsoleError;
+use crate::finance::costs::{Period, Scope, report};
+use crate::visit::Visit;
+
+/// The most open months that are listed.
+const MONTHS_MAX: u32 = 1_000;
+
+pub(super) struct Ledger {
+    /// Oldest first. The last one may lack statements, if closing it was interrupted.
+    pub(super) closed: Vec<m::ClosedMonth>,
+    pub(super) policy: Option<m::StatementPolicy>,
+}
+
+pub(super) struct OpenMonth {
+    pub(super) month: Month,
+    pub(super) range: TimeRange,
+    pub(super) costs: pb::CostGroup,
+}
+
+pub(super) fn is_complete(month: &m::ClosedMonth) -> bool {
+    month.part_sizes.iter().map(|size| u64::from(*size)).sum::<u64>() == u64::from(month.statements)
+}
+
+/// Returns an amount of a statement, which is rounded already.
+pub(super) fn currency_text(currency: &str, amount: &str) -> String {
+    if currency == "USD" { money_text(amount) } else { format!("{currency} {}", grouped(amount)) }
+}
+
+pub(super) fn month_of_request(visit: &Visit) -> Result<Month, ConsoleError> {
+    Month::parse(visit.params.get("month")).map_err(|_| ConsoleError::NotFound)
+}
+
+async fn records(visit: &Visit, kind: &str) -> Result<Vec<Kind>, ConsoleError> {
+    let fetch = |page_token: String| async move {
+        let (kind, tenant) = (kind.to_owned(), visit.tenant.clone());
+        visit
+            .admin
+            .records()
+            .list_records(pb::ListRecordsRequest { kind, tenant, page_token, ..Default::default() })
+            .await
+    };
+    let records = Box::pin(visit.admin.pages(fetch)).await?;
+    let plain = |known: pb::KnownRecord| match known.record?.kind? {
+        pb::record::Kind::Plain(plain) => plain.kind,
+        _ => None,
+    };
+    Ok(records.into_iter().filter_map(plain).collect())
+}
+
+impl Ledger {
+    pub(super) async fn load(visit: &Visit) -> Result<Self, ConsoleError> {
+        let (months, policies) =
+            try_join(records(visit, "closed_month"), records(visit, "statement_policy")).await?;
+        let mut ledger = Self { closed: Vec::new(), policy: None };
+        for record in months.into_iter().chain(policies) {
+            match record {
+                Kind::ClosedMonth(month) => ledger.closed.push(month),
+                Kind::StatementPolicy(policy) => ledger.policy = Some(policy),
+                _ => {}
+            }
+        }
+        Ok(ledger)
+    }
+
+    /// Returns the time zone in which months begin.
+    pub(super) fn zone(&self) -> &str {
+        self.policy
+            .as_ref()
+            .map(|policy| policy.zone.as_str())
+            .filter(|zone| !zone.is_empty())
+            .unwrap_or("UTC")
+    }
+
+    pub(super) fn find(&self, month: Month) -> Option<&m::ClosedMonth> {
+        self.closed.iter().find(|closed| closed.id == month.to_string())
+    }
+
+    /// Returns the months after the last closed one, or else from the first one with costs, up to the current one.
+    /// Those with expired records are left out, because they cannot be closed.
+    pub(super) async fn open_months(&self, visit: &Visit) -> Result<Vec<OpenMonth>, ConsoleError> {
+        let (last, time_zone) = (self.closed.last(), zone(self.zone()).map_err(ConsoleError::Invalid)?);
+        let scope = Scope::new(Period::since(last.map_or(0, |last| last.ends_at_ms), None, visit.now_ms));
+        let request = scope.request(visit, &pb::CostDimension::Month.into(), MONTHS_MAX);
+        let report =
+            report(visit, pb::ReportCostsRequest { zone: self.zone().to_owned(), ..request }).await?;
+        let month_at = |ms: u64| {
+            let at = Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?;
+            Month::parse(&at.to_zoned_datetime(time_zone.clone()).strftime("%Y-%m").to_string()).ok()
+        };
+        let first = match last {
+            Some(last) => Month::parse(&last.id).ok().map(Month::next),
+            None => month_at(
+                report.groups.first().and_then(|group| group.key.parse().ok()).unwrap_or(visit.now_ms),
+            ),
+        };
+        let months = std::iter::successors(first, |month| Some(month.next())).map_while(|month| {
+            let range = range(&month.to_string(), &time_zone, visit.now_ms).ok()?;
+            let costs = report.groups.iter().find(|group| group.key == range.from_ms.to_string());
+            let none = || pb::CostGroup { cost: "0".to_owned(), ..Default::default() };
+            (range.from_ms <= visit.now_ms).then(|| OpenMonth {
+                month,
+                range,
+                costs: costs.cloned().unwrap_or_else(none),
+            })
+        });
+        Ok(months.filter(|open| open.range.from_ms >= report.expired_before_ms).collect())
+    }
+
+    /// Requests the statements of a month: those that were issued, or else drafts.
+    pub(super) async fn statements(
+        &self,
+        visit: &Visit,
+        month: Month,
+        request: pb::GetStatementsRequest,
+    ) -> Result<Streaming<pb::StatementsResponse>, ConsoleError> {
+        let request =
+            pb::GetStatementsRequest { tenant: visit.tenant.clone(), month: month.to_string(), ..request };
+        let is_closed = self.find(month).is_some();
+        let attempt = || async {
+            let mut client = visit.admin.statements();
+            match is_closed {
+                true => client.get_statements(request.clone()).await,
+                false => client.preview_month(request.clone()).await,
+            }
+        };
+        Ok(Box::pin(visit.admin.repeat(attempt)).await?)
+    }
+}

@@ -1,0 +1,77 @@
+//! The list of months, the newest first.
+
+use maud::{Markup, html};
+use only1mcp_chargeback::Month;
+use only1mcp_dashboards::money_text;
+use only1mcp_design::{Table, Tone, badge, format};
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::admin::CostDimension;
+
+use super::ledger::{Ledger, currency_text, is_complete};
+use crate::finance::costs::{Period, Scope};
+use crate::finance::money::amount;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::panel;
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let ledger = Box::pin(Ledger::load(visit)).await?;
+    let open = ledger.open_months(visit).await?;
+    let name = |month: Month| visit.anchor(&format!("statements/{month}"), month.name());
+    let cost = |from_ms: u64, to_ms: u64, usd: &str, unpriced_calls: u64| {
+        let url = Scope::new(Period::between(from_ms, to_ms))
+            .report_url(visit, Some(CostDimension::CostCenter.into()));
+        html! { a.figure href=(url) { (amount(usd, unpriced_calls, &money_text(usd))) } }
+    };
+    let mut table = Table::new("Months")
+        .column("Month")
+        .column("Status")
+        .number("Statements")
+        .number("Cost")
+        .number("Charged")
+        .actions();
+    for open in open.iter().rev() {
+        let has_ended = open.range.to_ms <= visit.now_ms;
+        table.push([
+            name(open.month),
+            if has_ended {
+                badge(Tone::Warning, "Ended, not closed")
+            } else {
+                badge(Tone::Info, "Current month")
+            },
+            Markup::default(),
+            cost(open.range.from_ms, open.range.to_ms, &open.costs.cost, open.costs.unpriced_calls),
+            Markup::default(),
+            visit.link_button(&format!("statements/{}", open.month), "small", "Preview"),
+        ]);
+    }
+    for closed in ledger.closed.iter().rev() {
+        let Ok(month) = Month::parse(&closed.id) else { continue };
+        table.push([
+            name(month),
+            match is_complete(closed) {
+                true => html! { (badge(Tone::Success, "Closed")) " " span.muted { (format::date(closed.closed_at_ms)) } },
+                false => badge(Tone::Danger, "Closing is unfinished"),
+            },
+            html! { (format::count(closed.statements)) },
+            cost(closed.starts_at_ms, closed.ends_at_ms, &closed.cost_usd, 0),
+            html! { (currency_text(&closed.currency, &closed.total)) },
+            visit.link_button(&format!("statements/{month}"), "small", "View"),
+        ]);
+    }
+    let terms = match &ledger.policy {
+        Some(policy) => format!("records/statement_policy/{}/edit", segment(&policy.id)),
+        None => "new/statement_policy".to_owned(),
+    };
+    let description = format!(
+        "Closing a month issues a numbered chargeback statement for each cost center. Months begin in the time zone {}.",
+        ledger.zone()
+    );
+    Page::new("Statements")
+        .description(description)
+        .action(html! { @if visit.has(&Permission::CostBudgetSet) { (visit.link_button(&terms, "", "Currency and markup")) } })
+        .add(panel(table))
+        .reply()
+}

@@ -1,0 +1,176 @@
+//! The statements of one month. Those of an open month are drafts, for which the node reads all of its records.
+
+use maud::{Markup, html};
+use only1mcp_chargeback::{Month, Statement};
+use only1mcp_dashboards::money_text;
+use only1mcp_design::{Empty, Stat, Table, Tone, badge, callout, format, icons, stats};
+use only1mcp_proto::{admin as pb, model as m};
+use only1mcp_text::visible;
+use pb::CostDimension as By;
+use pb::statements_response::Part;
+use tonic::Status;
+
+use super::actions::DOCUMENTS;
+use super::ledger::{Ledger, currency_text, is_complete, month_of_request};
+use crate::error::ConsoleError;
+use crate::finance::costs::{Period, Scope};
+use crate::finance::money::amount;
+use crate::page::Page;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{PAGE_PARAM, ctl_command, deferred, panel};
+
+/// Each page of drafts reads the whole month again, so pages are long.
+const PAGE_STATEMENTS: usize = 200;
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (month, ledger) = (month_of_request(visit)?, Box::pin(Ledger::load(visit)).await?);
+    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+        return Ok(Reply::Fragment(Box::pin(content(visit, &ledger, month)).await?));
+    }
+    let page = || Page::new(&month.name()).parent("Statements", visit.url("statements"));
+    let statements = deferred("statements", &visit.here_with(&[(FRAGMENT_PARAM, "statements")]));
+    let open = match ledger.find(month) {
+        Some(closed) if is_complete(closed) => {
+            let description = html! {
+                "Closed on " (format::date(closed.closed_at_ms)) ". Later refunds appear in the month in which they are made."
+            };
+            return page()
+                .badge(badge(Tone::Success, "Closed"))
+                .description(description)
+                .add(statements)
+                .reply();
+        }
+        Some(_) => {
+            let text = "Not all statements of this month are issued yet. If closing was interrupted, close it again.";
+            return page()
+                .action(close_button(visit, month, false))
+                .add(callout(Tone::Warning, text))
+                .reply();
+        }
+        None => ledger.open_months(visit).await?,
+    };
+    let has_ended = open.iter().any(|one| one.month == month && one.range.to_ms <= visit.now_ms);
+    let earlier = open.first().map(|first| first.month).filter(|first| *first < month);
+    let (note, action) = match earlier {
+        _ if open.iter().all(|one| one.month != month) => {
+            ("This month cannot be closed.".to_owned(), Markup::default())
+        }
+        _ if !has_ended => ("The month can be closed when it has ended.".to_owned(), Markup::default()),
+        Some(first) if !ledger.closed.is_empty() => {
+            (format!("Months are closed in order, and {} comes first.", first.name()), Markup::default())
+        }
+        _ => (String::new(), close_button(visit, month, earlier.is_some())),
+    };
+    page()
+        .badge(badge(Tone::Info, "Preview"))
+        .description(format!("The statements that closing this month would issue now. {note}"))
+        .action(action)
+        .add(statements)
+        .reply()
+}
+
+fn close_button(visit: &Visit, month: Month, skips_earlier: bool) -> Markup {
+    let explanation = html! {
+        p {
+            strong { "This is final. " }
+            "A closed month cannot be reopened, and its statements cannot be changed. "
+            "Later refunds appear in the month in which they are made."
+        }
+        @if skips_earlier { (callout(Tone::Warning, "Earlier months have costs too. They cannot be closed after this one.")) }
+        (ctl_command(&["statement", "close", &month.to_string(), "--tenant", &visit.tenant]))
+    };
+    let question = format!("Close {}?", month.name());
+    visit.confirm(&format!("statements/{month}/close"), "primary", "Close month", &question, explanation)
+}
+
+async fn content(visit: &Visit, ledger: &Ledger, month: Month) -> Result<Markup, ConsoleError> {
+    let skipped: usize = visit.query.get(PAGE_PARAM).parse().unwrap_or_default();
+    let mut parts = ledger.statements(visit, month, pb::GetStatementsRequest::default()).await?;
+    let (mut summary, mut statements, mut position) = (m::ClosedMonth::default(), Vec::new(), 0);
+    while statements.len() < PAGE_STATEMENTS
+        && let Some(response) = parts.message().await?
+    {
+        match response.part {
+            Some(Part::Month(month)) => summary = month,
+            Some(Part::Statement(one)) => {
+                position += 1;
+                if position > skipped {
+                    statements.push(
+                        Statement::parse(&one.content)
+                            .map_err(|error| Status::internal(error.to_string()))?,
+                    );
+                }
+            }
+            Some(Part::RecordsRead(_)) | None => {}
+        }
+    }
+    if summary.statements == 0 {
+        let text = "A cost center gets a statement for each month in which it has calls.";
+        return Ok(html! { (panel(Empty::new(icons::LuReceiptText, "No costs in this month", text))) });
+    }
+    let next = if position < summary.statements as usize { position.to_string() } else { String::new() };
+    let scope = Scope::new(Period::between(summary.starts_at_ms, summary.ends_at_ms));
+    let is_unpriced =
+        statements.len() == summary.statements as usize && statements.iter().all(Statement::is_unpriced);
+    let table = table(visit, month, &scope, &statements, ledger.find(month).is_some());
+    Ok(
+        html! { (figures(visit, &scope, &summary, is_unpriced)) (panel(table).flush(visit.pagination("", &next))) },
+    )
+}
+
+fn figures(visit: &Visit, scope: &Scope, summary: &m::ClosedMonth, is_unpriced: bool) -> Markup {
+    let known = |text: String| if is_unpriced { "Unpriced".to_owned() } else { text };
+    let mut terms = match summary.markup_percent.as_str() {
+        "" | "0" => "No markup".to_owned(),
+        percent => format!("With a markup of {percent}%"),
+    };
+    if summary.currency != "USD" {
+        terms += &format!(", at {} USD per {}", summary.usd_per_unit, summary.currency);
+    }
+    stats([
+        Stat::new("Cost", known(money_text(&summary.cost_usd)))
+            .note(Tone::Neutral, "The sum of the cost records")
+            .link(Some(scope.report_url(visit, Some(By::CostCenter.into())))),
+        Stat::new("Charged", known(currency_text(&summary.currency, &summary.total)))
+            .note(Tone::Neutral, terms),
+        Stat::new("Statements", format::count(summary.statements))
+            .note(Tone::Neutral, "One for each cost center"),
+    ])
+}
+
+fn table(visit: &Visit, month: Month, scope: &Scope, statements: &[Statement], is_closed: bool) -> Table {
+    let mut table = Table::new("Statements")
+        .column("Cost center")
+        .column("Number")
+        .number("Unpriced calls")
+        .number("Cost")
+        .number("Markup")
+        .number("Charged")
+        .actions();
+    for statement in statements {
+        let Statement { cost_center, cost_usd, terms, .. } = statement;
+        let name = if cost_center.is_empty() { "No cost center".to_owned() } else { visible(cost_center) };
+        let (part, unpriced) = (scope.with(By::CostCenter, cost_center), statement.unpriced_calls());
+        let charged = |amount: &str| {
+            html! { @if statement.is_unpriced() { "–" } @else { (currency_text(&terms.currency, amount)) } }
+        };
+        let documents = DOCUMENTS.iter().filter(|(format, ..)| is_closed || *format != "proof");
+        table.push([
+            html! { a href=(part.report_url(visit, None)) { bdi { (name) } } },
+            html! { @if is_closed { span.nowrap { (statement.number) } } @else { span.muted { "Draft" } } },
+            html! { @if unpriced > 0 { a.figure href=(part.unpriced_url(visit)) { (format::count(unpriced)) } } },
+            html! { a.figure href=(part.records_url(visit)) { (amount(cost_usd, unpriced, &money_text(cost_usd))) } },
+            charged(&statement.markup),
+            charged(&statement.total),
+            html! {
+                @for (format, label, _) in documents {
+                    @let query = [("cost_center", cost_center.as_str()), ("format", *format)];
+                    a.button.small href=(visit.url_with(&format!("statements/{month}/download"), &query))
+                        aria-label={ "Download " (label) " for " (name) } { (label) }
+                }
+            },
+        ]);
+    }
+    table
+}
