@@ -81,7 +81,10 @@ impl RecordBuilder<'_> {
     }
 
     fn pending_tools(&self, upstream: &Upstream) -> usize {
-        self.tool_changes(upstream).iter().filter(|pin| !pin.seen.is_empty()).count()
+        self.tool_changes(upstream)
+            .iter()
+            .filter(|pin| !pin.seen.is_empty() && !upstream.disabled_tools.contains(&pin.tool))
+            .count()
     }
 
     pub(crate) fn needs_attention(&self, upstream: &Upstream, nodes: &[NodeHealth]) -> bool {
