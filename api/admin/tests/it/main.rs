@@ -38,6 +38,7 @@ mod samples;
 mod schedules;
 mod scripted_engine;
 mod scripted_gateway;
+mod self_service;
 mod sink_defaults;
 mod sql;
 mod statements;
