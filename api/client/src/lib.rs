@@ -11,6 +11,7 @@ mod dashboard;
 mod pager;
 pub mod period;
 mod query;
+pub mod tool_changes;
 mod transport;
 
 pub use client::{AdminClient, error_code};

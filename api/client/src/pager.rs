@@ -57,6 +57,7 @@ pages! {
     ListRestrictionsResponse { records: RestrictionRecord },
     ListRolesResponse { records: RoleRecord },
     ListTenantsResponse { records: TenantRecord },
+    ListToolsResponse,
     ListUpstreamsResponse { records: UpstreamRecord },
     ListWebhooksResponse { records: WebhookRecord },
     QueryAuditResponse,

@@ -100,6 +100,12 @@ enum Command {
     /// MCP servers behind the gateway.
     #[command(subcommand)]
     Upstream(upstream::Command),
+    /// List the tools that the gateway offers you.
+    Tools(upstream::call::ToolsArgs),
+    /// Call a tool as yourself. It is authorized, charged and audited like a call of an MCP client.
+    Call(upstream::call::CallArgs),
+    /// Calls, refusals, errors and latency of up to 30 days, on all nodes.
+    Traffic(crate::traffic::TrafficArgs),
     /// Prints the configuration with which an MCP client reaches the gateway.
     Connect(connect::ConnectArgs),
     /// Ask whether a request would be allowed, and why.
@@ -194,6 +200,9 @@ async fn dispatch(args: CtlArgs) -> anyhow::Result<()> {
         Command::Dashboard(command) => Box::pin(dashboard::run(&session, command)).await,
         Command::Schedule(command) => Box::pin(schedule::run(&session, command)).await,
         Command::Upstream(command) => Box::pin(upstream::run(&args.connection, &session, command)).await,
+        Command::Tools(args) => Box::pin(upstream::call::list(&session, args)).await,
+        Command::Call(args) => Box::pin(upstream::call::call(&session, args)).await,
+        Command::Traffic(args) => Box::pin(crate::traffic::run(&session, args)).await,
         Command::Decide(command) => decide::run(&session, command).await,
         Command::Policy(command) => Box::pin(crate::policy::run(&args.connection, &session, *command)).await,
         Command::Audit(command) => audit::run(&session, command).await,

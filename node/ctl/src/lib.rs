@@ -33,6 +33,7 @@ mod reports;
 mod sql;
 mod statement;
 mod tenant;
+mod traffic;
 mod upstream;
 mod variable;
 

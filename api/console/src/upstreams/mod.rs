@@ -1,7 +1,48 @@
-//! Pages.
+//! Upstreams with their health, tools and tool changes, and the playground.
 
-use crate::route::Route;
+mod actions;
+mod arguments;
+mod call_result;
+mod changes;
+mod detail;
+mod health;
+mod list;
+mod playground;
+mod settings;
+mod tool_picker;
+mod tools;
+
+use only1mcp_design::icons;
+use only1mcp_proto::admin::{tools_methods, upstreams_methods as methods};
+
+use crate::route::{Route, Section};
+
+pub(crate) use detail::path;
+pub(crate) use health::Health;
+pub(crate) use tools::annotation_badges;
 
 pub(crate) fn routes() -> Vec<Route> {
-    Vec::new()
+    vec![
+        Route::get("upstreams", |visit| Box::pin(list::show(visit))).needs(&methods::LIST_UPSTREAMS).menu(
+            Section::Administration,
+            "Upstreams",
+            icons::LuServer,
+        ),
+        Route::get("upstreams/{id}", |visit| Box::pin(detail::show(visit))).needs(&methods::GET_UPSTREAM),
+        Route::post("upstreams/{id}", |visit| Box::pin(actions::test(visit))).needs(&methods::TRY_UPSTREAM),
+        Route::post("upstreams/{id}/enabled", |visit| Box::pin(actions::set_enabled(visit)))
+            .needs(&methods::SET_UPSTREAM_ENABLED),
+        Route::post("upstreams/{id}/tools", |visit| Box::pin(actions::set_tool_enabled(visit)))
+            .needs(&methods::SET_TOOL_ENABLED),
+        // Approving a tool needs the same permission as enabling it.
+        Route::post("upstreams/{id}/approve", |visit| Box::pin(actions::approve(visit)))
+            .needs(&methods::SET_TOOL_ENABLED),
+        Route::get("playground", |visit| Box::pin(playground::show(visit)))
+            .needs(&tools_methods::LIST_TOOLS)
+            .personal()
+            .menu(Section::Me, "Playground", icons::LuFlaskConical),
+        Route::post("playground", |visit| Box::pin(playground::call(visit)))
+            .needs(&tools_methods::CALL_TOOL)
+            .personal(),
+    ]
 }

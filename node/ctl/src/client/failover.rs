@@ -1,6 +1,6 @@
 //! Failover between the nodes that `--endpoint` names. A request goes to the node that answered last, and to the next
 //! one if that node cannot be reached. Sending a request twice is safe: reads change nothing, and a write keeps its
-//! `command_id`.
+//! `command_id`. The exception is a call of a tool, which goes to one node only.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -9,6 +9,7 @@ use std::task::{Context, Poll};
 
 use http::{Request, Response};
 use http_body_util::{BodyExt as _, Full};
+use only1mcp_proto::admin::tools_methods::CALL_TOOL;
 use tokio::sync::Mutex;
 use tonic::body::Body;
 use tonic::codegen::{Service, StdError};
@@ -85,6 +86,9 @@ impl Nodes {
             let Some(node) = nodes.get(position) else { continue };
             let request = Request::from_parts(parts.clone(), Body::new(Full::new(body.clone())));
             let answered = match node.channel().await {
+                Ok(channel) if parts.uri.path().ends_with(CALL_TOOL.name) => {
+                    return Ok(channel.oneshot(request).await?);
+                }
                 Ok(channel) => channel.oneshot(request).await.map_err(StdError::from),
                 Err(failure) => Err(failure.into()),
             };

@@ -26,6 +26,12 @@ pub(crate) enum Command {
         #[arg(long, default_value = "")]
         tenant: String,
     },
+    /// Shows the health of each upstream on every node. A node knows it from its last connection.
+    Health {
+        /// The tenant; your own by default.
+        #[arg(long, default_value = "")]
+        tenant: String,
+    },
     /// Shows one upstream, without its secrets. Only those who may change it see its full address and arguments.
     Show(UpstreamRef),
     /// Pinned tools: see what an upstream has changed, and approve it.
@@ -162,6 +168,7 @@ pub(crate) async fn run(connection: &Connection, session: &Session, command: Com
         Command::Add(args) => add(session, args.completed(connection).await?).await,
         Command::Tools(command) => tools::run(session, command).await,
         Command::List { tenant } => list(session, tenant).await,
+        Command::Health { tenant } => super::health::list(session, tenant).await,
         Command::Show(which) => {
             let (consistency, tenant, upstream) = (session.consistency(), which.tenant, which.id);
             let request = pb::GetUpstreamRequest { consistency, tenant, upstream, ..Default::default() };

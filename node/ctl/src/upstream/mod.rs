@@ -1,6 +1,8 @@
 //! `ctl upstream`.
 
+pub(crate) mod call;
 mod command;
+mod health;
 mod oauth;
 mod registry;
 mod tools;

@@ -1,10 +1,8 @@
 //! `ctl upstream tools`.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anyhow::{Context as _, ensure};
 use clap::Subcommand;
-use only1mcp_domain::hash::Sha3;
+use only1mcp_client::tool_changes::{ChangeState, Difference, ToolChange, approval, fingerprint};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
 use only1mcp_proto::model::{PlainRecord, ToolPin};
@@ -63,16 +61,9 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             session.printer.record(&record)
         };
     }
-    let approved = |pin: ToolPin| {
-        let kind = Some(Kind::ToolPin(ToolPin { approved: pin.seen, seen: String::new(), ..pin }));
-        pb::WantedRecord {
-            record: Some(pb::Record { kind: Some(pb::record::Kind::Plain(PlainRecord { kind })) }),
-            only_if_missing: false,
-        }
-    };
     let request = pb::ApplyRequest {
         options: write.options(),
-        records: pins.into_iter().map(approved).collect(),
+        records: pins.into_iter().map(approval).collect(),
         ..Default::default()
     };
     let result = session.send(|| async { session.records().apply(request.clone()).await }).await?.result;
@@ -114,12 +105,6 @@ async fn pins(
     Ok((owner, pins))
 }
 
-fn fingerprint(pins: &[ToolPin]) -> String {
-    let waiting: Value =
-        pins.iter().filter(|pin| !pin.seen.is_empty()).map(|pin| json!([pin.tool, pin.seen])).collect();
-    format!("{:.32}", Sha3::digest(waiting.to_string()).to_string())
-}
-
 async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
     if let Some(why) =
         try_upstream(session, &which.tenant, &which.id).await.record().get("error").and_then(Value::as_str)
@@ -129,29 +114,18 @@ async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
     let (owner, pins) = pins(session, which).await?;
     let (mut text, mut tools) = (Vec::new(), Vec::new());
     for pin in pins.iter().filter(|pin| !pin.seen.is_empty() || !pin.marks.is_empty()) {
-        let [approved, seen] =
-            [&pin.approved, &pin.seen].map(|json| serde_json::from_str::<Value>(json).unwrap_or_default());
-        // Of a marked tool that has not changed, all is shown.
-        let [before, now] = if seen.is_null() { [&seen, &approved] } else { [&approved, &seen] }
-            .map(|value| leaves("", value));
-        let changed: BTreeSet<_> =
-            before.keys().chain(now.keys()).filter(|path| before.get(*path) != now.get(*path)).collect();
-        let (state, meaning) = match (&approved, &seen) {
-            (_, Value::Null) => ("approved", "clients get it"),
-            (Value::Null, _) => ("new", "held back"),
-            _ if changed.iter().all(|path| ["/title", "/description"].contains(&path.as_str())) => {
-                ("reworded", "clients get the approved text")
-            }
-            _ => ("changed", "held back"),
+        let ToolChange { state, approved, seen, differences } = ToolChange::of(pin);
+        let (state, meaning) = match state {
+            ChangeState::Approved => ("approved", "clients get it"),
+            ChangeState::New => ("new", "held back"),
+            ChangeState::Reworded => ("reworded", "clients get the approved text"),
+            ChangeState::Changed => ("changed", "held back"),
         };
         text.push(format!("{}: {state}, {meaning}", pin.tool));
         text.extend(pin.marks.iter().map(|mark| format!("  ! {mark}")));
-        for path in changed {
-            text.extend(
-                [('-', &before), ('+', &now)]
-                    .iter()
-                    .filter_map(|(sign, side)| Some(format!("  {sign} {path}: {}", side.get(path)?))),
-            );
+        for Difference { pointer, before, now } in differences {
+            let sides = [('-', before), ('+', now)].into_iter();
+            text.extend(sides.filter_map(|(sign, value)| Some(format!("  {sign} {pointer}: {}", value?))));
         }
         tools.push(
             json!({"tool": pin.tool, "state": state, "marks": pin.marks, "approved": approved, "seen": seen}),
@@ -172,20 +146,6 @@ async fn diff(session: &Session, which: &UpstreamRef) -> anyhow::Result<()> {
         )
     });
     text.iter().try_for_each(|one| line(&visible(one)))
-}
-
-/// Returns the values that are no objects, by their JSON pointers.
-fn leaves(path: &str, value: &Value) -> BTreeMap<String, String> {
-    match value {
-        Value::Null if path.is_empty() => BTreeMap::new(),
-        Value::Object(members) if !members.is_empty() => members
-            .iter()
-            .flat_map(|(name, one)| {
-                leaves(&format!("{path}/{}", name.replace('~', "~0").replace('/', "~1")), one)
-            })
-            .collect(),
-        _ => [(path.to_owned(), value.to_string())].into(),
-    }
 }
 
 /// Spells out the characters that a person would not see.

@@ -1,0 +1,276 @@
+//! What an administrator should look at. Each check runs only if the viewer may see its subject.
+
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Icon, Tone, format, icon, icons};
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::plain_record::Kind;
+use only1mcp_text::visible;
+use rust_decimal::Decimal;
+use tonic::Status;
+
+use crate::upstreams::{self, Health};
+use crate::visit::Visit;
+
+/// The most rows that a check reads.
+const ROWS_MAX: u32 = 100;
+/// A check with more findings shows one line for the rest.
+const NAMED_MAX: usize = 3;
+const BUDGET_PERCENT_MIN: u32 = 80;
+const KEY_EXPIRY_DAYS: u64 = 14;
+
+struct Finding {
+    tone: Tone,
+    icon: Icon,
+    title: String,
+    detail: String,
+    url: Option<String>,
+}
+
+type Findings = Result<Vec<Finding>, Status>;
+
+pub(super) async fn list(visit: &Visit) -> Markup {
+    let checks = tokio::join!(
+        upstreams(visit),
+        alerts(visit),
+        sinks(visit),
+        budgets(visit),
+        approvals(visit),
+        keys(visit)
+    );
+    let checks: [Findings; 6] = checks.into();
+    let mut findings = Vec::new();
+    for (subject, check) in
+        ["Upstreams", "Alerts", "Sinks", "Budgets", "Approvals", "Keys"].into_iter().zip(checks)
+    {
+        findings.extend(check.unwrap_or_else(|status| {
+            let (title, detail) = (format!("{subject} could not be checked"), status.message().to_owned());
+            vec![Finding { tone: Tone::Neutral, icon: icons::LuCircleAlert, title, detail, url: None }]
+        }));
+    }
+    findings.sort_by_key(|finding| Reverse((finding.tone == Tone::Danger, finding.tone == Tone::Warning)));
+    html! {
+        @if findings.is_empty() {
+            (Empty::new(icons::LuCircleCheck, "Nothing needs attention", "Failures, requests for approval and limits that are nearly reached appear here."))
+        } @else {
+            ul.attention tabindex="0" aria-label="Needs attention" { @for finding in &findings { li { (row(finding)) } } }
+        }
+    }
+}
+
+fn row(finding: &Finding) -> Markup {
+    let content = html! {
+        span class={ "attention-icon " (finding.tone.class()) } { (icon(finding.icon)) }
+        span.attention-text { (finding.title) bdi.subtext.clamp { (finding.detail) } }
+    };
+    html! { @if let Some(url) = &finding.url { a href=(url) { (content) (icon(icons::LuChevronRight)) } } @else { div { (content) } } }
+}
+
+/// Returns the number of rows, as `3 keys` or `100+ keys`.
+fn counted(rows: usize, has_more: bool, singular: &str, plural: &str) -> String {
+    if has_more { format!("{rows}+ {plural}") } else { format::quantity(rows as u64, singular, plural) }
+}
+
+/// Replaces the findings after the first few by one that leads to their list.
+fn shortened(mut findings: Vec<Finding>, has_more: bool, what: &str, url: Option<String>) -> Vec<Finding> {
+    if findings.len() > NAMED_MAX + 1 {
+        let rest = findings.split_off(NAMED_MAX);
+        let title = format!("{}{} more {what}", rest.len(), if has_more { "+" } else { "" });
+        findings.extend(rest.into_iter().next().map(|first| Finding {
+            title,
+            detail: String::new(),
+            url,
+            ..first
+        }));
+    }
+    findings
+}
+
+async fn upstreams(visit: &Visit) -> Findings {
+    if !visit.may(&pb::upstreams_methods::LIST_UPSTREAMS) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListUpstreamsRequest {
+        tenant: visit.tenant.clone(),
+        needing_attention: true,
+        page_size: ROWS_MAX,
+        ..Default::default()
+    };
+    let page = visit
+        .admin
+        .repeat(|| async { visit.admin.upstreams().list_upstreams(request.clone()).await })
+        .await?;
+    let mut findings = Vec::new();
+    for record in &page.records {
+        let id = record.upstream.as_ref().map_or("", |upstream| upstream.id.as_str());
+        let (health, url) = (Health::of(record), visit.link(&upstreams::path(id), &[]));
+        if let Some(detail) = health.failure() {
+            let title = format!("{id} is {}", health.label().to_lowercase());
+            findings.push(Finding {
+                tone: health.tone(),
+                icon: icons::LuServerCrash,
+                title,
+                detail,
+                url: url.clone(),
+            });
+        }
+        if record.pending_tools > 0 {
+            let title = format!(
+                "{} of {id} to review",
+                format::quantity(record.pending_tools.into(), "tool change", "tool changes")
+            );
+            let detail = "Clients do not get a new definition until it is approved.".to_owned();
+            findings.push(Finding { tone: Tone::Warning, icon: icons::LuGitCompare, title, detail, url });
+        }
+    }
+    let url = visit.link("upstreams", &[("attention", "true")]);
+    Ok(shortened(findings, !page.next_page_token.is_empty(), "problems with upstreams", url))
+}
+
+async fn alerts(visit: &Visit) -> Findings {
+    if !visit.has(&Permission::AuditView) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListRecordsRequest {
+        tenant: visit.tenant.clone(),
+        kind: "matter".to_owned(),
+        page_size: ROWS_MAX,
+        ..Default::default()
+    };
+    let page =
+        visit.admin.repeat(|| async { visit.admin.records().list_records(request.clone()).await }).await?;
+    let url = visit.link("audit", &[("show", "alerts")]);
+    let finding = |known: pb::KnownRecord| {
+        let pb::record::Kind::Plain(plain) = known.record?.kind? else { return None };
+        let Kind::Matter(instance) = plain.kind? else { return None };
+        let (title, detail) = (format!("Alert {} is firing", instance.alert), visible(&instance.title));
+        Some(Finding { tone: Tone::Danger, icon: icons::LuBell, title, detail, url: url.clone() })
+    };
+    let findings = page.records.into_iter().filter_map(finding).collect();
+    Ok(shortened(findings, !page.next_page_token.is_empty(), "firing alerts", url))
+}
+
+async fn sinks(visit: &Visit) -> Findings {
+    if !visit.may(&pb::sinks_methods::LIST_SINKS) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListSinksRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    let sinks =
+        visit.admin.repeat(|| async { visit.admin.sinks().list_sinks(request.clone()).await }).await?.sinks;
+    let url = visit.link("sinks", &[]);
+    let failing = sinks.into_iter().filter(|sink| sink.enabled && sink.attempts > 0).map(|sink| Finding {
+        tone: Tone::Danger,
+        icon: icons::LuSend,
+        title: format!("Sink {} cannot deliver", sink.id),
+        detail: sink.last_error,
+        url: url.clone(),
+    });
+    Ok(shortened(failing.collect(), false, "failing sinks", url.clone()))
+}
+
+/// Returns the share of an account's limit that is posted, rounded down.
+fn used_percent(account: &pb::Account) -> Decimal {
+    let [posted, amount] =
+        [account.posted.as_str(), account.amount()].map(|text| text.parse::<Decimal>().unwrap_or_default());
+    posted.saturating_mul(Decimal::ONE_HUNDRED).checked_div(amount).unwrap_or(Decimal::ONE_HUNDRED).floor()
+}
+
+async fn budgets(visit: &Visit) -> Findings {
+    if !visit.may(&pb::budgets_methods::LIST_ACCOUNTS) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListAccountsRequest {
+        tenant: visit.tenant.clone(),
+        budget_percent_min: BUDGET_PERCENT_MIN,
+        page_size: ROWS_MAX,
+        ..Default::default()
+    };
+    let mut page =
+        visit.admin.repeat(|| async { visit.admin.budgets().list_accounts(request.clone()).await }).await?;
+    page.accounts.sort_by_key(|account| Reverse(used_percent(account)));
+    let url = visit.link("budgets", &[]);
+    let finding = |account: &pb::Account| {
+        let (name, percent) = (account.name.as_ref()?, used_percent(account));
+        let amounts = [account.posted.as_str(), account.amount()];
+        let amounts = match account.measure.as_str() {
+            "cost" => amounts.map(only1mcp_dashboards::money_text).join(" of "),
+            unit => format!("{} {unit}", amounts.map(format::count).join(" of ")),
+        };
+        Some(Finding {
+            tone: if account.hard && percent >= Decimal::ONE_HUNDRED { Tone::Danger } else { Tone::Warning },
+            icon: icons::LuWallet,
+            title: format!("Budget {} is at {percent}%", name.limit.trim_start_matches("budget/")),
+            detail: if name.subject.is_empty() {
+                amounts
+            } else {
+                format!("{amounts} for {}", visible(&name.subject))
+            },
+            url: url.clone(),
+        })
+    };
+    let findings = page.accounts.iter().filter_map(finding).collect();
+    Ok(shortened(findings, !page.next_page_token.is_empty(), "budgets near their limit", url))
+}
+
+async fn approvals(visit: &Visit) -> Findings {
+    if visit.caller.tenant != visit.tenant && !visit.has(&Permission::GlobalRead) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListApprovalsRequest {
+        tenant: visit.tenant.clone(),
+        status: "waiting".to_owned(),
+        page_size: ROWS_MAX,
+        ..Default::default()
+    };
+    let page = visit
+        .admin
+        .repeat(|| async { visit.admin.approvals().list_approvals(request.clone()).await })
+        .await?;
+    let oldest_ms = page.approvals.iter().map(|approval| approval.asked_at_ms).min();
+    let finding = oldest_ms.map(|oldest_ms| Finding {
+        tone: Tone::Info,
+        icon: icons::LuInbox,
+        title: format!(
+            "{} for approval",
+            counted(page.approvals.len(), !page.next_page_token.is_empty(), "request waits", "requests wait")
+        ),
+        detail: format!(
+            "The oldest has waited {}.",
+            format::duration(visit.now_ms.saturating_sub(oldest_ms))
+        ),
+        url: visit.link("approvals", &[]),
+    });
+    Ok(Vec::from_iter(finding))
+}
+
+async fn keys(visit: &Visit) -> Findings {
+    if !visit.may(&pb::principals_methods::LIST_KEYS) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListKeysRequest {
+        tenant: visit.tenant.clone(),
+        statuses: vec!["active".to_owned()],
+        logins: Some(false),
+        expires_before_ms: visit.now_ms + KEY_EXPIRY_DAYS * 86_400_000,
+        page_size: ROWS_MAX,
+        ..Default::default()
+    };
+    let page =
+        visit.admin.repeat(|| async { visit.admin.principals().list_keys(request.clone()).await }).await?;
+    let keys =
+        page.records.iter().filter_map(|record| record.key.as_ref()).filter(|key| key.run_as.is_none());
+    let expiries: Vec<u64> = keys.filter_map(|key| key.expires_at_ms).collect();
+    let finding = expiries.iter().min().map(|first_ms| Finding {
+        tone: Tone::Info,
+        icon: icons::LuKeyRound,
+        title: format!(
+            "{} within {KEY_EXPIRY_DAYS} days",
+            counted(expiries.len(), !page.next_page_token.is_empty(), "API key expires", "API keys expire")
+        ),
+        detail: format!("The first expires in {}.", format::duration(first_ms.saturating_sub(visit.now_ms))),
+        url: visit.link("keys", &[]),
+    });
+    Ok(Vec::from_iter(finding))
+}

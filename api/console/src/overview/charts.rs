@@ -1,0 +1,69 @@
+//! Calls and latency over time.
+
+use only1mcp_dashboards::{Stack, stacked_columns};
+use only1mcp_design::{Card, Empty, format, icons};
+use only1mcp_proto::admin as pb;
+
+use super::period::audit_link;
+use crate::visit::Visit;
+
+const HOUR_MS: u64 = 3_600_000;
+const DAY_MS: u64 = 24 * HOUR_MS;
+
+fn step_ms(summary: &pb::SummarizeCallsResponse) -> u64 {
+    summary.steps.first().map_or(HOUR_MS, |step| step.to_ms - step.from_ms)
+}
+
+fn step_name(summary: &pb::SummarizeCallsResponse) -> String {
+    match step_ms(summary) {
+        DAY_MS.. => "day".to_owned(),
+        ..=HOUR_MS => "hour".to_owned(),
+        step_ms => format!("{} hours", step_ms / HOUR_MS),
+    }
+}
+
+/// Returns the column of a step, whose tooltip ends with `text`.
+fn stack(step: &pb::CallFigures, step_ms: u64, parts: Vec<u64>, text: &str) -> Stack {
+    let (labeled_every_ms, label, time) = match step_ms {
+        DAY_MS.. => (5 * DAY_MS, "%b %-d", "%a, %b %-d"),
+        ..=HOUR_MS => (4 * HOUR_MS, "%H:%M", "%b %-d, %H:%M"),
+        _ => (DAY_MS, "%b %-d", "%a, %b %-d, %H:%M"),
+    };
+    Stack {
+        label: step.from_ms.is_multiple_of(labeled_every_ms).then(|| format::text(step.from_ms, label)),
+        text: format!("{}: {text}", format::text(step.from_ms, time)),
+        parts,
+        url: None,
+    }
+}
+
+pub(super) fn calls(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Card {
+    let column = |step: &pb::CallFigures| {
+        let pb::CallCounts { calls, refusals, errors } = step.counts.unwrap_or_default();
+        let text = [(calls, "call", "calls"), (errors, "error", "errors"), (refusals, "refusal", "refusals")]
+            .map(|(count, singular, plural)| format::quantity(count, singular, plural))
+            .join(", ");
+        // Errors are calls too.
+        let parts = vec![calls.saturating_sub(errors), errors, refusals];
+        Stack { url: audit_link(visit, step, &[]), ..stack(step, step_ms(summary), parts, &text) }
+    };
+    let stacks: Vec<Stack> = summary.steps.iter().map(column).collect();
+    let title = format!("Calls per {}", step_name(summary));
+    Card::new(&title).body(stacked_columns(&title, &[("Calls", 0), ("Errors", 4), ("Refusals", 2)], &stacks))
+}
+
+pub(super) fn latency(summary: &pb::SummarizeCallsResponse) -> Card {
+    let column = |step: &pb::CallFigures| match step.latency_p50_ms.zip(step.latency_p95_ms) {
+        Some((median, p95)) => {
+            let text = format!("median {}, p95 {}", format::duration(median), format::duration(p95));
+            stack(step, step_ms(summary), vec![median, p95.saturating_sub(median)], &text)
+        }
+        None => stack(step, step_ms(summary), Vec::new(), "no calls"),
+    };
+    let stacks: Vec<Stack> = summary.steps.iter().map(column).collect();
+    let card = Card::new("Latency").note("In milliseconds, including the time at the upstream");
+    if stacks.iter().all(|stack| stack.parts.is_empty()) {
+        return card.flush(Empty::new(icons::LuActivity, "No call has ended", "Choose a longer period."));
+    }
+    card.body(stacked_columns("Latency in milliseconds", &[("Median", 1), ("95th percentile", 7)], &stacks))
+}

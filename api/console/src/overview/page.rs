@@ -1,0 +1,92 @@
+//! Puts the overview together. Spend and what needs attention are loaded apart, because they can be slow.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Tone, callout, format};
+use only1mcp_proto::admin as pb;
+
+use super::period::{Period, summarize};
+use super::{attention, charts, figures, first_steps, rankings};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{ctl_command, deferred};
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    match visit.query.get(FRAGMENT_PARAM) {
+        "attention" => return Ok(Reply::Fragment(Box::pin(attention::list(visit)).await)),
+        "spend" => return Ok(Reply::Fragment(figures::spend(visit).await)),
+        _ => {}
+    }
+    let period = Period::of(visit);
+    let summary = summarize(visit, period.days).await?;
+    let attention = Card::new("Needs attention")
+        .flush(deferred("checks", &visit.here_with(&[(FRAGMENT_PARAM, "attention")])));
+    let page = Page::new("Overview");
+    if is_unused(visit, period, &summary).await? {
+        return page
+            .description("No calls in the last 30 days. Figures and charts appear here with the first one.")
+            .add(html! { div.with-aside { (first_steps::card(visit).await?) (attention) } })
+            .reply();
+    }
+    let (tools, people) = (rankings::tools(visit, &summary), rankings::people(visit, &summary).await);
+    page.description(description(period, &summary))
+        .action(period_switch(visit, period))
+        .add(caveats(visit, &summary))
+        .add(figures::headline(visit, &summary))
+        .add(html! { div.with-aside.overview-row { (charts::calls(visit, &summary)) (attention) } })
+        .add(html! { div.columns.overview-row { (tools) (people) } })
+        .add(html! { div.columns.overview-row { (charts::latency(&summary)) (rankings::reasons(visit, &summary)) } })
+        .add(ctl_command(&["traffic", "--tenant", &visit.tenant, "--days", &period.days.to_string()]))
+        .reply()
+}
+
+/// Whether the tenant certainly had no traffic in the longest period.
+async fn is_unused(
+    visit: &Visit,
+    period: Period,
+    summary: &pb::SummarizeCallsResponse,
+) -> Result<bool, ConsoleError> {
+    let is_empty =
+        |summary: &pb::SummarizeCallsResponse| summary.missing_hours == 0 && summary.active_principals == 0;
+    Ok(is_empty(summary)
+        && (period == Period::MONTH || is_empty(&summarize(visit, Period::MONTH.days).await?)))
+}
+
+fn description(period: Period, summary: &pb::SummarizeCallsResponse) -> String {
+    let from_ms = summary.period.unwrap_or_default().from_ms;
+    let since = format::text(from_ms, if period.days == 1 { "%b %-d, %H:%M" } else { "%b %-d" });
+    match summary.previous {
+        Some(_) => format!(
+            "Traffic on all nodes since {since} (UTC), compared with the same span {} earlier.",
+            period.label
+        ),
+        None => format!("Traffic on all nodes since {since} (UTC)."),
+    }
+}
+
+fn period_switch(visit: &Visit, current: Period) -> Markup {
+    html! {
+        nav.period-switch aria-label="Period" {
+            @for period in Period::ALL {
+                a href=(visit.here_with(&[("period", period.key)])) aria-current=[(period == current).then_some("page")] { (period.label) }
+            }
+        }
+    }
+}
+
+fn caveats(visit: &Visit, summary: &pb::SummarizeCallsResponse) -> Markup {
+    html! {
+        @if summary.missing_hours > 0 {
+            (callout(Tone::Warning, html! {
+                strong { "These figures are incomplete. " }
+                "This node is still summarizing the audit trail, and has "
+                (format::quantity(summary.missing_hours.into(), "hour", "hours")) " of it left. "
+                a href=(visit.here_with(&[])) { "Reload" } " in a moment."
+            }))
+        }
+        @if summary.lists_truncated {
+            (callout(Tone::Info, "This period has more than 20,000 tools or callers, so the rankings lack some calls. The totals do not."))
+        }
+    }
+}

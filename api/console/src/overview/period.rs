@@ -1,0 +1,55 @@
+//! The periods of the overview, their summaries, and links to the rows behind them.
+
+use only1mcp_design::format;
+use only1mcp_proto::admin as pb;
+
+use crate::error::ConsoleError;
+use crate::visit::Visit;
+
+const TOP_ROWS: u32 = 8;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Period {
+    /// The value of the parameter `period`.
+    pub(super) key: &'static str,
+    pub(super) label: &'static str,
+    pub(super) days: u32,
+}
+
+impl Period {
+    const WEEK: Self = Self { key: "7d", label: "7 days", days: 7 };
+    pub(super) const MONTH: Self = Self { key: "30d", label: "30 days", days: 30 };
+    pub(super) const ALL: [Self; 3] =
+        [Self { key: "24h", label: "24 hours", days: 1 }, Self::WEEK, Self::MONTH];
+
+    pub(super) fn of(visit: &Visit) -> Self {
+        Self::ALL.into_iter().find(|period| period.key == visit.query.get("period")).unwrap_or(Self::WEEK)
+    }
+}
+
+pub(crate) async fn summarize(visit: &Visit, days: u32) -> Result<pb::SummarizeCallsResponse, ConsoleError> {
+    let request = pb::SummarizeCallsRequest {
+        tenant: visit.tenant.clone(),
+        days,
+        top_max: TOP_ROWS,
+        ..Default::default()
+    };
+    Ok(visit.admin.repeat(|| async { visit.admin.traffic().summarize_calls(request.clone()).await }).await?)
+}
+
+/// Formats a time as the pages of the audit log and of costs read it.
+pub(super) fn url_time(ms: u64) -> String {
+    format::text(ms, "%Y-%m-%dT%H:%M")
+}
+
+/// Returns the URL of the calls in the time of `figures` that match `filter`. Its `show` can select other events.
+pub(crate) fn audit_link(
+    visit: &Visit,
+    figures: &pb::CallFigures,
+    filter: &[(&str, &str)],
+) -> Option<String> {
+    let [from, to] = [figures.from_ms, figures.to_ms].map(url_time);
+    let show = if filter.iter().any(|(name, _)| *name == "show") { "" } else { "calls" };
+    let period = [("show", show), ("from", from.as_str()), ("to", to.as_str())];
+    visit.link("audit", &[filter, period.as_slice()].concat())
+}

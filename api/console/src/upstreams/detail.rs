@@ -1,0 +1,152 @@
+//! The page of one upstream.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Tone, badge, callout, facts, format, icon, icons};
+use only1mcp_proto::{admin as pb, model};
+
+use super::health::{self, Health};
+use super::{changes, settings, tools};
+use crate::dispatch::ROOT;
+use crate::error::ConsoleError;
+use crate::overview::{audit_link, summarize};
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{ctl_command, deferred};
+
+pub(crate) fn path(id: &str) -> String {
+    format!("upstreams/{}", segment(id))
+}
+
+/// The upstream that the route's `id` names.
+pub(super) struct Subject {
+    pub(super) upstream: model::Upstream,
+    pub(super) record: pb::UpstreamRecord,
+    pub(super) tool_changes: Vec<model::ToolPin>,
+    /// It belongs to the visited tenant. A shared one is changed in `system`.
+    pub(super) is_own: bool,
+}
+
+impl Subject {
+    pub(super) async fn load(visit: &Visit, all_nodes: bool) -> Result<Box<Self>, ConsoleError> {
+        let (tenant, upstream) = (visit.tenant.clone(), visit.params.get("id").to_owned());
+        let request = pb::GetUpstreamRequest {
+            tenant,
+            upstream,
+            all_nodes,
+            with_tool_changes: true,
+            ..Default::default()
+        };
+        let found = visit
+            .admin
+            .repeat(|| async { visit.admin.upstreams().get_upstream(request.clone()).await })
+            .await?;
+        let record = found.record.ok_or(ConsoleError::NotFound)?;
+        let upstream = record.upstream.clone().ok_or(ConsoleError::NotFound)?;
+        Ok(Box::new(Self {
+            is_own: upstream.tenant == visit.tenant,
+            upstream,
+            record,
+            tool_changes: found.tool_changes,
+        }))
+    }
+
+    /// Returns the path of one of its forms.
+    pub(super) fn action(&self, name: &str) -> String {
+        format!("{}/{name}", path(&self.upstream.id))
+    }
+}
+
+/// The calls of all upstreams in the last 24 hours.
+pub(super) struct RecentCalls(pb::SummarizeCallsResponse);
+
+impl RecentCalls {
+    /// Returns `None` if the viewer may not see them, or they are not complete.
+    pub(super) async fn load(visit: &Visit) -> Option<Self> {
+        if !visit.may(&pb::traffic_methods::SUMMARIZE_CALLS) {
+            return None;
+        }
+        summarize(visit, 1).await.ok().filter(|summary| summary.missing_hours == 0).map(Self)
+    }
+
+    /// Returns an upstream's calls and errors, each linked to its audit events.
+    pub(super) fn cells(&self, visit: &Visit, id: &str) -> [Markup; 2] {
+        let counts =
+            self.0.upstreams.iter().find(|row| row.name == id).and_then(|row| row.counts).unwrap_or_default();
+        let (period, items) = (self.0.period.unwrap_or_default(), format!("{id}__*"));
+        [(counts.calls, "allowed"), (counts.errors, "failed")].map(|(count, outcome)| {
+            match audit_link(visit, &period, &[("item", &items), ("outcome", outcome)]).filter(|_| count > 0)
+            {
+                Some(url) => html! { a.figure-link href=(url) { (format::count(count)) } },
+                None => html! { span.muted[count == 0] { (format::count(count)) } },
+            }
+        })
+    }
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    if visit.query.get(FRAGMENT_PARAM).is_empty() {
+        return page(visit, None).await?.reply();
+    }
+    Ok(Reply::Fragment(tools::table(visit, &*Subject::load(visit, false).await?).await?))
+}
+
+/// `problem` stands in place of the upstream's last failure.
+pub(super) async fn page(visit: &Visit, problem: Option<Markup>) -> Result<Page, ConsoleError> {
+    let (subject, recent) =
+        tokio::join!(Box::pin(Subject::load(visit, true)), Box::pin(RecentCalls::load(visit)));
+    let subject = subject?;
+    let Subject { upstream, record, .. } = &*subject;
+    let health = Health::of(record);
+    let failure = || {
+        health.failure().map(|failure| {
+            callout(health.tone(), html! { strong { "The last connection failed. " } (failure) })
+        })
+    };
+    let tools = Card::new("Tools").flush(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "tools")])));
+    let traffic = recent.map(|recent| {
+        Card::new("Last 24 hours")
+            .body(facts(["Calls", "Errors"].into_iter().zip(recent.cells(visit, &upstream.id))))
+    });
+    let content = html! {
+        div.with-aside {
+            div.stack { (changes::cards(visit, &subject)) (tools) }
+            div.stack {
+                (health::by_node(visit, record))
+                @if let Some(traffic) = traffic { (traffic) }
+                (settings::card(visit, &subject))
+            }
+        }
+    };
+    Ok(Page::new(&upstream.id)
+        .parent("Upstreams", visit.url("upstreams"))
+        .badge(health.badge())
+        .badge(html! { @if !subject.is_own { (badge(Tone::Neutral, "Shared")) } })
+        .description(html! { @if !upstream.description.is_empty() { bdi { (upstream.description) } } })
+        .action(buttons(visit, &subject))
+        .add(problem.or_else(failure).unwrap_or_default())
+        .add(content))
+}
+
+fn buttons(visit: &Visit, subject: &Subject) -> Markup {
+    let (id, may_change) = (&subject.upstream.id, subject.record.may_change);
+    let (verb, class, effect) = match subject.upstream.enabled {
+        true => ("Disable", "danger", "Its tools disappear from clients, and every call to it is refused."),
+        false => ("Enable", "", "Its tools are offered to everyone whose roles allow them."),
+    };
+    let confirmation = html! {
+        input type="hidden" name="enabled" value=(!subject.upstream.enabled);
+        p { (effect) }
+        (ctl_command(&["upstream", &verb.to_lowercase(), id, "--tenant", &visit.tenant]))
+    };
+    html! {
+        @if may_change { (visit.post_form(&path(id), html! { button.button { (icon(icons::LuPlugZap)) "Test connection" } })) }
+        @if subject.is_own {
+            @if may_change { (visit.link_button(&format!("records/upstream/{}/edit", segment(id)), "", html! { (icon(icons::LuPencil)) "Edit" })) }
+            (visit.confirm(&subject.action("enabled"), class, verb, &format!("{verb} {id}?"), confirmation))
+        } @else if may_change {
+            a.button href={ (ROOT) "/" (subject.upstream.tenant) "/" (path(id)) } { "Manage in " (subject.upstream.tenant) }
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! The list of a tenant's own and shared upstreams.
+
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icon, icons};
+use only1mcp_proto::admin as pb;
+
+use super::detail::{RecentCalls, path};
+use super::health::{Health, tool_count};
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let request = pb::ListUpstreamsRequest {
+        tenant: visit.tenant.clone(),
+        all_nodes: true,
+        needing_attention: !visit.query.get("attention").is_empty(),
+        search: visit.query.get("q").to_owned(),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        ..Default::default()
+    };
+    let list = visit.admin.repeat(|| async { visit.admin.upstreams().list_upstreams(request.clone()).await });
+    let (list, recent) = tokio::join!(Box::pin(list), Box::pin(RecentCalls::load(visit)));
+    let list = list?;
+    let mut table = Table::new("Upstreams").column("Upstream").column("Status").number("Tools");
+    if recent.is_some() {
+        table = table.number("Calls, 24 h").number("Errors, 24 h");
+    }
+    for record in &list.records {
+        table.push(row(visit, record, recent.as_ref()));
+    }
+    let add = |class| match visit.may(&pb::upstreams_methods::PUT_UPSTREAM) {
+        true => visit.link_button("new/upstream", class, html! { (icon(icons::LuPlus)) "Add upstream" }),
+        false => Markup::default(),
+    };
+    let empty = match (request.search.is_empty(), request.needing_attention) {
+        (true, false) => Empty::new(
+            icons::LuServer,
+            "No upstreams yet",
+            "Register an MCP server to offer its tools through the gateway.",
+        )
+        .action(add("")),
+        (true, true) => Empty::new(
+            icons::LuCircleCheck,
+            "No upstream needs attention",
+            "None is failing, and no tool change waits.",
+        ),
+        (false, _) => Empty::new(
+            icons::LuSearchX,
+            "No upstream matches",
+            "Try another part of its name or description.",
+        ),
+    };
+    let filters = html! {
+        (Field::input("search", "q", "Search").placeholder("Name or description").value(&request.search))
+        (Field::checkbox("attention", "Needs attention", request.needing_attention))
+    };
+    Page::new("Upstreams")
+        .description("The MCP servers behind the gateway.")
+        .action(add("primary"))
+        .add(visit.filters(filters))
+        .add(panel(table.empty(empty)).flush(visit.pagination("", &list.next_page_token)))
+        .reply()
+}
+
+fn row(visit: &Visit, record: &pb::UpstreamRecord, recent: Option<&RecentCalls>) -> Vec<Markup> {
+    let Some(upstream) = &record.upstream else { return Vec::new() };
+    let mut cells = vec![
+        html! {
+            (visit.anchor(&path(&upstream.id), &upstream.id))
+            @if upstream.tenant != visit.tenant { " " (badge(Tone::Neutral, "Shared")) }
+            bdi.subtext.clamp { (upstream.description) }
+        },
+        html! {
+            (Health::of(record).badge())
+            @if record.pending_tools > 0 { " " (badge(Tone::Warning, &format::quantity(record.pending_tools.into(), "tool change", "tool changes"))) }
+        },
+        html! { @if let Some(count) = tool_count(record) { (format::count(count)) } @else { span.muted title="Not listed yet" { "–" } } },
+    ];
+    cells.extend(recent.into_iter().flat_map(|recent| recent.cells(visit, &upstream.id)));
+    cells
+}

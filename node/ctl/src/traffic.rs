@@ -1,0 +1,87 @@
+//! `ctl traffic`.
+
+use clap::{Args, ValueEnum};
+use only1mcp_proto::admin as pb;
+use serde_json::{Value, json};
+
+use crate::client::session::Session;
+use crate::parse::time_text;
+
+#[derive(ValueEnum, Clone, Copy, Debug)]
+enum By {
+    Time,
+    Tool,
+    Principal,
+    Upstream,
+    /// The reasons of refusals and errors.
+    Reason,
+}
+
+#[derive(Args, Debug)]
+pub(crate) struct TrafficArgs {
+    /// The tenant; your own by default.
+    #[arg(long, default_value = "")]
+    tenant: String,
+    /// 1 is the last 24 hours. More are UTC days, including today.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=30))]
+    days: u32,
+    /// Break the period down, instead of comparing it with the one before.
+    #[arg(long, value_enum)]
+    by: Option<By>,
+    /// The most tools or principals to show.
+    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    top: u32,
+}
+
+fn figures(figures: &pb::CallFigures) -> Value {
+    let pb::CallCounts { calls, refusals, errors } = figures.counts.unwrap_or_default();
+    json!({
+        "from": time_text(figures.from_ms), "to": time_text(figures.to_ms), "calls": calls, "refusals": refusals,
+        "errors": errors, "latency_p50_ms": figures.latency_p50_ms, "latency_p95_ms": figures.latency_p95_ms,
+    })
+}
+
+fn named(row: &pb::NamedCallCounts) -> Value {
+    let pb::CallCounts { calls, refusals, errors } = row.counts.unwrap_or_default();
+    json!({"name": row.name, "calls": calls, "refusals": refusals, "errors": errors})
+}
+
+pub(crate) async fn run(session: &Session, args: TrafficArgs) -> anyhow::Result<()> {
+    let TrafficArgs { tenant, days, by, top: top_max } = args;
+    let request = pb::SummarizeCallsRequest { consistency: session.consistency(), tenant, days, top_max };
+    let summary =
+        session.repeat(|| async { session.traffic().summarize_calls(request.clone()).await }).await?;
+    let (name, calls, refusals, errors) =
+        (("NAME", "name"), ("CALLS", "calls"), ("REFUSALS", "refusals"), ("ERRORS", "errors"));
+    let timed = [
+        ("FROM", "from"),
+        ("TO", "to"),
+        calls,
+        refusals,
+        errors,
+        ("P50 MS", "latency_p50_ms"),
+        ("P95 MS", "latency_p95_ms"),
+    ];
+    let list = |columns: &[(&str, &str)], rows: &[pb::NamedCallCounts]| {
+        session.printer.list(columns, rows.iter().map(named).collect())
+    };
+    match by {
+        None => session
+            .printer
+            .list(&timed, summary.period.iter().chain(&summary.previous).map(figures).collect()),
+        Some(By::Time) => session.printer.list(&timed, summary.steps.iter().map(figures).collect()),
+        Some(By::Tool) => list(&[name, calls, errors], &summary.tools),
+        Some(By::Principal) => list(&[name, calls, refusals, errors], &summary.principals),
+        Some(By::Upstream) => list(&[name, calls, errors], &summary.upstreams),
+        Some(By::Reason) => list(&[name, refusals, errors], &summary.reasons),
+    }?;
+    if summary.lists_truncated {
+        eprintln!("warning: there are more than 20,000 names, so lists by name lack some calls");
+    }
+    anyhow::ensure!(
+        summary.missing_hours == 0,
+        "these figures are too low: the node has {} hours of the audit trail left to summarize; try again in a moment",
+        summary.missing_hours
+    );
+    Ok(())
+}

@@ -1,0 +1,44 @@
+//! `ctl upstream health`.
+
+use only1mcp_client::PAGE_SIZE;
+use only1mcp_proto::admin as pb;
+use serde_json::json;
+
+use crate::client::session::Session;
+use crate::parse::time_text;
+
+pub(super) async fn list(session: &Session, tenant: String) -> anyhow::Result<()> {
+    let request = pb::ListUpstreamsRequest {
+        consistency: session.consistency(),
+        tenant,
+        all_nodes: true,
+        page_size: PAGE_SIZE,
+        ..Default::default()
+    };
+    let records = session.pages(|page_token| async {
+        session.upstreams().list_upstreams(pb::ListUpstreamsRequest { page_token, ..request.clone() }).await
+    });
+    let mut rows = Vec::new();
+    for record in records.await? {
+        let id = record.upstream.map(|upstream| upstream.id);
+        for node in record.nodes {
+            let health = node.health.unwrap_or_else(|| pb::UpstreamHealth {
+                status: "no_answer".to_owned(),
+                ..Default::default()
+            });
+            rows.push(json!({
+                "upstream": id, "node": node.node, "node_name": node.node_name, "status": health.status,
+                "since": health.since_ms.map(time_text), "in_flight": health.in_flight, "detail": health.detail,
+            }));
+        }
+    }
+    let columns = [
+        ("UPSTREAM", "upstream"),
+        ("NODE", "node_name"),
+        ("STATUS", "status"),
+        ("SINCE", "since"),
+        ("IN FLIGHT", "in_flight"),
+        ("DETAIL", "detail"),
+    ];
+    session.printer.list(&columns, rows)
+}
