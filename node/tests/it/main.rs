@@ -13,6 +13,7 @@
     reason = "tests may fail loudly"
 )]
 
+mod admin_calls;
 mod archive;
 mod attribution;
 mod audit;

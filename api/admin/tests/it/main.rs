@@ -43,6 +43,8 @@ mod sink_defaults;
 mod sql;
 mod statements;
 mod statements_apply;
+mod tools;
+mod traffic;
 mod transport;
 mod upstreams;
 mod watch;
