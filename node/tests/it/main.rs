@@ -33,6 +33,7 @@ mod certificates;
 mod cluster;
 mod command_line;
 mod command_reports;
+mod console;
 mod console_in_browser;
 mod cost_retention;
 mod costs;

@@ -10,8 +10,10 @@
 
 mod approvals;
 mod attacks;
+mod branding;
 mod browser;
 mod clients;
+mod console;
 mod factors;
 mod idp;
 mod oauth_clients;

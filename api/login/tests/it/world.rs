@@ -19,7 +19,7 @@ use only1mcp_domain::model::{AnyRecord, ClusterSettings, Confidential, Principal
 use only1mcp_domain::outcome::Outcome;
 use only1mcp_domain::time::{LocalTime, TimestampMs, Zones};
 use only1mcp_identity::{Fetch, OwnTokens, Tokens};
-use only1mcp_login::{HttpClients, LoginPort, Logins, PolicyView, ProposalError};
+use only1mcp_login::{ConsoleLogins, HttpClients, LoginPort, Logins, PolicyView, ProposalError};
 use serde_json::Value;
 use tower::ServiceExt as _;
 
@@ -187,6 +187,7 @@ pub fn logins(cluster: &Arc<Cluster>, fetch: Arc<dyn Fetch>) -> Logins {
 pub struct World {
     pub outside: Arc<Mutex<Outside>>,
     pub cluster: Arc<Cluster>,
+    pub console: ConsoleLogins,
     gateway: Router,
     company: Router,
     mixed_up: Arc<Mutex<Option<String>>>,
@@ -267,7 +268,8 @@ impl World {
             router: company.clone(),
             mixed_up: Arc::clone(&mixed_up),
         });
-        Self { outside, gateway: logins(&cluster, fetch).router(), cluster, company, mixed_up }
+        let logins = logins(&cluster, fetch);
+        Self { outside, console: logins.console(), gateway: logins.router(), cluster, company, mixed_up }
     }
 
     pub fn pass_ms(&self, ms: u64) {
