@@ -2,6 +2,7 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
+use only1mcp_client::audit::AuditError;
 use only1mcp_design::{Card, Empty, Icon, Tone, callout, icons};
 use only1mcp_login::SessionError;
 use tonic::{Code, Status};
@@ -35,6 +36,16 @@ impl From<SessionError> for ConsoleError {
             SessionError::Unavailable => {
                 Status::unavailable("your login cannot be checked at the moment; try again").into()
             }
+        }
+    }
+}
+
+impl From<AuditError> for ConsoleError {
+    fn from(error: AuditError) -> Self {
+        match error {
+            AuditError::Api(status) => Self::Api(status),
+            AuditError::NotFound(_) => Self::NotFound,
+            AuditError::Other(text) => Self::Invalid(text),
         }
     }
 }
