@@ -18,7 +18,8 @@ fn source() -> Browser {
 }
 
 fn login_url(world: &World, provider: &str) -> String {
-    let back = ConsoleReturn { callback: format!("{SITE}/console/-/callback"), page: "/console/system/".to_owned() };
+    let back =
+        ConsoleReturn { callback: format!("{SITE}/console/-/callback"), page: "/console/system/".to_owned() };
     world.console.login_url("system", provider, back, SECRET).unwrap()
 }
 
@@ -50,7 +51,8 @@ impl Cookies {
 
     async fn request(&mut self, world: &World, is_by_user: bool) -> Result<u64, SessionError> {
         let session = world.console.open(&self.session, &self.activity).unwrap();
-        let SessionAccess { remaining_ms, activity, .. } = world.console.authorize(&session, is_by_user, &source()).await?;
+        let SessionAccess { remaining_ms, activity, .. } =
+            world.console.authorize(&session, is_by_user, &source()).await?;
         self.activity = activity.unwrap_or(self.activity.clone());
         Ok(remaining_ms)
     }
@@ -59,7 +61,8 @@ impl Cookies {
 #[tokio::test]
 async fn code_works_once_for_a_minute_in_its_own_browser() {
     let world = World::new();
-    let redeem = async |code: &str, secret: &str| world.console.redeem(code, secret, &source()).await.map(drop);
+    let redeem =
+        async |code: &str, secret: &str| world.console.redeem(code, secret, &source()).await.map(drop);
     let (code, late) = (code_of_ann(&world).await, code_of_ann(&world).await);
     world.pass_ms(CODE_MS - 1);
     assert_eq!(redeem(&code, "of another browser").await, Err(SessionError::Ended));
@@ -75,7 +78,10 @@ async fn second_factor_comes_before_the_code() {
     let (secret, _) = add_app(&world, &mut world.account().await).await;
     let mut browser = world.browser();
     browser.open(&login_url(&world, "own")).await;
-    browser.press("Log in", &[("name", "pat@example.com"), ("password", PASSWORD)]).await.says("Verify your second");
+    browser
+        .press("Log in", &[("name", "pat@example.com"), ("password", PASSWORD)])
+        .await
+        .says("Verify your second");
     browser.press("Code from your app", &[("code", &next_code(&world, &secret))]).await;
     world.console.redeem(&browser.page.parameter("code"), SECRET, &source()).await.unwrap();
     let state = world.cluster.state().0;
@@ -97,7 +103,11 @@ async fn only_the_users_requests_postpone_the_administrators_idle_timeout() {
     world.pass_ms(1);
     assert_eq!(cookies.request(&world, true).await, Err(SessionError::Idle));
     cookies.activity = other.activity;
-    assert_eq!(cookies.request(&world, true).await, Err(SessionError::Idle), "another session's activity counts");
+    assert_eq!(
+        cookies.request(&world, true).await,
+        Err(SessionError::Idle),
+        "another session's activity counts"
+    );
 }
 
 #[tokio::test]
@@ -105,7 +115,9 @@ async fn active_sessions_end_with_the_policys_lifetime() {
     let world = World::new();
     world.cluster.put(LoginPolicy { session_ms: 20 * MINUTE_MS, ..policy() });
     let mut sessions = [Cookies::of_operator(&world), Cookies::of_ann(&world).await];
-    for (passes_ms, expected) in [(10 * MINUTE_MS, Ok(10 * MINUTE_MS)), (10 * MINUTE_MS - 1, Ok(1)), (1, Err(SessionError::Ended))] {
+    for (passes_ms, expected) in
+        [(10 * MINUTE_MS, Ok(10 * MINUTE_MS)), (10 * MINUTE_MS - 1, Ok(1)), (1, Err(SessionError::Ended))]
+    {
         world.pass_ms(passes_ms);
         for cookies in &mut sessions {
             assert_eq!(cookies.request(&world, true).await, expected);

@@ -27,7 +27,8 @@ pub fn header<'a>(answer: &'a Answer, name: &str) -> &'a str {
 }
 
 pub fn is_page(answer: &Answer) -> bool {
-    header(answer, "content-type").starts_with("text/html") && header(answer, "content-disposition").is_empty()
+    header(answer, "content-type").starts_with("text/html")
+        && header(answer, "content-disposition").is_empty()
 }
 
 /// Checks the security headers, and that a page has no inline script or style.
@@ -86,7 +87,8 @@ impl Browser {
         let cookie = self.cookie_header();
         let headers = [&[("cookie", cookie.as_str())], headers].concat();
         let (head, body) = http::open(method, &url, &headers, body.to_owned()).await.unwrap().into_parts();
-        let mut answer = Answer { status: head.status.as_u16(), headers: head.headers, body: Default::default() };
+        let mut answer =
+            Answer { status: head.status.as_u16(), headers: head.headers, body: Default::default() };
         if !answer.is_stream() {
             answer.body = body.collect().await.unwrap_or_else(|error| panic!("{url}: {error}")).to_bytes();
         }

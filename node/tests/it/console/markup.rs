@@ -48,7 +48,8 @@ async fn create_records(cluster: &Cluster, upstream_url: &str) -> String {
     std::fs::write(&file, records.to_string()).unwrap();
     cluster.ctl(1, &["apply", "-f", file.to_str().unwrap(), "--tenant", "acme", "--wait"]).await;
     cluster.ctl(1, &["tenant", "update", "acme", "--name", &markup("tenant"), "--wait"]).await;
-    let create = ["key", "create", "--tenant", "acme", "--principal", ID, "--wait", "--label", &markup("key")];
+    let create =
+        ["key", "create", "--tenant", "acme", "--principal", ID, "--wait", "--label", &markup("key")];
     let key = cluster.ctl(1, &create).await["key"].as_str().unwrap().to_owned();
     let mut client = cluster.client(1, &key).await;
     client.tools().await;
@@ -65,14 +66,16 @@ fn kind_of_page(url: &str) -> String {
         _ if part.contains("__") || part.contains(|letter: char| letter.is_ascii_digit()) => "*",
         part => part,
     });
-    let names = query.split('&').map(|pair| if pair.contains(ID) { pair } else { pair.split('=').next().unwrap() });
+    let names =
+        query.split('&').map(|pair| if pair.contains(ID) { pair } else { pair.split('=').next().unwrap() });
     parts.chain(names).collect::<Vec<_>>().join(" ")
 }
 
 pub async fn names_stay_text_on_every_page(cluster: &Cluster) {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let upstream_url = format!("http://{}/mcp", listener.local_addr().unwrap());
-    let server = tokio::spawn(axum::serve(listener, Router::new().route("/mcp", post(upstream))).into_future());
+    let server =
+        tokio::spawn(axum::serve(listener, Router::new().route("/mcp", post(upstream))).into_future());
     let key = create_records(cluster, &upstream_url).await;
 
     let (mut visited, mut shown) = (BTreeSet::new(), BTreeSet::new());
@@ -88,10 +91,13 @@ pub async fn names_stay_text_on_every_page(cluster: &Cluster) {
             assert!(answer.status < 500 && answer.status != 403, "{url}: {}", answer.status);
             assert!(!html.contains("<x-markup"), "{url} has markup of a user or an upstream");
             let sources = html.split("&lt;x-markup&gt;").skip(1);
-            shown.extend(sources.map(|rest| rest.split(|c: char| !c.is_ascii_lowercase()).next().unwrap().to_owned()));
+            shown.extend(
+                sources.map(|rest| rest.split(|c: char| !c.is_ascii_lowercase()).next().unwrap().to_owned()),
+            );
             // Filters combine without end, so a filtered page leads only to unfiltered ones.
             let links = values(&html, "href=\"").filter(|link| !(url.contains('?') && link.contains('?')));
-            let links = links.chain(values(&html, "data-load=\"")).filter(|link| link.starts_with("/console/acme/"));
+            let links =
+                links.chain(values(&html, "data-load=\"")).filter(|link| link.starts_with("/console/acme/"));
             let links = links.map(|link| link.split('#').next().unwrap().to_owned());
             queue.extend(links.filter(|link| visited.insert(kind_of_page(link))));
         }

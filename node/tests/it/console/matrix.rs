@@ -15,7 +15,8 @@ use super::browser::{Browser, assert_hardened, header};
 use crate::cluster::Cluster;
 
 const MATRIX: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/console/matrix.txt");
-const LEGEND: &str = "# Who can use each route of acme's console: `yes`, or `-` for 403. Written by matrix.rs.\n";
+const LEGEND: &str =
+    "# Who can use each route of acme's console: `yes`, or `-` for 403. Written by matrix.rs.\n";
 
 /// Pages are requested for records that exist. Forms name none, so that they change nothing.
 fn url(route: &RouteInfo) -> String {
@@ -64,7 +65,8 @@ pub async fn routes_answer_each_role_as_the_matrix_says(cluster: &Cluster) {
     let key = |name: &&str| if *name == "operator" { cluster.root_key() } else { cluster.key(name) };
     let stranger = cluster.file["tenants"][1]["keys"]["admin"].as_str().unwrap().to_owned();
     let keys = names.iter().map(key).chain([stranger]);
-    let mut columns = join_all(keys.map(async |key| statuses(Browser::with_key(cluster, &key).await).await)).await;
+    let mut columns =
+        join_all(keys.map(async |key| statuses(Browser::with_key(cluster, &key).await).await)).await;
 
     let (of_stranger, of_nobody) = (columns.pop().unwrap(), statuses(Browser::new(cluster)).await);
     let line = |route: &str, cells: Vec<&str>| {
@@ -75,7 +77,11 @@ pub async fn routes_answer_each_role_as_the_matrix_says(cluster: &Cluster) {
     for (row, route) in sorted_routes().into_iter().enumerate() {
         let name = format!("{:<5}{}", route.method.as_str(), route.path);
         // INVARIANT: P7
-        assert_eq!((of_stranger[row], of_nobody[row]), (403, 0), "{name} for another tenant, and without a session");
+        assert_eq!(
+            (of_stranger[row], of_nobody[row]),
+            (403, 0),
+            "{name} for another tenant, and without a session"
+        );
         let cell = |column: &Vec<u16>| match column[row] {
             0 | 401 => panic!("{name} has ended a session"),
             403 => "-",
@@ -89,8 +95,12 @@ pub async fn routes_answer_each_role_as_the_matrix_says(cluster: &Cluster) {
     let expected = std::fs::read_to_string(MATRIX).unwrap();
     let [expected, actual] = [&expected, &actual].map(|text| text.lines().collect::<BTreeSet<_>>());
     let removed = expected.difference(&actual).map(|line| format!("- {line}\n"));
-    let changes: String = removed.chain(actual.difference(&expected).map(|line| format!("+ {line}\n"))).collect();
-    assert!(changes.is_empty(), "access differs from {MATRIX}; if that is intended, set UPDATE_GOLDEN=1:\n{changes}");
+    let changes: String =
+        removed.chain(actual.difference(&expected).map(|line| format!("+ {line}\n"))).collect();
+    assert!(
+        changes.is_empty(),
+        "access differs from {MATRIX}; if that is intended, set UPDATE_GOLDEN=1:\n{changes}"
+    );
 }
 
 pub async fn every_form_needs_its_token_and_origin(cluster: &Cluster) {

@@ -24,14 +24,21 @@ pub async fn key_logs_in_and_leads_back_to_the_page(cluster: &Cluster) {
 
     let wrong = format!("{}{}", &key[..key.len() - 4], "AAAA");
     let refused = browser.post("/console/-/login", &format!("{target}&key={wrong}"), &[]).await;
-    assert!(refused.status == 403 && refused.text().contains("The API key is not valid."), "{}", refused.text());
+    assert!(
+        refused.status == 403 && refused.text().contains("The API key is not valid."),
+        "{}",
+        refused.text()
+    );
     assert!(!refused.text().contains(&wrong));
     let away = browser.post("/console/-/login", &format!("return=//other.example/&key={key}"), &[]).await;
     assert_eq!(header(&away, "location"), "/console/acme/");
     let answer = browser.post("/console/-/login", &format!("{target}&key={key}"), &[]).await;
     assert_eq!(header(&answer, "location"), PAGE);
     let cookie = header(&answer, "set-cookie");
-    assert!(cookie.ends_with("; Path=/console; HttpOnly; SameSite=Lax") && !cookie.contains(&key), "{cookie}");
+    assert!(
+        cookie.ends_with("; Path=/console; HttpOnly; SameSite=Lax") && !cookie.contains(&key),
+        "{cookie}"
+    );
     for node in [2, 3, 1] {
         browser.site = cluster.http_url(node);
         assert_eq!(browser.get(PAGE).await.status, 200, "node {node}");
@@ -55,7 +62,8 @@ pub async fn cookies_are_secure_behind_a_tls_balancer(cluster: &Cluster) {
 }
 
 pub async fn revoked_key_ends_its_session(cluster: &Cluster) {
-    let created = cluster.ctl(1, &["key", "create", "--tenant", "acme", "--principal", "viewer", "--wait"]).await;
+    let created =
+        cluster.ctl(1, &["key", "create", "--tenant", "acme", "--principal", "viewer", "--wait"]).await;
     let key = created["key"].as_str().unwrap();
     let mut browser = Browser::with_key(cluster, key).await;
     cluster.ctl(2, &["key", "revoke", key.split('_').nth(1).unwrap(), "--tenant", "acme", "--wait"]).await;
@@ -66,7 +74,12 @@ pub async fn revoked_key_ends_its_session(cluster: &Cluster) {
 async fn logins(cluster: &Cluster) -> Vec<String> {
     let keys = cluster.ctl(3, &["key", "list", "--tenant", "acme"]).await;
     let is_active = |key: &&Value| key["label"] == "Console" && key["status"] == "active";
-    keys.as_array().unwrap().iter().filter(is_active).map(|key| key["id"].as_str().unwrap().to_owned()).collect()
+    keys.as_array()
+        .unwrap()
+        .iter()
+        .filter(is_active)
+        .map(|key| key["id"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 async fn log_in(cluster: &Cluster, page: &str) -> Browser {
