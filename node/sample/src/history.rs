@@ -9,7 +9,7 @@ use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 
 use crate::timeline::{self, Step};
-use crate::{DAY_MS, DAYS, TENANT, budgets, dashboards, defaults, people, tools};
+use crate::{DAY_MS, DAYS, TENANT, approvals, budgets, dashboards, defaults, people, tools};
 
 const SEED: u64 = 1;
 
@@ -30,7 +30,8 @@ impl History {
         let (tenant, mut random) = (TenantId::new(TENANT)?, StdRng::seed_from_u64(SEED));
         let start = TimestampMs((now.0 / DAY_MS).saturating_sub(DAYS) * DAY_MS);
         let members = people::members(&tenant, start, &mut random)?;
-        let steps = timeline::steps(&members, start, now, &mut random)?;
+        let mut steps = timeline::steps(&members, start, now, &mut random)?;
+        approvals::add_to(&mut steps, &members, now)?;
 
         let record = Box::new(defaults::tenant(&tenant, "Sample data (generated)", start));
         let mut records = tools::records(&tenant, upstream_url, start)?;
@@ -38,6 +39,7 @@ impl History {
         records.push(people::login_policy(&tenant)?);
         records.extend(members.iter().map(|member| member.create()));
         let mut dependent = budgets::records(&tenant, &steps, start, now, month)?;
+        dependent.extend(approvals::records(&tenant)?);
         dependent.extend(dashboards::records(&tenant)?);
         for member in &members {
             dependent.extend(member.key_grants_and_attribution()?);

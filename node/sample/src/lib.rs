@@ -3,6 +3,7 @@
 //!
 //! This crate only describes the history. It does no I/O and reads no clock. Start at `history.rs`.
 
+mod approvals;
 mod budgets;
 mod calls;
 mod dashboards;
@@ -12,6 +13,7 @@ mod people;
 mod timeline;
 mod tools;
 
+pub use approvals::SampleApproval;
 pub use budgets::correction;
 pub use calls::SampleCall;
 pub use history::History;

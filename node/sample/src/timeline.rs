@@ -8,6 +8,7 @@ use only1mcp_domain::time::TimestampMs;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 
+use crate::approvals::SampleApproval;
 use crate::calls::{SampleCall, pick};
 use crate::people::Member;
 use crate::{DAY_MS, DAYS, HOUR_MS};
@@ -33,6 +34,8 @@ pub struct Step {
     pub calls: Vec<SampleCall>,
     /// Whether a cost record of the days before is corrected now.
     pub has_correction: bool,
+    /// Requests and decisions, in their order.
+    pub approvals: Vec<SampleApproval>,
 }
 
 pub fn steps(
@@ -47,7 +50,7 @@ pub fn steps(
         for (hour, count) in hours(day, midnight, random)? {
             let at = midnight.plus_ms(hour * HOUR_MS + random.random_range(0..HOUR_MS));
             let calls = (0..count).map(|_| SampleCall::ordinary(members, random)).collect::<Result<_>>()?;
-            steps.push(Step { at, calls, has_correction: false });
+            steps.push(Step { at, calls, has_correction: false, approvals: Vec::new() });
         }
     }
     steps.retain(|step| step.at <= now);
@@ -56,7 +59,12 @@ pub fn steps(
     for number in 0..SPIKE_STEPS {
         let at = TimestampMs(now.0 - spike_ms * number / SPIKE_STEPS);
         let calls = (0..SPIKE_CALLS_PER_STEP).map(|_| SampleCall::of_spike(members, random));
-        steps.push(Step { at, calls: calls.collect::<Result<_>>()?, has_correction: false });
+        steps.push(Step {
+            at,
+            calls: calls.collect::<Result<_>>()?,
+            has_correction: false,
+            approvals: Vec::new(),
+        });
     }
     steps.sort_by_key(|step| step.at);
     if let Some(step) = steps.iter_mut().find(|step| now.since_ms(step.at) <= CORRECTION_DAYS_AGO * DAY_MS) {

@@ -34,11 +34,21 @@ impl Account {
 impl Node {
     /// Sends a command with a command id, and with personal data encrypted.
     pub async fn send(&self, by: &Account, command: Command) -> Result<Result<Outcome, Rejection>> {
+        self.send_via(by, Via::ApiKey, command).await
+    }
+
+    /// Like [`Node::send`], for a command that reaches the log by another entry point.
+    pub async fn send_via(
+        &self,
+        by: &Account,
+        via: Via,
+        command: Command,
+    ) -> Result<Result<Outcome, Rejection>> {
         let actor = Actor {
             tenant: by.tenant.clone(),
             principal: by.principal.clone(),
             key: Some(by.key.clone()),
-            via: Via::ApiKey,
+            via,
             ip: Some([10, 0, 0, 2].into()),
             user_agent: "only1mcp-ctl".to_owned(),
             personal: None,

@@ -7,13 +7,14 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, bail, ensure};
 use futures_util::future::join_all;
 use only1mcp_cluster::ReportedUsage;
+use only1mcp_domain::command::{Command, Via};
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::ids::{AuditIndex, TenantId};
 use only1mcp_domain::limits;
-use only1mcp_domain::model::PeriodKind;
+use only1mcp_domain::model::{ApprovalStep, PeriodKind};
 use only1mcp_domain::time::{TimestampMs, Zones as _};
 use only1mcp_enforcer::{CallFacts, Service, SystemZones};
-use only1mcp_sample::{DAY_MS, DAYS, History, SampleCall, Step};
+use only1mcp_sample::{DAY_MS, DAYS, History, SampleApproval, SampleCall, Step};
 
 use crate::accelerated::{Account, Call, Clock, Environment, Network, Node};
 use crate::config::NodeConfig;
@@ -76,6 +77,9 @@ async fn fill(args: FillArgs) -> Result<String> {
         if step.has_correction {
             Box::pin(correct(&node, &operator, &tenant, step.at)).await?;
         }
+        for approval in &step.approvals {
+            Box::pin(take_approval_step(&node, &operator, approval)).await?;
+        }
         make_calls(&node, &service, &tenant, step).await?;
         calls += step.calls.len();
         let day = step.at.since_ms(start) / DAY_MS;
@@ -132,6 +136,22 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
         outcome: sample.outcome,
         used: ReportedUsage { amounts: sample.used, model: None },
     }
+}
+
+async fn take_approval_step(node: &Node, operator: &Account, approval: &SampleApproval) -> Result<()> {
+    let SampleApproval { by, change } = approval;
+    let requester =
+        by.clone().map(|(principal, key)| Account { tenant: change.tenant.clone(), principal, key });
+    // A node parks a call in its caller's name.
+    let via = if matches!(change.step, ApprovalStep::Park { .. }) {
+        Via::Node(node.handle.node())
+    } else {
+        Via::ApiKey
+    };
+    let command = Command::Approval(Box::new(change.clone()));
+    let outcome = node.send_via(requester.as_ref().unwrap_or(operator), via, command).await?;
+    outcome.with_context(|| format!("the sample request {} was rejected", change.id))?;
+    Ok(())
 }
 
 async fn correct(node: &Node, operator: &Account, tenant: &TenantId, now: TimestampMs) -> Result<()> {

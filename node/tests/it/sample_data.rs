@@ -32,6 +32,8 @@ async fn extended_sample_data_is_a_history_that_the_cluster_continues() {
     assert_eq!(sql(&cluster, top).await, json!([{"user_id": "sample-agent"}]));
     let unused = "SELECT role FROM user_access_summary GROUP BY 1 HAVING sum(calls) = 0";
     assert_eq!(sql(&cluster, unused).await, json!([{"role": "release-manager"}]));
+    let waiting = cluster.ctl(2, &["approval", "list", "--tenant", "sample", "--to-decide"]).await;
+    assert_eq!(waiting.as_array().unwrap().len(), 3, "{waiting}");
 }
 
 #[tokio::test]
