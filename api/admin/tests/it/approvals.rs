@@ -27,7 +27,7 @@ fn role(id: &str) -> RoleId {
     RoleId::new(id).unwrap()
 }
 
-fn apply(world: &World, (tenant, principal, via): (&str, &str, Via), command: Command) {
+pub fn apply(world: &World, (tenant, principal, via): (&str, &str, Via), command: Command) {
     let actor = Actor {
         tenant: TenantId::new(tenant).unwrap(),
         principal: PrincipalId::new(principal).unwrap(),
@@ -51,9 +51,9 @@ fn apply(world: &World, (tenant, principal, via): (&str, &str, Via), command: Co
     world.memory.apply(&entry).outcome.unwrap();
 }
 
-const ROOT: (&str, &str, Via) = ("system", "root", Via::ClientCertificate);
+pub const ROOT: (&str, &str, Via) = ("system", "root", Via::ClientCertificate);
 
-fn put(world: &World, record: impl Into<AnyRecord>) {
+pub fn put(world: &World, record: impl Into<AnyRecord>) {
     let write = RecordWrite::Put { record: Box::new(record.into()), if_revision: None };
     let list = vec![RecordChange { write, signature: None }];
     apply(world, ROOT, Command::Change(Changes { source: None, take_over: false, list }));
@@ -308,4 +308,29 @@ async fn writes_whose_answer_is_lost_are_repeated_and_count_once() {
     let taken =
         twice!("acme/boss", break_glass, pb::BreakGlassRequest { options: with_command_id(4), ..glass() });
     assert_eq!(taken.approval.unwrap().grant, format!("approved:{}", taken.id));
+}
+
+#[tokio::test]
+async fn an_approver_without_permissions_learns_the_requester_and_the_role() {
+    let world = parked().await;
+    let wanted = Some(pb::ask_for_access_request::Wanted::Role("admin".into()));
+    let ask = pb::AskForAccessRequest { wanted, reason: "why".into(), ..Default::default() };
+    let id = client(&world, "acme/viewer").ask_for_access(ask).await.unwrap().into_inner().id;
+    let shown = get(&world, "acme/boss", &id).await.unwrap();
+    assert_eq!(shown.role.unwrap().permissions, ["GlobalAdmin"]);
+    assert_eq!(shown.approval.unwrap().names["viewer"], "viewer");
+
+    let (verdict, reason) = (Verdict::Refuse.into(), "no".to_owned());
+    let refuse = pb::DecideApprovalRequest { id: id.clone(), verdict, reason, ..Default::default() };
+    client(&world, "acme/boss").decide_approval(refuse).await.unwrap();
+    for (who, may_end) in [("acme/boss", true), ("acme/viewer", false), ("acme/admin", false)] {
+        let request = pb::ListApprovalsRequest { decided: true, newest_first: true, ..Default::default() };
+        let list = client(&world, who).list_approvals(request).await.unwrap().into_inner();
+        assert_eq!(
+            (list.total, &list.approvals[0].id, list.approvals[0].may_end),
+            (1, &id, may_end),
+            "{who}"
+        );
+        assert!(list.approvals[0].names.contains_key("boss"));
+    }
 }

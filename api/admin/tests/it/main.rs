@@ -19,6 +19,7 @@ mod cost_breakdown;
 mod cost_history;
 mod costs;
 mod coverage;
+mod directory;
 mod errors;
 mod keys;
 mod memory;
