@@ -16,6 +16,7 @@ mod page;
 mod params;
 mod port;
 mod reasons;
+mod rejection;
 mod reply;
 mod route;
 mod session;

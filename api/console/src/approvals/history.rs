@@ -1,0 +1,157 @@
+//! Past decisions. A request is deleted when it is used or expires, so these come from the audit trail.
+
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Table, Tone, badge, format, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::inbox;
+use super::words::{self, DAY_MS};
+use crate::error::ConsoleError;
+use crate::names::Names;
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+
+const REQUESTER_DAYS: u64 = 90;
+const REQUESTER_ROWS: u32 = 8;
+/// How long the audit trail is searched: for a page, and for a part that loads after its page.
+const PAGE_SEARCH_MS: u32 = 100;
+const DEFERRED_SEARCH_MS: u32 = 2_000;
+
+/// An event that decided a request.
+struct Decision<'e> {
+    index: u64,
+    event: &'e m::AuditEvent,
+}
+
+impl<'e> Decision<'e> {
+    fn all(response: &'e pb::QueryAuditResponse) -> Vec<Self> {
+        let of = |record: &'e pb::AuditRecord| {
+            Some(Self { index: record.sealed.as_ref()?.index, event: record.event.as_ref()? })
+        };
+        response.records.iter().filter_map(of).collect()
+    }
+
+    fn detail(&self, name: &str) -> &'e str {
+        self.event.details.iter().find(|detail| detail.name == name).map_or("", |detail| &detail.value)
+    }
+
+    /// Returns the approver's id if they belong to `tenant`.
+    fn approver_in(&self, tenant: &str) -> Option<&'e str> {
+        self.detail("approver").strip_prefix(tenant)?.strip_prefix('/')
+    }
+
+    fn link(&self, visit: &Visit) -> Markup {
+        visit.anchor(
+            &format!("audit/events/{}", self.index),
+            words::title(self.detail("wanted"), self.detail("name")),
+        )
+    }
+
+    fn badge(&self) -> Markup {
+        match self.event.action.as_str() {
+            "approval.approve" => badge(Tone::Success, "Approved"),
+            "approval.refuse" => badge(Tone::Danger, "Rejected"),
+            _ => badge(Tone::Warning, "Break-glass"),
+        }
+    }
+}
+
+fn filter(visit: &Visit) -> pb::AuditFilter {
+    let fields =
+        [("action", "approval.approve|approval.refuse|approval.break_glass"), ("outcome", "success")];
+    let fields = BTreeMap::from(fields.map(|(name, pattern)| (name.to_owned(), pattern.to_owned())));
+    pb::AuditFilter { tenant: visit.tenant.clone(), fields, ..Default::default() }
+}
+
+async fn query(
+    visit: &Visit,
+    request: pb::QueryAuditRequest,
+) -> Result<pb::QueryAuditResponse, ConsoleError> {
+    Ok(visit.admin.audit().query_audit(request).await?.into_inner())
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let request = pb::QueryAuditRequest {
+        filter: Some(filter(visit)),
+        page_size: PAGE_ROWS,
+        page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        search_ms: PAGE_SEARCH_MS,
+        ..Default::default()
+    };
+    let (counts, response) =
+        tokio::try_join!(Box::pin(inbox::counts(visit)), Box::pin(query(visit, request)))?;
+    let decisions = Decision::all(&response);
+    let people =
+        decisions.iter().flat_map(|one| [Some(one.detail("principal")), one.approver_in(&visit.tenant)]);
+    let ids = people.flatten().map(str::to_owned).collect();
+    let names = Names::load(visit, ids).await;
+    let empty = match response.next_page_token.is_empty() {
+        true => Empty::new(
+            icons::LuHistory,
+            "No decisions",
+            "Every approval, rejection and use of break-glass is listed here.",
+        ),
+        false => Empty::new(icons::LuHistory, "No recent decisions", "Select Next to search older events."),
+    };
+    let mut table = Table::new("Decisions")
+        .column("Request")
+        .column("Requester")
+        .column("Decision")
+        .column("Approver")
+        .column("Time (UTC)")
+        .empty(empty);
+    for decision in &decisions {
+        table.push([
+            html! { (decision.link(visit)) span.subtext.clamp { (visible(decision.detail("why"))) } },
+            names.link(visit, decision.detail("principal")),
+            decision.badge(),
+            match decision.approver_in(&visit.tenant) {
+                Some(id) => names.link(visit, id),
+                None => html! { (decision.detail("approver")) },
+            },
+            format::time(decision.event.log_time_ms),
+        ]);
+    }
+    inbox::frame(visit, &counts, None)
+        .add(panel(table).flush(visit.pagination("", &response.next_page_token)))
+        .reply()
+}
+
+/// The recent decisions on one person's requests, for the page of a request.
+pub(super) async fn of_requester(visit: &Visit) -> Outcome {
+    let mut filter = filter(visit);
+    filter.fields.insert("details.principal".to_owned(), visit.params.get("principal").to_owned());
+    filter.from_ms = visit.now_ms.saturating_sub(REQUESTER_DAYS * DAY_MS);
+    let request = pb::QueryAuditRequest {
+        filter: Some(filter),
+        page_size: REQUESTER_ROWS,
+        search_ms: DEFERRED_SEARCH_MS,
+        ..Default::default()
+    };
+    let response = query(visit, request).await?;
+    let decisions = Decision::all(&response);
+    Ok(Reply::Fragment(html! {
+        div.card-body {
+            h3 { "Recent decisions" }
+            @if !decisions.is_empty() {
+                ul.entries {
+                    @for decision in &decisions {
+                        li {
+                            div { (decision.link(visit)) span.subtext { (format::relative(decision.event.log_time_ms, visit.now_ms)) } }
+                            (decision.badge())
+                        }
+                    }
+                }
+            } @else if response.next_page_token.is_empty() {
+                p.muted { "None in the last " (REQUESTER_DAYS) " days." }
+            } @else {
+                p.muted { "None among the newest events." }
+            }
+        }
+    }))
+}

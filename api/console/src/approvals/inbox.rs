@@ -1,0 +1,162 @@
+//! The lists of open requests: those to decide, the viewer's own, and those that were decided.
+
+use futures_util::future::try_join_all;
+use maud::{Markup, Render, html};
+use only1mcp_design::{Empty, Table, format, icons, tabs};
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::words;
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum View {
+    ToDecide,
+    Mine,
+    Waiting,
+    Decided,
+}
+
+impl View {
+    fn open_to(visit: &Visit) -> Vec<Self> {
+        let views = [
+            (Self::ToDecide, true),
+            (Self::Mine, visit.caller.tenant == visit.tenant),
+            (Self::Waiting, visit.has(&Permission::GlobalRead)),
+            (Self::Decided, true),
+        ];
+        views.into_iter().filter_map(|(view, is_open)| is_open.then_some(view)).collect()
+    }
+
+    /// Returns its value in the URL and its label.
+    fn names(self) -> (&'static str, &'static str) {
+        match self {
+            Self::ToDecide => ("inbox", "For me"),
+            Self::Mine => ("mine", "My requests"),
+            Self::Waiting => ("waiting", "All waiting"),
+            Self::Decided => ("decided", "Decided"),
+        }
+    }
+
+    pub(super) fn url(self, visit: &Visit) -> String {
+        visit.url_with("approvals", &[("view", self.names().0)])
+    }
+
+    pub(super) async fn list(
+        self,
+        visit: &Visit,
+        page_size: u32,
+        page_token: &str,
+    ) -> Result<pb::ListApprovalsResponse, ConsoleError> {
+        let request = pb::ListApprovalsRequest {
+            tenant: visit.tenant.clone(),
+            to_decide: self == Self::ToDecide,
+            principal: if self == Self::Mine { visit.caller.principal.clone() } else { String::new() },
+            status: if self == Self::Waiting { "waiting" } else { "" }.to_owned(),
+            decided: self == Self::Decided,
+            newest_first: true,
+            page_size,
+            page_token: page_token.to_owned(),
+            ..Default::default()
+        };
+        Ok(visit.admin.approvals().list_approvals(request).await?.into_inner())
+    }
+
+    fn empty(self, visit: &Visit) -> Empty {
+        match self {
+            Self::ToDecide => Empty::new(
+                icons::LuInbox,
+                "Nothing is waiting for you",
+                "Calls and access requests appear here when a rule names you or one of your roles as an approver.",
+            ),
+            Self::Mine => Empty::new(
+                icons::LuSend,
+                "You have no open requests",
+                "Request temporary access to a role or a tool. Your calls that need an approval appear here, too.",
+            )
+            .action(visit.link_button("me/access", "", "See what you can request")),
+            Self::Waiting => Empty::new(
+                icons::LuInbox,
+                "No request is waiting",
+                "A restriction can require an approval for calls, and an access offer lets people request roles and tools.",
+            ),
+            Self::Decided => Empty::new(
+                icons::LuClipboardCheck,
+                "No decision is in effect",
+                "A decided request stays here until it is used, withdrawn or expires.",
+            ),
+        }
+    }
+}
+
+/// The views that the viewer has, each with its number of requests.
+pub(super) async fn counts(visit: &Visit) -> Result<Vec<(View, u64)>, ConsoleError> {
+    let views = View::open_to(visit);
+    let lists = try_join_all(views.iter().map(|view| view.list(visit, 1, ""))).await?;
+    Ok(views.into_iter().zip(lists.iter().map(|list| list.total)).collect())
+}
+
+/// Returns the head of all lists. Without a `current` view, the history is shown.
+pub(super) fn frame(visit: &Visit, counts: &[(View, u64)], current: Option<View>) -> Page {
+    let label = |(view, count): &(View, u64)| match (view.names().1, *count) {
+        (label, 0) => label.to_owned(),
+        (label, count) => format!("{label} ({})", format::count(count)),
+    };
+    let labels: Vec<String> = counts.iter().map(label).collect();
+    let views = counts
+        .iter()
+        .zip(&labels)
+        .map(|((view, _), label)| (label.as_str(), view.url(visit), current == Some(*view)));
+    let history = visit.link("approvals/history", &[]).map(|url| ("History", url, current.is_none()));
+    Page::new("Approvals")
+        .description("Calls and temporary access that need a second person's decision.")
+        .action(visit.link_button("me/access", "", "Request access"))
+        .add(tabs("Approvals", views.chain(history)))
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let counts = counts(visit).await?;
+    let named = counts.iter().find(|(view, _)| view.names().0 == visit.query.get("view"));
+    let busy = counts.iter().find(|(view, count)| *count > 0 && *view != View::Decided);
+    let view = named.or(busy).map_or(View::ToDecide, |(view, _)| *view);
+    let list = view.list(visit, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let summary = match list.total > u64::from(PAGE_ROWS) {
+        true => format::quantity(list.total, "request", "requests"),
+        false => String::new(),
+    };
+    let card = panel(table(visit, &list.approvals, view.empty(visit)))
+        .flush(visit.pagination(&summary, &list.next_page_token));
+    frame(visit, &counts, Some(view)).add(card).reply()
+}
+
+/// A table of requests. On a phone, each row is one large link.
+pub(super) fn table(visit: &Visit, approvals: &[pb::ApprovalInfo], empty: impl Render) -> Markup {
+    let mut table = Table::new("Requests")
+        .column("Request")
+        .column("Requester")
+        .column("Requested")
+        .column("Expires")
+        .column("Status")
+        .empty(empty);
+    for approval in approvals {
+        table.push([
+            html! {
+                a href=(visit.url(&words::path(approval))) {
+                    (words::title(&approval.kind, &approval.wanted))
+                    @if approval.for_ms > 0 { " for " (words::lasting(approval.for_ms)) }
+                }
+                @if !approval.reason.is_empty() { span.subtext.clamp { (visible(&approval.reason)) } }
+            },
+            html! { bdi title=(approval.principal) { (words::name(&approval.names, &approval.principal)) } },
+            format::relative(approval.asked_at_ms, visit.now_ms),
+            format::relative(approval.ends_at_ms, visit.now_ms),
+            words::status(approval),
+        ]);
+    }
+    html! { div.requests { (table) } }
+}

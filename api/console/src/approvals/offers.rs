@@ -1,0 +1,214 @@
+//! What the viewer may request, and whom to ask for a tool that no offer covers.
+
+use maud::{Markup, Render, html};
+use only1mcp_design::{Card, Empty, Field, Table, Tone, callout, code_block, format, icons};
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+
+use super::ask::{self, Wanted};
+use super::inbox::{self, View};
+use super::words;
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::reasons;
+use crate::rejection::Rejection;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_ROWS, panel};
+
+/// The rows of a table of offers. The search finds the others.
+const ROWS_MAX: usize = 100;
+/// Above this number of rows, the page has a search field.
+const ROWS_WITHOUT_SEARCH: usize = 10;
+const ADMINISTRATORS_NAMED: u32 = 5;
+
+/// One role or tool pattern of an offer.
+struct Item<'o> {
+    wanted: Wanted<'o>,
+    role: Option<&'o pb::RoleSummary>,
+    offer: &'o pb::OfferInfo,
+}
+
+impl<'o> Item<'o> {
+    fn all(offers: &'o [pb::OfferInfo]) -> Vec<Self> {
+        let mut items = Vec::new();
+        for offer in offers {
+            for role in &offer.role_summaries {
+                let wanted =
+                    if offer.break_glass { Wanted::BreakGlass(&role.id) } else { Wanted::Role(&role.id) };
+                items.push(Self { wanted, role: Some(role), offer });
+            }
+            items.extend(offer.tools.iter().map(|tools| Self {
+                wanted: Wanted::Tool(tools),
+                role: None,
+                offer,
+            }));
+        }
+        items
+    }
+
+    fn has_text(&self, lowercase: &str) -> bool {
+        let role = self.role.into_iter().flat_map(|role| [role.name.as_str(), role.description.as_str()]);
+        role.chain([self.wanted.name(), self.offer.description.as_str()])
+            .any(|text| text.to_lowercase().contains(lowercase))
+    }
+
+    fn role_allows(&self, tool: &str) -> bool {
+        let permissions = self.role.into_iter().flat_map(|role| &role.permissions);
+        permissions.filter_map(|text| Permission::parse(text)).any(|permission| match permission {
+            Permission::ToolExecute(pattern) => pattern.matches(tool),
+            other => matches!(other, Permission::ToolAll | Permission::GlobalAdmin),
+        })
+    }
+}
+
+pub(super) async fn load(visit: &Visit) -> Result<Vec<pb::OfferInfo>, ConsoleError> {
+    let request = pb::ListOffersRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    Ok(visit.admin.approvals().list_offers(request).await?.into_inner().offers)
+}
+
+pub(super) fn frame(visit: &Visit, title: &str) -> Page {
+    Page::new(title).menu("approvals").parent("Approvals", visit.url("approvals"))
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let offers = load(visit).await?;
+    let wanted = Wanted::of(&visit.query);
+    let advice = match wanted {
+        Some(Wanted::Tool(tool)) if !tool.contains('*') => Box::pin(advice(visit, tool)).await,
+        _ => Markup::default(),
+    };
+    match wanted {
+        Some(wanted) if !wanted.offers(&offers).is_empty() => {
+            ask::page(visit, wanted, &offers, &Rejection::default(), advice)
+        }
+        Some(Wanted::Tool(tool)) => Box::pin(tool_not_offered(visit, tool, &offers, advice)).await,
+        Some(wanted) => {
+            let text = format!("The role {} is not offered to you.", visible(wanted.name()));
+            Box::pin(list(visit, &offers, callout(Tone::Warning, text))).await
+        }
+        None => Box::pin(list(visit, &offers, advice)).await,
+    }
+}
+
+async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome {
+    let own = View::Mine.list(visit, PAGE_ROWS, "").await?.approvals;
+    let (mut items, search) = (Item::all(offers), visit.query.get("q"));
+    let mut page = frame(visit, "Request access")
+        .description("Temporary access to a role or a tool. It ends by itself.")
+        .add(note);
+    if items.len() > ROWS_WITHOUT_SEARCH {
+        page = page.add(
+            visit.filters(Field::input("search", "q", "Search").value(search).placeholder("Role or tool")),
+        );
+    }
+    items.retain(|item| item.has_text(&search.to_lowercase()));
+    let (emergency, ordinary): (Vec<_>, Vec<_>) = items.into_iter().partition(|item| item.offer.break_glass);
+    let empty = match search.is_empty() {
+        true => Empty::new(
+            icons::LuHand,
+            "Nothing is offered to you",
+            "Ask an administrator. They can grant you a role, or create an access offer that lets you request one here.",
+        ),
+        false => Empty::new(icons::LuSearchX, "No offer matches", "Try another word."),
+    };
+    let create = html! { @if visit.has(&Permission::RoleAssign) { (visit.link_button("new/access_offer", "", "Create an access offer")) } };
+    page = page.add(with_table(Card::new("Roles and tools"), visit, &ordinary, empty.action(create)));
+    if !emergency.is_empty() {
+        let card = Card::new("Break-glass")
+            .note("For emergencies: you get the role at once, and a critical security event is recorded.");
+        page = page.add(with_table(card, visit, &emergency, Markup::default()));
+    }
+    if !own.is_empty() {
+        page = page.add(Card::new("My requests").flush(inbox::table(visit, &own, Markup::default())));
+    }
+    page.reply()
+}
+
+fn with_table(card: Card, visit: &Visit, items: &[Item<'_>], empty: impl Render) -> Card {
+    let mut table =
+        Table::new("Offers").column("Access").column("Approvers").column("For up to").actions().empty(empty);
+    for Item { wanted, role, offer } in items.iter().take(ROWS_MAX) {
+        let url = visit.url_with("me/access", &[(wanted.param(), wanted.name())]);
+        let name =
+            role.map(|role| role.name.as_str()).filter(|name| !name.is_empty()).unwrap_or(wanted.name());
+        let (kind, name) = (if role.is_some() { "Role" } else { "Tools" }, visible(name));
+        let verb = if offer.break_glass { "Use" } else { "Request" };
+        table.push([
+            html! {
+                a href=(url) { (name) }
+                span.subtext { (kind) @if !offer.description.is_empty() { " · " (visible(&offer.description)) } }
+            },
+            html! { @if offer.break_glass { "None needed" } @else { (ask::approvers(offer)) } },
+            html! { (words::lasting(offer.for_ms_max)) },
+            html! { a.button.small href=(url) aria-label={ (verb) " " (name) } { (verb) } },
+        ]);
+    }
+    let more = format!("The first {ROWS_MAX} of {}. Search to find the others.", format::count(items.len()));
+    card.flush(table).flush(html! { @if items.len() > ROWS_MAX { div.pagination { (more) } } })
+}
+
+/// Says so if a grant is not what keeps the viewer from calling the tool.
+async fn advice(visit: &Visit, tool: &str) -> Markup {
+    let action = Some(pb::question::Action::Execute(tool.to_owned()));
+    let question = Some(pb::Question { tenant: visit.tenant.clone(), action, ..Default::default() });
+    let response = visit.admin.decisions().check(pb::CheckRequest { question, ..Default::default() }).await;
+    let Some(verdict) = response.ok().and_then(|response| response.into_inner().verdict) else {
+        return Markup::default();
+    };
+    match verdict.reason.as_str() {
+        _ if verdict.allowed => callout(Tone::Success, "You can already call this tool."),
+        "approval_required" => callout(
+            Tone::Info,
+            "Each call of this tool is approved by itself. Make the call, and its request appears under Approvals.",
+        ),
+        "no_permission" | "grant_expired" => Markup::default(),
+        reason => callout(
+            Tone::Warning,
+            html! { "A call is refused at present. " (reasons::sentence(reason)) " " (reasons::advice(reason)) },
+        ),
+    }
+}
+
+async fn tool_not_offered(visit: &Visit, tool: &str, offers: &[pb::OfferInfo], advice: Markup) -> Outcome {
+    let name = visible(tool);
+    let page = frame(visit, &format!("Request access to {name}"))
+        .action(visit.link_button("me/access", "", "All offers"))
+        .add(advice);
+    let mut roles = Item::all(offers);
+    roles.retain(|item| !item.offer.break_glass && item.role_allows(tool));
+    if !roles.is_empty() {
+        let card = Card::new("Roles that include this tool")
+            .note("The tool is not offered by itself, but you can request one of these.");
+        return page.add(with_table(card, visit, &roles, Markup::default())).reply();
+    }
+    let text = "Ask an administrator: anyone who can assign roles can grant you one that includes it.";
+    let message = format!(
+        "Please give me ({}, tenant {}) access to the tool {name}.",
+        visit.caller.principal, visit.tenant
+    );
+    let administrators = administrators(visit).await?;
+    let card = panel(Empty::new(icons::LuHand, "This tool is not offered to you", text)).body(html! {
+        @if !administrators.is_empty() { p { "Administrators: " (administrators.join(", ")) } }
+        p.muted { "You can send them this message:" }
+        (code_block("Message to an administrator", &message))
+    });
+    page.add(html! { div.narrow { (card) } }).reply()
+}
+
+/// Returns some administrators by name, if the viewer may list people.
+async fn administrators(visit: &Visit) -> Result<Vec<String>, ConsoleError> {
+    if !visit.may(&pb::principals_methods::LIST_PRINCIPALS) {
+        return Ok(Vec::new());
+    }
+    let request = pb::ListPrincipalsRequest {
+        tenant: visit.tenant.clone(),
+        role: "admin".to_owned(),
+        enabled: Some(true),
+        page_size: ADMINISTRATORS_NAMED,
+        ..Default::default()
+    };
+    let records = visit.admin.principals().list_principals(request).await?.into_inner().records;
+    Ok(records.iter().filter_map(|record| record.principal.as_ref()).map(crate::people::name).collect())
+}

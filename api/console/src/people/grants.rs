@@ -1,0 +1,145 @@
+//! The grants of one person or of one role, with who made them and how long they last.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_domain::model::Approval;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::{conditions, person, roles};
+use crate::error::ConsoleError;
+use crate::names::Names;
+use crate::params::segment;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS};
+
+/// Whose grants are listed, by id.
+#[derive(Clone, Copy)]
+pub(super) enum Side<'a> {
+    OfPerson(&'a str),
+    OfRole(&'a str),
+}
+
+pub(super) struct Grants<'a> {
+    side: Side<'a>,
+    list: pb::ListGrantsResponse,
+    names: Names,
+}
+
+impl<'a> Grants<'a> {
+    pub(super) async fn load(visit: &Visit, side: Side<'a>) -> Result<Self, ConsoleError> {
+        let mut request = pb::ListGrantsRequest {
+            tenant: visit.tenant.clone(),
+            page_size: PAGE_ROWS,
+            page_token: visit.query.get(PAGE_PARAM).to_owned(),
+            ..Default::default()
+        };
+        match side {
+            Side::OfPerson(id) => id.clone_into(&mut request.principal),
+            Side::OfRole(id) => id.clone_into(&mut request.role),
+        }
+        let list = visit.admin.roles().list_grants(request).await?.into_inner();
+        let mut ids = BTreeSet::new();
+        for grant in list.records.iter().filter_map(|record| record.grant.as_ref()) {
+            ids.insert(grant.principal.clone());
+            ids.extend(creator_in_tenant(grant).map(str::to_owned));
+        }
+        Ok(Self { side, names: Names::load(visit, ids).await, list })
+    }
+
+    /// Adds the table and the button for a new grant to `card`.
+    pub(super) fn card(&self, visit: &Visit, card: Card) -> Card {
+        let (heading, field, here, empty) = match self.side {
+            Side::OfPerson(id) => (
+                "Role",
+                ("principal", id),
+                person::path(id),
+                Empty::new(icons::LuIdCard, "No roles", "Without a role, this account can do nothing."),
+            ),
+            Side::OfRole(id) => (
+                "Holder",
+                ("role", id),
+                roles::path(id),
+                Empty::new(
+                    icons::LuUsers,
+                    "Nobody holds this role",
+                    "Grant it to a person, or map a group to it in an identity provider.",
+                ),
+            ),
+        };
+        let mut table = Table::new("Grants")
+            .column(heading)
+            .column("Granted by")
+            .column("Expires")
+            .actions()
+            .empty(empty);
+        for record in &self.list.records {
+            let Some(grant) = &record.grant else { continue };
+            let revoke =
+                visit.link(&format!("records/grant/{}/delete", segment(&grant.id)), &[("return", &here)]);
+            let revoke = revoke.filter(|_| visit.may(&pb::roles_methods::REVOKE_GRANT));
+            let label = format!("Revoke {} from {}", grant.role, self.names.text(&grant.principal));
+            table.push([
+                html! { (self.subject(visit, grant)) @for phrase in limits(grant) { span.subtext { (phrase) } } },
+                html! { (self.creator(visit, grant)) span.subtext { (format::date(grant.created_at_ms)) } },
+                validity(visit, grant, record.expired),
+                html! { @if let Some(url) = revoke { a.button.small.danger href=(url) aria-label=(label) { "Revoke" } } },
+            ]);
+        }
+        let create = visit
+            .link("new/grant", &[field, ("return", &here)])
+            .filter(|_| visit.may(&pb::roles_methods::CREATE_GRANT));
+        card.action(html! { @if let Some(url) = create { a.button.small href=(url) { (icon(icons::LuPlus)) "Grant role" } } })
+            .flush(table)
+            .flush(visit.pagination("", &self.list.next_page_token))
+    }
+
+    fn subject(&self, visit: &Visit, grant: &m::Grant) -> Markup {
+        match (self.side, &grant.approves, grant.role.strip_prefix(Approval::MADE_ID_PREFIX)) {
+            (Side::OfRole(_), ..) => self.names.link(visit, &grant.principal),
+            (_, Some(standing), _) => html! { "Standing approval for " code { (visible(&standing.tools)) } },
+            (_, _, Some(tool)) => visit.anchor(&roles::path(&grant.role), html! { "The tool " (tool) }),
+            _ => roles::links(visit, [&grant.role]),
+        }
+    }
+
+    fn creator(&self, visit: &Visit, grant: &m::Grant) -> Markup {
+        match (creator_in_tenant(grant), grant.created_by.split_once(' ')) {
+            (Some(id), _) => self.names.link(visit, id),
+            (_, Some(("approval", id))) => {
+                visit.anchor(&format!("approvals/{}", segment(id)), "An approved request")
+            }
+            (_, Some(("provider", id))) => html! { "A group at " (id) ", at each login" },
+            (_, Some(("scim", id))) => html! { "A SCIM group of " (id) },
+            _ => {
+                html! { @if let Some(id) = grant.created_by.strip_prefix("system/") { "Operator " (id) } @else { (grant.created_by) } }
+            }
+        }
+    }
+}
+
+fn creator_in_tenant(grant: &m::Grant) -> Option<&str> {
+    grant.created_by.strip_prefix(&grant.tenant)?.strip_prefix('/')
+}
+
+fn limits(grant: &m::Grant) -> Vec<String> {
+    let mut phrases = conditions::describe(grant.conditions.as_ref());
+    phrases
+        .extend((!grant.projects.is_empty()).then(|| conditions::either("in the projects", &grant.projects)));
+    phrases.extend(grant.waive_mfa.then(|| "Second factor waived".to_owned()));
+    phrases
+}
+
+fn validity(visit: &Visit, grant: &m::Grant, is_expired: bool) -> Markup {
+    html! {
+        @if is_expired { (badge(Tone::Neutral, "Expired")) " " }
+        @match grant.expires_at_ms {
+            Some(at) => (format::relative(at, visit.now_ms)),
+            None => span.muted { "Never" },
+        }
+        @if let Some(at) = grant.starts_at_ms.filter(|at| *at > visit.now_ms) { span.subtext { "Starts " (format::relative(at, visit.now_ms)) } }
+    }
+}

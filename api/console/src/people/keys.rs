@@ -1,0 +1,87 @@
+//! The API keys and logins of one account that can still be used.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, format, icon, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::person;
+use crate::error::ConsoleError;
+use crate::security;
+use crate::visit::Visit;
+
+const ROWS: u32 = 20;
+
+async fn list(visit: &Visit, id: &str, logins: bool) -> Result<pb::ListKeysResponse, ConsoleError> {
+    let request = pb::ListKeysRequest {
+        tenant: visit.tenant.clone(),
+        principal: id.to_owned(),
+        page_size: ROWS,
+        statuses: ["active", "rotating", "waiting"].map(str::to_owned).to_vec(),
+        logins: Some(logins),
+        ..Default::default()
+    };
+    Ok(visit.admin.principals().list_keys(request).await?.into_inner())
+}
+
+fn describe(key: &m::ApiKeyInfo) -> Markup {
+    let Some(login) = &key.login else {
+        return html! {
+            bdi { @if key.label.is_empty() { "Unnamed key" } @else { (visible(&key.label)) } }
+            span.subtext { code { (key.id) } }
+            @if let Some(by) = &key.run_as { span.subtext { "Used by " (by.tenant) "/" (by.principal) " to act as this person" } }
+            @if let Some(token) = &key.token { span.subtext { "For tokens of " (visible(&token.issuer)) } }
+            @if !key.tools.is_empty() { span.subtext { "Only " (visible(&key.tools.join(", "))) } }
+        };
+    };
+    html! {
+        bdi { (visible(&login.client)) }
+        span.subtext { "Through " (login.provider) @if login.second_factor { ", with a second factor" } }
+    }
+}
+
+fn with_table(visit: &Visit, card: Card, mut table: Table, list: &pb::ListKeysResponse) -> Card {
+    table = table.column("Created").column("Last used").column("Expires").actions();
+    for record in &list.records {
+        let Some(key) = &record.key else { continue };
+        let time = |at: Option<u64>| {
+            at.map_or_else(|| html! { span.muted { "Never" } }, |at| format::relative(at, visit.now_ms))
+        };
+        let end = key.revoked_at_ms.into_iter().chain(key.expires_at_ms).min();
+        table.push([
+            describe(key),
+            time(Some(key.created_at_ms)),
+            time(key.last_used_at_ms),
+            html! {
+                (time(end))
+                @if record.status == "rotating" { " " (badge(Tone::Warning, "Replaced")) }
+                @if record.status == "waiting" { " " (badge(Tone::Warning, "Awaits second factor")) }
+            },
+            security::revoke_key_button(visit, &key.id, &key.label),
+        ]);
+    }
+    card.flush(table).flush(html! { @if !list.next_page_token.is_empty() { div.pagination { "These are the first " (ROWS) "." } } })
+}
+
+pub(super) async fn cards(visit: &Visit, principal: &m::Principal) -> Result<Markup, ConsoleError> {
+    let id = principal.id.as_str();
+    let (keys, logins) = tokio::try_join!(Box::pin(list(visit, id, false)), Box::pin(list(visit, id, true)))?;
+    let all = visit.link("keys", &[("principal", id)]);
+    let create = format!("{}/new-key", person::path(id));
+    let key_card = Card::new("API keys")
+        .action(html! { @if let Some(url) = all { a.button.small href=(url) { "All keys" } } })
+        .action(visit.link_button(&create, "small", html! { (icon(icons::LuPlus)) "Create key" }));
+    let no_keys = Empty::new(
+        icons::LuKeyRound,
+        "No active keys",
+        "A script or an agent needs a key to call tools as this account.",
+    );
+    let no_logins = html! { div.card-body { p.muted { "Not logged in anywhere." } } };
+    Ok(html! {
+        (with_table(visit, key_card, Table::new("API keys").column("Key").empty(no_keys), &keys))
+        @if !person::is_service(principal) || !logins.records.is_empty() {
+            (with_table(visit, Card::new("Logins"), Table::new("Logins").column("Client").empty(no_logins), &logins))
+        }
+    })
+}

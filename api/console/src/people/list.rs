@@ -1,0 +1,147 @@
+//! The list of people and service accounts.
+
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Field, Table, format, icon, icons, tabs};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::{groups, person, roles};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+
+/// The roles in the filter. The page of any role links to its holders.
+const ROLE_CHOICES: u32 = 200;
+const ROLES_PER_ROW: usize = 3;
+
+/// Returns the head that people and groups share.
+pub(super) fn frame(visit: &Visit) -> Page {
+    let tab = |(label, path)| Some((label, visit.link(path, &[])?, visit.path == path));
+    Page::new("People")
+        .menu("people")
+        .description("People and service accounts, and the groups that give them roles.")
+        .action(visit.link_button(
+            "people/-/new",
+            "primary",
+            html! { (icon(icons::LuPlus)) "Add person or service account" },
+        ))
+        .add(tabs("People", [("Accounts", "people"), ("Groups", "groups")].into_iter().filter_map(tab)))
+}
+
+async fn search(visit: &Visit) -> Result<pb::ListPrincipalsResponse, ConsoleError> {
+    let query = &visit.query;
+    let kind = match query.get("kind") {
+        "person" => m::PrincipalKind::Person,
+        "service" => m::PrincipalKind::Service,
+        _ => m::PrincipalKind::Unspecified,
+    };
+    let request = pb::ListPrincipalsRequest {
+        tenant: visit.tenant.clone(),
+        page_size: PAGE_ROWS,
+        page_token: query.get(PAGE_PARAM).to_owned(),
+        search: query.get("q").to_owned(),
+        kind: kind.into(),
+        enabled: ["active", "disabled"]
+            .contains(&query.get("status"))
+            .then(|| query.get("status") == "active"),
+        role: query.get("role").to_owned(),
+        group: query.get("group").to_owned(),
+        by_name: true,
+        ..Default::default()
+    };
+    Ok(visit.admin.principals().list_principals(request).await?.into_inner())
+}
+
+/// Returns the name of the group in the URL.
+async fn group_name(visit: &Visit) -> Result<Option<String>, ConsoleError> {
+    let id = visit.query.get("group");
+    if id.is_empty() {
+        return Ok(None);
+    }
+    let found =
+        groups::list(visit, pb::ListGroupsRequest { id: id.to_owned(), ..Default::default() }).await?;
+    Ok(Some(found.groups.first().map_or_else(|| visible(id), groups::name)))
+}
+
+fn filters(visit: &Visit, roles: &[pb::RoleRecord], group: Option<String>) -> Markup {
+    let value = |name| visit.query.get(name);
+    let mut ids: Vec<&str> =
+        roles.iter().filter_map(|record| Some(record.role.as_ref()?.id.as_str())).collect();
+    if !value("role").is_empty() && !ids.contains(&value("role")) {
+        ids.push(value("role"));
+    }
+    let roles = [("", "Any")].into_iter().chain(ids.into_iter().map(|id| (id, id)));
+    visit.filters(html! {
+        (Field::input("search", "q", "Search").value(value("q")).placeholder("Name, email address or ID"))
+        (Field::select("kind", "Type", [("", "Any"), ("person", "People"), ("service", "Service accounts")]).value(value("kind")))
+        (Field::select("role", "Role", roles).value(value("role")))
+        (Field::select("status", "Status", [("", "Any"), ("active", "Active"), ("disabled", "Disabled")]).value(value("status")))
+        @if let Some(name) = &group {
+            (Field::select("group", "Group", [("", "Any"), (value("group"), name.as_str())]).value(value("group")))
+        }
+    })
+}
+
+fn row(visit: &Visit, principal: &m::Principal, roles: &[String]) -> [Markup; 6] {
+    let more = roles.len().saturating_sub(ROLES_PER_ROW);
+    [
+        html! {
+            a href=(visit.url(&person::path(&principal.id))) { bdi { (person::name(principal)) } }
+            span.subtext { (visible(if principal.email.is_empty() { &principal.id } else { &principal.email })) }
+        },
+        html! { (person::kind(principal)) },
+        html! {
+            @if roles.is_empty() { span.muted { "None" } }
+            (roles::links(visit, roles.iter().take(ROLES_PER_ROW)))
+            @if more > 0 { span.muted { " and " (more) " more" } }
+        },
+        html! { (principal.projects.join(", ")) },
+        person::status(principal),
+        format::date(principal.created_at_ms),
+    ]
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let (found, roles, group) = tokio::try_join!(
+        Box::pin(search(visit)),
+        Box::pin(roles::list(visit, "", ROLE_CHOICES, "")),
+        Box::pin(group_name(visit))
+    )?;
+    let empty = if !found.next_page_token.is_empty() {
+        Empty::new(
+            icons::LuSearch,
+            "No match so far",
+            "There are more accounts to search. Select Next, or enter a complete email address.",
+        )
+    } else if visit.query.iter().any(|(_, value)| !value.is_empty()) {
+        Empty::new(icons::LuSearchX, "Nobody matches", "Check the spelling, or reset the filters.")
+    } else {
+        Empty::new(
+            icons::LuUsers,
+            "No accounts yet",
+            "People appear at their first login or through SCIM. You can also add them here.",
+        )
+    };
+    let mut table = Table::new("Accounts")
+        .column("Name")
+        .column("Type")
+        .column("Roles")
+        .column("Projects")
+        .column("Status")
+        .column("Added")
+        .empty(empty);
+    for record in &found.records {
+        if let Some(principal) = &record.principal {
+            table.push(row(visit, principal, &record.roles));
+        }
+    }
+    let total =
+        found.total.filter(|total| *total > 0).map(|total| format::quantity(total, "account", "accounts"));
+    frame(visit)
+        .add(filters(visit, &roles.records, group))
+        .add(panel(table).flush(visit.pagination(&total.unwrap_or_default(), &found.next_page_token)))
+        .reply()
+}

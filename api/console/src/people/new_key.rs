@@ -1,0 +1,88 @@
+//! Creates an API key for an account, and shows its secret once.
+
+use maud::html;
+use only1mcp_design::{Card, Field, Tone, callout, code_block, format};
+use only1mcp_proto::admin as pb;
+
+use super::person;
+use crate::names::Names;
+use crate::page::Page;
+use crate::params::Params;
+use crate::rejection::Rejection;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+const DAY_MS: u64 = 86_400_000;
+/// In days. The first is the default.
+const LIFETIMES: [(&str, &str); 5] =
+    [("90", "90 days"), ("7", "7 days"), ("30", "30 days"), ("365", "1 year"), ("0", "Never")];
+
+/// Returns the items of a field that lists them with commas.
+pub(super) fn comma_list(form: &Params, field: &str) -> Vec<String> {
+    form.get(field).split(',').map(str::trim).filter(|item| !item.is_empty()).map(str::to_owned).collect()
+}
+
+async fn frame(visit: &Visit, title: &str) -> Page {
+    let id = visit.params.get("id");
+    let names = Names::load(visit, [id.to_owned()].into()).await;
+    let name = only1mcp_text::visible(names.text(id));
+    let description =
+        html! { "Whoever has this key acts as " strong { bdi { (name) } } ", with that account's roles." };
+    person::child_page(visit, (id, &name), title).description(description)
+}
+
+async fn form(visit: &Visit, rejection: &Rejection) -> Outcome {
+    let (id, value) = (visit.params.get("id"), |name| visit.form.get(name));
+    let fields = html! {
+        (rejection.callout)
+        (Field::text("label", "Name").value(value("label")).error(rejection.error("label")).required()
+            .hint("Where the key is used, such as “CI pipeline”."))
+        (Field::select("days", "Expires after", LIFETIMES).value(value("days")).error(rejection.error("days")))
+        (Field::text("tools", "Limit to tools").value(value("tools")).error(rejection.error("tools")).code()
+            .hint("Optional. Names or patterns such as github__*, separated by commas. Such a key cannot administer."))
+        div.actions { button.button.primary { "Create key" } (visit.link_button(&person::path(id), "", "Cancel")) }
+        (ctl_command(&["key", "create", "--tenant", &visit.tenant, "--principal", id, "--ttl", "90d"]))
+    };
+    let card = Card::new("").body(visit.post_form(&format!("{}/new-key", person::path(id)), fields));
+    frame(visit, "Create an API key")
+        .await
+        .status(rejection.status)
+        .add(html! { div.narrow { (card) } })
+        .reply()
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    form(visit, &Rejection::default()).await
+}
+
+pub(super) async fn submit(visit: &Visit) -> Outcome {
+    let Ok(days) = visit.form.get("days").parse::<u16>() else {
+        return form(visit, &Rejection::at("days", "Choose one of the lifetimes.")).await;
+    };
+    let id = visit.params.get("id");
+    let request = pb::CreateKeyRequest {
+        // The key is valid on every node by the time it is shown.
+        options: Some(pb::WriteOptions { wait: true, ..visit.write_options() }),
+        tenant: visit.tenant.clone(),
+        principal: id.to_owned(),
+        label: visit.form.get("label").to_owned(),
+        ttl_ms: u64::from(days) * DAY_MS,
+        tools: comma_list(&visit.form, "tools"),
+        ..Default::default()
+    };
+    let send = || async { visit.admin.principals().create_key(request.clone()).await };
+    let created = match Box::pin(visit.admin.repeat(send)).await {
+        Ok(created) => created,
+        Err(status) => {
+            return form(visit, &Rejection::of(status, &[("label", "label"), ("tools", "tools")])?).await;
+        }
+    };
+    let card = Card::new("").body(html! {
+        (callout(Tone::Warning, "Copy the key now. It is not stored and cannot be shown again."))
+        (code_block("The new key", &created.key))
+        @if let Some(at) = created.expires_at_ms { p.muted { "It expires on " (format::text(at, "%b %-d, %Y at %H:%M UTC")) "." } }
+        div.actions { (visit.link_button(&person::path(id), "primary", "Done")) }
+    });
+    frame(visit, "API key created").await.add(html! { div.narrow { (card) } }).reply()
+}

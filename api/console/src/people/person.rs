@@ -1,0 +1,181 @@
+//! One person or service account.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Tone, badge, callout, copyable, facts, format, icon, icons};
+use only1mcp_domain::model::Permission;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+use tonic::Code;
+
+use super::grants::{Grants, Side};
+use super::{account, groups, keys};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::security;
+use crate::visit::Visit;
+
+pub(crate) fn name(principal: &m::Principal) -> String {
+    visible(
+        [&principal.display_name, &principal.email]
+            .into_iter()
+            .find(|text| !text.is_empty())
+            .unwrap_or(&principal.id),
+    )
+}
+
+pub(super) fn path(id: &str) -> String {
+    format!("people/{}", segment(id))
+}
+
+pub(super) fn is_service(principal: &m::Principal) -> bool {
+    principal.kind() == m::PrincipalKind::Service
+}
+
+pub(super) fn kind(principal: &m::Principal) -> &'static str {
+    if is_service(principal) { "Service account" } else { "Person" }
+}
+
+pub(super) fn status(principal: &m::Principal) -> Markup {
+    if principal.enabled { badge(Tone::Success, "Active") } else { badge(Tone::Danger, "Disabled") }
+}
+
+/// Returns a page below the person's, with breadcrumbs as far as the viewer may follow them.
+pub(super) fn child_page(visit: &Visit, (id, name): (&str, &str), title: &str) -> Page {
+    match visit.link(&path(id), &[]) {
+        Some(url) => Page::new(title).parent("People", visit.url("people")).parent(name, url),
+        None => Page::new(title),
+    }
+}
+
+/// Returns a record of a kind without a service of its own, if it exists.
+pub(super) async fn plain_record(
+    visit: &Visit,
+    kind: &str,
+    name: &str,
+) -> Result<Option<m::plain_record::Kind>, ConsoleError> {
+    let name = pb::RecordName { kind: kind.to_owned(), tenant: visit.tenant.clone(), name: name.to_owned() };
+    let response = match visit
+        .admin
+        .records()
+        .get_record(pb::GetRecordRequest { name: Some(name), ..Default::default() })
+        .await
+    {
+        // Below its feature level, the kind is unknown.
+        Err(status) if matches!(status.code(), Code::NotFound | Code::InvalidArgument) => return Ok(None),
+        response => response?.into_inner(),
+    };
+    Ok(match response.record.and_then(|known| known.record?.kind) {
+        Some(pb::record::Kind::Plain(plain)) => plain.kind,
+        _ => None,
+    })
+}
+
+/// Returns the cost center and the team: those of the person's attribution, or else those of the attributes that the
+/// tenant's attribution names.
+async fn attribution(visit: &Visit, principal: &m::Principal) -> Result<[String; 2], ConsoleError> {
+    if !visit.has(&Permission::CostView) {
+        return Ok(Default::default());
+    }
+    let id = format!("principal/{}", principal.id);
+    let (own, tenant) = tokio::try_join!(
+        Box::pin(plain_record(visit, "attribution", &id)),
+        Box::pin(plain_record(visit, "attribution", "tenant"))
+    )?;
+    let [own, tenant] = [own, tenant].map(|record| match record {
+        Some(m::plain_record::Kind::Attribution(attribution)) => attribution,
+        _ => m::Attribution::default(),
+    });
+    let sources = [(own.cost_center, tenant.cost_center_attribute), (own.team, tenant.team_attribute)];
+    Ok(sources.map(|(own, attribute)| {
+        if own.is_empty() { principal.attributes.get(&attribute).cloned().unwrap_or_default() } else { own }
+    }))
+}
+
+fn profile(principal: &m::Principal, groups: Markup, [cost_center, team]: [String; 2]) -> Card {
+    let text = |text: &str| html! { (visible(text)) };
+    let mut card = Card::new("Profile").body(facts([
+        ("ID", copyable(&principal.id)),
+        ("Email", text(&principal.email)),
+        ("Groups", groups),
+        ("Projects", text(&principal.projects.join(", "))),
+        ("Cost center", text(&cost_center)),
+        ("Team", text(&team)),
+        ("Added", format::date(principal.created_at_ms)),
+    ]));
+    if !principal.attributes.is_empty() {
+        let attributes: Vec<_> =
+            principal.attributes.iter().map(|(name, value)| (visible(name), text(value))).collect();
+        card = card.body(html! { h3 { "Attributes" } (facts(attributes.iter().map(|(name, value)| (name.as_str(), value.clone())))) });
+    }
+    card
+}
+
+fn related(visit: &Visit, id: &str) -> Markup {
+    let by_id = [("principal", id)];
+    let links = [
+        (visit.link("access", &by_id), icons::LuShieldCheck, "Access", "Which tools they can call, and why"),
+        (
+            visit.link(&format!("audit/people/{}", segment(id)), &[]),
+            icons::LuScrollText,
+            "Activity",
+            "Their calls, logins and changes",
+        ),
+        (visit.link("costs", &by_id), icons::LuCoins, "Spend", "What their calls cost"),
+    ];
+    let links: Vec<_> = links
+        .into_iter()
+        .filter_map(|(url, symbol, title, note)| Some((url?, symbol, title, note)))
+        .collect();
+    html! {
+        @if !links.is_empty() {
+            nav.card.link-list aria-label="More about this account" {
+                @for (url, symbol, title, note) in links { a href=(url) { (icon(symbol)) span { (title) span.subtext { (note) } } } }
+            }
+        }
+    }
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let request = pb::GetPrincipalRequest {
+        tenant: visit.tenant.clone(),
+        principal: visit.params.get("id").to_owned(),
+        ..Default::default()
+    };
+    let record = visit.admin.principals().get_principal(request).await?.into_inner().record;
+    let principal = &record.and_then(|record| record.principal).ok_or(ConsoleError::NotFound)?;
+    let (id, name) = (principal.id.as_str(), name(principal));
+    let (grants, keys, account, groups, attribution) = tokio::try_join!(
+        Box::pin(Grants::load(visit, Side::OfPerson(id))),
+        Box::pin(keys::cards(visit, principal)),
+        Box::pin(account::card(visit, principal)),
+        Box::pin(groups::list(
+            visit,
+            pb::ListGroupsRequest { principal: id.to_owned(), ..Default::default() }
+        )),
+        Box::pin(attribution(visit, principal)),
+    )?;
+    let content = html! {
+        div.with-aside {
+            div.stack { (grants.card(visit, Card::new("Roles"))) (keys) }
+            div.stack { (profile(principal, groups::links(visit, &groups), attribution)) (related(visit, id)) (account) }
+        }
+    };
+    let edit = visit.link_button(
+        &format!("records/principal/{}/edit", segment(id)),
+        "",
+        html! { (icon(icons::LuPencil)) "Edit" },
+    );
+    let disabled = callout(Tone::Warning, "This account is disabled. All its keys and logins are refused.");
+    Page::new(&name)
+        .parent("People", visit.url("people"))
+        .description(kind(principal))
+        .badge(status(principal))
+        .action(html! { @if visit.may(&pb::principals_methods::UPDATE_PRINCIPAL) { (edit) } })
+        .action(security::disable_person_button(visit, id, &principal.display_name, principal.enabled))
+        .add(html! { @if !principal.enabled { (disabled) } })
+        .add(content)
+        .reply()
+}

@@ -1,0 +1,112 @@
+//! One role: its permissions, inheritance, conditions and holders.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Table, Tone, badge, copyable, facts, format, icon, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::grants::{Grants, Side};
+use super::{conditions, groups, permissions, roles};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+
+async fn load(visit: &Visit) -> Result<pb::GetRoleResponse, ConsoleError> {
+    let request = pb::GetRoleRequest {
+        tenant: visit.tenant.clone(),
+        role: visit.params.get("id").to_owned(),
+        ..Default::default()
+    };
+    Ok(visit.admin.roles().get_role(request).await?.into_inner())
+}
+
+fn permissions_card(visit: &Visit, role: &m::Role, ancestors: &[m::Role]) -> Card {
+    let empty = Empty::new(
+        icons::LuIdCard,
+        "No permissions",
+        "Rules can still refer to this role, for example to name approvers.",
+    );
+    let mut table = Table::new("Permissions").column("Holders may").column("Permission").empty(empty);
+    for source in [role].into_iter().chain(ancestors) {
+        for permission in &source.permissions {
+            table.push([
+                html! {
+                    (permissions::describe(permission))
+                    @if source.id != role.id { span.subtext { "Inherited from " (source.id) } }
+                },
+                html! { code.muted { (visible(permission)) } },
+            ]);
+        }
+    }
+    Card::new("Permissions")
+        .note("Denies and restrictions apply on top.")
+        .action(visit.link_button("access", "small", "Access explorer"))
+        .flush(table)
+}
+
+fn conditions_card(role: &m::Role, ancestors: &[m::Role]) -> Card {
+    let list = |role: &m::Role| -> Markup {
+        let phrases = conditions::describe(role.constraints.as_ref());
+        html! { @if !phrases.is_empty() { ul.bullets { @for phrase in &phrases { li { (phrase) } } } } }
+    };
+    let inherited: Vec<_> = ancestors
+        .iter()
+        .map(|ancestor| (ancestor, list(ancestor)))
+        .filter(|(_, list)| !list.0.is_empty())
+        .collect();
+    let own = list(role);
+    Card::new("Conditions").body(html! {
+        @if own.0.is_empty() { p.muted { "None of its own. A grant can add conditions." } } @else { (own) }
+        @for (ancestor, list) in &inherited { h3 { "On permissions from " (ancestor.id) } (list) }
+    })
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let id = visit.params.get("id");
+    let filter = pb::ListGroupsRequest { role: id.to_owned(), ..Default::default() };
+    let (found, grants, groups) = tokio::try_join!(
+        Box::pin(load(visit)),
+        Box::pin(Grants::load(visit, Side::OfRole(id))),
+        Box::pin(groups::list(visit, filter))
+    )?;
+    let record = found.record.as_ref().ok_or(ConsoleError::NotFound)?;
+    let role = record.role.as_ref().ok_or(ConsoleError::NotFound)?;
+    let details = facts([
+        ("ID", copyable(id)),
+        ("Inherits from", roles::links(visit, &role.inherits_from)),
+        ("Inherited by", roles::links(visit, &found.heirs)),
+        ("Given to groups", groups::links(visit, &groups)),
+        (
+            "Created",
+            html! { @if !record.built_in { (format::date(role.created_at_ms)) span.subtext { "by " (role.created_by) } } },
+        ),
+    ]);
+    let mut holders = Card::new("Holders");
+    if record.grants > 0 {
+        let people = visit.url_with("people", &[("role", id)]);
+        holders = holders
+            .note(&format::quantity(record.grants, "grant", "grants"))
+            .action(html! { a.button.small href=(people) { "Search holders" } });
+    }
+    let content = html! {
+        div.with-aside {
+            div.stack { (permissions_card(visit, role, &found.ancestors)) (grants.card(visit, holders)) }
+            div.stack { (Card::new("Details").body(details)) (conditions_card(role, &found.ancestors)) }
+        }
+    };
+    let edit = visit.link_button(
+        &format!("records/role/{}/edit", segment(id)),
+        "",
+        html! { (icon(icons::LuPencil)) "Edit" },
+    );
+    Page::new(&roles::role_name(role))
+        .parent("Roles", visit.url("roles"))
+        .description(visible(&role.description))
+        .badge(html! { @if record.built_in { (badge(Tone::Neutral, "Built-in")) } })
+        .action(html! { @if !record.built_in && visit.may(&pb::roles_methods::PUT_ROLE) { (edit) } })
+        .add(content)
+        .reply()
+}

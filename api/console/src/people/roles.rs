@@ -1,0 +1,101 @@
+//! The list of roles.
+
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icon, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use only1mcp_text::visible;
+
+use super::permissions;
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
+
+const PERMISSIONS_PER_ROW: usize = 2;
+
+pub(crate) fn role_name(role: &m::Role) -> String {
+    visible(if role.name.is_empty() { &role.id } else { &role.name })
+}
+
+pub(super) fn path(id: &str) -> String {
+    format!("roles/{}", segment(id))
+}
+
+/// Links to roles, separated by commas.
+pub(super) fn links<'a>(visit: &Visit, ids: impl IntoIterator<Item = &'a String>) -> Markup {
+    html! { @for (position, id) in ids.into_iter().enumerate() { @if position > 0 { ", " } (visit.anchor(&path(id), id)) } }
+}
+
+/// Returns one page of the roles that people defined, and the built-in ones.
+pub(super) async fn list(
+    visit: &Visit,
+    search: &str,
+    page_size: u32,
+    page_token: &str,
+) -> Result<pb::ListRolesResponse, ConsoleError> {
+    let request = pb::ListRolesRequest {
+        tenant: visit.tenant.clone(),
+        page_size,
+        page_token: page_token.to_owned(),
+        search: search.to_owned(),
+        skip_generated: true,
+        ..Default::default()
+    };
+    Ok(visit.admin.roles().list_roles(request).await?.into_inner())
+}
+
+fn row(visit: &Visit, record: &pb::RoleRecord, role: &m::Role) -> [Markup; 5] {
+    let more = role.permissions.len().saturating_sub(PERMISSIONS_PER_ROW);
+    [
+        html! {
+            a href=(visit.url(&path(&role.id))) { (role_name(role)) }
+            @if record.built_in { " " (badge(Tone::Neutral, "Built-in")) }
+            span.subtext.clamp { (visible(&role.description)) }
+        },
+        html! { code { (role.id) } },
+        html! {
+            @if role.permissions.is_empty() { span.muted { "None of its own" } }
+            @for (position, permission) in role.permissions.iter().take(PERMISSIONS_PER_ROW).enumerate() {
+                @if position > 0 { " · " } (permissions::describe(permission))
+            }
+            @if more > 0 { span.muted { " and " (more) " more" } }
+        },
+        links(visit, &role.inherits_from),
+        html! { (format::count(record.grants)) },
+    ]
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let search = visit.query.get("q");
+    let found = list(visit, search, PAGE_ROWS, visit.query.get(PAGE_PARAM)).await?;
+    let empty = match found.next_page_token.is_empty() {
+        true => Empty::new(icons::LuSearchX, "No role matches", "Check the spelling, or reset the search."),
+        false => {
+            Empty::new(icons::LuSearch, "No match so far", "There are more roles to search. Select Next.")
+        }
+    };
+    let mut table = Table::new("Roles")
+        .column("Role")
+        .column("ID")
+        .column("Permissions")
+        .column("Inherits from")
+        .number("Grants")
+        .empty(empty);
+    for record in &found.records {
+        if let Some(role) = &record.role {
+            table.push(row(visit, record, role));
+        }
+    }
+    let create = visit.link_button("new/role", "primary", html! { (icon(icons::LuPlus)) "Create role" });
+    Page::new("Roles")
+        .description("A role is a set of permissions. A grant gives it to a person or a service account.")
+        .action(html! { @if visit.may(&pb::roles_methods::PUT_ROLE) { (create) } })
+        .add(visit.filters(
+            Field::input("search", "q", "Search").value(search).placeholder("Name, ID or description"),
+        ))
+        .add(panel(table).flush(visit.pagination("", &found.next_page_token)))
+        .reply()
+}

@@ -1,0 +1,65 @@
+//! Why a form was rejected, and at which of its fields to say so.
+
+use http::StatusCode;
+use maud::Markup;
+use tonic::Status;
+use tonic_types::StatusExt as _;
+
+use crate::error::ConsoleError;
+
+/// The default is a form that was not rejected.
+#[derive(Default)]
+pub(crate) struct Rejection {
+    pub(crate) status: StatusCode,
+    /// For the top of the form, if the error belongs to no field.
+    pub(crate) callout: Markup,
+    field: &'static str,
+    message: String,
+}
+
+impl Rejection {
+    pub(crate) fn at(field: &'static str, message: impl Into<String>) -> Self {
+        Self { status: StatusCode::BAD_REQUEST, field, message: message.into(), ..Self::default() }
+    }
+
+    /// Places an error of the API. `fields` pairs the API's names of fields with the form's.
+    /// Errors: the outcome is unknown. The same form must be sent again, so no new one may be shown. INVARIANT: P8
+    pub(crate) fn of(status: Status, fields: &[(&str, &'static str)]) -> Result<Self, ConsoleError> {
+        let details = status.get_error_details();
+        let named = details.error_info().and_then(|info| info.metadata.get("field"));
+        let field = fields.iter().find(|(name, _)| named.is_some_and(|named| named == name));
+        if let Some((name, field)) = field {
+            let problem = status.message().strip_prefix(&format!("{name}: ")).unwrap_or(status.message());
+            return Ok(Self::at(field, ConsoleError::Invalid(problem.to_owned()).sentence()));
+        }
+        let error = ConsoleError::from(status);
+        if error.status().is_server_error() {
+            return Err(error);
+        }
+        Ok(Self { status: error.status(), callout: error.callout(), ..Self::default() })
+    }
+
+    /// Returns what is wrong with `field`; empty if nothing is.
+    pub(crate) fn error(&self, field: &str) -> &str {
+        if self.field == field { &self.message } else { "" }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tonic::Code;
+    use tonic_types::ErrorDetails;
+
+    use super::*;
+
+    #[test]
+    fn an_error_stands_at_its_field_or_above_the_form() {
+        let details =
+            ErrorDetails::with_error_info("INVALID", "only1mcp", [("field".to_owned(), "for_ms".to_owned())]);
+        let invalid = Status::with_error_details(Code::InvalidArgument, "for_ms: is too long", details);
+        let placed = Rejection::of(invalid.clone(), &[("for_ms", "duration")]).unwrap();
+        assert_eq!((placed.error("duration"), placed.error("reason")), ("Is too long.", ""));
+        assert!(Rejection::of(invalid, &[]).unwrap().callout.0.contains("is too long"));
+        assert!(Rejection::of(Status::deadline_exceeded("unknown"), &[]).is_err());
+    }
+}

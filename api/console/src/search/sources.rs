@@ -1,0 +1,121 @@
+//! The results that come from the admin services. Each source is empty for a viewer who may not read it.
+
+use only1mcp_design::{format, icons};
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model as m;
+use tonic::Status;
+
+use super::pages::has_words;
+use super::results::{Hit, Hits};
+use crate::params::segment;
+use crate::people;
+use crate::visit::Visit;
+
+const HITS: u32 = 8;
+
+/// Returns the link to the whole list, if it has more to show.
+fn more(visit: &Visit, path: &str, query: &str, next_page_token: &str) -> Option<String> {
+    visit.link(path, &[("q", query)]).filter(|_| !next_page_token.is_empty())
+}
+
+pub(super) async fn people(visit: &Visit, query: &str) -> Result<Hits, Status> {
+    if !visit.may(&pb::principals_methods::LIST_PRINCIPALS) {
+        return Ok(Hits::default());
+    }
+    let request = pb::ListPrincipalsRequest {
+        tenant: visit.tenant.clone(),
+        search: query.to_owned(),
+        page_size: HITS,
+        ..Default::default()
+    };
+    let found = visit.admin.principals().list_principals(request).await?.into_inner();
+    let hit = |principal: &m::Principal| {
+        let icon = if principal.kind() == m::PrincipalKind::Service { icons::LuBot } else { icons::LuUser };
+        let note = if principal.email.is_empty() { &principal.id } else { &principal.email };
+        Hit::new(
+            visit.url(&format!("people/{}", segment(&principal.id))),
+            icon,
+            &people::name(principal),
+            note,
+        )
+    };
+    let list = found.records.iter().filter_map(|record| record.principal.as_ref()).map(hit).collect();
+    Ok(Hits { list, more: more(visit, "people", query, &found.next_page_token) })
+}
+
+pub(super) async fn roles(visit: &Visit, query: &str) -> Result<Hits, Status> {
+    if !visit.may(&pb::roles_methods::LIST_ROLES) {
+        return Ok(Hits::default());
+    }
+    let request = pb::ListRolesRequest {
+        tenant: visit.tenant.clone(),
+        search: query.to_owned(),
+        skip_generated: true,
+        page_size: HITS,
+        ..Default::default()
+    };
+    let found = visit.admin.roles().list_roles(request).await?.into_inner();
+    let hit = |role: &m::Role| {
+        Hit::new(
+            visit.url(&format!("roles/{}", segment(&role.id))),
+            icons::LuIdCard,
+            &people::role_name(role),
+            &role.description,
+        )
+    };
+    let list = found.records.iter().filter_map(|record| record.role.as_ref()).map(hit).collect();
+    Ok(Hits { list, more: more(visit, "roles", query, &found.next_page_token) })
+}
+
+pub(super) async fn upstreams(visit: &Visit, query: &str) -> Result<Hits, Status> {
+    if !visit.may(&pb::upstreams_methods::LIST_UPSTREAMS) {
+        return Ok(Hits::default());
+    }
+    let request = pb::ListRecordsRequest {
+        kind: "upstream".to_owned(),
+        tenant: visit.tenant.clone(),
+        search: query.to_owned(),
+        page_size: HITS,
+        ..Default::default()
+    };
+    let found = visit.admin.records().list_records(request).await?.into_inner();
+    let hit = |known: &pb::KnownRecord| {
+        let Some(pb::record::Kind::Upstream(upstream)) = &known.record.as_ref()?.kind else { return None };
+        let url = visit.link(&format!("upstreams/{}", segment(&upstream.id)), &[])?;
+        Some(Hit::new(url, icons::LuServer, &upstream.id, &upstream.description))
+    };
+    let list = found.records.iter().filter_map(hit).collect();
+    Ok(Hits { list, more: more(visit, "records/upstream", query, &found.next_page_token) })
+}
+
+pub(super) async fn kinds(visit: &Visit, query: &str) -> Result<Hits, Status> {
+    let request = pb::ListKindsRequest { tenant: visit.tenant.clone(), ..Default::default() };
+    let found = visit.admin.records().list_kinds(request).await?.into_inner();
+    let hit = |kind: &pb::list_kinds_response::Kind| {
+        let title = only1mcp_files::kind_named(&kind.name).ok()?.group.replace('_', " ");
+        let url = visit.link(&format!("records/{}", segment(&kind.name)), &[])?;
+        let is_found = kind.may_read && has_words(&format!("{title} {}", kind.name), query);
+        is_found.then(|| {
+            Hit::new(url, icons::LuFileText, &title, &format::quantity(kind.count, "record", "records"))
+        })
+    };
+    Ok(Hits { list: found.kinds.iter().filter_map(hit).collect(), more: None })
+}
+
+/// The tools that the gateway lists for the viewer. This asks the upstreams, so it can take seconds.
+pub(super) async fn tools(visit: &Visit, query: &str) -> Result<Hits, Status> {
+    let request = pb::ListToolsRequest {
+        tenant: visit.tenant.clone(),
+        query: query.to_owned(),
+        page_size: HITS,
+        ..Default::default()
+    };
+    let found = visit.admin.tools().list_tools(request).await?.into_inner();
+    let hit = |tool: &pb::ListedTool| {
+        let own = visit.link(&format!("me/tools/{}", segment(&tool.name)), &[]);
+        let url = own.or_else(|| visit.link("playground", &[("tool", &tool.name)]))?;
+        Some(Hit::new(url, icons::LuWrench, &tool.name, &tool.description))
+    };
+    let list = found.tools.iter().filter_map(hit).collect();
+    Ok(Hits { list, more: more(visit, "me/tools", query, &found.next_page_token) })
+}
