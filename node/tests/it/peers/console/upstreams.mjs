@@ -34,7 +34,7 @@ await check(page, 'overview-first-steps');
 
 await apply({ catalogues: [{ id: 'default', pin_tools: true }] }, TENANT);
 await orchard(`upstream add shop --url ${server.url} --wait`);
-await orchard('price put shop-orders --tools shop__order --rate calls=0.25 --wait');
+await orchard('price set shop-orders --tools shop__order --line call=0.25 --wait');
 tools.order = order('Orders fruit for <i>delivery</i> tomorrow.');
 const client = await connect('/mcp', { key });
 const description = async () => (await client.tools()).find(({ name }) => name === 'shop__order').description;
