@@ -65,13 +65,14 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         Some(policy) => format!("records/statement_policy/{}/edit", segment(&policy.id)),
         None => "new/statement_policy".to_owned(),
     };
+    let terms = visit.link(&terms, &[("return", "statements")]).filter(|_| visit.has(&Permission::CostBudgetSet));
     let description = format!(
         "Closing a month issues a numbered chargeback statement for each cost center. Months begin in the time zone {}.",
         ledger.zone()
     );
     Page::new("Statements")
         .description(description)
-        .action(html! { @if visit.has(&Permission::CostBudgetSet) { (visit.link_button(&terms, "", "Currency and markup")) } })
+        .action(html! { @if let Some(url) = terms { a.button href=(url) { "Currency and markup" } } })
         .add(panel(table))
         .reply()
 }
