@@ -24,7 +24,7 @@ pub(crate) async fn all(visit: &Visit) -> Result<Vec<Dashboard>, ConsoleError> {
     let fetch = |page_token: String| async move {
         let (kind, tenant) = ("dashboard".to_owned(), visit.tenant.clone());
         let request =
-            pb::ListRecordsRequest { consistency: None, kind, tenant, page_size: PAGE_SIZE, page_token };
+            pb::ListRecordsRequest { kind, tenant, page_size: PAGE_SIZE, page_token, ..Default::default() };
         visit.admin.records().list_records(request).await
     };
     let records = Box::pin(visit.admin.pages(fetch)).await?;

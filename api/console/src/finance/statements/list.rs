@@ -65,7 +65,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         Some(policy) => format!("records/statement_policy/{}/edit", segment(&policy.id)),
         None => "new/statement_policy".to_owned(),
     };
-    let terms = visit.link(&terms, &[("return", "statements")]).filter(|_| visit.has(&Permission::CostBudgetSet));
+    let terms =
+        visit.link(&terms, &[("return", "statements")]).filter(|_| visit.has(&Permission::CostBudgetSet));
     let description = format!(
         "Closing a month issues a numbered chargeback statement for each cost center. Months begin in the time zone {}.",
         ledger.zone()
