@@ -69,6 +69,8 @@ enum Command {
         /// The output directory; created if missing.
         dir: PathBuf,
     },
+    /// Print the OpenAPI document of the admin API.
+    Openapi,
     /// Print the completion script of a shell.
     Completions {
         /// bash, zsh, fish, elvish or powershell.
@@ -208,6 +210,16 @@ async fn run(command: Command, restart: &Cell<bool>) -> anyhow::Result<ExitCode>
             std::fs::create_dir_all(&dir)?;
             clap_mangen::generate_to(Cli::command(), dir)?;
             Ok(ExitCode::SUCCESS)
+        }
+        Command::Openapi => {
+            // A reader that has seen enough, such as `head`, is no error.
+            match std::io::Write::write_all(
+                &mut std::io::stdout(),
+                only1mcp_admin::openapi_document().as_bytes(),
+            ) {
+                Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Err(error.into()),
+                _ => Ok(ExitCode::SUCCESS),
+            }
         }
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Cli::command(), "only1mcp", &mut std::io::stdout());

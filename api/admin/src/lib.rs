@@ -26,6 +26,7 @@ mod external;
 mod guard;
 mod health;
 mod hex;
+mod json_transport;
 mod long_read;
 mod not_enforced;
 mod page;
@@ -55,6 +56,7 @@ mod write;
 
 pub use backup::{BackupImage, BackupPort, ChunkRead};
 pub use costs::maintain::maintain_cost_totals;
+pub use json_transport::openapi_document;
 pub use routes::routes;
 pub use rpc::SERVICES;
 pub use schedules::ScheduledReports;

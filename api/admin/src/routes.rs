@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use only1mcp_connect::add_json_transport;
 use only1mcp_proto::DESCRIPTORS;
 use only1mcp_proto::envoy::authorization_server::AuthorizationServer;
 use tonic::service::Routes;
@@ -13,12 +14,13 @@ use crate::envoy::EnvoyService;
 use crate::external::ExternalAuthorizer;
 use crate::guard::Guarded;
 use crate::health::HealthService;
+use crate::json_transport::JsonHost;
 use crate::ports::Ports;
 use crate::rpc::{self, SERVICES};
 
 /// Builds the router of every service over `ports`, with the health service (open to anybody) and the reflection
 /// service (for valid credentials). Reflection is served in both versions, because many clients know only the older
-/// one.
+/// one. The admin services are also served as HTTP/JSON.
 /// Errors: the service descriptors are inconsistent, which this crate's tests rule out.
 pub fn routes(ports: Ports) -> Result<Routes, tonic_reflection::server::Error> {
     let core = Arc::new(Core::new(ports));
@@ -35,13 +37,15 @@ pub fn routes(ports: Ports) -> Result<Routes, tonic_reflection::server::Error> {
     let health = HealthService::new(core.ports.host.clone(), SERVICES);
     let external = Arc::new(ExternalAuthorizer::new(core.clone()));
     let mut router = Routes::default().into_axum_router().merge(crate::authzen::router(external.clone()));
-    for server in rpc::servers(&core) {
-        router = router.route_service(&format!("/{}/{{*rest}}", server.name()), server);
+    let servers = rpc::servers(&core);
+    for server in &servers {
+        router = router.route_service(&format!("/{}/{{*rest}}", server.name()), server.clone());
     }
-    Ok(Routes::from(router)
+    let grpc = Routes::from(router)
         .add_service(AuthorizationServer::new(EnvoyService(external)))
         .add_service(HealthServer::new(health))
         .add_service(reflection_v1)
-        .add_service(reflection_v1alpha)
-        .prepare())
+        .add_service(reflection_v1alpha);
+    let router = add_json_transport(grpc.into_axum_router(), servers, Arc::new(JsonHost(core.clone())));
+    Ok(Routes::from(router).prepare())
 }

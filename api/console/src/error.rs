@@ -3,7 +3,7 @@
 use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_design::{Card, Empty, Icon, Tone, callout, icons};
-use tonic::{Code, Status};
+use tonic::Status;
 
 use crate::page::Page;
 use crate::visit::Visit;
@@ -24,20 +24,7 @@ pub(crate) enum ConsoleError {
 impl ConsoleError {
     pub(crate) fn status(&self) -> StatusCode {
         match self {
-            Self::Api(status) => match status.code() {
-                Code::InvalidArgument | Code::OutOfRange | Code::FailedPrecondition => {
-                    StatusCode::BAD_REQUEST
-                }
-                Code::Unauthenticated => StatusCode::UNAUTHORIZED,
-                Code::PermissionDenied => StatusCode::FORBIDDEN,
-                Code::NotFound => StatusCode::NOT_FOUND,
-                Code::AlreadyExists | Code::Aborted => StatusCode::CONFLICT,
-                Code::ResourceExhausted => StatusCode::TOO_MANY_REQUESTS,
-                Code::Unavailable | Code::DeadlineExceeded | Code::Cancelled => {
-                    StatusCode::SERVICE_UNAVAILABLE
-                }
-                _ => StatusCode::INTERNAL_SERVER_ERROR,
-            },
+            Self::Api(status) => only1mcp_connect::http_status(status.code()),
             Self::Invalid(_) => StatusCode::BAD_REQUEST,
             Self::NotFound => StatusCode::NOT_FOUND,
             Self::Forbidden => StatusCode::FORBIDDEN,
@@ -66,11 +53,16 @@ impl ConsoleError {
         callout(Tone::Danger, html! { (self.sentence()) " " code.muted { (self.code()) } })
     }
 
+    /// Whether the cluster did not respond, so that trying again may help.
+    pub(crate) fn is_temporary(&self) -> bool {
+        matches!(self.status(), StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT)
+    }
+
     pub(crate) fn heading(&self) -> (&'static str, Icon) {
         match self.status() {
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => ("You do not have access", icons::LuLock),
             StatusCode::NOT_FOUND => ("Not found", icons::LuSearchX),
-            StatusCode::SERVICE_UNAVAILABLE => ("The cluster did not respond", icons::LuCloudOff),
+            _ if self.is_temporary() => ("The cluster did not respond", icons::LuCloudOff),
             StatusCode::INTERNAL_SERVER_ERROR => ("Something went wrong", icons::LuCircleAlert),
             _ => ("The request was rejected", icons::LuCircleAlert),
         }
@@ -78,8 +70,7 @@ impl ConsoleError {
 
     pub(crate) fn page(&self, visit: &Visit) -> Page {
         let (title, icon) = self.heading();
-        let is_temporary = self.status() == StatusCode::SERVICE_UNAVAILABLE;
-        let advice = match is_temporary {
+        let advice = match self.is_temporary() {
             true => "Reload this page to try again. A change that was already made is not made twice.",
             false => "",
         };

@@ -30,6 +30,7 @@ pub use differences::{Differences, describe};
 pub use document::{DesiredRecord, Document};
 pub use error::{FileError, Position};
 pub use kind::{groups, kind_named};
-pub use read::{Sources, read, read_cases};
+pub use nearest::did_you_mean;
+pub use read::{NoSources, Sources, read, read_cases};
 pub use schema::schema;
 pub use write::{SecretPlaceholder, to_value, to_yaml};

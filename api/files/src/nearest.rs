@@ -1,7 +1,7 @@
 //! Suggests the closest known word for a misspelled one.
 
 /// Returns ` (did you mean …?)`, or nothing if no word is near.
-pub(crate) fn did_you_mean<'w>(typed: &str, known: impl IntoIterator<Item = &'w str>) -> String {
+pub fn did_you_mean<'w>(typed: &str, known: impl IntoIterator<Item = &'w str>) -> String {
     let distance = |word: &'w str| (edits(&typed.to_lowercase(), &word.to_lowercase()), word);
     match known.into_iter().map(distance).min() {
         Some((edits, word)) if edits <= 2.max(typed.chars().count() / 3) => {

@@ -35,6 +35,19 @@ pub trait Sources {
     fn file(&self, path: &Path) -> Result<String, String>;
 }
 
+/// Refuses variables and files, for text that does not come from the reader's own host.
+pub struct NoSources;
+
+impl Sources for NoSources {
+    fn variable(&self, name: &str) -> Result<String, String> {
+        Err(format!("holds the variable {name}"))
+    }
+
+    fn file(&self, path: &Path) -> Result<String, String> {
+        Err(format!("names the file {}", path.display()))
+    }
+}
+
 /// Reads the records of a file. Those that name no tenant belong to the file's tenant, or else to `tenant`.
 /// Errors: up to twenty, each with its position.
 pub fn read(file: &str, text: &str, tenant: &str, sources: &dyn Sources) -> Result<Document, Vec<FileError>> {

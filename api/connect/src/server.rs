@@ -1,0 +1,161 @@
+//! From an HTTP request to a response. gRPC requests pass through.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::middleware::{Next, from_fn_with_state};
+use axum::response::{IntoResponse as _, Response};
+use axum::{Json, Router};
+use bytes::Bytes;
+use futures_util::StreamExt as _;
+use futures_util::future::BoxFuture;
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use http::request::Parts;
+use http::{HeaderValue, Method};
+use only1mcp_files::did_you_mean;
+use only1mcp_proto::grpc::Server;
+use prost_reflect::{DynamicMessage, MethodDescriptor};
+use tonic::Status;
+
+use crate::error::RequestError;
+use crate::request::{self, Encoding, JSON, PROTOBUF};
+use crate::{descriptors, events, json};
+
+const OPENAPI_PATH: &str = "/openapi.json";
+
+/// What this transport needs of administration, apart from the handlers.
+pub trait AdminHost: Send + Sync + 'static {
+    /// Checks the credentials of a request.
+    fn authenticate(&self, head: tonic::Request<()>) -> BoxFuture<'_, Result<(), Status>>;
+
+    /// Returns the OpenAPI document.
+    fn openapi(&self) -> String;
+}
+
+struct Transport {
+    servers: Vec<Server>,
+    host: Arc<dyn AdminHost>,
+    /// By path. It is built at the first request, so that a node's start does not decode the descriptors.
+    methods: OnceLock<BTreeMap<String, MethodDescriptor>>,
+    openapi: OnceLock<Bytes>,
+}
+
+/// Serves `servers` as HTTP/JSON too, beside the routes of `router`. From then on its gRPC services get only requests
+/// with gRPC's content type, which no web page can send.
+pub fn add_json_transport(router: Router, servers: Vec<Server>, host: Arc<dyn AdminHost>) -> Router {
+    let transport = Transport { servers, host, methods: OnceLock::new(), openapi: OnceLock::new() };
+    router.fallback(not_found).layer(from_fn_with_state(Arc::new(transport), intercept))
+}
+
+async fn not_found(request: Request) -> Response {
+    match request::is_grpc(request.headers()) {
+        true => Status::unimplemented("").into_http(),
+        false => RequestError::UnknownMethod { suggestion: String::new() }.into_response(),
+    }
+}
+
+/// Whether the path has the form `/package.Service/Method`.
+fn is_rpc(path: &str) -> bool {
+    let service = path.strip_prefix('/').and_then(|rest| rest.split_once('/')).map(|(service, _)| service);
+    service.is_some_and(|service| service.contains('.') && !service.starts_with('.'))
+}
+
+async fn intercept(State(transport): State<Arc<Transport>>, request: Request, next: Next) -> Response {
+    let path = request.uri().path();
+    if request::is_grpc(request.headers()) || !(is_rpc(path) || path == OPENAPI_PATH) {
+        return next.run(request).await;
+    }
+    let (head, body) = request.into_parts();
+    let outcome = match head.uri.path() == OPENAPI_PATH {
+        true => Box::pin(transport.openapi(head)).await,
+        false => Box::pin(transport.call(head, body)).await,
+    };
+    let mut response = outcome.into_response();
+    response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    response.headers_mut().insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    response
+}
+
+impl Transport {
+    fn find(&self, path: &str) -> Result<(MethodDescriptor, &Server), RequestError> {
+        let methods = self.methods.get_or_init(|| {
+            descriptors::methods().into_iter().map(|method| (descriptors::path(&method), method)).collect()
+        });
+        let found = methods.get(path).and_then(|method| {
+            let server =
+                self.servers.iter().find(|server| server.name() == method.parent_service().full_name());
+            Some((method.clone(), server?))
+        });
+        found.ok_or_else(|| {
+            let known: Vec<String> = methods.values().map(descriptors::short_name).collect();
+            let typed = path.rsplit('.').next().unwrap_or_default();
+            RequestError::UnknownMethod { suggestion: did_you_mean(typed, known.iter().map(String::as_str)) }
+        })
+    }
+
+    async fn authenticate(&self, head: tonic::Request<()>) -> Result<(), RequestError> {
+        request::check_origin(head.metadata().as_ref())?;
+        Ok(self.host.authenticate(head).await?)
+    }
+
+    async fn openapi(&self, head: Parts) -> Result<Response, RequestError> {
+        self.authenticate(request::to_grpc(&head, ())).await?;
+        if head.method != Method::GET {
+            return Err(RequestError::WrongHttpMethod { allowed: "GET" });
+        }
+        let document = self.openapi.get_or_init(|| self.host.openapi().into()).clone();
+        Ok(([(CONTENT_TYPE, JSON)], document).into_response())
+    }
+
+    async fn call(&self, mut head: Parts, body: Body) -> Result<Response, RequestError> {
+        // Without credentials nothing is read or parsed, and nothing is learned about the API.
+        self.authenticate(request::to_grpc(&head, ())).await?;
+        let (method, server) = self.find(head.uri.path())?;
+        if head.method != Method::POST {
+            return Err(RequestError::WrongHttpMethod { allowed: "POST" });
+        }
+        let encoding = Encoding::of(&head.headers)?;
+        if encoding == Encoding::Protobuf && method.is_server_streaming() {
+            return Err(RequestError::UnsupportedContent);
+        }
+        request::convert_timeout(&mut head.headers)?;
+        let message = read_message(&method, encoding, body, server.request_bytes_max()).await?;
+        let pending = server.dispatch(head.uri.path(), request::to_grpc(&head, message));
+        let mut responses = pending.ok_or(RequestError::Internal)?.await?.into_inner();
+        if method.is_server_streaming() {
+            return Ok(events::respond(method.output(), responses));
+        }
+        let encoded = responses.next().await.ok_or(RequestError::Internal)??;
+        Ok(match encoding {
+            Encoding::Json => Json(json::write(&method.output(), &encoded)?).into_response(),
+            Encoding::Protobuf => ([(CONTENT_TYPE, PROTOBUF)], encoded).into_response(),
+        })
+    }
+}
+
+/// Returns the request's message as protobuf. The limit holds for both forms.
+async fn read_message(
+    method: &MethodDescriptor,
+    encoding: Encoding,
+    body: Body,
+    bytes_max: usize,
+) -> Result<Bytes, RequestError> {
+    let body =
+        axum::body::to_bytes(body, bytes_max).await.map_err(|_| RequestError::TooLarge { bytes_max })?;
+    let input = method.input();
+    let convert = move || match encoding {
+        Encoding::Json => json::read(&input, &body).map(Bytes::from),
+        Encoding::Protobuf => match DynamicMessage::decode(input, body.clone()) {
+            Ok(_) => Ok(body),
+            Err(error) => Err(RequestError::invalid("", error.to_string())),
+        },
+    };
+    // Thousands of records take a while, in which other requests must go on.
+    let message = tokio::task::spawn_blocking(convert).await.map_err(|_| RequestError::Internal)??;
+    if message.len() > bytes_max {
+        return Err(RequestError::TooLarge { bytes_max });
+    }
+    Ok(message)
+}
