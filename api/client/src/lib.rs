@@ -4,7 +4,9 @@
 //! This crate prints nothing, renders nothing and opens no socket. Start at `client.rs`.
 
 mod client;
+pub mod doctor;
 mod pager;
+pub mod provisioning;
 mod transport;
 
 pub use client::{AdminClient, error_code};

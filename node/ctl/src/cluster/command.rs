@@ -223,7 +223,7 @@ async fn status(session: &Session) -> anyhow::Result<()> {
         ("LEVEL", "feature_level_max"),
     ];
     session.printer.list(&columns, members)?;
-    capacity::warnings(&answer)
+    only1mcp_client::doctor::capacity_warnings(&answer)
         .try_for_each(|(owner, usage)| line(&format!("warning: {owner}: {}", usage.summary)))
 }
 

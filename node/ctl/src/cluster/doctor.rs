@@ -6,12 +6,12 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use futures_util::future::join_all;
+use only1mcp_client::doctor::{Findings, Member, MetricsUnread, check};
 use only1mcp_proto::admin as pb;
 use tokio::time::timeout;
 
-use super::checks::{Member, check};
-use super::findings::Findings;
-use super::probe::{self, Metrics};
+use super::findings::{self, exit_code, in_words};
+use super::probe;
 use crate::client::session::{Connection, Session};
 use crate::client::wrong_port;
 use crate::error;
@@ -26,8 +26,8 @@ impl Connection {
     pub fn examine_cluster(&self, as_json: bool) -> Pin<Box<dyn Future<Output = ExitCode> + '_>> {
         Box::pin(async move {
             let printed = examine(self).await.and_then(|found| {
-                line(&if as_json { format!("{:#}", found.as_json()) } else { found.in_words() })?;
-                Ok(found.exit_code())
+                line(&if as_json { format!("{:#}", findings::as_json(&found)) } else { in_words(&found) })?;
+                Ok(exit_code(&found))
             });
             let failure = match printed {
                 Ok(code) => return ExitCode::from(code),
@@ -80,7 +80,9 @@ async fn examine(connection: &Connection) -> anyhow::Result<Findings> {
             answers.iter().find(|(_, own)| own.node == member.id && own.cluster_id == status.cluster_id);
         let endpoint =
             given.map_or_else(|| format!("https://{}", member.admin_address), |(at, _)| (*at).clone());
-        let metrics = within(connection, Metrics::read(&connection.only(&endpoint))).await;
+        let metrics = within(connection, probe::read_metrics(&connection.only(&endpoint))).await;
+        let advice = "name an address of its admin port that works from here, by another --endpoint";
+        let metrics = metrics.map_err(|why| MetricsUnread { why: why.to_string(), advice });
         let is_ready = metrics.as_ref().is_ok_and(|metrics| metrics.value("ready") == Some(1.0));
         let http = format!("https://{}", member.http_address);
         let why_not = if is_ready { None } else { probe::why_not_ready(connection, &http).await };
@@ -101,5 +103,5 @@ async fn waiting(connection: &Connection) -> Option<Findings> {
             found.wrong("NodeNotReady", endpoint, format!("not ready: {why}"), advice);
         }
     }
-    (found.exit_code() != 0).then_some(found)
+    (exit_code(&found) != 0).then_some(found)
 }

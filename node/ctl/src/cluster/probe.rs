@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
 use http_body_util::{BodyExt as _, Limited};
+use only1mcp_client::doctor::Metrics;
 use serde_json::Value;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
@@ -15,46 +16,14 @@ const METRICS_BYTES_MAX: usize = 32 << 20;
 const HEALTH_BYTES_MAX: u64 = 16 << 10;
 const HEALTH_WITHIN: Duration = Duration::from_secs(2);
 
-/// A node's metrics, in Prometheus' text format.
-pub(super) struct Metrics(String);
-
-pub(super) struct Sample<'m> {
-    labels: &'m str,
-    pub(super) value: f64,
-}
-
-impl<'m> Sample<'m> {
-    /// No label of a node holds a comma or a quote.
-    pub(super) fn label(&self, name: &str) -> &'m str {
-        let mut pairs = self.labels.split(',').filter_map(|pair| pair.split_once('='));
-        pairs.find(|(known, _)| *known == name).map_or("", |(_, value)| value.trim_matches('"'))
-    }
-}
-
-impl Metrics {
-    pub(super) async fn read(connection: &Connection) -> anyhow::Result<Self> {
-        let request = http::Request::get("/metrics").body(tonic::body::Body::empty())?;
-        let answer = connection.api().await?.oneshot(request).await.map_err(|error| anyhow!(error))?;
-        ensure!(answer.status().is_success(), "it answers {}", answer.status());
-        let body = Limited::new(answer.into_body(), METRICS_BYTES_MAX).collect().await;
-        let metrics = Self(String::from_utf8(body.map_err(|error| anyhow!(error))?.to_bytes().into())?);
-        ensure!(metrics.value("ready").is_some(), "its version has no metrics on the admin port");
-        Ok(metrics)
-    }
-
-    /// `name` is without the prefix that all metrics have.
-    pub(super) fn samples(&self, name: &'static str) -> impl Iterator<Item = Sample<'_>> {
-        self.0.lines().filter_map(move |line| {
-            let (labels, value) = line.strip_prefix("only1mcp_")?.strip_prefix(name)?.rsplit_once(' ')?;
-            let labels =
-                if labels.is_empty() { labels } else { labels.strip_prefix('{')?.strip_suffix('}')? };
-            Some(Sample { labels, value: value.parse().ok()? })
-        })
-    }
-
-    pub(super) fn value(&self, name: &'static str) -> Option<f64> {
-        self.samples(name).next().map(|sample| sample.value)
-    }
+pub(super) async fn read_metrics(connection: &Connection) -> anyhow::Result<Metrics> {
+    let request = http::Request::get("/metrics").body(tonic::body::Body::empty())?;
+    let answer = connection.api().await?.oneshot(request).await.map_err(|error| anyhow!(error))?;
+    ensure!(answer.status().is_success(), "it answers {}", answer.status());
+    let body = Limited::new(answer.into_body(), METRICS_BYTES_MAX).collect().await;
+    let metrics = Metrics(String::from_utf8(body.map_err(|error| anyhow!(error))?.to_bytes().into())?);
+    ensure!(metrics.value("ready").is_some(), "its version has no metrics on the admin port");
+    Ok(metrics)
 }
 
 /// Asks an HTTP port, with TLS and then without, because members do not record their scheme. `None` if the node is ready,

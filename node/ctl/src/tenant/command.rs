@@ -4,16 +4,16 @@ use anyhow::Context as _;
 use clap::{Args, Subcommand, ValueEnum};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::isolation::{IsolationArgs, missing_flags};
-use super::{provision, quotas};
+use super::provision;
 use crate::access::conditions::{self, ConditionArgs};
 use crate::client::session::Session;
 use crate::client::write::{ConditionalArgs, WriteArgs};
 use crate::parse::{self, pair, time_text};
 use only1mcp_client::PAGE_SIZE;
+use only1mcp_client::provisioning::quotas;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
@@ -62,9 +62,8 @@ pub(crate) struct StatusArgs {
     write: ConditionalArgs,
 }
 
-#[derive(ValueEnum, Deserialize, Clone, Copy, Debug)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Tier {
+#[derive(ValueEnum, Clone, Copy, Debug)]
+enum Tier {
     Starter,
     Professional,
     Enterprise,
@@ -261,7 +260,7 @@ async fn create(session: &Session, id: String, fields: TenantFields, write: Writ
     let result = session.send(send).await?.result;
     // The tenant exists, whether or not it can be read back.
     let created = get(session, id.clone()).await.ok().and_then(|record| record.tenant);
-    let quotas = created.map(|tenant| crate::tenant::quotas::to_json(tenant.quotas.as_ref()));
+    let quotas = created.map(|tenant| quotas::to_json(tenant.quotas.as_ref()));
     session.report_write(
         &format!("tenant {id} is created"),
         result,

@@ -7,6 +7,7 @@ use std::process::Stdio;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use futures_util::FutureExt as _;
+use only1mcp_client::provisioning::check_name;
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
@@ -14,7 +15,6 @@ use tokio::process::{Child, Command};
 use tokio::signal::unix::{self, SignalKind};
 use tokio::time::{Duration, sleep, timeout};
 
-use super::recipe::check_name;
 use crate::output::printable;
 use crate::parse::duration_text;
 

@@ -2,12 +2,12 @@
 
 use anyhow::ensure;
 use clap::{Args, ValueEnum};
+use only1mcp_client::provisioning::{Isolation, mode};
 use only1mcp_proto::model as m;
 use only1mcp_proto::model::isolation_mode::Mode;
 
-#[derive(ValueEnum, serde::Deserialize, Clone, Copy, PartialEq, Eq, Debug)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Isolation {
+#[derive(ValueEnum, Clone, Copy, Debug)]
+enum IsolationFlag {
     /// On nodes that tenants share.
     Logical,
     /// On its own nodes alone.
@@ -16,15 +16,12 @@ pub(crate) enum Isolation {
     Physical,
 }
 
-impl Isolation {
-    /// Returns the mode, as yet without nodes or cluster.
-    pub(crate) fn without_place(self, tenant: &str) -> Mode {
-        match self {
-            Self::Logical => {
-                Mode::Logical(m::LogicalIsolation { namespace: tenant.to_owned(), ..Default::default() })
-            }
-            Self::Hybrid => Mode::Hybrid(m::HybridIsolation { shared_storage: true, ..Default::default() }),
-            Self::Physical => Mode::Physical(m::PhysicalIsolation::default()),
+impl From<IsolationFlag> for Isolation {
+    fn from(flag: IsolationFlag) -> Self {
+        match flag {
+            IsolationFlag::Logical => Self::Logical,
+            IsolationFlag::Hybrid => Self::Hybrid,
+            IsolationFlag::Physical => Self::Physical,
         }
     }
 }
@@ -33,7 +30,7 @@ impl Isolation {
 pub(crate) struct IsolationArgs {
     /// Where the tenant's calls run.
     #[arg(long, value_enum)]
-    isolation: Option<Isolation>,
+    isolation: Option<IsolationFlag>,
     /// A node of a hybrid tenant, as `ctl cluster status` numbers it. May be repeated; replaces the former ones.
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     dedicated_node: Vec<u64>,
@@ -47,7 +44,7 @@ impl IsolationArgs {
     pub(crate) fn set(self, tenant: &mut m::Tenant) -> anyhow::Result<()> {
         let implied = (!self.dedicated_node.is_empty()).then_some(Isolation::Hybrid);
         let implied = implied.or(self.dedicated_cluster.as_ref().map(|_| Isolation::Physical));
-        let Some(wanted) = self.isolation.or(implied) else { return Ok(()) };
+        let Some(wanted) = self.isolation.map(Isolation::from).or(implied) else { return Ok(()) };
         ensure!(
             implied.is_none_or(|implied| implied == wanted),
             "--dedicated-node goes with --isolation hybrid, --dedicated-cluster with --isolation physical"
@@ -66,10 +63,6 @@ impl IsolationArgs {
         tenant.isolation_mode = Some(m::IsolationMode { mode: Some(mode) });
         Ok(())
     }
-}
-
-pub(crate) fn mode(tenant: &m::Tenant) -> Option<&Mode> {
-    tenant.isolation_mode.as_ref()?.mode.as_ref()
 }
 
 /// Says what the tenant's isolation still needs.

@@ -2,7 +2,7 @@
 //! machine can complete it. The note's source names the run: the cluster rejects writes of every other run.
 
 use anyhow::{Context as _, anyhow, bail};
-use only1mcp_domain::decide::Reason;
+use only1mcp_client::provisioning::{find, progress_note, run_source};
 use only1mcp_proofs::hex;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
@@ -15,8 +15,6 @@ use crate::client::write::WriteArgs;
 use crate::error::code;
 use crate::parse::time_text;
 
-/// Begins the source of every run, and the id of every note.
-const PREFIX: &str = "provisioning/";
 /// How long a run counts as alive beyond the time of its hook.
 const MARGIN_MS: u64 = 30_000;
 
@@ -41,26 +39,7 @@ pub(super) struct Journal<'s> {
 }
 
 fn new_source() -> String {
-    format!("{PREFIX}{}", hex(&HostEntropy.bytes::<8>()))
-}
-
-/// Whether some run of provisioning made the record.
-pub(super) fn is_provisioned(known: &pb::KnownRecord) -> bool {
-    known.source.trim_start_matches("system/").starts_with(PREFIX)
-}
-
-pub(super) async fn find(session: &Session, name: pb::RecordName) -> Result<Option<pb::KnownRecord>, Status> {
-    let level = pb::consistency::Level::Linearizable.into();
-    let request = pb::GetRecordRequest {
-        consistency: Some(pb::Consistency { level, ..Default::default() }),
-        name: Some(name),
-    };
-    match session.send(|| async { session.records().get_record(request.clone()).await }).await {
-        Ok(answer) => Ok(answer.record),
-        Err(status) if code(&status) == "NOT_FOUND" => Ok(None),
-        Err(status) if code(&status).eq_ignore_ascii_case(Reason::TenantUnknown.code()) => Ok(None),
-        Err(status) => Err(status),
-    }
+    run_source(&hex(&HostEntropy.bytes::<8>()))
 }
 
 /// Returns the options of a write that every node has applied when it is answered.
@@ -101,11 +80,7 @@ impl<'s> Journal<'s> {
     }
 
     fn name(&self) -> pb::RecordName {
-        pb::RecordName {
-            kind: "note".to_owned(),
-            tenant: "system".to_owned(),
-            name: format!("{PREFIX}{}", self.tenant),
-        }
+        progress_note(&self.tenant)
     }
 
     /// Makes the provisioning this run's. Errors: another may be alive.

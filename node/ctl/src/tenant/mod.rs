@@ -9,8 +9,6 @@ mod place;
 mod plan;
 mod progress;
 mod provision;
-mod quotas;
-mod recipe;
 mod run;
 mod undo;
 mod welcome;

@@ -3,16 +3,15 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
-use only1mcp_files::Sources;
+use only1mcp_client::provisioning::{Isolation, administrator_records, mode, monitoring_records, origin};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_proto::model::isolation_mode::Mode;
 use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
-use super::isolation::{Isolation, mode};
 use super::plan::{ADMIN, MONITORING, Plan};
-use super::provision::{Options, origin};
+use super::provision::Options;
 
 pub(super) struct TenantSpec {
     pub(super) tenant: m::Tenant,
@@ -145,27 +144,14 @@ impl TenantSpec {
         options: &Options,
         address: &str,
     ) -> anyhow::Result<Vec<pb::Record>> {
-        let mut groups = Vec::new();
+        let mut records = Vec::new();
         if plan.has(ADMIN) {
-            groups.push(json!({
-                "principals": [{"id": options.admin, "email": options.admin_email.as_deref().unwrap_or_default()}],
-                "grants": [{"principal": options.admin, "role": "admin"}],
-                "providers": [{"id": "password", "type": "password", "address": address}],
-            }));
+            let email = options.admin_email.as_deref().unwrap_or_default();
+            let admin = administrator_records(&self.tenant.id, &options.admin, email, address);
+            records.extend(admin.context("--admin or --admin-email")?);
         }
         if plan.has(MONITORING) {
-            groups.push(json!({"alerts": [
-                {"id": "refusals", "filter": {"kind": "AccessDenied"}, "group_by": ["actor", "reason"], "threshold": 20},
-                {"id": "budgets", "watch": "budget"},
-            ]}));
-        }
-        let mut records = Vec::new();
-        for group in groups {
-            let read = only1mcp_files::read("provisioning", &group.to_string(), &self.tenant.id, &NoSources);
-            let read = read
-                .map_err(|faults| faults.into_iter().next().map(|fault| fault.problem).unwrap_or_default());
-            let document = read.map_err(anyhow::Error::msg).context("--admin or --admin-email")?;
-            records.extend(document.records.into_iter().map(|wanted| wanted.record));
+            records.extend(monitoring_records(&self.tenant.id)?);
         }
         Ok(records)
     }
@@ -173,17 +159,4 @@ impl TenantSpec {
 
 pub(super) fn without_region(tenant: &m::Tenant) -> m::Tenant {
     m::Tenant { data_region: String::new(), encryption_key_id: String::new(), ..tenant.clone() }
-}
-
-/// Our own records name no variables and no files.
-struct NoSources;
-
-impl Sources for NoSources {
-    fn variable(&self, name: &str) -> Result<String, String> {
-        Err(format!("holds the variable {name}"))
-    }
-
-    fn file(&self, path: &std::path::Path) -> Result<String, String> {
-        Err(format!("names the file {}", path.display()))
-    }
 }

@@ -1,14 +1,13 @@
 //! Says for each action who does it, before anything is done: we, a hook, nobody by the operator's wish, or nobody at all.
 
 use anyhow::{bail, ensure};
+use only1mcp_client::provisioning::{Recipe, mode};
 use only1mcp_proto::model::isolation_mode::Mode;
 use serde_json::{Value, json};
 
 use super::hook::Hook;
-use super::isolation::mode;
 use super::order::TenantSpec;
 use super::provision::Options;
-use super::recipe::Recipe;
 use crate::output::Column;
 
 pub(super) const COMPUTE: &str = "provision_compute";

@@ -1,26 +1,26 @@
 //! `ctl tenant provision`: its arguments, and what is decided before anything is begun. `run.rs` does the rest.
 
 use std::mem::discriminant;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, anyhow, bail, ensure};
+use anyhow::{anyhow, bail, ensure};
 use clap::Args;
+use only1mcp_client::provisioning::{
+    ExistingTenant, Recipe, Template, mail_address, mode, origin, timeout_ms,
+};
 use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
-use url::Url;
 
 use super::command::{TenantFields, to_json};
 use super::hook::Hook;
-use super::isolation::mode;
 use super::journal::Journal;
 use super::order::TenantSpec;
 use super::plan::{COLUMNS, Plan};
 use super::progress::why;
-use super::recipe::{Recipe, Template, timeout_ms};
 use super::run::Run;
-use super::undo::{self, ExistingTenant};
+use super::undo;
 use super::welcome::MailArgs;
 use crate::client::session::Session;
 use crate::parse;
@@ -106,25 +106,6 @@ impl Options {
     }
 }
 
-/// Passwords and keys go there, so it is plain on loopback alone.
-pub(super) fn origin(text: &str) -> Result<String, String> {
-    let bare = Url::parse(text).ok().and_then(|url| {
-        let is_safe =
-            url.scheme() == "https" || (text.starts_with("http://127.0.0.1:") && url.port().is_some());
-        let is_as_written = text.starts_with(url.scheme()) && text.trim() == text;
-        Some(url.origin().ascii_serialization())
-            .filter(|bare| is_safe && is_as_written && url.as_str() == format!("{bare}/"))
-    });
-    bare.ok_or_else(|| "expected an address without a path, as https://mcp.example.com".to_owned())
-}
-
-fn mail_address(text: &str) -> Result<String, String> {
-    let is_part =
-        |part: &str| !part.is_empty() && !part.contains(|c: char| c.is_whitespace() || "@<>,;\"".contains(c));
-    let parts = text.split_once('@').filter(|(name, domain)| is_part(name) && is_part(domain));
-    parts.map(|_| text.to_owned()).ok_or_else(|| "expected one address, as ann@acme.example".to_owned())
-}
-
 /// No time at all would mean a key that never expires.
 fn key_lifetime(text: &str) -> Result<u64, String> {
     parse::duration(text)
@@ -136,7 +117,7 @@ pub(super) async fn run(
     ProvisionArgs { options, fields }: ProvisionArgs,
 ) -> anyhow::Result<()> {
     let id = &options.id;
-    let recipe = Recipe::load(options.file.as_deref())?;
+    let recipe = load_recipe(options.file.as_deref())?;
     let mut journal = Journal::read(session, id).await?;
     let found = ExistingTenant::read(session, id).await?;
     let Some(name) = options.template.as_deref().filter(|_| !options.undo) else {
@@ -177,24 +158,21 @@ pub(super) async fn run(
     if options.dry_run { Ok(()) } else { Box::pin(run.carry_out(&recipe)).await }
 }
 
+/// Reads the file, or else the built-in one.
+fn load_recipe(file: Option<&Path>) -> anyhow::Result<Recipe> {
+    let Some(file) = file else { return Recipe::built_in() };
+    let text = only1mcp_text::read(file).map_err(|why| anyhow!("{why} (PROVISIONING_FILE)"))?;
+    Recipe::parse(&text).map_err(|why| anyhow!("{}: {why:#} (PROVISIONING_FILE)", file.display()))
+}
+
 async fn new_tenant(
     session: &Session,
     id: &str,
     template: &Template,
     fields: TenantFields,
 ) -> anyhow::Result<m::Tenant> {
-    let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner().templates;
-    let of_tier = tiers.into_iter().find(|one| one.tier() == template.tier()).and_then(|one| one.quotas);
-    let mut quotas = of_tier.context("the server's answer is incomplete")?;
-    template.set_quotas(&mut quotas)?;
-    let mut tenant = m::Tenant {
-        id: id.to_owned(),
-        name: id.to_owned(),
-        tier: template.tier().into(),
-        isolation_mode: Some(m::IsolationMode { mode: Some(template.isolation(id)) }),
-        quotas: Some(quotas),
-        ..Default::default()
-    };
+    let tiers = session.tenants().list_templates(pb::ListTemplatesRequest {}).await?.into_inner();
+    let mut tenant = template.new_tenant(id, &tiers)?;
     fields.set(&mut tenant)?;
     Ok(tenant)
 }

@@ -2,6 +2,7 @@
 //! by the next run, because a tenant is never deleted and a mail never called back.
 
 use anyhow::{Context as _, anyhow, bail, ensure};
+use only1mcp_client::provisioning::{ExistingTenant, Recipe, check_level, node_address};
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use serde_json::{Value, json};
@@ -14,8 +15,7 @@ use super::place;
 use super::plan::{ADMIN, COMPUTE, Plan, WELCOME};
 use super::progress::{report_progress, why, within};
 use super::provision::{Options, settings};
-use super::recipe::Recipe;
-use super::undo::{self, ExistingTenant};
+use super::undo;
 use crate::client::session::Session;
 
 pub(super) struct Run<'r> {
@@ -39,7 +39,7 @@ impl Run<'_> {
     /// Checks all that does not depend on a hook's answer. Changes nothing.
     pub(super) async fn check(&self) -> anyhow::Result<()> {
         let Self { session, options, plan, order, .. } = self;
-        place::check_level(&place::status(session).await?, &order.tenant)?;
+        check_level(&place::status(session).await?, &order.tenant)?;
         let has_hooks = plan.hooks(false).next().is_some();
         // A hook may still answer with an address, or with the other half of region and key.
         let address = self
@@ -65,7 +65,7 @@ impl Run<'_> {
     async fn address(&self) -> anyhow::Result<String> {
         match self.order.known_address() {
             Some(address) => Ok(address),
-            None => place::node_address(&place::status(self.session).await?),
+            None => node_address(&place::status(self.session).await?),
         }
     }
 

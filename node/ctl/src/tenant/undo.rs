@@ -1,42 +1,16 @@
 //! Takes back what hooks have done for a tenant that was not made, the last one first.
 
 use anyhow::{Context as _, anyhow, bail};
-use only1mcp_proto::admin as pb;
-use only1mcp_proto::model as m;
+use only1mcp_client::provisioning::{ExistingTenant, Recipe};
 use only1mcp_tls::host::HostClock;
 use serde_json::{Value, json};
 
 use super::hook::{Hook, Interrupts};
-use super::journal::{Journal, RunSuperseded, find, is_provisioned};
+use super::journal::{Journal, RunSuperseded};
 use super::progress::{report_progress, why};
 use super::provision::Options;
-use super::recipe::Recipe;
 use crate::client::session::Session;
 use crate::parse::time_text;
-
-/// The existing state of a cluster under a tenant's id.
-pub(super) enum ExistingTenant {
-    Nothing,
-    Provisioned(Box<m::Tenant>),
-    /// A tenant that was made otherwise, or is closed.
-    Other,
-}
-
-impl ExistingTenant {
-    pub(super) async fn read(session: &Session, id: &str) -> anyhow::Result<Self> {
-        let name = pb::RecordName { kind: "tenant".to_owned(), tenant: id.to_owned(), name: id.to_owned() };
-        let Some(known) = find(session, name).await? else { return Ok(Self::Nothing) };
-        let is_ours = is_provisioned(&known);
-        Ok(match known.record.and_then(|record| record.kind) {
-            Some(pb::record::Kind::Tenant(tenant))
-                if is_ours && tenant.status() != m::TenantStatus::Closed =>
-            {
-                Self::Provisioned(Box::new(tenant))
-            }
-            _ => Self::Other,
-        })
-    }
-}
 
 /// The input of every hook, for both apply and undo.
 pub(super) fn input(hook: &Hook, tenant: &str, template: &str) -> Value {

@@ -18,7 +18,7 @@ from pathlib import Path
 from urllib.parse import urlencode, urljoin, urlsplit
 
 BINARY, ROOT = sys.argv[1], Path(__file__).resolve().parents[4]
-SAMPLE = (ROOT / "node/ctl/tenant-provisioning.yaml").read_text()
+SAMPLE = (ROOT / "api/client/tenant-provisioning.yaml").read_text()
 PATIENCE = 90
 
 

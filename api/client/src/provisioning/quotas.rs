@@ -15,7 +15,7 @@ macro_rules! quotas {
         }
 
         /// Returns every quota by name; `unlimited` if it has no bound.
-        pub(crate) fn to_json(quotas: Option<&ResourceQuotas>) -> Value {
+        pub fn to_json(quotas: Option<&ResourceQuotas>) -> Value {
             let quotas = quotas.copied().unwrap_or_default();
             let mut out = Map::new();
             $(out.insert(
@@ -33,7 +33,7 @@ quotas! {
 }
 
 /// Sets `NAME=NUMBER` or `NAME=unlimited`.
-pub(crate) fn set(quotas: &mut ResourceQuotas, name: &str, value: &str) -> anyhow::Result<()> {
+pub fn set(quotas: &mut ResourceQuotas, name: &str, value: &str) -> anyhow::Result<()> {
     let bound = match value {
         "unlimited" => None,
         number => {

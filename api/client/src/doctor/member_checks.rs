@@ -4,9 +4,10 @@ use only1mcp_proto::admin as pb;
 
 use super::checks::Member;
 use super::findings::{Findings, Verdict};
-use super::probe::Metrics;
+use super::metrics::{Metrics, MetricsUnread};
 
-const CERTIFICATE_DAYS_MIN: f64 = 14.0;
+/// A certificate with fewer days left is reported.
+pub const CERTIFICATE_DAYS_MIN: f64 = 14.0;
 const DISK_FREE_BYTES_MIN: u64 = 2 << 30;
 const CLOCK_OFFSET_SECONDS_MAX: f64 = 0.5;
 const LAG_ENTRIES_MAX: u64 = 10_000;
@@ -93,6 +94,11 @@ const BOUNDS: &[Bound] = &[
     },
 ];
 
+/// Returns the names of the metrics that have a bound.
+pub(super) fn bounded_metrics() -> impl Iterator<Item = &'static str> {
+    BOUNDS.iter().map(|bound| bound.metric)
+}
+
 pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings) {
     let pb::MemberStatus { id, name, peer_address, .. } = member.status;
     if member.why_not.is_some() || member.value("ready") == Some(0.0) {
@@ -109,8 +115,7 @@ pub(super) fn check(member: &Member<'_>, has_quorum: bool, found: &mut Findings)
             "start it on its own data directory, or repair its network".to_owned()
         };
         found.wrong("NodeDown", name, format!("no answer at {peer_address}"), &advice);
-    } else if let Err(why) = &member.metrics {
-        let advice = "name an address of its admin port that works from here, by another --endpoint";
+    } else if let Err(MetricsUnread { why, advice }) = &member.metrics {
         found.put((Verdict::Unknown, "NotExamined"), name, format!("metrics not read: {why}"), advice);
     }
     host(member, found);

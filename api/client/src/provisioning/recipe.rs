@@ -2,19 +2,17 @@
 //! Source: specification, "Tenant Provisioning Pipeline".
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
+use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use only1mcp_proto::model::isolation_mode::Mode;
 use rust_decimal::Decimal;
 use serde::Deserialize;
 use serde_norway::Value;
 
-use super::command::Tier;
 use super::isolation::Isolation;
 use super::quotas;
-use crate::parse;
 
 const BUILT_IN: &str = include_str!("../../tenant-provisioning.yaml");
 /// So many names of this length fit into the journal.
@@ -57,37 +55,43 @@ struct LongAction {
     afterwards: bool,
 }
 
+#[derive(Deserialize, Clone, Copy)]
+#[serde(rename_all = "snake_case")]
+enum Tier {
+    Starter,
+    Professional,
+    Enterprise,
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Template {
+pub struct Template {
     tier: Tier,
-    isolation: Isolation,
+    pub isolation: Isolation,
     #[serde(default)]
     quotas: BTreeMap<String, Value>,
 }
 
-pub(super) struct Action {
-    pub(super) step: String,
-    pub(super) name: String,
-    pub(super) timeout_ms: Option<u64>,
+pub struct Action {
+    pub step: String,
+    pub name: String,
+    pub timeout_ms: Option<u64>,
     /// Its hook needs the tenant, and so cannot be undone.
-    pub(super) afterwards: bool,
+    pub afterwards: bool,
 }
 
-pub(super) struct Recipe {
-    templates: BTreeMap<String, Template>,
-    pub(super) actions: Vec<Action>,
+pub struct Recipe {
+    pub templates: BTreeMap<String, Template>,
+    pub actions: Vec<Action>,
 }
 
 impl Recipe {
-    /// Reads the file, or else the built-in one.
-    pub(super) fn load(file: Option<&Path>) -> anyhow::Result<Self> {
-        let Some(file) = file else { return Self::parse(BUILT_IN) };
-        let text = only1mcp_text::read(file).map_err(|why| anyhow!("{why} (PROVISIONING_FILE)"))?;
-        Self::parse(&text).map_err(|why| anyhow!("{}: {why:#} (PROVISIONING_FILE)", file.display()))
+    /// Returns the templates and steps that the product comes with.
+    pub fn built_in() -> anyhow::Result<Self> {
+        Self::parse(BUILT_IN)
     }
 
-    fn parse(text: &str) -> anyhow::Result<Self> {
+    pub fn parse(text: &str) -> anyhow::Result<Self> {
         // Only this way of reading refuses a template or a quota that stands twice.
         only1mcp_text::from_yaml_or_json::<Value>(text).map_err(anyhow::Error::msg)?;
         let Sections { templates, automation } =
@@ -113,7 +117,7 @@ impl Recipe {
         Ok(Self { templates, actions })
     }
 
-    pub(super) fn template(&self, name: &str) -> anyhow::Result<&Template> {
+    pub fn template(&self, name: &str) -> anyhow::Result<&Template> {
         self.templates.get(name).with_context(|| {
             let known: Vec<&str> = self.templates.keys().map(String::as_str).collect();
             format!("there is no template {name:?}, only {} (PROVISIONING_FILE)", known.join(", "))
@@ -122,25 +126,42 @@ impl Recipe {
 }
 
 impl Template {
-    pub(super) fn tier(&self) -> m::TenantTier {
-        self.tier.into()
+    pub fn tier(&self) -> m::TenantTier {
+        match self.tier {
+            Tier::Starter => m::TenantTier::Starter,
+            Tier::Professional => m::TenantTier::Professional,
+            Tier::Enterprise => m::TenantTier::Enterprise,
+        }
     }
 
-    pub(super) fn isolation(&self, id: &str) -> Mode {
+    pub fn isolation(&self, id: &str) -> Mode {
         self.isolation.without_place(id)
     }
 
+    /// Returns a new tenant with this template's tier, isolation and quotas. `tiers` has the default quotas.
+    pub fn new_tenant(&self, id: &str, tiers: &pb::ListTemplatesResponse) -> anyhow::Result<m::Tenant> {
+        let of_tier = tiers.templates.iter().find(|one| one.tier() == self.tier()).and_then(|one| one.quotas);
+        let mut quotas = of_tier.context("the server's answer is incomplete")?;
+        self.set_quotas(&mut quotas)?;
+        Ok(m::Tenant {
+            id: id.to_owned(),
+            name: id.to_owned(),
+            tier: self.tier().into(),
+            isolation_mode: Some(m::IsolationMode { mode: Some(self.isolation(id)) }),
+            quotas: Some(quotas),
+            ..Default::default()
+        })
+    }
+
     /// Changes the quotas that the template names.
-    pub(super) fn set_quotas(&self, all: &mut m::ResourceQuotas) -> anyhow::Result<()> {
+    fn set_quotas(&self, all: &mut m::ResourceQuotas) -> anyhow::Result<()> {
         for (name, value) in &self.quotas {
             let text = match value {
                 Value::String(text) => text.clone(),
                 other => serde_norway::to_string(other)?.trim().to_owned(),
             };
             let set = match UNITS.iter().find(|(theirs, ..)| theirs == name) {
-                Some((_, built_in_executor, factor)) => {
-                    quotas::set(all, built_in_executor, &scaled(&text, *factor).unwrap_or(text))
-                }
+                Some((_, ours, factor)) => quotas::set(all, ours, &scaled(&text, *factor).unwrap_or(text)),
                 None => quotas::set(all, name, &text),
             };
             set.with_context(|| format!("quota {name}"))?;
@@ -166,8 +187,8 @@ fn action(step: &str, written: Value) -> anyhow::Result<Action> {
     Ok(Action { step: step.to_owned(), name: action, timeout_ms, afterwards })
 }
 
-pub(super) fn timeout_ms(text: &str) -> Result<u64, String> {
-    let ms = parse::duration(text)?;
+pub fn timeout_ms(text: &str) -> Result<u64, String> {
+    let ms = only1mcp_files::values::duration(text)?;
     if (1..=TIMEOUT_MS_MAX).contains(&ms) {
         Ok(ms)
     } else {
@@ -176,7 +197,7 @@ pub(super) fn timeout_ms(text: &str) -> Result<u64, String> {
 }
 
 /// An action's name becomes a file name, so it must not escape the hooks directory.
-pub(super) fn check_name(name: &str) -> anyhow::Result<()> {
+pub fn check_name(name: &str) -> anyhow::Result<()> {
     let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(&byte));
     ensure!(
         is_plain && (1..=NAME_BYTES_MAX).contains(&name.len()),

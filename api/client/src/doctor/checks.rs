@@ -6,7 +6,7 @@ use std::time::Duration;
 use only1mcp_proto::admin as pb;
 
 use super::findings::Findings;
-use super::probe::Metrics;
+use super::metrics::{Metrics, MetricsUnread, milliseconds};
 use super::{capacity, member_checks};
 
 /// A daily backup, and two hours to take it.
@@ -14,21 +14,27 @@ const BACKUP_HOURS_MAX: f64 = 26.0;
 const CLUSTER: &str = "cluster";
 
 /// The observed state of one member.
-pub(super) struct Member<'s> {
+pub struct Member<'s> {
     /// As the asked node sees it.
-    pub(super) status: &'s pb::MemberStatus,
-    pub(super) metrics: anyhow::Result<Metrics>,
+    pub status: &'s pb::MemberStatus,
+    pub metrics: Result<Metrics, MetricsUnread>,
     /// Why it is not ready, in its own words.
-    pub(super) why_not: Option<String>,
+    pub why_not: Option<String>,
 }
 
 impl Member<'_> {
-    pub(super) fn value(&self, name: &'static str) -> Option<f64> {
+    pub fn value(&self, name: &'static str) -> Option<f64> {
         self.metrics.as_ref().ok()?.value(name)
+    }
+
+    /// When the member last served a complete backup; `None` if it never did, or its metrics were not read.
+    pub fn last_backup_ms(&self) -> Option<u64> {
+        self.value("backup_timestamp_seconds").map(milliseconds).filter(|ms| *ms > 0)
     }
 }
 
-pub(super) fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Findings {
+/// Judges a cluster by its status, and by the metrics of its members that are not removed.
+pub fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Findings {
     let asked = members.iter().find(|member| member.status.id == status.node);
     let mut found = Findings::new(format!(
         "cluster {}: {} reaches {} of {} members",
@@ -40,7 +46,7 @@ pub(super) fn check(status: &pb::StatusResponse, members: &[Member<'_>]) -> Find
     let has_quorum = quorum(status, members, &mut found);
     placement(members, &mut found);
     versions(status, members, &mut found);
-    capacity::check(status, &mut found);
+    capacity::check_capacity(status, &mut found);
     for member in members {
         member_checks::check(member, has_quorum, &mut found);
     }
@@ -93,13 +99,19 @@ fn placement(members: &[Member<'_>], found: &mut Findings) {
     }
 }
 
+/// Returns the feature level to which finishing the upgrade would raise the cluster; `None` if there is no higher one that
+/// every member is known to support.
+pub fn pending_feature_level(status: &pb::StatusResponse) -> Option<u32> {
+    let members = status.members.iter().filter(|member| member.role != "removed");
+    members.map(pb::MemberStatus::feature_level_max).min().filter(|common| *common > status.feature_level)
+}
+
 fn versions(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Findings) {
     let versions: BTreeSet<&str> = members.iter().map(|member| member.status.version.as_str()).collect();
-    let common = members.iter().map(|member| member.status.feature_level_max()).min().unwrap_or(0);
     if versions.len() > 1 {
         let detail = format!("members run the versions {}", Vec::from_iter(versions).join(", "));
         found.soon("UpgradeUnfinished", CLUSTER, detail, "upgrade the older nodes, one at a time");
-    } else if common > status.feature_level {
+    } else if let Some(common) = pending_feature_level(status) {
         let detail = format!("feature level {}, while all members know {common}", status.feature_level);
         found.soon(
             "UpgradeUnfinished",
@@ -124,11 +136,11 @@ fn tenants(members: &[Member<'_>], found: &mut Findings) {
 }
 
 fn backups(status: &pb::StatusResponse, members: &[Member<'_>], found: &mut Findings) {
-    let last =
-        members.iter().filter_map(|member| member.value("backup_timestamp_seconds")).fold(0.0, f64::max);
-    let hours = (Duration::from_millis(status.log_time_ms).as_secs_f64() - last) / 3_600.0;
+    let last_ms = members.iter().filter_map(Member::last_backup_ms).max();
+    let age = Duration::from_millis(status.log_time_ms.saturating_sub(last_ms.unwrap_or(0)));
+    let hours = age.as_secs_f64() / 3_600.0;
     let advice = "run `ctl backup create` daily";
-    if last <= 0.0 {
+    if last_ms.is_none() {
         found.soon("BackupOld", CLUSTER, "no member remembers a backup", advice);
     } else if hours > BACKUP_HOURS_MAX {
         found.soon("BackupOld", CLUSTER, format!("the last backup was taken {hours:.0} hours ago"), advice);

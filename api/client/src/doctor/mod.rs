@@ -1,0 +1,15 @@
+//! Judges the health of a running cluster, for `only1mcp doctor` and the console. Start at `checks.rs`.
+
+mod capacity;
+mod checks;
+mod collect;
+mod findings;
+mod member_checks;
+mod metrics;
+
+pub use capacity::{capacity_warnings, check_capacity};
+pub use checks::{Member, check, pending_feature_level};
+pub use collect::Observation;
+pub use findings::{Finding, Findings, Verdict};
+pub use member_checks::CERTIFICATE_DAYS_MIN;
+pub use metrics::{Metrics, MetricsUnread, Sample, milliseconds};
