@@ -9,7 +9,7 @@ await ctl('budget delete monthly --tenant acme');
 
 await run(binary, ['pki', 'client', 'admin', '--tenant', 'acme', '--dir', `${folder}/pki`]);
 const withCertificate = (options) =>
-  shell(`curl -sS --cacert "$ONLY1MCP_CA" --cert ../pki/CERT.pem --key ../pki/CERT-key.pem ${options} \
+  shell(`curl -sS --cacert "$ONLY1MCP_CA" --cert ../pki/client-acme-admin.pem --key ../pki/client-acme-admin-key.pem ${options} \
     -H 'Content-Type: application/json' -d '{}' "https://$NODE/only1mcp.admin.v1.Principals/WhoAmI"`);
 assert.match(await withCertificate('--http1.1'), /"via":"client_certificate"/);
 assert.match(await withCertificate("-H 'Origin: https://site.example'"), /"reason":"CROSS_ORIGIN"/);
