@@ -46,6 +46,8 @@ mod sql;
 mod statements;
 mod statements_apply;
 mod tenants;
+mod tools;
+mod traffic;
 mod transport;
 mod upstreams;
 mod watch;
