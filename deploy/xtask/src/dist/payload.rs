@@ -54,8 +54,33 @@ pub fn assemble(release: &Release, binary: &Path, crates: &Crates) -> Result<Pat
         payload.copy(&release.root.join("deploy").join(directory), &format!("{DOCUMENTS}/{directory}"))?;
     }
     tree::remove(&payload.root.join(DOCUMENTS).join("monitoring/tests"))?;
+    payload.write(
+        &format!("{DOCUMENTS}/api/openapi.json"),
+        Cmd::new(&program).args(["openapi"]).read()? + "\n",
+    )?;
+    for (name, text) in admin_protos(&release.root.join("proto/proto"))? {
+        payload.write(&format!("{DOCUMENTS}/api/proto/{name}"), text)?;
+    }
     payload.settle(release)?;
     Ok(payload.root)
+}
+
+/// Returns the `.proto` files of the admin services and all that they import, by name.
+fn admin_protos(directory: &Path) -> Result<BTreeMap<String, String>> {
+    let mut left = Vec::new();
+    for entry in
+        std::fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))?
+    {
+        left.extend(entry?.file_name().into_string().ok().filter(|name| name.starts_with("admin")));
+    }
+    let mut files = BTreeMap::<String, String>::new();
+    while let Some(name) = left.pop() {
+        let text = tree::read(&directory.join(&name))?;
+        let imports = text.lines().filter_map(|line| line.strip_prefix("import \"")?.strip_suffix("\";"));
+        left.extend(imports.filter(|import| !files.contains_key(*import)).map(str::to_owned));
+        files.insert(name, text);
+    }
+    Ok(files)
 }
 
 pub fn tarball(release: &Release, payload: &Path) -> Result<()> {
@@ -102,4 +127,20 @@ fn legal_texts(directory: &Path, depth: u8) -> Result<Vec<PathBuf>> {
         }
     }
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shipped_protos_include_their_imports_and_no_internal_service() {
+        let files = admin_protos(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../proto/proto")).unwrap();
+        assert!(
+            ["admin_roles.proto", "model.proto", "conditions.proto"]
+                .iter()
+                .all(|name| files.contains_key(*name))
+        );
+        assert!(!files.contains_key("peer.proto"));
+    }
 }

@@ -1,0 +1,125 @@
+//! The cluster at a glance, and the frame that its tabs share.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use maud::{Markup, html};
+use only1mcp_client::doctor::{self, Findings, Member, Observation, Verdict};
+use only1mcp_design::{Card, Stat, Table, Tone, callout, format, stats, tabs};
+use only1mcp_proto::admin as pb;
+
+use super::{backups, findings, nodes};
+use crate::page::Page;
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+const TABS: [(&str, &str); 4] = [
+    ("Overview", "cluster"),
+    ("Keys and certificates", "cluster/keys"),
+    ("Backups", "cluster/backups"),
+    ("Capacity", "cluster/capacity"),
+];
+
+/// Returns a page with the cluster's heading and tabs.
+pub(super) fn frame(visit: &Visit, status: &pb::StatusResponse) -> Page {
+    let links = TABS.map(|(text, path)| (text, visit.url(path), visit.path == path));
+    let description = html! {
+        strong { (status.cluster_name) } ", as " (nodes::name(status, status.node)) " sees it now. Times are in UTC."
+    };
+    Page::new("Cluster").description(description).add(tabs("Cluster", links))
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let observation = Observation::read(&visit.admin, &[]).await?;
+    let (status, members) = (&observation.status, observation.members());
+    let found = doctor::check(status, &members);
+    frame(visit, status)
+        .add(summary(visit, status, &members, &found))
+        .add(upgrade(visit, status))
+        .add(findings::card(&found))
+        .add(Card::new("Nodes").flush(nodes::table(visit, &members)))
+        .add(regions(&members))
+        .reply()
+}
+
+fn summary(visit: &Visit, status: &pb::StatusResponse, members: &[Member<'_>], found: &Findings) -> Markup {
+    let count = |verdict| found.count(verdict) as u64;
+    let health = match (count(Verdict::Wrong), count(Verdict::Soon) + count(Verdict::Unknown)) {
+        (0, 0) => Stat::new("Health", "Healthy").note(Tone::Success, "All checks pass"),
+        (0, warnings) => Stat::new("Health", "Healthy")
+            .note(Tone::Warning, format::quantity(warnings, "warning", "warnings")),
+        (problems, _) => Stat::new("Health", "Degraded")
+            .note(Tone::Danger, format::quantity(problems, "problem", "problems")),
+    };
+    let voters: Vec<_> = members.iter().filter(|member| member.status.role == "voter").collect();
+    let up = voters.iter().filter(|voter| voter.status.reachable()).count();
+    let (tone, margin) = match up.checked_sub(voters.len() / 2 + 1) {
+        None => (Tone::Danger, "No quorum".to_owned()),
+        Some(0) => (Tone::Warning, "Tolerates no failure".to_owned()),
+        Some(spare) => {
+            (Tone::Neutral, format!("Tolerates {}", format::quantity(spare as u64, "failure", "failures")))
+        }
+    };
+    let leader = status.leader.map_or_else(|| "None".to_owned(), |leader| nodes::name(status, leader));
+    let versions: BTreeSet<&str> = members.iter().map(|member| member.status.version.as_str()).collect();
+    stats([
+        health,
+        Stat::new("Voters up", format!("{up} of {}", voters.len())).note(tone, margin),
+        Stat::new("Leader", leader).note(Tone::Neutral, format!("Term {}", format::count(status.term))),
+        Stat::new("Version", Vec::from_iter(versions).join(", "))
+            .note(Tone::Neutral, format!("Feature level {}", status.feature_level)),
+        backups::stat(visit, members).link(visit.link("cluster/backups", &[])),
+    ])
+}
+
+fn upgrade(visit: &Visit, status: &pb::StatusResponse) -> Markup {
+    let Some(level) = doctor::pending_feature_level(status) else { return Markup::default() };
+    let consequence = html! {
+        p { "The cluster moves to feature level " (level) ". This cannot be undone: nodes of older versions can no longer join." }
+        (ctl_command(&["cluster", "upgrade", "finish"]))
+    };
+    let content = html! {
+        div.callout-action {
+            p {
+                "Every node supports feature level " (level) ", and the cluster is at level " (status.feature_level)
+                ". New features stay off until you finish the upgrade."
+            }
+            (visit.confirm("cluster/upgrade", "small", "Finish upgrade", "Finish the upgrade?", consequence))
+        }
+    };
+    callout(Tone::Info, content)
+}
+
+pub(super) async fn finish_upgrade(visit: &Visit) -> Outcome {
+    let request = pb::FinishUpgradeRequest { options: Some(visit.write_options()) };
+    let send = || async { visit.admin.cluster().finish_upgrade(request.clone()).await };
+    let level = visit.admin.repeat(send).await?.feature_level;
+    Reply::redirect(visit.url("cluster"), format!("The cluster is now at feature level {level}."))
+}
+
+/// Shows where the nodes are, if they are in more than one region.
+fn regions(members: &[Member<'_>]) -> Markup {
+    let mut regions: BTreeMap<&str, Vec<&pb::MemberStatus>> = BTreeMap::new();
+    for member in members {
+        regions.entry(&member.status.region).or_default().push(member.status);
+    }
+    let mut table = Table::new("Regions")
+        .column("Region")
+        .column("Zones")
+        .number("Voters")
+        .number("Learners")
+        .number("Up");
+    for (region, nodes) in &regions {
+        let zones: BTreeSet<&str> =
+            nodes.iter().map(|node| node.zone.as_str()).filter(|zone| !zone.is_empty()).collect();
+        let with_role = |role: &str| nodes.iter().filter(|node| node.role == role).count();
+        table.push([
+            html! { @if region.is_empty() { span.muted { "Not set" } } @else { (region) } },
+            html! { (Vec::from_iter(zones).join(", ")) },
+            html! { (with_role("voter")) },
+            html! { (with_role("learner")) },
+            html! { (nodes.iter().filter(|node| node.reachable()).count()) " of " (nodes.len()) },
+        ]);
+    }
+    html! { @if regions.len() > 1 { (Card::new("Regions").flush(table)) } }
+}
