@@ -92,6 +92,8 @@ async fn extended_packages_are_whole_and_the_image_answers_a_call() {
         for file in [
             "/man1/only1mcp-serve.1.gz",
             "/completions/only1mcp",
+            "/api/openapi.json",
+            "/api/proto/model.proto",
             "/_only1mcp",
             "/only1mcp.fish",
             "/THIRD-PARTY",

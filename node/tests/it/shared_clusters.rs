@@ -7,7 +7,7 @@ use crate::ledger::lift_quotas;
 use crate::steps::{Steps, step};
 use crate::{
     bad_input, budget_overrun, budget_refusals, budgets, call_digests, command_reports, health, joining,
-    mail_addresses, permits, quotas, records, sessions, webhooks, withdrawn_calls,
+    mail_addresses, permits, quotas, records, scripts, sessions, webhooks, withdrawn_calls,
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -20,6 +20,7 @@ async fn requests_sessions_and_keys() {
     step!(steps, bad_input::bad_requests_get_a_clear_refusal(&cluster));
     step!(steps, bad_input::expired_revoked_and_out_of_scope_keys_are_refused(&cluster));
     step!(steps, sessions::session_is_usable_only_by_its_owner(&cluster));
+    step!(steps, scripts::run(&cluster, "api", &["curl"]));
     // The last one, because it replaces the operator's key.
     step!(steps, joining::a_lost_administrator_key_is_replaced_on_the_host(&cluster));
 }

@@ -7,6 +7,7 @@ use prost::Message as _;
 use prost_types::FileDescriptorSet;
 use tonic::Code;
 
+use crate::json::JsonApi;
 use crate::raw::call;
 use crate::samples::sample;
 use crate::world::{World, code};
@@ -47,7 +48,7 @@ const SHARED: [&str; 7] = [
 ];
 
 /// Returns `Service/Method` for every RPC of the administrative package.
-fn methods() -> Vec<String> {
+pub fn methods() -> Vec<String> {
     let set = FileDescriptorSet::decode(only1mcp_proto::DESCRIPTORS).unwrap();
     let files = set.file.iter().filter(|file| file.package() == "only1mcp.admin.v1");
     let services = files.flat_map(|file| &file.service);
@@ -77,14 +78,21 @@ fn authority_table_lists_exactly_all_rpcs() {
 }
 
 #[tokio::test]
-async fn every_rpc_needs_credentials() {
+async fn every_rpc_needs_credentials_on_both_transports() {
     let world = World::new().await;
+    let http = JsonApi::new(&world);
     for key in
         [None, Some("o1_k0000000000000000_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"), Some("nonsense")]
     {
         for method in methods() {
             let refused = call(&world, key, &path(&method), sample(&method, "acme")).await.unwrap_err();
             assert_eq!(refused.code(), Code::Unauthenticated, "{method} with {key:?}: {refused}");
+            let (status, error) = http.call(key, &method, "{}").await;
+            assert_eq!(
+                (status, error["reason"].as_str()),
+                (401, Some(code(&refused).as_str())),
+                "{method}: {error}"
+            );
         }
     }
     assert!(world.memory.unauthenticated.load(std::sync::atomic::Ordering::SeqCst) >= 150);

@@ -8,6 +8,7 @@ mod conda;
 mod debian;
 mod envoy;
 mod focus;
+mod grpc;
 mod identity;
 mod kit;
 mod kubernetes;
@@ -88,6 +89,8 @@ pub fn ensure_extended() -> Result<Vec<Peer>> {
     Ok(vec![
         focus::ensure(&kit).context("the FOCUS validator")?,
         lake::ensure(&kit).context("DuckDB and ClickHouse")?,
+        grpc::ensure_python(&kit).context("gRPC and OpenAPI tools in Python")?,
+        grpc::ensure_grpcurl(&kit).context("grpcurl")?,
     ])
 }
 

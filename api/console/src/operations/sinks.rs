@@ -1,0 +1,110 @@
+//! A tenant's sinks with their progress, and tests of them.
+
+use std::time::Duration;
+
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Table, Tone, badge, callout, format, icon, icons, tabs};
+use only1mcp_proto::admin as pb;
+
+use super::findings::sentence;
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+use crate::widgets::{ctl_command, panel};
+
+/// A receiver may be slower than a node. Load balancers usually wait a minute.
+const TEST_TIMEOUT: Duration = Duration::from_secs(45);
+/// A sink counts as behind if its oldest event is overdue for longer.
+const LAG_MS_MAX: u64 = 60_000;
+
+/// Returns a page with the heading and tabs that sinks and schedules share.
+pub(super) fn frame(visit: &Visit, current: &str) -> Page {
+    let links = [("Sinks", "sinks"), ("Schedules", "sinks/schedules")];
+    Page::new("Sinks and schedules")
+        .description("Sinks receive audit events, alerts and reports. Schedules send reports to them.")
+        .add(tabs("Sinks and schedules", links.map(|(text, path)| (text, visit.url(path), path == current))))
+}
+
+/// A link to the form for a new record, which leads back to this page.
+pub(super) fn new_button(visit: &Visit, kind: &str, back: &str, class: &str) -> Markup {
+    let url = visit
+        .link(&format!("new/{kind}"), &[("return", back)])
+        .filter(|_| visit.may(&pb::sinks_methods::TEST_SINK));
+    html! { @if let Some(url) = url { a class={ "button " (class) } href=(url) { (icon(icons::LuPlus)) "New " (kind) } } }
+}
+
+pub(super) async fn list(visit: &Visit) -> Outcome {
+    page(visit, Markup::default()).await?.reply()
+}
+
+async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
+    let request =
+        pb::ListSinksRequest { consistency: visit.admin.consistency(), tenant: visit.tenant.clone() };
+    let sinks = visit.admin.sinks().list_sinks(request).await?.into_inner().sinks;
+    let text =
+        "Add a sink to stream the audit trail to a SIEM, or to send alerts and reports by email or chat.";
+    let empty =
+        Empty::new(icons::LuSend, "No sinks yet", text).action(new_button(visit, "sink", "sinks", ""));
+    let table = Table::new("Sinks")
+        .column("Sink")
+        .column("Status")
+        .column("Personal data")
+        .column("Delivery guarantee");
+    let mut table = table.number("Waiting events").actions().empty(empty);
+    for sink in &sinks {
+        let personal = match sink.personal.as_str() {
+            "omit" => "Omitted",
+            "pseudonym" => "Pseudonymized",
+            "clear" => "In clear text",
+            "sealed" => "Encrypted",
+            other => other,
+        };
+        table.push([
+            html! { (visit.anchor(&format!("records/sink/{}", segment(&sink.id)), &sink.id)) span.subtext { (sink.r#type) } },
+            state(sink),
+            html! { (personal) },
+            html! { span.muted { (sentence(&sink.guarantee)) } },
+            html! { (format::count(sink.lag)) @if sink.lag_ms > 0 { span.subtext { (format::duration(sink.lag_ms)) " overdue" } } },
+            test_button(visit, sink),
+        ]);
+    }
+    Ok(frame(visit, "sinks")
+        .action(new_button(visit, "sink", "sinks", "primary"))
+        .add(notice)
+        .add(panel(table)))
+}
+
+fn state(sink: &pb::SinkStatus) -> Markup {
+    let (tone, text) = match sink {
+        _ if !sink.enabled => (Tone::Neutral, "Disabled"),
+        _ if sink.attempts > 0 => (Tone::Danger, "Failing"),
+        _ if sink.node == 0 => (Tone::Neutral, "Starting"),
+        _ if sink.lag_ms > LAG_MS_MAX => (Tone::Warning, "Behind"),
+        _ => (Tone::Success, "Healthy"),
+    };
+    html! { (badge(tone, text)) @if !sink.last_error.is_empty() { span.subtext { (sink.last_error) } } }
+}
+
+fn test_button(visit: &Visit, sink: &pb::SinkStatus) -> Markup {
+    let content = html! {
+        p { "The receiver gets one message that is marked as a test. An incident or ticket is opened and closed again." }
+        (ctl_command(&["sink", "test", &sink.id, "--tenant", &visit.tenant]))
+    };
+    let path = format!("sinks/{}/test", segment(&sink.id));
+    html! { @if sink.enabled { (visit.confirm(&path, "small", "Send test", &format!("Test {}?", sink.id), content)) } }
+}
+
+pub(super) async fn test(visit: &Visit) -> Outcome {
+    let id = visit.params.get("id");
+    let mut request =
+        tonic::Request::new(pb::TestSinkRequest { tenant: visit.tenant.clone(), sink: id.to_owned() });
+    request.set_timeout(TEST_TIMEOUT);
+    let problem = visit.admin.sinks().test_sink(request).await?.into_inner().problem;
+    if problem.is_empty() {
+        return Reply::redirect(visit.url("sinks"), format!("{id} accepted the test."));
+    }
+    let notice = callout(Tone::Danger, html! { "The test of " strong { (id) } " failed: " (problem) });
+    Box::pin(page(visit, notice)).await?.reply()
+}

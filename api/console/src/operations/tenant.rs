@@ -1,0 +1,212 @@
+//! One tenant as an operator sees it: settings, quotas, suspension, and invitations for its administrators.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use only1mcp_client::error_code;
+use only1mcp_client::provisioning::mode;
+use only1mcp_design::{Card, Field, Table, Tone, callout, code_block, copyable, facts, format};
+use only1mcp_domain::decide::Reason;
+use only1mcp_domain::ids::TenantId;
+use only1mcp_proto::admin as pb;
+use only1mcp_proto::model::isolation_mode::Mode;
+use only1mcp_proto::model::{CapacityUsage, SealMode, Tenant, TenantStatus};
+
+use super::tenants::{console_url, isolation_text, path, status_badge, tier_text};
+use super::{capacity, findings, quotas};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::segment;
+use crate::reply::{Outcome, Reply};
+use crate::visit::Visit;
+use crate::widgets::ctl_command;
+
+fn id(visit: &Visit) -> Result<TenantId, ConsoleError> {
+    TenantId::new(visit.params.get("id")).map_err(|_| ConsoleError::NotFound)
+}
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    page(visit, Markup::default()).await?.reply()
+}
+
+/// Returns the tenant's page, with `notice` at its top.
+async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
+    let id = id(visit)?;
+    let request = pb::GetTenantRequest { consistency: visit.admin.consistency(), tenant: id.to_string() };
+    let response = match visit.admin.tenants().get_tenant(request).await {
+        Err(status) if error_code(&status).eq_ignore_ascii_case(Reason::TenantUnknown.code()) => {
+            return Err(ConsoleError::NotFound);
+        }
+        response => response?.into_inner(),
+    };
+    let record = response.record.ok_or(ConsoleError::NotFound)?;
+    let tenant = record.tenant.ok_or(ConsoleError::NotFound)?;
+    let warnings = html! {
+        @if tenant.status() == TenantStatus::Suspended {
+            (callout(Tone::Warning, "Every call and login of this tenant is refused. Its records are kept."))
+        }
+        @for setting in &record.not_enforced {
+            (callout(Tone::Info, html! { "Stored but not enforced: " (findings::sentence(setting)) }))
+        }
+    };
+    let usage = html! {
+        @if !id.is_system() {
+            (Card::new("Quotas")
+                .note("Usage is measured every few seconds.")
+                .flush(quotas::table(&tenant.quotas.unwrap_or_default(), &response.capacity)))
+        }
+        (limits(&response.capacity))
+    };
+    let switch = html! { @if tenant.id != visit.tenant { a.button.primary href=(console_url(&tenant.id, "")) { "Switch to tenant" } } };
+    Ok(Page::new(&tenant.name)
+        .parent("Tenants", visit.url("tenants"))
+        .badge(status_badge(&tenant))
+        .action(actions(visit, &id, &tenant))
+        .action(switch)
+        .add(notice)
+        .add(warnings)
+        .add(html! { div.with-aside { div.stack { (usage) } (settings(visit, &tenant)) } }))
+}
+
+fn settings(visit: &Visit, tenant: &Tenant) -> Card {
+    let place = match mode(tenant) {
+        Some(Mode::Hybrid(hybrid)) => {
+            let ids: Vec<String> = hybrid.dedicated_nodes.iter().map(|id| format!("ID {id}")).collect();
+            ids.join(", ")
+        }
+        Some(Mode::Physical(physical)) => physical.dedicated_cluster.clone(),
+        Some(Mode::Logical(_)) | None => String::new(),
+    };
+    let seal_mode = match tenant.seal_mode() {
+        SealMode::Journaled => "Journaled",
+        SealMode::Sealed | SealMode::Unspecified => "Sealed",
+        SealMode::BeforeDispatch => "Before dispatch",
+        SealMode::Completion => "Completion",
+    };
+    let networks =
+        tenant.network_config.as_ref().map(|config| config.ip_allowlist.join(", ")).unwrap_or_default();
+    let billing = tenant.billing_account.clone().unwrap_or_default();
+    let edit = format!("records/tenant/{}/edit", segment(&tenant.id));
+    let may_edit = visit.may(&pb::tenants_methods::UPDATE_TENANT) && tenant.status() != TenantStatus::Closed;
+    Card::new("Settings")
+        .action(html! { @if may_edit { a.button.small href=(console_url(&tenant.id, &edit)) { "Edit" } } })
+        .body(facts([
+            ("ID", copyable(&tenant.id)),
+            ("Tier", html! { (tier_text(tenant.tier())) }),
+            (
+                "Runs on",
+                html! { (isolation_text(tenant)) @if !place.is_empty() { span.subtext { (place) } } },
+            ),
+            (
+                "Data region",
+                html! { @if tenant.data_region.is_empty() { "Any" } @else { (tenant.data_region) } },
+            ),
+            ("Encryption key", html! { (tenant.encryption_key_id) }),
+            ("Domain", html! { (tenant.custom_domain()) }),
+            ("Networks", html! { @if networks.is_empty() { "Any" } @else { (networks) } }),
+            ("Seal mode", html! { (seal_mode) }),
+            ("Cost center", html! { (tenant.cost_center) }),
+            ("Billing account", html! { (billing.id) }),
+            ("Billing contact", html! { (billing.contact) }),
+            ("Created", format::date(tenant.created_at_ms)),
+        ]))
+}
+
+/// The product's own limits, of which the tenant uses anything.
+fn limits(measured: &[CapacityUsage]) -> Markup {
+    let mut table =
+        Table::new("Product limits").column("Limit").number("Used").number("Maximum").column("Usage");
+    let others: Vec<_> = measured.iter().filter(|usage| quotas::label(&usage.bound).is_none()).collect();
+    for usage in &others {
+        table.push(capacity::cells(usage));
+    }
+    html! { @if !others.is_empty() { (Card::new("Product limits").note("They are the same for every tenant.").flush(table)) } }
+}
+
+fn actions(visit: &Visit, id: &TenantId, tenant: &Tenant) -> Markup {
+    let (name, id_text) = (&tenant.name, id.as_str());
+    match tenant.status() {
+        _ if id.is_system() => Markup::default(),
+        TenantStatus::Active | TenantStatus::Unspecified => {
+            let consequence = html! {
+                p { "Within seconds, every node refuses the tenant's calls and logins, and closes its MCP sessions. Its records are kept." }
+                (ctl_command(&["tenant", "suspend", id_text]))
+            };
+            html! {
+                (invite_button(visit, id_text, "admin"))
+                (visit.confirm(&path(id_text, "suspend"), "danger", "Suspend", &format!("Suspend {name}?"), consequence))
+            }
+        }
+        TenantStatus::Suspended => {
+            let consequence = html! {
+                p { "The tenant's people and services can log in and call tools again." }
+                (ctl_command(&["tenant", "activate", id_text]))
+            };
+            visit.confirm(&path(id_text, "resume"), "", "Resume", &format!("Resume {name}?"), consequence)
+        }
+        TenantStatus::Closed => Markup::default(),
+    }
+}
+
+pub(super) fn invite_button(visit: &Visit, tenant: &str, principal: &str) -> Markup {
+    let content = html! {
+        p { "Creates a link with which a person of this tenant chooses a password. It replaces their earlier invitation." }
+        (Field::text("principal", "Person's ID or email address").value(principal).required())
+    };
+    visit.confirm(&path(tenant, "invite"), "", "Create invitation", "Create an invitation?", content)
+}
+
+pub(super) async fn suspend(visit: &Visit) -> Outcome {
+    set_status(visit, TenantStatus::Suspended, "The tenant is suspended.").await
+}
+
+pub(super) async fn resume(visit: &Visit) -> Outcome {
+    set_status(visit, TenantStatus::Active, "The tenant is active again.").await
+}
+
+async fn set_status(visit: &Visit, status: TenantStatus, notice: &str) -> Outcome {
+    let tenant = id(visit)?.to_string();
+    let options = Some(pb::WriteOptions { wait: true, ..visit.write_options() });
+    let request = pb::SetTenantStatusRequest { options, tenant: tenant.clone(), status: status.into() };
+    visit.admin.repeat(|| async { visit.admin.tenants().set_tenant_status(request.clone()).await }).await?;
+    Reply::redirect(visit.url(&path(&tenant, "")), notice)
+}
+
+/// Returns the link, or an empty text if an earlier submission of the same form created it.
+pub(super) async fn create_invitation(
+    visit: &Visit,
+    options: pb::WriteOptions,
+    tenant: &str,
+    principal: &str,
+) -> Result<String, ConsoleError> {
+    let request = pb::ResetCredentialRequest {
+        options: Some(options),
+        tenant: tenant.to_owned(),
+        principal: principal.to_owned(),
+        factors: false,
+        invite: true,
+    };
+    let send = || async { visit.admin.principals().reset_credential(request.clone()).await };
+    Ok(visit.admin.repeat(send).await?.invitation)
+}
+
+pub(super) fn invitation(principal: &str, link: &str) -> Markup {
+    html! {
+        @if link.is_empty() {
+            (callout(Tone::Info, "The invitation was created earlier and cannot be shown again. If you do not have it, create another."))
+        } @else {
+            p { "Send this link to " strong { (principal) } ". It works once, within three days, and is not shown again." }
+            (code_block("Invitation link", link))
+        }
+    }
+}
+
+pub(super) async fn invite(visit: &Visit) -> Outcome {
+    let (tenant, principal) = (id(visit)?, visit.form.get("principal"));
+    let (status, notice) = match create_invitation(visit, visit.write_options(), tenant.as_str(), principal)
+        .await
+    {
+        Ok(link) => (StatusCode::OK, html! { (Card::new("Invitation").body(invitation(principal, &link))) }),
+        Err(error) => (error.status(), error.callout()),
+    };
+    Box::pin(page(visit, notice)).await?.status(status).reply()
+}
