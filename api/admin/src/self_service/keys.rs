@@ -37,6 +37,7 @@ pub(crate) async fn list(
         key: Some((&record.value).into()),
         revision: record.revision,
         status: status(&record.value, view.now).to_owned(),
+        principal_disabled: false,
     });
     let listed = pb::ListOwnKeysResponse {
         read: core.read_info(&view),
