@@ -136,6 +136,7 @@ impl Console {
             query,
             form,
             headers: request.headers.clone(),
+            gateway_origin: self.origins.of_gateway(&request, self.port.is_encrypted(&request.extensions)),
             session,
             port: self.port.clone(),
             writes: 0.into(),

@@ -31,6 +31,12 @@ impl Origins {
         here.or(self.public.as_ref()).or(of_provider.as_ref()).cloned()
     }
 
+    /// Returns the request's origin, unless the console is on the admin port, which does not serve MCP.
+    pub(crate) fn of_gateway(&self, request: &Parts, is_encrypted: bool) -> Option<String> {
+        let scheme = if is_encrypted || self.is_https(request) { "https" } else { "http" };
+        self.admin_port.is_none().then(|| format!("{scheme}://{}", host(request)))
+    }
+
     /// Whether the browser uses TLS, perhaps to a load balancer. A false claim only makes the sender's cookies `Secure`.
     pub(crate) fn is_https(&self, request: &Parts) -> bool {
         let forwarded = header(request, FORWARDED.as_str()).to_ascii_lowercase().replace('"', "");

@@ -35,6 +35,8 @@ pub(crate) struct Visit {
     /// Empty unless this is a POST.
     pub(crate) form: Params,
     pub(crate) headers: HeaderMap,
+    /// The origin of this request, if MCP clients can use it too. The browser chose it, so it is only for display.
+    pub(crate) gateway_origin: Option<String>,
     pub(crate) session: Session,
     pub(crate) port: Arc<dyn ConsolePort>,
     pub(crate) writes: AtomicU32,

@@ -4,7 +4,7 @@ mod budgets;
 mod costs;
 mod dashboards;
 mod download;
-mod money;
+pub(crate) mod money;
 mod sql;
 mod statements;
 

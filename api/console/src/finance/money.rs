@@ -17,7 +17,7 @@ pub(super) fn is_unknown(usd: &str, unpriced_calls: u64) -> bool {
 }
 
 /// Returns an amount that stands alone.
-pub(super) fn total_text(usd: &str, unpriced_calls: u64) -> String {
+pub(crate) fn total_text(usd: &str, unpriced_calls: u64) -> String {
     if is_unknown(usd, unpriced_calls) { UNPRICED.to_owned() } else { money_text(usd) }
 }
 
@@ -29,7 +29,7 @@ pub(super) fn amount(usd: &str, unpriced_calls: u64, shown: &str) -> Markup {
 }
 
 /// Returns `part` of `whole` in units of `1 / scale`, rounded down. `None` unless `whole` is positive.
-pub(super) fn share(part: &str, whole: &str, scale: u32) -> Option<u64> {
+pub(crate) fn share(part: &str, whole: &str, scale: u32) -> Option<u64> {
     let whole = Some(pico(whole).0).filter(|whole| *whole > 0)?;
     u64::try_from(pico(part).0.checked_mul(scale.into())? / whole).ok()
 }

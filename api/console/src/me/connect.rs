@@ -1,6 +1,5 @@
 //! The configuration to copy into an MCP client.
 
-use http::header::HOST;
 use maud::{Markup, html};
 use only1mcp_client::connect::{Endpoint, McpClient, origin};
 use only1mcp_design::{Card, Field, Tone, callout, code_block, copyable, facts};
@@ -23,17 +22,21 @@ pub(super) async fn endpoints(visit: &Visit) -> Result<pb::GetOwnEndpointsRespon
     Ok(visit.admin.repeat(get).await?)
 }
 
-/// Returns the address for clients, and a warning if it is only the one at which the browser reached the console.
+/// Returns the address for clients, and a warning if none is known.
 pub(super) fn address(visit: &Visit, configured: &str) -> (String, Markup) {
     if let Ok(address) = origin(configured) {
         return (address, Markup::default());
     }
-    let host = visit.headers.get(HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let is_local = ["127.0.0.1:", "[::1]:", "localhost:"].iter().any(|start| host.starts_with(start));
-    let own = origin(&format!("{}://{host}", if is_local { "http" } else { "https" }));
-    let warning = "No public address is configured for this tenant, so this is the address of the console. \
-                   If your client cannot connect, ask an administrator for the gateway's address.";
-    (own.unwrap_or_else(|_| PLACEHOLDER.to_owned()), callout(Tone::Neutral, warning))
+    match visit.gateway_origin.as_deref().map(origin) {
+        Some(Ok(address)) => (address, Markup::default()),
+        Some(Err(_)) | None => {
+            let warning = html! {
+                "No public address is configured. Replace " code { (PLACEHOLDER) }
+                " with the gateway's address, which an administrator can give you."
+            };
+            (PLACEHOLDER.to_owned(), callout(Tone::Warning, warning))
+        }
+    }
 }
 
 /// The instructions for one client.

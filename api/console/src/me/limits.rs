@@ -4,10 +4,9 @@ use maud::html;
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Card, Empty, Table, format, icons, meter};
 use only1mcp_proto::admin as pb;
-use rust_decimal::Decimal;
-use rust_decimal::prelude::ToPrimitive as _;
 
 use crate::error::ConsoleError;
+use crate::finance::money::share;
 use crate::visit::Visit;
 
 pub(super) async fn card(visit: &Visit) -> Result<Card, ConsoleError> {
@@ -32,7 +31,7 @@ pub(super) async fn card(visit: &Visit) -> Result<Card, ConsoleError> {
             },
             html! { (amount(limit, &limit.used)) },
             html! { (amount(limit, &limit.amount)) " " span.muted { (period) } },
-            meter(&name, percent(&limit.used, &limit.amount)),
+            meter(&name, share_used(limit)),
             limit
                 .resets_at_ms
                 .map_or_else(|| html! { span.muted { "Never" } }, |at| format::relative(at, visit.now_ms)),
@@ -58,21 +57,7 @@ fn amount(limit: &pb::OwnLimit, amount: &str) -> String {
     }
 }
 
-/// Rounds down, so that 100 means used up. A limit of zero is used up.
-fn percent(used: &str, amount: &str) -> u64 {
-    let (Ok(used), Ok(amount)) = (used.parse::<Decimal>(), amount.parse::<Decimal>()) else { return 0 };
-    let share = used.checked_div(amount).and_then(|share| share.checked_mul(Decimal::ONE_HUNDRED));
-    share.map_or(100, |share| share.floor().to_u64().unwrap_or(0))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn share_is_rounded_down() {
-        let shares =
-            [("0.999", "1"), ("15", "10"), ("0", "0"), ("-1", "10")].map(|(used, of)| percent(used, of));
-        assert_eq!(shares, [99, 150, 100, 0]);
-    }
+/// Rounds down, so that 100 percent means used up. A limit of zero is used up.
+fn share_used(limit: &pb::OwnLimit) -> u64 {
+    share(&limit.used, &limit.amount, 100).unwrap_or(if limit.amount == "0" { 100 } else { 0 })
 }

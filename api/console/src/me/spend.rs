@@ -1,10 +1,10 @@
 //! What the caller's calls cost, and the limits on them.
 
 use futures_util::future::{try_join, try_join3};
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use maud::{Markup, Render as _, html};
-use only1mcp_dashboards::{Column, QueryResult, WidgetView, money_text};
+use only1mcp_client::period::range;
+use only1mcp_dashboards::{Column, QueryResult, WidgetView};
 use only1mcp_design::{Card, Empty, Stat, Table, Tone, callout, format, icons, stats};
 use only1mcp_domain::model::{Permission, WidgetType};
 use only1mcp_proto::admin as pb;
@@ -14,6 +14,7 @@ use super::calls::DESCRIPTION;
 use super::frame::USAGE;
 use super::limits;
 use crate::error::ConsoleError;
+use crate::finance::money::total_text;
 use crate::reply::Outcome;
 use crate::visit::Visit;
 
@@ -47,8 +48,8 @@ async fn spend(visit: &Visit) -> Result<(Markup, Markup), ConsoleError> {
     )
     .await?;
     let stat = |label: &str, group: Option<&pb::CostGroup>| {
-        let (cost, calls) = group.map_or(("0", 0), |group| (group.cost.as_str(), group.records));
-        Stat::new(label, money_text(cost)).note(Tone::Neutral, format::quantity(calls, "call", "calls"))
+        let (total, calls) = group.map_or((total_text("0", 0), 0), |group| (cost(group), group.records));
+        Stat::new(label, total).note(Tone::Neutral, format::quantity(calls, "call", "calls"))
     };
     let figures = stats([
         stat("Today", day(&by_day, today)),
@@ -77,11 +78,12 @@ async fn report(
     Ok(visit.admin.repeat(|| async { visit.admin.costs().report_costs(request.clone()).await }).await?)
 }
 
-/// Returns the start of the UTC month of a day's start.
-fn month_start(day_ms: u64) -> u64 {
-    let time = i64::try_from(day_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
-    let day_of_month = time.map_or(1, |time| time.to_zoned(TimeZone::UTC).day().unsigned_abs());
-    day_ms.saturating_sub((u64::from(day_of_month) - 1) * DAY_MS)
+fn month_start(ms: u64) -> u64 {
+    range("this-month", &TimeZone::UTC, ms).map_or(ms, |month| month.from_ms)
+}
+
+fn cost(group: &pb::CostGroup) -> String {
+    total_text(&group.cost, group.unpriced_calls)
 }
 
 fn day(by_day: &pb::ReportCostsResponse, start_ms: u64) -> Option<&pb::CostGroup> {
@@ -114,19 +116,7 @@ fn tools(by_tool: &pb::ReportCostsResponse) -> Markup {
         .iter()
         .map(|group| (html! { (format::quantity(by_tool.rest_groups, "other tool", "other tools")) }, group));
     for (name, group) in named.chain(rest) {
-        table.push([name, html! { (format::count(group.records)) }, html! { (money_text(&group.cost)) }]);
+        table.push([name, html! { (format::count(group.records)) }, html! { (cost(group)) }]);
     }
     Card::new("This month by tool").flush(table).render()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn month_starts_on_its_first_day() {
-        let january = 1_798_761_600_000;
-        assert_eq!([january, january + 30 * DAY_MS].map(month_start), [january; 2]);
-        assert_eq!(month_start(january - DAY_MS), january - 31 * DAY_MS);
-    }
 }

@@ -37,6 +37,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         (facts([
             ("Name", copyable(&tool.name)),
             ("Upstream", html! { (tool.upstream) }),
+            ("Behavior", crate::upstreams::annotation_badges(tool)),
         ]))
     };
     let schema = visible_json(&tool.input_schema_json, Layout { indented: true, ascii: false });
