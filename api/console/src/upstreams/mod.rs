@@ -19,6 +19,7 @@ use crate::route::{Route, Section};
 
 pub(crate) use detail::path;
 pub(crate) use health::Health;
+pub(crate) use tools::annotation_badges;
 
 pub(crate) fn routes() -> Vec<Route> {
     vec![

@@ -11,7 +11,7 @@ use crate::visit::Visit;
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS};
 
 /// Shows what the upstream says about a tool's behavior.
-pub(super) fn annotation_badges(tool: &pb::ListedTool) -> Markup {
+pub(crate) fn annotation_badges(tool: &pb::ListedTool) -> Markup {
     let writes = tool.read_only != Some(true);
     let traits = [
         (tool.read_only, Tone::Info, "Read-only"),
