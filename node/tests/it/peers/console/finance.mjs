@@ -20,7 +20,7 @@ await ctl('price set finance-echo --tenant globex --tools demo__echo --line call
 const { key } = await ctl('key create --tenant globex --principal finance-fay --wait');
 const call = (name, args) => ask(at(1, '/mcp'), 'tools/call', { name, arguments: args }, { key });
 await Promise.all(Array.from({ length: CALLS }, () => call('demo__echo', { text: 'hello' })));
-await call('demo__add', { a: 1, b: 2 });
+await call('demo__big', { bytes: 1 });
 const counted = "SELECT count(*) AS n FROM cost_records WHERE user_id = 'finance-fay'";
 await until(async () => (await ctl('sql --tenant globex', counted))[0].n === CALLS + 1);
 
@@ -37,7 +37,7 @@ async function download(control) {
 await openMenu(page, 'Costs');
 await check(page, 'costs');
 await follow('demo');
-assert.match(await row('demo__add').innerText(), /Unpriced$/);
+assert.match(await row('demo__big').innerText(), /Unpriced$/);
 await follow('demo__echo');
 assert.match(await row('=Fay').innerText(), /\$13\.25$/);
 assert.match(await download(main.getByRole('link', { name: 'Download CSV' })), /^finance-fay,'=Fay,53,0,13\.25$/m);
