@@ -47,10 +47,24 @@ function switchTheme() {
   document.cookie = `only1mcp-theme=${root.dataset.theme}; Path=/; Max-Age=31536000; SameSite=Lax`;
 }
 
+/**
+ * Returns the method and body with which a placeholder is loaded: with `data-post`, the fields of the form around it.
+ * @param {HTMLElement} placeholder
+ * @returns {RequestInit}
+ */
+function payload(placeholder) {
+  const form = 'post' in placeholder.dataset ? placeholder.closest('form') : null;
+  if (!form) return {};
+  const body = new URLSearchParams();
+  new FormData(form).forEach((value, name) => typeof value === 'string' && body.append(name, value));
+  return { method: 'POST', body };
+}
+
 /** @param {HTMLElement} placeholder */
 async function load(placeholder) {
   try {
-    const response = await fetch(placeholder.dataset.load ?? '', { headers: { 'x-fragment': 'true' }, redirect: 'error' });
+    const url = placeholder.dataset.load ?? '';
+    const response = await fetch(url, { ...payload(placeholder), headers: { 'x-fragment': 'true' }, redirect: 'error' });
     const { body } = parse(await response.text());
     if (body.querySelector('main') || !body.children.length && !response.ok) throw new Error('not a fragment');
     const nested = all('[data-load]', body);
@@ -144,7 +158,7 @@ document.addEventListener('click', (event) => {
 });
 
 document.addEventListener('change', (event) => {
-  source(event, '[data-filters] :is(select, [type=checkbox])')?.closest('form')?.requestSubmit();
+  source(event, ':is([data-filters], [data-submit]) :is(select, [type=checkbox])')?.closest('form')?.requestSubmit();
 });
 
 document.addEventListener('submit', (event) => {

@@ -94,6 +94,7 @@ impl Console {
         };
         let mut visit = Visit {
             tenant: if tenant.is_empty() { caller.tenant.clone() } else { tenant.to_owned() },
+            kinds: list_kinds(&admin, tenant).await?,
             admin,
             caller,
             now_ms: self.port.now_ms(),
@@ -155,10 +156,20 @@ async fn handle(visit: &mut Visit, method: &Method) -> Outcome {
     let method = if method == Method::HEAD { &Method::GET } else { method };
     let (route, params) = route::find(method, &visit.path).ok_or(ConsoleError::NotFound)?;
     visit.params = params;
-    if !route.is_open_to(&visit.caller, &visit.tenant) {
+    if !route.is_open_to(visit, &visit.params) {
         return Err(ConsoleError::Forbidden);
     }
     (route.handler)(visit).await
+}
+
+/// Reads this node's state, which `WhoAmI` has just confirmed to be current.
+async fn list_kinds(
+    admin: &AdminClient,
+    tenant: &str,
+) -> Result<Vec<pb::list_kinds_response::Kind>, ConsoleError> {
+    let consistency = pb::Consistency { level: pb::consistency::Level::Local.into(), ..Default::default() };
+    let request = pb::ListKindsRequest { consistency: Some(consistency), tenant: tenant.to_owned() };
+    Ok(admin.repeat(|| async { admin.records().list_kinds(request.clone()).await }).await?.kinds)
 }
 
 async fn read_form(body: Body) -> Result<Params, ConsoleError> {

@@ -7,6 +7,7 @@ use crate::assets;
 use crate::dispatch::ROOT;
 use crate::error::ConsoleError;
 use crate::page::Page;
+use crate::params::Params;
 use crate::port::Appearance;
 use crate::route::{MenuEntry, ROUTES, Section};
 use crate::session::CSRF_FIELD;
@@ -84,7 +85,7 @@ pub(crate) fn render(visit: &Visit, page: &Page, notice: Option<&str>) -> Markup
 
 /// Returns the menu entries that the caller may open, with their paths.
 pub(crate) fn menu(visit: &Visit) -> Vec<(&'static str, &'static MenuEntry)> {
-    let open = ROUTES.iter().filter(|route| route.is_open_to(&visit.caller, &visit.tenant));
+    let open = ROUTES.iter().filter(|route| route.is_open_to(visit, &Params::default()));
     open.filter_map(|route| Some((route.info.path, route.menu.as_ref()?))).collect()
 }
 

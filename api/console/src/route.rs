@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use futures_util::future::BoxFuture;
 use http::Method;
 use only1mcp_design::Icon;
-use only1mcp_proto::{admin as pb, grpc};
+use only1mcp_proto::grpc;
 
 use crate::params::{Params, decode_segment};
 use crate::reply::Outcome;
@@ -13,6 +13,8 @@ use crate::visit::Visit;
 use crate::{approvals, finance, me, operations, overview, people, records, search, security, upstreams};
 
 pub(crate) type Handler = for<'a> fn(&'a Visit) -> BoxFuture<'a, Outcome>;
+/// Decides from the parameters of a path whether the caller may request it.
+pub(crate) type Guard = fn(&Visit, &Params) -> bool;
 
 /// A group of the menu.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,13 +58,14 @@ pub(crate) struct Route {
     pub(crate) info: RouteInfo,
     pub(crate) handler: Handler,
     pub(crate) menu: Option<MenuEntry>,
+    guard: Guard,
 }
 
 impl Route {
     /// A page. It must change nothing.
     pub(crate) fn get(path: &'static str, handler: Handler) -> Self {
         let info = RouteInfo { method: Method::GET, path, needs: Vec::new(), is_personal: false };
-        Self { info, handler, menu: None }
+        Self { info, handler, menu: None, guard: |_, _| true }
     }
 
     /// The target of a form. Its CSRF token is checked before the handler runs.
@@ -78,6 +81,11 @@ impl Route {
         self
     }
 
+    /// Like [`Route::needs`], for an RPC whose permission depends on the request.
+    pub(crate) fn guard(self, guard: Guard) -> Self {
+        Self { guard, ..self }
+    }
+
     pub(crate) fn personal(mut self) -> Self {
         self.info.is_personal = true;
         self
@@ -87,9 +95,10 @@ impl Route {
         Self { menu: Some(MenuEntry { section, label, icon }), ..self }
     }
 
-    pub(crate) fn is_open_to(&self, caller: &pb::WhoAmIResponse, tenant: &str) -> bool {
-        (!self.info.is_personal || caller.tenant == tenant)
-            && self.info.needs.iter().all(|need| caller.methods.iter().any(|method| method == need))
+    pub(crate) fn is_open_to(&self, visit: &Visit, params: &Params) -> bool {
+        (!self.info.is_personal || visit.caller.tenant == visit.tenant)
+            && self.info.needs.iter().all(|need| visit.caller.methods.iter().any(|method| method == need))
+            && (self.guard)(visit, params)
     }
 
     fn matches(&self, path: &str) -> Option<Params> {

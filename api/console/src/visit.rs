@@ -26,6 +26,8 @@ pub(crate) struct Visit {
     pub(crate) tenant: String,
     /// Who is logged in, and what they may do in `tenant`.
     pub(crate) caller: pb::WhoAmIResponse,
+    /// The kinds of records, and what the caller may do with each in `tenant`.
+    pub(crate) kinds: Vec<pb::list_kinds_response::Kind>,
     pub(crate) now_ms: u64,
     /// The path below the tenant, still encoded.
     pub(crate) path: String,
@@ -65,7 +67,7 @@ impl Visit {
     }
 
     pub(crate) fn may_request(&self, method: &Method, path: &str) -> bool {
-        route::find(method, path).is_some_and(|(route, _)| route.is_open_to(&self.caller, &self.tenant))
+        route::find(method, path).is_some_and(|(route, params)| route.is_open_to(self, &params))
     }
 
     /// Returns whether the evaluator gives the caller the permission that `rpc` needs.

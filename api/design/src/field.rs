@@ -19,12 +19,14 @@ pub struct Field {
     label: String,
     value: String,
     placeholder: Option<String>,
-    hint: String,
+    hint: Markup,
     error: String,
     suggestions: Vec<String>,
     is_required: bool,
     is_code: bool,
     is_read_only: bool,
+    has_focus: bool,
+    is_label_hidden: bool,
 }
 
 impl Field {
@@ -63,12 +65,14 @@ impl Field {
             label: label.to_owned(),
             value: String::new(),
             placeholder: None,
-            hint: String::new(),
+            hint: Markup::default(),
             error: String::new(),
             suggestions: Vec::new(),
             is_required: false,
             is_code: false,
             is_read_only: false,
+            has_focus: false,
+            is_label_hidden: false,
         }
     }
 
@@ -81,7 +85,12 @@ impl Field {
     }
 
     pub fn hint(self, text: &str) -> Self {
-        Self { hint: text.to_owned(), ..self }
+        self.rich_hint(text.render())
+    }
+
+    /// A hint with links or code.
+    pub fn rich_hint(self, hint: Markup) -> Self {
+        Self { hint, ..self }
     }
 
     /// What is wrong with the value; empty if nothing is.
@@ -107,6 +116,16 @@ impl Field {
         Self { is_read_only, ..self }
     }
 
+    /// Whether the control has the focus when the page opens.
+    pub fn focus(self, has_focus: bool) -> Self {
+        Self { has_focus, ..self }
+    }
+
+    /// For a row of a list, whose label only screen readers need.
+    pub fn hide_label(self) -> Self {
+        Self { is_label_hidden: true, ..self }
+    }
+
     fn control(&self) -> Markup {
         let Self { name, value, placeholder, .. } = self;
         let invalid = (!self.error.is_empty()).then_some("true");
@@ -117,14 +136,15 @@ impl Field {
                 Control::Input(kind) => {
                     input.mono[self.is_code] type=(kind) name=(name) value=(value) placeholder=[placeholder]
                         autocomplete="off" spellcheck=[spellcheck] list=[&list] aria-invalid=[invalid]
-                        required[self.is_required] readonly[self.is_read_only];
+                        required[self.is_required] readonly[self.is_read_only] autofocus[self.has_focus];
                     @if let Some(id) = &list { datalist id=(id) { @for value in &self.suggestions { option value=(value) {} } } }
                 },
                 // HTML drops a line break that follows the start tag, so the value's own first one survives.
                 Control::TextArea(rows) => textarea.mono[self.is_code] name=(name) rows=(rows) placeholder=[placeholder]
                     spellcheck=[spellcheck] aria-invalid=[invalid] required[self.is_required]
-                    readonly[self.is_read_only] { "\n" (value) },
-                Control::Select(options) => select name=(name) aria-invalid=[invalid] required[self.is_required] {
+                    readonly[self.is_read_only] autofocus[self.has_focus] { "\n" (value) },
+                Control::Select(options) => select name=(name) aria-invalid=[invalid] required[self.is_required]
+                    autofocus[self.has_focus] {
                     @for (option, text) in options { option value=(option) selected[option == value] { (text) } }
                 },
                 Control::Checkbox => {
@@ -140,8 +160,8 @@ impl Render for Field {
     fn render(&self) -> Markup {
         html! {
             div.field.checkbox[matches!(self.control, Control::Checkbox)] {
-                label { span.field-label { (self.label) } (self.control()) }
-                @if !self.hint.is_empty() { p.field-hint { (self.hint) } }
+                label { span.field-label.visually-hidden[self.is_label_hidden] { (self.label) } (self.control()) }
+                @if !self.hint.0.is_empty() { p.field-hint { (self.hint) } }
                 @if !self.error.is_empty() { p.field-error role="alert" { (self.error) } }
             }
         }
