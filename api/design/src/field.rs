@@ -27,6 +27,7 @@ pub struct Field {
     is_read_only: bool,
     has_focus: bool,
     is_label_hidden: bool,
+    has_seconds: bool,
 }
 
 impl Field {
@@ -73,6 +74,7 @@ impl Field {
             is_read_only: false,
             has_focus: false,
             is_label_hidden: false,
+            has_seconds: false,
         }
     }
 
@@ -112,6 +114,11 @@ impl Field {
         Self { is_code: true, ..self }
     }
 
+    /// Lets the user enter the seconds of a time.
+    pub fn with_seconds(self) -> Self {
+        Self { has_seconds: true, ..self }
+    }
+
     pub fn read_only(self, is_read_only: bool) -> Self {
         Self { is_read_only, ..self }
     }
@@ -136,7 +143,8 @@ impl Field {
                 Control::Input(kind) => {
                     input.mono[self.is_code] type=(kind) name=(name) value=(value) placeholder=[placeholder]
                         autocomplete="off" spellcheck=[spellcheck] list=[&list] aria-invalid=[invalid]
-                        required[self.is_required] readonly[self.is_read_only] autofocus[self.has_focus];
+                        step=[self.has_seconds.then_some("1")] required[self.is_required] readonly[self.is_read_only]
+                        autofocus[self.has_focus];
                     @if let Some(id) = &list { datalist id=(id) { @for value in &self.suggestions { option value=(value) {} } } }
                 },
                 // HTML drops a line break that follows the start tag, so the value's own first one survives.
