@@ -110,3 +110,8 @@ async fn extended_focus_export_passes_the_validator() {
 async fn extended_parquet_export_has_our_totals_in_duckdb_and_clickhouse() {
     run(&start(60).await, "sinks", &["lake"]).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn extended_admin_api_guide_works_with_grpcurl_and_python() {
+    run(&start(57).await, "api", &["grpc"]).await;
+}

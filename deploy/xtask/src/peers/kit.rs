@@ -112,7 +112,7 @@ impl Kit {
 /// `Redis server v=7.0.15`.
 fn version_in(output: &str) -> String {
     let word = |word: &str| {
-        let last = word.rsplit(['/', '=']).next().unwrap_or(word);
+        let last = word.rsplit(['/', '=']).next().unwrap_or(word).trim_start_matches('v');
         last.starts_with(|first: char| first.is_ascii_digit()).then(|| last.to_owned())
     };
     output.split_whitespace().find_map(word).unwrap_or_else(|| "unknown".to_owned())
@@ -132,6 +132,7 @@ mod tests {
         assert_eq!(version_in("nginx version: nginx/1.22.1\nbuilt with OpenSSL 3.0.8"), "1.22.1");
         assert_eq!(version_in("etcd Version: 3.4.23\nGit SHA: Not provided"), "3.4.23");
         assert_eq!(version_in("Redis server v=7.0.15 sha=00000000:0 bits=64"), "7.0.15");
+        assert_eq!(version_in("grpcurl v1.9.3"), "1.9.3");
         assert_eq!(version_in("no idea"), "unknown");
     }
 
