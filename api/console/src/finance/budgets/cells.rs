@@ -89,7 +89,7 @@ pub(super) fn scope_text(budget: &pb::Budget, names: &Names) -> String {
     ];
     let parts: Vec<String> = parts
         .into_iter()
-        .filter_map(|(label, value)| Some(format!("{label} {}", visible(&value?))))
+        .filter_map(|(label, value)| Some(format!("{label}: {}", visible(&value?))))
         .collect();
     if parts.is_empty() { "All calls".to_owned() } else { parts.join(" · ") }
 }

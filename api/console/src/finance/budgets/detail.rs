@@ -64,8 +64,9 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let edit = visit.link_button(&format!("records/budget/{}/edit", segment(&budget.id)), "", "Edit");
     let zone = Some(budget.zone.as_str()).filter(|zone| !["", "UTC"].contains(zone));
     let description = html! {
-        (cells::scope_text(&budget, &names)) ": " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
-        @if let Some(zone) = zone { ", by the calendar of " (zone) } ". " (budget.description)
+        (cells::scope_text(&budget, &names)) " · " (amount_text(&budget, &budget.amount)) " " (cells::period_text(&budget))
+        @if let Some(zone) = zone { ", by the calendar of " (zone) }
+        @if !budget.description.is_empty() { " · " (budget.description) }
     };
     let mut page = Page::new(&budget.id)
         .parent("Budgets", visit.url("budgets"))

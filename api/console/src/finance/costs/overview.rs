@@ -130,7 +130,7 @@ fn figures(
     let mut figures = vec![cost.link(Some(scope.records_url(visit)))];
     if let Some(previous) = previous {
         let change = change_text(total).unwrap_or_else(|| "–".to_owned());
-        let note = format!("From {} in {}", money_text(&total.previous_cost), previous.label());
+        let note = format!("From {} in {}", money_text(&total.previous_cost), previous.short_label());
         let url = scope.during(previous).report_url(visit, chosen_dimension(visit));
         figures.push(Stat::new("Change", change).note(Tone::Neutral, note).link(Some(url)));
     }

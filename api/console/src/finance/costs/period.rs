@@ -105,6 +105,19 @@ impl Period {
         Some(Self::between(previous.from_ms, previous.to_ms))
     }
 
+    /// Returns `Nov 3` or `Nov 3 – 9`, for a period whose year is evident.
+    pub(super) fn short_label(&self) -> String {
+        let TimeRange { from_ms, to_ms } = self.range;
+        let (first, last_ms) = (format::text(from_ms, "%b %-d"), to_ms.saturating_sub(1));
+        match month_of(from_ms) {
+            month if month == Some(self.range) => format::text(from_ms, "%B"),
+            _ if to_ms - from_ms > 366 * DAY_MS => self.label(),
+            _ if from_ms / DAY_MS == last_ms / DAY_MS => first,
+            month if month == month_of(last_ms) => format!("{first} – {}", format::text(last_ms, "%-d")),
+            _ => format!("{first} – {}", format::text(last_ms, "%b %-d, %Y")),
+        }
+    }
+
     /// Returns `November 2026`, `Nov 3, 2026` or `Nov 3 – Nov 9, 2026`, with the time of a bound that is not midnight.
     pub(crate) fn label(&self) -> String {
         let TimeRange { from_ms, to_ms } = self.range;
@@ -145,6 +158,8 @@ mod tests {
             let linked = Period::between(period.range.from_ms, period.range.to_ms);
             assert_eq!(Period::parse(&linked.text, 0).unwrap().range, period.range);
         }
+        let previous = |text| Period::parse(text, NOW_MS).unwrap().previous(NOW_MS).unwrap().short_label();
+        assert_eq!(["this-month", "last-month", "today"].map(previous), ["Nov 1 – 26", "October", "Dec 25"]);
         assert!(Period::parse("last-0-days", NOW_MS).is_err());
     }
 }

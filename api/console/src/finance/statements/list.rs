@@ -1,6 +1,6 @@
 //! The list of months, the newest first.
 
-use maud::{Markup, html};
+use maud::html;
 use only1mcp_chargeback::Month;
 use only1mcp_dashboards::money_text;
 use only1mcp_design::{Table, Tone, badge, format};
@@ -41,9 +41,9 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             } else {
                 badge(Tone::Info, "Current month")
             },
-            Markup::default(),
+            html! { span.muted { "–" } },
             cost(open.range.from_ms, open.range.to_ms, &open.costs.cost, open.costs.unpriced_calls),
-            Markup::default(),
+            html! { span.muted { "–" } },
             visit.link_button(&format!("statements/{}", open.month), "small", "Preview"),
         ]);
     }
@@ -68,7 +68,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let terms =
         visit.link(&terms, &[("return", "statements")]).filter(|_| visit.has(&Permission::CostBudgetSet));
     let description = format!(
-        "Closing a month issues a numbered chargeback statement for each cost center. Months begin in the time zone {}.",
+        "Closing a month issues a chargeback statement for each cost center. Months are in {}.",
         ledger.zone()
     );
     Page::new("Statements")
