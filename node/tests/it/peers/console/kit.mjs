@@ -75,7 +75,7 @@ export async function openMenu(page, name) {
 /** Fails if the page has had a problem, is wider than its window, or axe-core finds a violation in either theme. */
 export async function check(page, name) {
   await page.waitForLoadState();
-  await page.waitForFunction('!document.querySelector("[data-load]")');
+  await page.locator('[data-load]').first().waitFor({ state: 'detached' });
   await page.evaluate(load('axe-core').source);
   const found = problems.splice(0);
   for (const colorScheme of ['dark', 'light']) {
