@@ -155,7 +155,7 @@ pub(super) fn no_costs(visit: &Visit, scope: &Scope) -> Empty {
     if !scope.filter_params().is_empty() {
         return Empty::new(icons::LuSearchX, "No costs match", "Remove a filter, or choose another period.");
     }
-    let text = "Each call through the gateway adds a cost record, at the price of its tool or model.";
+    let text = "Costs appear when a tool that has a price or a metering is called.";
     let prices = visit.link_button("records/price", "", "View prices");
     Empty::new(icons::LuCoins, "No costs in this period", text).action(prices)
 }

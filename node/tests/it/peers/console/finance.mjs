@@ -17,6 +17,7 @@ await apply({
   }],
 }, 'globex');
 await ctl('price set finance-echo --tenant globex --tools demo__echo --line call=0.25 --wait');
+await ctl('price metering set finance-big --tenant globex --tools demo__big --model demo/big --usage byte --wait');
 const { key } = await ctl('key create --tenant globex --principal finance-fay --wait');
 const call = (name, args) => ask(at(1, '/mcp'), 'tools/call', { name, arguments: args }, { key });
 await Promise.all(Array.from({ length: CALLS }, () => call('demo__echo', { text: 'hello' })));
