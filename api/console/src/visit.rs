@@ -68,6 +68,11 @@ impl Visit {
         with_query(&self.url(&self.path), kept.chain(changes.iter().copied()))
     }
 
+    /// Returns whether the URL has [`FRAGMENT_PARAM`].
+    pub(crate) fn is_fragment(&self) -> bool {
+        !self.query.get(FRAGMENT_PARAM).is_empty()
+    }
+
     pub(crate) fn may_request(&self, method: &Method, path: &str) -> bool {
         route::find(method, path).is_some_and(|(route, params)| route.is_open_to(self, &params))
     }

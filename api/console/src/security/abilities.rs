@@ -127,8 +127,7 @@ pub(super) async fn who_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
     for entry in &page.entries {
         let id = entry.principal.as_str();
         for period in &entry.periods {
-            let mut row =
-                vec![html! { (names.link(visit, id)) @if names.text(id) != id { span.subtext { (id) } } }];
+            let mut row = vec![names.link(visit, id)];
             row.extend(cells(visit, period.ability.as_ref()));
             row.extend(
                 is_period
@@ -147,10 +146,10 @@ pub(super) async fn who_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Mark
     let calls = visit.link("audit", &[("item", inquiry.tool)]);
     let card = Card::new(&format!("Who {can} call {}", visible(inquiry.tool)))
         .note(&inquiry.when())
-        .action(html! { @if let Some(url) = calls { a.button.small href=(url) { "Who did call it?" } } })
+        .action(html! { @if let Some(url) = calls { a.button.small href=(url) { "Show calls" } } })
         .flush(table)
         .flush(visit.pagination(&summary(page.entries.len(), "account", "accounts", next), next));
-    Ok(html! { (card) (command(visit, inquiry, "who-can", &[])) })
+    Ok(html! { div.quiet-actions { (card) } (command(visit, inquiry, "who-can", &[])) })
 }
 
 pub(super) async fn what_can(visit: &Visit, inquiry: &Inquiry<'_>) -> Result<Markup, ConsoleError> {

@@ -114,7 +114,7 @@ pub(super) async fn place_card(visit: &Visit, event: &Event) -> Card {
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let request = pb::GetAuditHeadRequest { consistency: visit.admin.consistency() };
     let head = visit.admin.audit().get_audit_head(request).await?.into_inner();
-    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(verify(visit, head.index).await?));
     }
     let (signers, signed) = signed(visit).await;

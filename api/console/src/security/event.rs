@@ -1,5 +1,7 @@
 //! The page of one audit event: what happened, what changed, who did it, and its place in the chain.
 
+use std::net::IpAddr;
+
 use maud::{Markup, Render as _, html};
 use only1mcp_client::audit::{Event, find};
 use only1mcp_design::{Card, Tone, badge, copyable, diff, facts, format, icon, icons};
@@ -53,11 +55,13 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .description(narrator.sentence(&event))
         .action(visit.link_button(&story, "", html! { (icon(icons::LuWaypoints)) "Open the story" }))
         .add(html! {
-            div.with-aside {
-                div.stack { (summary(visit, &event)) (change(&event)) (place) }
-                div.stack { (actor) }
+            div.with-aside[!actor.0.is_empty()] {
+                (summary(visit, &event))
+                (actor)
             }
         })
+        .add(change(&event))
+        .add(place)
         .reply()
 }
 
@@ -90,7 +94,15 @@ fn summary(visit: &Visit, event: &Event) -> Card {
     };
     let is_refusal = content.outcome == EventOutcome::Denied && content.actor.tenant == visit.tenant;
     let moment = content.log_time.0.to_string();
-    let question = [("principal", content.actor.id.as_str()), ("tool", item), ("as_of", moment.as_str())];
+    let address =
+        Some(context(event, "ip_address")).filter(|text| text.parse::<IpAddr>().is_ok()).unwrap_or_default();
+    let question = [
+        ("principal", content.actor.id.as_str()),
+        ("tool", item),
+        ("as_of", moment.as_str()),
+        ("project", event.detail("project")),
+        ("ip", address.as_str()),
+    ];
     let why = visit.link("access", &question).filter(|_| kind == "tool" && is_refusal);
     let reason = html! {
         @if content.outcome != EventOutcome::Success {

@@ -68,13 +68,12 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let page = Page::new("Access explorer")
         .description("Who can call a tool, what a person can call, and why. Answers come from the evaluator that decides real calls.")
         .add(filters);
-    let is_fragment = !query.get(FRAGMENT_PARAM).is_empty();
     let person = match Person::of_query(visit).await {
         Ok(person) => person,
-        Err(choices) if is_fragment => return Ok(Reply::Fragment(choices)),
+        Err(choices) if visit.is_fragment() => return Ok(Reply::Fragment(choices)),
         Err(choices) => return page.add(choices).reply(),
     };
-    if is_fragment {
+    if visit.is_fragment() {
         return Ok(Reply::Fragment(Box::pin(answer(visit, &person)).await?));
     }
     if tool.is_empty() && person.id.is_empty() {

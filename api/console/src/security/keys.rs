@@ -1,6 +1,6 @@
 //! The tenant's API keys and logins.
 
-use maud::{Markup, Render as _, html};
+use maud::{Markup, html};
 use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icons};
 use only1mcp_domain::secret::without_secret;
 use only1mcp_proto::admin as pb;
@@ -133,7 +133,9 @@ async fn list(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError> {
         0 => String::new(),
         count => format::quantity(count as u64, "key or login", "keys and logins"),
     };
-    Ok(panel(table).flush(visit.pagination(&summary, &page.next_page_token)).render())
+    Ok(
+        html! { div.quiet-actions { (panel(table).flush(visit.pagination(&summary, &page.next_page_token))) } },
+    )
 }
 
 fn cells(visit: &Visit, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyInfo) -> [Markup; 8] {
@@ -166,7 +168,7 @@ fn cells(visit: &Visit, names: &Names, record: &pb::KeyRecord, key: &m::ApiKeyIn
 fn scope(key: &m::ApiKeyInfo) -> Markup {
     let tools = visible(&key.tools.join(", "));
     html! {
-        @if key.tools.is_empty() { span.muted { "All roles" } } @else { code.clamp { (tools) } }
+        @if key.tools.is_empty() { span.muted { @if key.self_service.is_some() { "Tool calls only" } @else { "Unrestricted" } } } @else { code.clamp { (tools) } }
         @if !key.projects.is_empty() { span.subtext { "Projects: " (key.projects.join(", ")) } }
         @if let Some(login) = &key.login {
             span.subtext { "Through " (login.provider) @if login.second_factor { ", with a second factor" } }

@@ -70,13 +70,14 @@ pub(super) fn note(event: &Event) -> String {
         (_, rejection) => rejection.to_owned(),
     };
     let count = event.detail("count").parse::<u64>().ok().filter(|count| *count > 1);
+    let unit = if event.content.resource.kind == "alert" { "matching events" } else { "times" };
     let parts = [
         reason,
         labelled("Role ", "role_path"),
         labelled("Reason: ", "why"),
         labelled("Client ", "client"),
         event.detail("duration_ms").parse().map(format::duration).unwrap_or_default(),
-        count.map(|count| format::quantity(count, "time", "times")).unwrap_or_default(),
+        count.map(|count| format!("{} {unit}", format::count(count))).unwrap_or_default(),
     ];
     visible(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · "))
 }

@@ -8,15 +8,14 @@ use super::person::Person;
 use super::sentence::Narrator;
 use super::{export, filter, period, rows};
 use crate::error::ConsoleError;
-use crate::reply::Outcome;
-use crate::visit::Visit;
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
 use crate::widgets::{PAGE_PARAM, PAGE_ROWS, panel};
 
 /// How long a page searches before it shows what it has.
 pub(super) const SEARCH_MS: u32 = 120;
-/// The same, after the user has chosen to continue.
-const CONTINUED_SEARCH_MS: u32 = 4_000;
-const CONTINUED_PARAM: &str = "continued";
+/// How long the script then lets it search again, before the user has to choose to continue.
+const DEFERRED_SEARCH_MS: u32 = 3_000;
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
     let page = filter::page(visit).add(filter::form(visit, true));
@@ -24,6 +23,9 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         Ok(person) => person,
         Err(choices) => return page.add(choices).reply(),
     };
+    if visit.is_fragment() {
+        return Ok(Reply::Fragment(Box::pin(results(visit, &person.id)).await?));
+    }
     let (bar, results) = tokio::join!(Box::pin(person.bar(visit)), Box::pin(results(visit, &person.id)));
     match results {
         Ok(results) => page.action(export::button(visit, &person.id)).add(bar).add(results).reply(),
@@ -41,7 +43,7 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         filter: Some(pb::AuditFilter { from_ms, to_ms, ..filter::parse(visit, principal).await? }),
         page_size: PAGE_ROWS,
         page_token: page_token.to_owned(),
-        search_ms: if visit.query.get(CONTINUED_PARAM).is_empty() { SEARCH_MS } else { CONTINUED_SEARCH_MS },
+        search_ms: if visit.is_fragment() { DEFERRED_SEARCH_MS } else { SEARCH_MS },
         ..Default::default()
     };
     let response = visit.admin.audit().query_audit(request).await?.into_inner();
@@ -63,34 +65,39 @@ async fn results(visit: &Visit, principal: &str) -> Result<Markup, ConsoleError>
         (false, true) => format!("{count}. There are no older matches."),
         (false, false) => format!("{count}, newest first"),
     };
+    let longer =
+        (is_unfinished && !visit.is_fragment()).then(|| visit.here_with(&[(FRAGMENT_PARAM, "results")]));
     Ok(html! {
-        @if is_unfinished { (unfinished(visit, response.reached_ms, &next)) }
-        div.events { (panel(table).flush(visit.pagination(&summary, if is_unfinished { "" } else { &next }))) }
-        (hidden_note(visit))
+        div.stack.events data-load=[&longer] {
+            @if is_unfinished { (unfinished(visit, response.reached_ms, &next, longer.is_some())) }
+            (panel(table).flush(visit.pagination(&summary, if is_unfinished { "" } else { &next })))
+            (hidden_note(visit))
+        }
     })
 }
 
-fn unfinished(visit: &Visit, reached_ms: u64, next: &str) -> Markup {
+/// `is_running`: the script is loading the results of a longer search.
+fn unfinished(visit: &Visit, reached_ms: u64, next: &str, is_running: bool) -> Markup {
+    let button = html! {
+        a.button.small rel="next" href=(visit.here_with(&[(PAGE_PARAM, next)])) { (icon(icons::LuSearch)) "Continue search" }
+    };
     let content = html! {
         div.unfinished {
             span {
-                strong { "This search is not finished." } " "
+                strong { @if is_running { "Still searching…" } @else { "This search is not finished." } } " "
                 @if reached_ms == 0 { "Older events were" } @else { "Events before " (format::time(reached_ms)) " UTC were" }
-                " not searched yet. An exact person, tool or period makes it faster."
+                " not searched yet."
+                @if !is_running { " An exact person or tool is faster." }
             }
-            a.button.primary.small rel="next" href=(visit.here_with(&[(PAGE_PARAM, next), (CONTINUED_PARAM, "true")])) {
-                (icon(icons::LuSearch)) "Continue search"
-            }
+            @if is_running { noscript { (button) } } @else { (button) }
         }
     };
-    callout(Tone::Warning, content)
+    callout(if is_running { Tone::Info } else { Tone::Warning }, content)
 }
 
 fn empty(visit: &Visit, is_unfinished: bool, is_later_page: bool) -> Markup {
     let (symbol, title, text) = match (is_unfinished, is_later_page, filter::is_set(&visit.query)) {
-        (true, ..) => {
-            (icons::LuHourglass, "No matches so far", "Continue the search to look at older events.")
-        }
+        (true, ..) => (icons::LuHourglass, "No matches so far", "Older events may still match."),
         (false, true, _) => {
             (icons::LuSearchX, "No older matches", "The search has reached the start of the period.")
         }

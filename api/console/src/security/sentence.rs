@@ -189,7 +189,7 @@ impl Narrator {
         let object = match resource.kind.as_str() {
             "principal" => whom("the account of "),
             "api_key" => {
-                html! { "key " (code(if label.is_empty() { &resource.id } else { &label })) (whom(" of ")) }
+                html! { "key " @if label.is_empty() { (code(&resource.id)) } @else { "“" bdi { (visible(&label)) } "”" } (whom(" of ")) }
             }
             kind => html! { (kind.replace('_', " ")) " " (code(&resource.id)) },
         };

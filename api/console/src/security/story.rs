@@ -26,10 +26,6 @@ const EVENTS_MAX: usize = 1_000;
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(8);
 const PERIOD_DEFAULT: &str = "24h";
 
-fn is_fragment(visit: &Visit) -> bool {
-    !visit.query.get(FRAGMENT_PARAM).is_empty()
-}
-
 fn placeholder(visit: &Visit) -> Markup {
     deferred("the story", &visit.here_with(&[(FRAGMENT_PARAM, "story")]))
 }
@@ -45,7 +41,7 @@ fn frame(visit: &Visit, title: &str, option: &str, value: &str) -> Outcome {
 
 pub(super) async fn of_call(visit: &Visit) -> Outcome {
     let id = CallId::parse_hex(visit.params.get("id")).ok_or(ConsoleError::NotFound)?.to_string();
-    if !is_fragment(visit) {
+    if !visit.is_fragment() {
         return frame(visit, "Story of a call", "--call", &id);
     }
     let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
@@ -55,7 +51,7 @@ pub(super) async fn of_call(visit: &Visit) -> Outcome {
 
 pub(super) async fn of_event(visit: &Visit) -> Outcome {
     let index = event::index(visit)?;
-    if !is_fragment(visit) {
+    if !visit.is_fragment() {
         return frame(visit, &format!("Story of event {index}"), "--index", &index.to_string());
     }
     let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
@@ -138,7 +134,7 @@ pub(super) async fn of_person(visit: &Visit) -> Outcome {
     let id = visit.params.get("id");
     PrincipalId::new(id).map_err(|_| ConsoleError::NotFound)?;
     let (from_ms, to_ms) = period::parse(&visit.query, PERIOD_DEFAULT, visit.now_ms)?;
-    if is_fragment(visit) {
+    if visit.is_fragment() {
         let mut story = Story::new(&visit.admin, visit.tenant.clone(), EVENTS_MAX);
         // Log time may be slightly ahead of this node's clock.
         let to_ms = if to_ms == 0 { visit.now_ms + 60_000 } else { to_ms };
