@@ -68,6 +68,14 @@ impl Visit {
         with_query(&self.url(&self.path), kept.chain(changes.iter().copied()))
     }
 
+    /// Returns the URL of a `return` parameter, if it names a page of this tenant that the caller may open.
+    pub(crate) fn return_url(&self, target: &str) -> Option<String> {
+        let path = target.split_once('?').map_or(target, |(path, _)| path);
+        let is_page =
+            target.bytes().all(|byte| byte.is_ascii_graphic()) && self.may_request(&Method::GET, path);
+        is_page.then(|| self.url(target))
+    }
+
     pub(crate) fn may_request(&self, method: &Method, path: &str) -> bool {
         route::find(method, path).is_some_and(|(route, params)| route.is_open_to(self, &params))
     }

@@ -4,8 +4,9 @@
 use prost_reflect::{EnumDescriptor, FieldDescriptor, Kind as Type, MessageDescriptor};
 
 /// Fields that the server sets and that files omit.
-const SET_BY_SERVICE: [&str; 8] =
-    ["created_at_ms", "created_by", "updated_at_ms", "version", "personal", "key", "secrets", "status"];
+const STAMPS: [&str; 5] = ["created_at_ms", "created_by", "updated_at_ms", "version", "status"];
+/// Fields with encrypted data, which files omit too.
+const ENCRYPTED: [&str; 3] = ["personal", "key", "secrets"];
 
 /// Defaults for omitted fields: the message, the field, and the value. `id` stands for the record's id.
 pub(crate) const DEFAULTS: [(&str, &str, &str); 14] = [
@@ -55,7 +56,12 @@ impl Form {
             Type::Message(message) => Self::Message(message),
             Type::String if is_secret(field) => Self::Secret,
             Type::String => Self::Text,
-            _ if name.ends_with("_at_ms") || name.ends_with("_from_ms") => Self::Time,
+            _ if ["_at_ms", "_from_ms", "_to_ms", "since_ms", "until_ms"]
+                .iter()
+                .any(|end| name.ends_with(end)) =>
+            {
+                Self::Time
+            }
             _ if name.ends_with("_ms") || name == "for_ms_max" => Self::Duration,
             _ => Self::Number,
         }
@@ -128,8 +134,16 @@ pub(crate) fn fields(message: &MessageDescriptor) -> impl Iterator<Item = (Strin
     let fields: Vec<FieldDescriptor> = message.fields().collect();
     fields
         .into_iter()
-        .filter(|field| !SET_BY_SERVICE.contains(&field.name()) || field.parent_message().name() == "Sink")
+        .filter(|field| !STAMPS.contains(&field.name()))
+        .filter(|field| !ENCRYPTED.contains(&field.name()) || field.parent_message().name() == "Sink")
         .map(|field| (name_in_file(field.name()), field))
+}
+
+/// The fields that the server sets, named like those of files.
+pub(crate) fn stamps(message: &MessageDescriptor) -> impl Iterator<Item = (String, FieldDescriptor)> + use<> {
+    let fields: Vec<FieldDescriptor> =
+        message.fields().filter(|field| STAMPS.contains(&field.name())).collect();
+    fields.into_iter().map(|field| (name_in_file(field.name()), field))
 }
 
 fn name_in_file(name: &str) -> String {

@@ -1,10 +1,12 @@
 //! The kinds of records, as the API's messages list them. In files the records of a kind stand in a group, named by its
 //! plural.
 
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use only1mcp_proto::DESCRIPTORS;
 use prost_reflect::{DescriptorPool, FieldDescriptor, Kind as Type, MessageDescriptor};
+
+use crate::editor::Field;
 
 const RECORD: &str = "only1mcp.admin.v1.Record";
 /// The field of `Record` that holds the kinds of `PlainRecord`.
@@ -36,6 +38,14 @@ pub struct Kind {
     pub(crate) message: MessageDescriptor,
     /// The fields that lead from `Record` to the kind's message.
     pub(crate) path: Vec<FieldDescriptor>,
+    pub(crate) fields: OnceLock<Vec<Field>>,
+}
+
+impl Kind {
+    /// Whether administrators write such records. The others cannot be applied.
+    pub fn is_in_files(&self) -> bool {
+        !NOT_IN_FILES.contains(&self.name.as_str())
+    }
 }
 
 static KINDS: LazyLock<Vec<Kind>> = LazyLock::new(|| {
@@ -56,7 +66,7 @@ fn kind(path: Vec<FieldDescriptor>) -> Option<Kind> {
         Some(stem) => format!("{stem}ies"),
         None => format!("{name}s"),
     };
-    Some(Kind { message: message_of(last)?, name, group, path })
+    Some(Kind { message: message_of(last)?, name, group, path, fields: OnceLock::new() })
 }
 
 fn message_of(field: &FieldDescriptor) -> Option<MessageDescriptor> {
@@ -77,7 +87,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static Kind> {
 
 /// The kinds that files can hold.
 pub(crate) fn kinds() -> impl Iterator<Item = &'static Kind> {
-    KINDS.iter().filter(|kind| !NOT_IN_FILES.contains(&kind.name.as_str()))
+    KINDS.iter().filter(|kind| kind.is_in_files())
 }
 
 /// The names of the groups that files can hold.

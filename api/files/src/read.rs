@@ -84,6 +84,12 @@ fn read_by(
     if reader.faults.is_empty() { Ok(reader.out) } else { Err(reader.faults) }
 }
 
+/// Checks one text for a field. Errors: what is wrong with it.
+pub(crate) fn check_value(field: &FieldDescriptor, text: &str, sources: &dyn Sources) -> Result<(), String> {
+    let reader = Reader { file: "", name: "".into(), sources, faults: Vec::new(), out: Document::default() };
+    reader.one(field, &Node::text(Position::default(), text)).map(drop).map_err(|error| error.problem)
+}
+
 /// The allowed top-level keys of a file.
 fn known_groups() -> Vec<&'static str> {
     let others = [

@@ -175,11 +175,11 @@ impl Schema {
     }
 }
 
-fn comment(message: &MessageDescriptor) -> String {
+pub(crate) fn comment(message: &MessageDescriptor) -> String {
     comment_at(message.path(), message.parent_file().file_descriptor_proto())
 }
 
-fn field_comment(field: &FieldDescriptor) -> String {
+pub(crate) fn field_comment(field: &FieldDescriptor) -> String {
     comment_at(field.path(), field.parent_message().parent_file().file_descriptor_proto())
 }
 

@@ -1,5 +1,6 @@
 //! Writes records as files hold them: without what the service sets itself, and without what a file need not say.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use only1mcp_proto::admin as pb;
@@ -8,7 +9,7 @@ use only1mcp_proto::model as m;
 use prost_reflect::{DynamicMessage, FieldDescriptor, MapKey, ReflectMessage as _, Value as Wire};
 use serde_json::{Map, Value, json};
 
-use crate::form::{DEFAULTS, Form, Shape, choices, fields, is_named_value};
+use crate::form::{DEFAULTS, Form, Shape, choices, fields, is_named_value, stamps};
 use crate::kind::{Kind, record_message};
 use crate::values;
 
@@ -26,14 +27,30 @@ pub fn to_value(record: &pb::Record, secrets: SecretPlaceholder) -> Option<(&'st
     written(record, secrets, false)
 }
 
+/// Like [`to_value`], with the defaults that a file omits and the fields that the server sets. A hidden secret is a
+/// variable, which shows that it exists.
+pub fn to_complete_value(record: &pb::Record) -> Option<Value> {
+    let (_, message) = dynamic(record)?;
+    let writer = Writer { id: "", secrets: SecretPlaceholder::Variables, is_read_again: false };
+    let mut value = writer.message(&message);
+    for (name, field) in stamps(&message.descriptor()).filter(|(_, field)| message.has_field(field)) {
+        value.as_object_mut()?.insert(name, writer.field(&field, &message.get_field(&field)));
+    }
+    Some(value)
+}
+
+fn dynamic(record: &pb::Record) -> Option<(&'static Kind, DynamicMessage)> {
+    let mut message = DynamicMessage::new(record_message()?);
+    message.transcode_from(record).ok()?;
+    innermost(message)
+}
+
 fn written(
     record: &pb::Record,
     secrets: SecretPlaceholder,
     is_read_again: bool,
 ) -> Option<(&'static str, Value)> {
-    let mut message = DynamicMessage::new(record_message()?);
-    message.transcode_from(record).ok()?;
-    let (kind, message) = innermost(message)?;
+    let (kind, message) = dynamic(record)?;
     let id =
         message.get_field_by_name("id").and_then(|id| id.as_str().map(str::to_owned)).unwrap_or_default();
     let writer = Writer { id: &id, secrets, is_read_again };
@@ -55,14 +72,15 @@ fn written(
 /// Returns the kind of a record and its message.
 fn innermost(record: DynamicMessage) -> Option<(&'static Kind, DynamicMessage)> {
     crate::kind::all().find_map(|kind| {
-        let mut message = record.clone();
+        let mut message = &record;
         for field in &kind.path {
-            if !message.has_field(field) {
+            // A field that is set is borrowed, and so nothing is copied for the other kinds.
+            let Cow::Borrowed(inner) = message.has_field(field).then(|| message.get_field(field))? else {
                 return None;
-            }
-            message = message.get_field(field).as_message()?.clone();
+            };
+            message = inner.as_message()?;
         }
-        Some((kind, message))
+        Some((kind, message.clone()))
     })
 }
 
@@ -122,7 +140,8 @@ impl Writer<'_> {
                 let mut out = Map::new();
                 for (name, field) in fields(&descriptor).filter(|(_, field)| message.has_field(field)) {
                     let value = self.field(&field, &message.get_field(&field));
-                    if !value.is_null() && value != json!({}) {
+                    // A tenant without `quotas` would get those of its tier, instead of none.
+                    if !value.is_null() && (value != json!({}) || name == "quotas") {
                         out.insert(name, value);
                     }
                 }

@@ -1,7 +1,57 @@
-//! Pages.
+//! The pages of records of every kind, generated from the API's descriptors.
+//!
+//! `index.rs`, `list.rs` and `show.rs` read. A change goes from `editor.rs` through `review.rs` to `save.rs`, and
+//! `submit.rs` chooses the step. `catalog.rs` only improves the presentation: a kind that it lacks still has every page.
 
-use crate::route::Route;
+mod catalog;
+mod draft_state;
+mod editor;
+mod form;
+mod form_inputs;
+mod form_layout;
+mod index;
+mod kind;
+mod list;
+mod problems;
+mod references;
+mod rehearsal;
+mod replay;
+mod review;
+mod save;
+mod show;
+mod submit;
+mod target;
+#[cfg(test)]
+mod tests;
+mod values;
+mod words;
+
+use only1mcp_design::icons;
+
+pub(crate) use self::kind::kind_title;
+use self::kind::{RecordKind, allows};
+use crate::route::{Route, Section};
 
 pub(crate) fn routes() -> Vec<Route> {
-    Vec::new()
+    vec![
+        Route::get("records", |visit| Box::pin(async move { index::show(visit) }))
+            .guard(|visit, _| visit.kinds.iter().any(|kind| kind.may_read))
+            .menu(Section::Administration, "Configuration", icons::LuSlidersHorizontal),
+        Route::get("records/{kind}", |visit| Box::pin(list::show(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_read)),
+        Route::get("records/{kind}/{name}", |visit| Box::pin(show::show(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_read)),
+        Route::get("new/{kind}", |visit| Box::pin(editor::open(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_create)),
+        Route::post("new/{kind}", |visit| Box::pin(submit::edit(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_create)),
+        Route::get("records/{kind}/{name}/edit", |visit| Box::pin(editor::open(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_change)),
+        Route::post("records/{kind}/{name}/edit", |visit| Box::pin(submit::edit(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_change)),
+        Route::get("records/{kind}/{name}/delete", |visit| Box::pin(submit::delete(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_delete)),
+        Route::post("records/{kind}/{name}/delete", |visit| Box::pin(submit::delete(visit)))
+            .guard(|visit, params| allows(visit, params, RecordKind::may_delete)),
+    ]
 }

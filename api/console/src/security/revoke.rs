@@ -1,6 +1,5 @@
 //! Revokes a key, and disables or enables a person. Each waits until the whole cluster enforces it.
 
-use http::Method;
 use maud::{Markup, html};
 use only1mcp_design::{Tone, callout};
 use only1mcp_domain::secret::without_secret;
@@ -79,10 +78,7 @@ fn return_field(visit: &Visit) -> Markup {
 
 /// Returns the page that the form names, if it is one of this tenant's, and otherwise the start page.
 fn return_url(visit: &Visit) -> String {
-    let target = visit.form.get("return");
-    let path = target.split_once('?').map_or(target, |(path, _)| path);
-    let is_page = target.bytes().all(|byte| byte.is_ascii_graphic()) && visit.may_request(&Method::GET, path);
-    visit.url(if is_page { target } else { "" })
+    visit.return_url(visit.form.get("return")).unwrap_or_else(|| visit.url(""))
 }
 
 fn waiting(visit: &Visit, if_revision: Option<u64>) -> Option<pb::WriteOptions> {

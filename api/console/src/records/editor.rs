@@ -1,0 +1,193 @@
+//! The page on which a record is created or edited, as a form or as YAML.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use only1mcp_design::{Card, Field as InputField, Tone, callout, icon, icons};
+use only1mcp_files::editor::{Control, Draft, Field, Input, Problems, Secrets};
+
+use super::draft_state::{DraftState, YAML_FIELD, secret_fields};
+use super::form::Form;
+use super::form_layout::TYPE_FIELD;
+use super::kind::RecordKind;
+use super::references::{PRINCIPAL, Suggestions, referenced_kind};
+use super::submit::{OPERATION_FIELD, REVIEW, SHOWN_TYPE_FIELD, TO_FORM, TO_YAML};
+use super::target::Target;
+use super::words::{hint, with_code};
+use crate::error::ConsoleError;
+use crate::names::Names;
+use crate::params::Params;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+
+pub(super) const ONLY_YAML: &str =
+    "This record has values that the form cannot hold exactly, so it is edited as YAML.";
+
+/// What the editor says about the last submission.
+#[derive(Default)]
+pub(super) struct Feedback {
+    pub(super) status: StatusCode,
+    /// Stands above the fields.
+    pub(super) notice: Markup,
+    pub(super) problems: Problems,
+    pub(super) focus: String,
+}
+
+impl Feedback {
+    pub(super) fn focus(path: &str) -> Self {
+        Self { focus: path.to_owned(), ..Self::default() }
+    }
+
+    pub(super) fn notice(status: StatusCode, notice: Markup) -> Self {
+        Self { status, notice, ..Self::default() }
+    }
+
+    pub(super) fn problems(problems: Problems) -> Self {
+        let text =
+            problems.get("").map_or("Nothing was saved. Correct what is marked below.", String::as_str);
+        let focus = problems.keys().next().cloned().unwrap_or_default();
+        Self { status: StatusCode::BAD_REQUEST, notice: callout(Tone::Danger, text), focus, problems }
+    }
+}
+
+pub(super) async fn open(visit: &Visit) -> Outcome {
+    let target = Box::pin(Target::load(visit)).await?;
+    if !target.is_permitted {
+        return Err(ConsoleError::Forbidden);
+    }
+    let state = match target.stored_record() {
+        Some(record) => DraftState::of_record(target.kind, &visit.tenant, record),
+        None => DraftState::Form(prefilled(target.kind, &visit.query)),
+    };
+    let notice = html! { @if matches!(state, DraftState::Yaml { .. }) { (callout(Tone::Info, ONLY_YAML)) } };
+    show(&target, &state, Feedback::notice(StatusCode::OK, notice)).await
+}
+
+/// Returns the draft of a new record. A parameter is the path of a field; one that names a list adds a row to it.
+pub(super) fn prefilled(kind: RecordKind, query: &Params) -> Draft {
+    let mut draft = Draft::new(kind.spec);
+    let presets = kind.entry.presets.split(' ').filter_map(|preset| preset.split_once('='));
+    for (path, text) in presets.chain(query.iter()) {
+        match control_at(kind.spec.fields(), path) {
+            // A URL is logged and shared, so it must not be a way to pass a secret.
+            Some(Control::Scalar(scalar)) if scalar.input == Input::Secret => {}
+            Some(Control::Scalar(scalar)) if scalar.input == Input::Flag => {
+                draft.set(path, if text == "true" { text } else { "" })
+            }
+            Some(Control::Scalar(_) | Control::OneOf { .. }) => draft.set(path, text),
+            Some(Control::List { item, .. }) if matches!(**item, Control::Scalar(_)) => {
+                let row = draft.add_row(path);
+                draft.set(&row, text);
+            }
+            _ => {}
+        }
+    }
+    draft
+}
+
+fn control_at<'f>(fields: &'f [Field], path: &str) -> Option<&'f Control> {
+    let (name, rest) = path.split_once('.').map_or((path, None), |(name, rest)| (name, Some(rest)));
+    match (&fields.iter().find(|field| field.name == name)?.control, rest) {
+        (control, None) => Some(control),
+        (Control::Group(inner) | Control::OneOf { variants: inner, .. }, Some(rest)) => {
+            control_at(inner, rest)
+        }
+        _ => None,
+    }
+}
+
+pub(super) async fn show(target: &Target<'_>, state: &DraftState, feedback: Feedback) -> Outcome {
+    let (visit, kind) = (target.visit, target.kind);
+    let fields = match state {
+        DraftState::Form(draft) => Box::pin(form(target, draft, &feedback)).await,
+        DraftState::Yaml { text, secrets } => yaml(kind, text, secrets, &feedback),
+    };
+    let is_form = matches!(state, DraftState::Form(_));
+    let content = html! {
+        // Enter submits with a form's first button.
+        button.visually-hidden name=(OPERATION_FIELD) value=(REVIEW) tabindex="-1" aria-hidden="true" { "Continue" }
+        (target.hidden_fields())
+        (feedback.notice)
+        (target.source_warning("your change is undone"))
+        div.tabs role="group" aria-label="Editor" {
+            button name=(OPERATION_FIELD) value=(TO_FORM) aria-pressed=(is_form) { "Form" }
+            button name=(OPERATION_FIELD) value=(TO_YAML) aria-pressed=(!is_form) { "YAML" }
+        }
+        (fields)
+        div.actions {
+            button.button.primary name=(OPERATION_FIELD) value=(REVIEW) { "Review changes" (icon(icons::LuArrowRight)) }
+            (target.cancel_button())
+        }
+    };
+    let mut page =
+        kind.page(visit, &format!("{} {}", if target.name.is_some() { "Edit" } else { "New" }, kind.noun()));
+    if let Some(name) = target.name {
+        page = page.parent(name, visit.url(&kind.record_path(name)));
+    }
+    page.status(feedback.status)
+        .description(with_code(&kind.summary()))
+        .add(html! { div.record-editor { (visit.post_form(&visit.path, content)) } })
+        .reply()
+}
+
+async fn form(target: &Target<'_>, draft: &Draft, feedback: &Feedback) -> Markup {
+    let (visit, kind) = (target.visit, target.kind);
+    let is_person =
+        |path: &str| path.split('.').any(|name| referenced_kind(kind.name(), name) == Some(PRINCIPAL));
+    let people = draft.iter().filter(|(path, text)| is_person(path) && !text.is_empty());
+    let people = people.map(|(_, id)| id.to_owned()).collect();
+    let (suggestions, names) = tokio::join!(Suggestions::load(visit, kind), Names::load(visit, people));
+    let form = Form {
+        kind,
+        draft,
+        problems: &feedback.problems,
+        focus: &feedback.focus,
+        is_new: target.name.is_none(),
+        suggestions: &suggestions,
+        names: &names,
+    };
+    html! {
+        input type="hidden" name=(SHOWN_TYPE_FIELD) value=(draft.text(TYPE_FIELD));
+        (Card::new("").flush(form.render()))
+    }
+}
+
+fn yaml(kind: RecordKind, text: &str, secrets: &Secrets, feedback: &Feedback) -> Markup {
+    let note = match secrets.0.is_empty() {
+        true => {
+            "The same format as for `ctl apply`. A secret that is left out or `null` keeps its stored value."
+        }
+        false => {
+            "The same format as for `ctl apply`. Each `${NAME}` stands for a secret that you entered in the form."
+        }
+    };
+    let area = InputField::text_area(YAML_FIELD, "Record as YAML", (text.lines().count() + 2).clamp(14, 40))
+        .code()
+        .value(text)
+        .rich_hint(with_code(note))
+        .error(feedback.problems.get(YAML_FIELD).map_or("", String::as_str))
+        .focus(feedback.focus == YAML_FIELD);
+    let reference = html! {
+        details.record-section { summary { "Available fields" } (field_reference(kind.spec.fields())) }
+    };
+    html! { (secret_fields(secrets)) (Card::new("").body(area).flush(reference)) }
+}
+
+fn field_reference(fields: &[Field]) -> Markup {
+    html! {
+        ul.record-reference {
+            @for field in fields {
+                @let control = if let Control::List { item, .. } = &field.control { &**item } else { &field.control };
+                li {
+                    @if matches!(control, Control::OneOf { is_inline: true, .. }) { "One of:" } @else { code { (field.name) } }
+                    " " span.muted {
+                        @if let Control::Scalar(scalar) = control {
+                            @if let Input::Choice(values) = &scalar.input { (values.join(", ")) ". " }
+                        }
+                        (hint(&field.comment))
+                    }
+                    @if let Control::Group(inner) | Control::OneOf { variants: inner, .. } = control { (field_reference(inner)) }
+                }
+            }
+        }
+    }
+}

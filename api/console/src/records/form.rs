@@ -1,0 +1,160 @@
+//! The controls of a record's form. Their names are the paths of a [`Draft`].
+
+use maud::{Markup, html};
+use only1mcp_design::{icon, icons};
+use only1mcp_files::editor::{Control, Draft, Field, NO_ITEMS, Problems, Scalar, join};
+
+use super::form_layout::{FormLayout, TYPE_FIELD};
+use super::kind::RecordKind;
+use super::references::Suggestions;
+use super::submit::{ADD, OPERATION_FIELD, REMOVE};
+use super::words::{hint, label};
+use crate::names::Names;
+
+/// Only the last rows of a list get suggestions, because each repeats all of them.
+const SUGGESTED_ROWS: usize = 5;
+
+pub(super) struct Form<'f> {
+    pub(super) kind: RecordKind,
+    pub(super) draft: &'f Draft,
+    pub(super) problems: &'f Problems,
+    /// The path of the control, row or list that has the focus.
+    pub(super) focus: &'f str,
+    pub(super) is_new: bool,
+    pub(super) suggestions: &'f Suggestions,
+    pub(super) names: &'f Names,
+}
+
+impl Form<'_> {
+    pub(super) fn render(&self) -> Markup {
+        let FormLayout { main, groups, more } = FormLayout::new(self.kind, self.draft, self.problems);
+        html! {
+            div.card-body { div.record-fields { @for field in main { (self.field(field, "", true)) } } }
+            @for field in groups { (self.field(field, "", false)) }
+            @if !more.is_empty() {
+                details.record-section open[more.iter().any(|field| self.is_in_use(field, &field.name))] {
+                    summary { "More options" }
+                    div.record-fields { @for field in more { (self.field(field, "", false)) } }
+                }
+            }
+        }
+    }
+
+    /// Whether a fold around the field must be open.
+    fn is_in_use(&self, field: &Field, path: &str) -> bool {
+        let is_changed = self.draft.has_input(path) && field.default != Some(self.draft.text(path));
+        is_changed || is_within(self.focus, path) || self.problems.keys().any(|other| is_within(other, path))
+    }
+
+    fn field(&self, field: &Field, parent: &str, is_unfolded: bool) -> Markup {
+        let (path, title) = (join(parent, &field.name), label(&field.name));
+        let hint = hint(&field.comment);
+        let notes = html! {
+            @if !hint.0.is_empty() { p.field-hint { (hint) } }
+            @if let Some(problem) = self.problems.get(&path) { p.field-error role="alert" { (problem) } }
+        };
+        html! {
+            @match &field.control {
+                Control::Scalar(scalar) => div.wide[self.is_long(field, scalar, &path)] data-submit[path == TYPE_FIELD] {
+                    (self.scalar(field, scalar, &path, &title, true).rich_hint(self.hint(field, scalar, &path)))
+                },
+                Control::Group(fields) if is_unfolded => fieldset.record-group { legend { (title) } (notes) (self.group(fields, &path)) },
+                Control::Group(fields) => details.record-section open[self.is_in_use(field, &path)] {
+                    summary { (title) } (notes) (self.group(fields, &path))
+                },
+                Control::OneOf { variants, .. } => fieldset.record-set { legend { (title) } (notes) (self.one_of(variants, &path)) },
+                Control::List { .. } | Control::Map(_) => fieldset.record-set { legend { (title) } (notes) (self.rows(field, &path, &title)) },
+            }
+        }
+    }
+
+    fn group(&self, fields: &[Field], path: &str) -> Markup {
+        html! {
+            // It keeps a row, or a group that is present on purpose, while all of its fields are empty.
+            input type="hidden" name=(path) value=(self.draft.text(path));
+            div.record-fields { @for field in fields { (self.field(field, path, false)) } }
+        }
+    }
+
+    /// The style sheet shows only the fields of the chosen variant.
+    fn one_of(&self, variants: &[Field], path: &str) -> Markup {
+        html! {
+            @for variant in variants {
+                @let (inner, title) = (join(path, &variant.name), label(&variant.name));
+                div.record-variant {
+                    label {
+                        input type="radio" name=(path) value=(variant.name) checked[self.draft.text(path) == variant.name];
+                        (title)
+                    }
+                    @if !variant.control.is_bare() {
+                        div {
+                            @match &variant.control {
+                                Control::Scalar(scalar) => (self.scalar(variant, scalar, &inner, &title, true).hide_label().rich_hint(self.hint(variant, scalar, &inner))),
+                                Control::Group(fields) => {
+                                    @if let Some(problem) = self.problems.get(&inner) { p.field-error role="alert" { (problem) } }
+                                    (self.group(fields, &inner))
+                                },
+                                _ => (self.field(variant, path, true)),
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    fn rows(&self, field: &Field, path: &str, title: &str) -> Markup {
+        let mut rows = self.draft.rows(path);
+        let has_groups =
+            matches!(&field.control, Control::List { item, .. } if !matches!(**item, Control::Scalar(_)));
+        // The first value needs no click on Add.
+        if rows.is_empty() && !has_groups {
+            rows.push(0);
+        }
+        html! {
+            @for (index, row) in rows.iter().enumerate() {
+                @let (row, name) = (join(path, row), format!("{title} {}", index + 1));
+                div.record-row.nested[has_groups] role=[has_groups.then_some("group")] aria-label=[has_groups.then_some(&name)] {
+                    (self.row(field, &row, &name, rows.len() - index <= SUGGESTED_ROWS))
+                    button.icon-button name=(OPERATION_FIELD) value={ (REMOVE) (row) } aria-label={ "Remove " (name) } title="Remove"
+                        autofocus[has_groups && self.focus == row] { (icon(icons::LuX)) }
+                }
+            }
+            div.actions {
+                button.button.small name=(OPERATION_FIELD) value={ (ADD) (path) } aria-label={ "Add to " (title) }
+                    autofocus[self.focus == path] { (icon(icons::LuPlus)) "Add" }
+                @if matches!(field.control, Control::List { may_be_absent: true, .. }) {
+                    @let marker = join(path, NO_ITEMS);
+                    (only1mcp_design::Field::checkbox(&marker, "Allow none at all", self.draft.has_input(&marker)))
+                }
+            }
+        }
+    }
+
+    fn row(&self, field: &Field, row: &str, name: &str, has_suggestions: bool) -> Markup {
+        let item = |scalar: &Scalar, path: &str, name: &str| {
+            self.scalar(field, scalar, path, name, has_suggestions).hide_label()
+        };
+        html! {
+            @match &field.control {
+                Control::Map(scalar) => {
+                    @let key = join(row, "key");
+                    (self.key(&key, &format!("{name}, name")).focus(self.focus == row || self.focus == key))
+                    (item(scalar, &join(row, "value"), &format!("{name}, value")))
+                },
+                Control::List { item: control, .. } => @match &**control {
+                    Control::Scalar(scalar) => (item(scalar, row, name).rich_hint(self.person(field, row))),
+                    Control::Group(fields) => div { (self.group(fields, row)) },
+                    Control::OneOf { variants, .. } => div { (self.one_of(variants, row)) },
+                    // Protobuf nests lists only through a wrapper, and no record has one. YAML can still edit it.
+                    Control::List { .. } | Control::Map(_) => {},
+                },
+                Control::Scalar(_) | Control::Group(_) | Control::OneOf { .. } => {},
+            }
+        }
+    }
+}
+
+fn is_within(path: &str, ancestor: &str) -> bool {
+    path.strip_prefix(ancestor).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}

@@ -1,0 +1,122 @@
+//! The control for one value of a record's form.
+
+use maud::{Markup, html};
+use only1mcp_design::Field as InputField;
+use only1mcp_files::editor::{Field, Input, Scalar};
+
+use super::form::Form;
+use super::references::{PRINCIPAL, referenced_kind};
+use super::words::{choice, hint};
+
+/// Texts and secrets that often have several lines, although they are no documents. An `input` would join them.
+const MULTILINE_FIELDS: [(&str, &str); 8] = [
+    ("note", "description"),
+    ("alert", "text"),
+    ("statement_policy", "issuer"),
+    ("statement_policy", "note"),
+    ("schedule", "query"),
+    ("dashboard", "query"),
+    ("provider", "service_key"),
+    ("login_policy", "jwt_secret"),
+];
+
+impl Form<'_> {
+    pub(super) fn is_long(&self, field: &Field, scalar: &Scalar, path: &str) -> bool {
+        scalar.input == Input::Document
+            || MULTILINE_FIELDS.contains(&(self.kind.name(), field.name.as_str()))
+            || self.draft.text(path).contains('\n')
+    }
+
+    /// `field` is the list or map, if the value is in one.
+    pub(super) fn scalar(
+        &self,
+        field: &Field,
+        scalar: &Scalar,
+        path: &str,
+        label: &str,
+        has_suggestions: bool,
+    ) -> InputField {
+        let text = self.draft.text(path);
+        let is_fixed = !self.is_new && self.kind.spec.key_fields().contains(&path);
+        let example = |text: &str| InputField::text(path, label).placeholder(&format!("e.g. {text}"));
+        let control = match &scalar.input {
+            _ if is_fixed => InputField::text(path, label).read_only(true),
+            Input::Flag => InputField::checkbox(path, label, false),
+            Input::OptionalFlag => {
+                InputField::select(path, label, [("", "Not set"), ("true", "Yes"), ("false", "No")])
+            }
+            Input::Choice(values) => {
+                let unlisted =
+                    Some(text).filter(|text| !text.is_empty() && values.iter().all(|value| value != text));
+                let values =
+                    values.iter().map(String::as_str).chain(unlisted).map(|value| (value, choice(value)));
+                let unset = (field.default.is_none() || text.is_empty()).then(|| ("", "Not set".to_owned()));
+                InputField::select(path, label, unset.into_iter().chain(values))
+            }
+            _ if self.is_long(field, scalar, path) => {
+                InputField::text_area(path, label, text.lines().count().clamp(3, 16)).code()
+            }
+            Input::Secret => InputField::input("password", path, label),
+            Input::Duration => example("30s, 2h30m or 7d"),
+            Input::Time => example("2026-12-31 or 2026-12-31T10:00Z"),
+            Input::Usd => example("12.50"),
+            Input::Window => example("Europe/Berlin Mon-Fri 09:00-17:00"),
+            Input::Rate => example("10/minute, 100/hour or 500/day"),
+            Input::Text | Input::Document | Input::Number | Input::Decimal => InputField::text(path, label),
+        };
+        let control = if path.ends_with(".value") { control.placeholder("Value") } else { control };
+        let control = match referenced_kind(self.kind.name(), &field.name) {
+            _ if scalar.input == Input::Secret && !self.is_new => control.placeholder("Unchanged"),
+            _ if field.default == Some("id") => control.placeholder("Same as the ID"),
+            Some(PRINCIPAL) => control.placeholder("Email address or ID"),
+            Some(kind) if has_suggestions => control.suggestions(self.suggestions.of(kind)),
+            _ => control,
+        };
+        let text = if scalar.input == Input::Time { short_time(text) } else { text.to_owned() };
+        control.value(&text).error(self.problem(path)).focus(self.focus == path)
+    }
+
+    /// The name in a row of a map.
+    pub(super) fn key(&self, path: &str, label: &str) -> InputField {
+        InputField::text(path, label)
+            .hide_label()
+            .placeholder("Name")
+            .value(self.draft.text(path))
+            .error(self.problem(path))
+    }
+
+    fn problem(&self, path: &str) -> &str {
+        self.problems.get(path).map_or("", String::as_str)
+    }
+
+    pub(super) fn hint(&self, field: &Field, scalar: &Scalar, path: &str) -> Markup {
+        let addition = match (&scalar.input, path) {
+            (Input::Secret, _) if self.is_new => "It is never shown again.",
+            (Input::Secret, _) => "Leave it empty to keep the stored one.",
+            (Input::Time, _) => "In UTC, unless it names an offset.",
+            (Input::Usd, _) => "In USD.",
+            (_, "id") if self.is_new && self.kind.name() == PRINCIPAL => {
+                "A name for a service account, or a person's email address."
+            }
+            (_, "id") if self.is_new && field.comment.is_empty() => {
+                "A short name, such as `team-a`. It cannot be changed later."
+            }
+            _ => "",
+        };
+        let person = self.person(field, path);
+        if person.0.is_empty() { hint(format!("{} {addition}", field.comment).trim()) } else { person }
+    }
+
+    /// Returns the name of the person whose id a field holds.
+    pub(super) fn person(&self, field: &Field, path: &str) -> Markup {
+        let id = self.draft.text(path);
+        let name = self.names.text(id);
+        html! { @if name != id && referenced_kind(self.kind.name(), &field.name) == Some(PRINCIPAL) { bdi { (name) } } }
+    }
+}
+
+/// Returns the same time without the zeros at its end.
+fn short_time(text: &str) -> String {
+    let date = text.strip_suffix("T00:00:00.000Z").map(str::to_owned);
+    date.or_else(|| Some(format!("{}Z", text.strip_suffix(":00.000Z")?))).unwrap_or_else(|| text.to_owned())
+}

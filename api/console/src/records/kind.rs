@@ -1,0 +1,121 @@
+//! A kind of record, with its wording and with what the caller may do with it.
+
+use only1mcp_files::{Kind, kind_named};
+use only1mcp_proto::admin as pb;
+
+use super::catalog::{self, Entry};
+use super::words::label;
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::params::{Params, segment};
+use crate::visit::Visit;
+
+#[derive(Clone, Copy)]
+pub(super) struct RecordKind {
+    pub(super) spec: &'static Kind,
+    pub(super) entry: &'static Entry,
+}
+
+/// Returns what people call the records of a kind, as `Deny rules`.
+pub(crate) fn kind_title(name: &str) -> String {
+    RecordKind::named(name).map_or_else(|| label(name), RecordKind::plural)
+}
+
+/// The guard of a route with the parameter `kind`. It leaves an unknown kind to the handler, which answers 404.
+pub(super) fn allows(visit: &Visit, params: &Params, check: fn(RecordKind, &Visit) -> bool) -> bool {
+    RecordKind::named(params.get("kind")).is_none_or(|kind| check(kind, visit))
+}
+
+impl RecordKind {
+    pub(super) fn named(name: &str) -> Option<Self> {
+        let spec = kind_named(name).ok()?;
+        Some(Self { spec, entry: catalog::entry(&spec.name) })
+    }
+
+    pub(super) fn of(visit: &Visit) -> Result<Self, ConsoleError> {
+        Self::named(visit.params.get("kind")).ok_or(ConsoleError::NotFound)
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        &self.spec.name
+    }
+
+    /// For use within a sentence, as `deny rule`.
+    pub(super) fn noun(self) -> String {
+        if self.entry.noun.is_empty() { self.name().replace('_', " ") } else { self.entry.noun.to_owned() }
+    }
+
+    pub(super) fn plural_noun(self) -> String {
+        let noun = self.noun();
+        noun.strip_suffix("cy").map_or_else(|| format!("{noun}s"), |stem| format!("{stem}cies"))
+    }
+
+    /// For a heading, as `Deny rules`.
+    pub(super) fn plural(self) -> String {
+        super::words::capitalized(&self.plural_noun())
+    }
+
+    pub(super) fn summary(self) -> String {
+        if self.entry.summary.is_empty() { self.spec.comment() } else { self.entry.summary.to_owned() }
+    }
+
+    pub(super) fn list_path(self) -> String {
+        format!("records/{}", self.name())
+    }
+
+    pub(super) fn record_path(self, name: &str) -> String {
+        format!("records/{}/{}", self.name(), segment(name))
+    }
+
+    /// Starts a page below this kind's list.
+    pub(super) fn page(self, visit: &Visit, title: &str) -> Page {
+        let mut page = Page::new(title).menu("records");
+        for (text, path) in
+            [("Configuration".to_owned(), "records".to_owned()), (self.plural(), self.list_path())]
+        {
+            if let Some(url) = visit.link(&path, &[]) {
+                page = page.parent(&text, url);
+            }
+        }
+        page
+    }
+
+    fn access(self, visit: &Visit) -> Option<&pb::list_kinds_response::Kind> {
+        visit.kinds.iter().find(|kind| kind.name == self.name())
+    }
+
+    pub(super) fn may_read(self, visit: &Visit) -> bool {
+        self.access(visit).is_some_and(|kind| kind.may_read)
+    }
+
+    pub(super) fn may_create(self, visit: &Visit) -> bool {
+        self.spec.is_in_files() && self.may_write(visit)
+    }
+
+    /// Whether the caller may change any record of the kind. `GetRecord` says it of a particular one.
+    pub(super) fn may_change(self, visit: &Visit) -> bool {
+        let is_permitted = match self.name() {
+            "principal" => visit.may(&pb::principals_methods::UPDATE_PRINCIPAL),
+            "upstream" => visit.may(&pb::upstreams_methods::SET_UPSTREAM_ENABLED),
+            _ => self.may_write(visit),
+        };
+        is_permitted && self.spec.is_in_files() && self.may_read(visit)
+    }
+
+    pub(super) fn may_delete(self, visit: &Visit) -> bool {
+        let is_permitted = match self.name() {
+            "principal" => visit.may(&pb::principals_methods::DELETE_PRINCIPAL),
+            "upstream" => visit.may(&pb::upstreams_methods::DELETE_UPSTREAM),
+            // Tenants are closed instead.
+            "tenant" => false,
+            "upstream_login" => self.may_write(visit),
+            _ => self.may_create(visit),
+        };
+        is_permitted && self.may_read(visit)
+    }
+
+    /// Apart from principals and upstreams, one permission creates, changes and deletes the records of a kind.
+    fn may_write(self, visit: &Visit) -> bool {
+        self.access(visit).is_some_and(|kind| kind.may_create)
+    }
+}

@@ -1,0 +1,166 @@
+//! One page of the records of a kind.
+
+use maud::{Markup, html};
+use only1mcp_design::{Empty, Field as InputField, Table, Tone, badge, callout, format, icon, icons};
+use only1mcp_files::editor::{Control, Field, Input};
+use only1mcp_files::to_complete_value;
+use only1mcp_proto::admin as pb;
+use only1mcp_text::visible;
+use serde_json::Value;
+
+use super::kind::RecordKind;
+use super::values::Values;
+use super::words::{label, with_code};
+use crate::error::ConsoleError;
+use crate::page::Page;
+use crate::reply::Outcome;
+use crate::visit::Visit;
+use crate::widgets::{PAGE_PARAM, PAGE_ROWS, ctl_command, panel};
+
+/// One request examines 10,000 records. A filter that has found nothing yet makes up to this many for a page.
+const SEARCH_REQUESTS_MAX: usize = 3;
+/// The columns of a kind for which the catalog names none.
+const DEFAULT_COLUMNS: usize = 3;
+
+pub(super) async fn show(visit: &Visit) -> Outcome {
+    let kind = RecordKind::of(visit)?;
+    let found = fetch(visit, kind).await?;
+    let value =
+        |known: &pb::KnownRecord| known.record.as_ref().and_then(to_complete_value).unwrap_or_default();
+    let records: Vec<Value> = found.records.iter().map(value).collect();
+    let mut values = Values::load(visit, kind, &records).await;
+    values.is_compact = true;
+
+    let columns = columns(kind);
+    let mut table = Table::new(&kind.plural()).column("Name").empty(empty_state(visit, kind, &found));
+    for column in &columns {
+        table = match &column.control {
+            Control::Scalar(scalar) if scalar.input == Input::Time => {
+                table.column(&format!("{} (UTC)", label(&column.name)))
+            }
+            Control::Scalar(scalar) if matches!(scalar.input, Input::Number | Input::Decimal) => {
+                table.number(&label(&column.name))
+            }
+            _ => table.column(
+                if column.name == "enabled" { "Status".to_owned() } else { label(&column.name) }.as_str(),
+            ),
+        };
+    }
+    let has_sources = found.records.iter().any(|known| !known.source.is_empty());
+    if has_sources {
+        table = table.column("Managed by");
+    }
+    for (known, record) in found.records.iter().zip(&records) {
+        let name = known.name.as_ref().map_or("", |name| name.name.as_str());
+        let title = values.title(name, record);
+        let first = html! {
+            a href=(visit.url(&kind.record_path(name))) { bdi { (title) } }
+            @if title != name && kind.name() != "grant" { span.subtext { (visible(name)) } }
+        };
+        let source = html! { @if !known.source.is_empty() { (badge(Tone::Info, &known.source)) } };
+        let cells = columns.iter().map(|column| values.field(column, record));
+        table.push([first].into_iter().chain(cells).chain(has_sources.then_some(source)));
+    }
+
+    let query = visit.query.get("q");
+    let total = visit.kinds.iter().find(|known| known.name == kind.name()).map_or(0, |known| known.count);
+    let summary = match query.is_empty() && total > 0 {
+        true => format::quantity(total, &kind.noun(), &kind.plural_noun()),
+        false => String::new(),
+    };
+    let mut page = Page::new(&kind.plural())
+        .parent("Configuration", visit.url("records"))
+        .description(with_code(&kind.summary()))
+        .action(related_page(visit, kind));
+    if total > 0 || !query.is_empty() {
+        let filter = InputField::input("search", "q", "Filter")
+            .value(query)
+            .placeholder("An ID, or any text of a record");
+        page = page.action(new_button(visit, kind)).add(visit.filters(filter));
+    }
+    page.add(how_it_changes(kind))
+        .add(panel(table).flush(visit.pagination(&summary, &found.next_page_token)))
+        .add(ctl_command(&["get", kind.name(), "--tenant", &visit.tenant]))
+        .reply()
+}
+
+async fn fetch(visit: &Visit, kind: RecordKind) -> Result<pb::ListRecordsResponse, ConsoleError> {
+    let mut found = pb::ListRecordsResponse {
+        next_page_token: visit.query.get(PAGE_PARAM).to_owned(),
+        ..Default::default()
+    };
+    for _ in 0..SEARCH_REQUESTS_MAX {
+        let request = pb::ListRecordsRequest {
+            consistency: visit.admin.consistency(),
+            kind: kind.name().to_owned(),
+            tenant: visit.tenant.clone(),
+            page_size: PAGE_ROWS,
+            page_token: found.next_page_token,
+            search: visit.query.get("q").to_owned(),
+        };
+        found = visit
+            .admin
+            .repeat(|| async { visit.admin.records().list_records(request.clone()).await })
+            .await?;
+        if !found.records.is_empty() || found.next_page_token.is_empty() {
+            break;
+        }
+    }
+    Ok(found)
+}
+
+pub(super) fn columns(kind: RecordKind) -> Vec<Field> {
+    let mut all = [kind.spec.fields(), &kind.spec.stamp_fields()].concat();
+    if kind.entry.columns.is_empty() {
+        all.retain(|field| field.name != "id");
+        all.truncate(DEFAULT_COLUMNS);
+        return all;
+    }
+    kind.entry
+        .columns
+        .split(' ')
+        .filter_map(|name| all.iter().find(|field| field.name == name).cloned())
+        .collect()
+}
+
+fn new_button(visit: &Visit, kind: RecordKind) -> Markup {
+    visit.link_button(
+        &format!("new/{}", kind.name()),
+        "primary",
+        html! { (icon(icons::LuPlus)) "New " (kind.noun()) },
+    )
+}
+
+fn related_page(visit: &Visit, kind: RecordKind) -> Markup {
+    let path = kind.entry.page;
+    html! { @if !path.is_empty() { (visit.link_button(path, "", format!("Go to {}", label(path)))) } }
+}
+
+/// Explains a kind that administrators do not write.
+pub(super) fn how_it_changes(kind: RecordKind) -> Markup {
+    html! {
+        @if !kind.spec.is_in_files() {
+            (callout(Tone::Neutral, html! { "These records cannot be edited. " (kind.entry.changes) }))
+        }
+    }
+}
+
+fn empty_state(visit: &Visit, kind: RecordKind, found: &pb::ListRecordsResponse) -> Empty {
+    let nouns = kind.plural_noun();
+    if !found.next_page_token.is_empty() {
+        Empty::new(
+            icons::LuSearchX,
+            "No match so far",
+            &format!("There are more {nouns} to search. Choose Next to continue."),
+        )
+    } else if !visit.query.get("q").is_empty() {
+        Empty::new(icons::LuSearchX, &format!("No {nouns} match"), "Try fewer words, or part of an ID.")
+    } else {
+        let advice = match (kind.spec.is_in_files(), kind.may_create(visit)) {
+            (true, true) => "Create one here, or apply a file with ctl.",
+            (true, false) => "An administrator can create them.",
+            (false, _) => "They appear here as soon as there are any.",
+        };
+        Empty::new(icons::LuFolderOpen, &format!("No {nouns} yet"), advice).action(new_button(visit, kind))
+    }
+}

@@ -1,0 +1,79 @@
+//! Finds the field of a form that an error of the API is about.
+
+use only1mcp_files::editor::{Control, Draft, Field, join};
+use tonic::Status;
+use tonic_types::StatusExt as _;
+
+use super::words::problem_sentence;
+
+const SECRET_MISSING: &str = "Enter the value of each row. A stored secret is kept only while its name and its destination stay the same.";
+
+/// Returns one entry of an error's metadata, or an empty text.
+pub(super) fn metadata(status: &Status, name: &str) -> String {
+    let details = status.get_error_details();
+    details.error_info().and_then(|info| info.metadata.get(name).cloned()).unwrap_or_default()
+}
+
+/// Returns the message without the name of the record, which the page already shows.
+pub(super) fn message(status: &Status) -> &str {
+    let prefix = format!("{} {:?}: ", metadata(status, "kind"), metadata(status, "name"));
+    status.message().strip_prefix(prefix.as_str()).unwrap_or(status.message())
+}
+
+/// Returns the path of the field that `message` is about, and the problem as a sentence.
+pub(super) fn locate(fields: &[Field], draft: &Draft, message: &str) -> Option<(String, String)> {
+    // Each layer that passes an error on puts its own name for the field in front.
+    let (mut named, mut problem) = ("", message);
+    while let Some((head, rest)) = problem.split_once(": ").filter(|(head, _)| !head.contains(' ')) {
+        (named, problem) = (head, rest);
+    }
+    let (named, sentence) = match named {
+        "HeaderSecret.value" if problem == "is missing" => ("headers", SECRET_MISSING.to_owned()),
+        "EnvironmentVariable.value" if problem == "is missing" => ("env", SECRET_MISSING.to_owned()),
+        // Files write an HTTP transport as its URL.
+        "url" | "transport.url" if draft.text("transport") == "http" => ("http", problem_sentence(problem)),
+        _ => (named, problem_sentence(problem)),
+    };
+    let mut paths = Vec::new();
+    collect_paths(fields, "", draft, &mut paths);
+    let path = by_name(&paths, named, draft).or_else(|| by_value(problem, draft))?;
+    Some((path, sentence))
+}
+
+/// Collects the paths that can show an error. Of a oneof, only the chosen variant is visible.
+fn collect_paths(fields: &[Field], parent: &str, draft: &Draft, paths: &mut Vec<String>) {
+    for field in fields {
+        let path = join(parent, &field.name);
+        match &field.control {
+            Control::Group(inner) => collect_paths(inner, &path, draft, paths),
+            Control::OneOf { variants, .. } => {
+                let chosen = variants
+                    .iter()
+                    .find(|variant| variant.name == draft.text(&path) && !variant.control.is_bare());
+                collect_paths(chosen.map(std::slice::from_ref).unwrap_or_default(), &path, draft, paths);
+            }
+            Control::Scalar(_) | Control::List { .. } | Control::Map(_) => {}
+        }
+        paths.push(path);
+    }
+}
+
+/// Prefers the path that ends in the latest part of `named`, then the one that shares the most parts with it.
+fn by_name(paths: &[String], named: &str, draft: &Draft) -> Option<String> {
+    let named = named.to_lowercase();
+    let parts: Vec<&str> = named.split(['.', '[', ']']).map(|part| part.trim_end_matches("_ms")).collect();
+    let ranked = paths.iter().filter_map(|path| {
+        let position = parts.iter().rposition(|part| Some(*part) == path.rsplit('.').next())?;
+        let shared = path.split('.').filter(|step| parts.contains(step)).count();
+        Some(((position, shared, std::cmp::Reverse(path.matches('.').count()), draft.has_input(path)), path))
+    });
+    ranked.max_by_key(|(rank, _)| *rank).map(|(_, path)| path.clone())
+}
+
+/// For errors such as `there is no role "night"`, finds the field that holds the quoted value.
+fn by_value(problem: &str, draft: &Draft) -> Option<String> {
+    let quoted = problem.split('"').nth(1).filter(|quoted| !quoted.is_empty())?;
+    let holders = draft.iter().filter(|(_, text)| *text == quoted).map(|(path, _)| path);
+    // A record may have the same id as the one it refers to.
+    holders.max_by_key(|path| (problem.contains(&format!("no {path} ")), *path != "id")).map(str::to_owned)
+}

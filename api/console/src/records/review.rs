@@ -1,0 +1,119 @@
+//! The page before every save: the diff of a dry run, its warnings, and the effect on past calls.
+
+use maud::{Markup, html};
+use only1mcp_design::{Card, Empty, Tone, callout, code_block, diff, icon, icons};
+use only1mcp_files::editor::{Comparison, RecordFile};
+use only1mcp_files::to_complete_value;
+use only1mcp_proto::admin as pb;
+
+use super::draft_state::DraftState;
+use super::rehearsal;
+use super::save::NAME_FIELD;
+use super::submit::{BACK, OPERATION_FIELD, SAVE};
+use super::target::Target;
+use super::values::Values;
+use super::words::capitalized;
+use crate::reply::Outcome;
+use crate::widgets::{ctl_command, panel};
+
+/// Reviews writing a record, or without `edit` deleting the target. `is_rebased`: the person has chosen to replace a
+/// version that somebody else saved.
+pub(super) async fn show(
+    target: &Target<'_>,
+    edit: Option<(&DraftState, &pb::Record)>,
+    is_rebased: bool,
+) -> Outcome {
+    let (visit, kind) = (target.visit, target.kind);
+    let record = edit.map(|(_, record)| record);
+    let request =
+        pb::ApplyRequest { dry_run: true, ..target.request(record, Some(pb::WriteOptions::default())) };
+    let dry_run = visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;
+    let difference = dry_run.differences.first();
+    let result = difference.and_then(|difference| difference.after.as_ref().or(difference.before.as_ref()));
+    let value = result.or(record).and_then(to_complete_value).unwrap_or_default();
+    let values = Values::load(visit, kind, std::slice::from_ref(&value)).await;
+    let name = difference.and_then(|difference| difference.name.as_ref()).map(|name| name.name.as_str());
+    let name = name.or(target.name).unwrap_or_default();
+
+    let removal = if kind.name() == "grant" { "Revoke" } else { "Delete" };
+    let (verb, consequence) = match (edit, target.name) {
+        (None, _) => (removal, "it is created again"),
+        (Some(_), None) => ("Create", ""),
+        (Some(_), Some(_)) => ("Change", "your change is undone"),
+    };
+    let content = html! {
+        (target.hidden_fields())
+        input type="hidden" name=(NAME_FIELD) value=(name);
+        @if let Some((state, _)) = edit { (state.hidden_fields()) }
+        @if let Some(difference) = difference {
+            @let comparison = Comparison::new(kind.spec, difference, record);
+            @if is_rebased {
+                (callout(Tone::Warning, "This diff starts from the version that somebody else saved. Check that it keeps what they changed."))
+            }
+            @if difference.forbidden { (callout(Tone::Danger, "Your roles do not allow you to save this record as it is. Some settings, such as a local process or an unencrypted destination, are for operators only.")) }
+            (target.source_warning(consequence))
+            (warnings(&dry_run.warnings, &comparison))
+            div.columns {
+                (Card::new("Diff").body(diff("Diff", &comparison.before, &comparison.after)))
+                (Card::new(if edit.is_some() { "Result" } else { "Current record" }).body(values.facts(kind.spec.fields(), &value)))
+            }
+            (rehearsal::card(target, &value))
+        } @else {
+            (warnings_only(&dry_run.warnings))
+            (panel(Empty::new(icons::LuCheck, "Nothing would change", "There is nothing to save.")))
+        }
+        div.actions {
+            @if difference.is_some_and(|difference| !difference.forbidden) {
+                button.button.primary.danger[edit.is_none()] name=(OPERATION_FIELD) value=(SAVE) {
+                    @if edit.is_some() { "Save" } @else { (removal) }
+                }
+            }
+            @if edit.is_some() {
+                button.button name=(OPERATION_FIELD) value=(BACK) { (icon(icons::LuArrowLeft)) "Back to editing" }
+            }
+            (target.cancel_button())
+        }
+        (equivalent(target, record, name))
+    };
+    kind.page(visit, &format!("{verb} {} “{}”?", kind.noun(), values.title(name, &value)))
+        .description("Nothing has changed yet. Review the change, then confirm it below.")
+        .add(visit.post_form(&visit.path, content))
+        .reply()
+}
+
+fn warnings(from_api: &[String], comparison: &Comparison) -> Markup {
+    let discarded = comparison.discarded_secrets.iter().map(|path| {
+        format!("The stored secret {path} is discarded. If its destination has changed, go back and enter it again.")
+    });
+    warnings_only(&discarded.chain(from_api.iter().cloned()).collect::<Vec<_>>())
+}
+
+fn warnings_only(all: &[String]) -> Markup {
+    html! {
+        @if !all.is_empty() {
+            (callout(Tone::Warning, html! {
+                strong { (if all.len() == 1 { "Warning" } else { "Warnings" }) }
+                ul { @for warning in all { li { (capitalized(warning)) } } }
+            }))
+        }
+    }
+}
+
+/// The same change for a repository or a script.
+fn equivalent(target: &Target<'_>, record: Option<&pb::Record>, name: &str) -> Markup {
+    let (tenant, kind) = (target.visit.tenant.as_str(), target.kind);
+    let Some(record) = record else { return ctl_command(&["delete", kind.name(), name, "--tenant", tenant]) };
+    let (file, file_name) =
+        (RecordFile::of_record(kind.spec, tenant, record), format!("{}.yaml", kind.name()));
+    html! {
+        details {
+            summary { "As a file" }
+            (code_block("YAML", &file.yaml()))
+            p.field-hint {
+                "Save it as " code { (file_name) } "."
+                @if !file.secrets.0.is_empty() { " Each variable in it must hold its secret in the environment of ctl." }
+            }
+        }
+        (ctl_command(&["apply", "-f", &file_name]))
+    }
+}

@@ -1,0 +1,61 @@
+//! Makes a reviewed change.
+
+use maud::html;
+use only1mcp_design::{Card, Tone, callout, code_block};
+use only1mcp_proto::admin as pb;
+
+use super::target::Target;
+use super::words::capitalized;
+use crate::dispatch::ROOT;
+use crate::reply::{Outcome, Reply};
+
+/// The name that the dry run gave the record. The answer to a repeated save does not say it.
+pub(super) const NAME_FIELD: &str = "_name";
+
+/// Writes `record`, or else deletes the target.
+pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Outcome {
+    let (visit, kind) = (target.visit, target.kind);
+    // Whoever changes access expects the next call to follow it, on any node. INVARIANT: P4
+    let wait = kind.entry.not_replayed.is_empty();
+    let request = target.request(record, Some(pb::WriteOptions { wait, ..visit.write_options() }));
+    let applied = visit.admin.repeat(|| async { visit.admin.records().apply(request.clone()).await }).await?;
+    let difference = applied.differences.first();
+    let saved = difference.and_then(|difference| difference.name.as_ref());
+    let name = saved.map_or(visit.form.raw(NAME_FIELD), |saved| saved.name.as_str());
+
+    let record_url = match saved {
+        // Exchange rates belong to `system`, wherever an operator enters them.
+        Some(saved) if saved.tenant != visit.tenant => {
+            Some(format!("{ROOT}/{}/{}", saved.tenant, kind.record_path(name)))
+        }
+        _ => visit.link(&kind.record_path(name), &[]),
+    };
+    let url =
+        target.return_url().or(record_url.filter(|_| record.is_some())).unwrap_or_else(|| target.list_url());
+    if let Some(secret) =
+        difference.map(|difference| &difference.new_secret).filter(|secret| !secret.is_empty())
+    {
+        let content = html! {
+            (callout(Tone::Warning, "Copy the signing secret now. It is not shown again."))
+            (code_block("Signing secret", secret))
+            div.actions { a.button.primary href=(url) { "Continue" } }
+        };
+        let page = kind.page(visit, &format!("{} created", capitalized(&kind.noun())));
+        return page.add(html! { div.narrow { (Card::new("").body(content)) } }).reply();
+    }
+    let verb = match (record, target.name) {
+        (None, _) if kind.name() == "grant" => "revoked",
+        (None, _) => "deleted",
+        (Some(_), None) => "created",
+        (Some(_), Some(_)) => "saved",
+    };
+    let is_incomplete =
+        applied.result.as_ref().is_some_and(|result| result.wait() == pb::write_result::Wait::Incomplete);
+    let notice = match (&applied.result, difference) {
+        (None, _) => "Nothing had to be changed.".to_owned(),
+        (Some(_), None) => format!("The {} was already {verb}.", kind.noun()),
+        _ if is_incomplete => format!("The {} was {verb}. Not every node has confirmed it yet.", kind.noun()),
+        _ => format!("The {} was {verb}.", kind.noun()),
+    };
+    Reply::redirect(url, notice)
+}

@@ -1,0 +1,131 @@
+//! The record that a change is about, and the revision on which the change is based.
+
+use http::StatusCode;
+use maud::{Markup, html};
+use only1mcp_design::{Tone, callout};
+use only1mcp_proto::admin as pb;
+
+use super::kind::RecordKind;
+use crate::error::ConsoleError;
+use crate::visit::Visit;
+
+const REVISION_FIELD: &str = "_revision";
+const RETURN_FIELD: &str = "_return";
+
+pub(super) struct Target<'v> {
+    pub(super) visit: &'v Visit,
+    pub(super) kind: RecordKind,
+    /// `None` for a new record.
+    pub(super) name: Option<&'v str>,
+    /// `None` if the record is new, or was deleted after the form was opened.
+    pub(super) stored: Option<pb::KnownRecord>,
+    /// Whether the caller may make this change to the stored record.
+    pub(super) is_permitted: bool,
+    /// The revision that the person saw; 0 for none.
+    pub(super) revision: u64,
+    /// Where to go afterward, below the tenant; empty for the default.
+    return_path: &'v str,
+}
+
+pub(super) async fn fetch(
+    visit: &Visit,
+    kind: RecordKind,
+    name: &str,
+) -> Result<pb::GetRecordResponse, ConsoleError> {
+    // A tenant's record belongs to that tenant, whichever one the request names.
+    if kind.name() == "tenant" && name != visit.tenant && !visit.may(&pb::tenants_methods::LIST_TENANTS) {
+        return Err(ConsoleError::NotFound);
+    }
+    let name =
+        pb::RecordName { kind: kind.name().to_owned(), tenant: visit.tenant.clone(), name: name.to_owned() };
+    let request = pb::GetRecordRequest { consistency: visit.admin.consistency(), name: Some(name) };
+    Ok(visit.admin.repeat(|| async { visit.admin.records().get_record(request.clone()).await }).await?)
+}
+
+impl<'v> Target<'v> {
+    /// Reads the target from the URL of a first visit, or from the form that continues it.
+    pub(super) async fn load(visit: &'v Visit) -> Result<Self, ConsoleError> {
+        let kind = RecordKind::of(visit)?;
+        let name = Some(visit.params.raw("name")).filter(|name| !name.is_empty());
+        let seen: Option<u64> = visit.form.get(REVISION_FIELD).parse().ok();
+        let found = match name {
+            Some(name) => match Box::pin(fetch(visit, kind, name)).await {
+                Err(error) if error.status() == StatusCode::NOT_FOUND && seen.is_some() => None,
+                found => Some(found?),
+            },
+            None => None,
+        };
+        let is_deletion = visit.path.ends_with("/delete");
+        let is_permitted =
+            found.as_ref().is_none_or(|found| if is_deletion { found.may_delete } else { found.may_change });
+        let stored = found.and_then(|found| found.record);
+        let mut target = Self { visit, kind, name, stored, is_permitted, revision: 0, return_path: "" };
+        target.revision = seen.filter(|_| name.is_some()).unwrap_or(target.current_revision());
+        target.return_path =
+            if seen.is_some() { visit.form.get(RETURN_FIELD) } else { visit.query.get("return") };
+        Ok(target)
+    }
+
+    pub(super) fn current_revision(&self) -> u64 {
+        self.stored.as_ref().map_or(0, |stored| stored.revision)
+    }
+
+    pub(super) fn stored_record(&self) -> Option<&pb::Record> {
+        self.stored.as_ref()?.record.as_ref()
+    }
+
+    pub(super) fn hidden_fields(&self) -> Markup {
+        html! {
+            input type="hidden" name=(REVISION_FIELD) value=(self.revision);
+            input type="hidden" name=(RETURN_FIELD) value=(self.return_path);
+        }
+    }
+
+    /// Returns the request that writes `record`, or else deletes the target.
+    pub(super) fn request(
+        &self,
+        record: Option<&pb::Record>,
+        options: Option<pb::WriteOptions>,
+    ) -> pb::ApplyRequest {
+        let options = options.map(|options| pb::WriteOptions { if_revision: Some(self.revision), ..options });
+        let mut request = pb::ApplyRequest { options, ..Default::default() };
+        match record {
+            Some(record) => {
+                request.records.push(pb::WantedRecord { record: Some(record.clone()), ..Default::default() })
+            }
+            None => request.delete.push(pb::RecordName {
+                kind: self.kind.name().to_owned(),
+                tenant: self.visit.tenant.clone(),
+                name: self.name.unwrap_or_default().to_owned(),
+            }),
+        }
+        request
+    }
+
+    /// Returns the page that sent the person here, if one did.
+    pub(super) fn return_url(&self) -> Option<String> {
+        self.visit.return_url(self.return_path)
+    }
+
+    pub(super) fn list_url(&self) -> String {
+        self.visit.link(&self.kind.list_path(), &[]).unwrap_or_else(|| self.visit.url(""))
+    }
+
+    pub(super) fn cancel_button(&self) -> Markup {
+        let record =
+            || self.stored.as_ref().and(self.name).map(|name| self.visit.url(&self.kind.record_path(name)));
+        html! { a.button href=(self.return_url().or_else(record).unwrap_or_else(|| self.list_url())) { "Cancel" } }
+    }
+
+    /// Warns if a file source owns the record. `consequence` says what its next apply does.
+    pub(super) fn source_warning(&self, consequence: &str) -> Markup {
+        html! {
+            @if let Some(stored) = self.stored.as_ref().filter(|stored| !stored.source.is_empty()) {
+                (callout(Tone::Warning, html! {
+                    "This record is managed by the files of " strong { (stored.source) } ". The next time they are applied, "
+                    (consequence) ". To make the change last, make it in those files."
+                }))
+            }
+        }
+    }
+}

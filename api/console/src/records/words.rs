@@ -1,0 +1,150 @@
+//! Labels from the names of fields, and hints from their comments in the API.
+
+use maud::{Markup, html};
+
+/// Words and values with a spelling of their own.
+const SPELLINGS: &[&str] = &[
+    "ID",
+    "URL",
+    "MFA",
+    "IP",
+    "OAuth",
+    "OAuth2",
+    "OIDC",
+    "OpenAPI",
+    "JWT",
+    "SCIM",
+    "SAML",
+    "LDAP",
+    "DN",
+    "KMS",
+    "OCSF",
+    "USD",
+    "CPU",
+    "MiB",
+    "Mbps",
+    "HTTP",
+    "IdP",
+    "SQL",
+    "SMS",
+    "TOTP",
+    "WebAuthn",
+    "OTLP",
+    "S3",
+    "PagerDuty",
+    "ServiceNow",
+    "GitHub",
+    "FOCUS",
+    "JWKS",
+    "API",
+    "Splunk",
+    "Datadog",
+    "Jira",
+];
+
+/// Fields whose names do not explain themselves.
+const LABELS: &[(&str, &str)] = &[
+    ("args", "Arguments"),
+    ("askers", "Who may ask"),
+    ("at", "Time of day"),
+    ("by", "Group by"),
+    ("calls", "Conditions on calls"),
+    ("colour", "Color"),
+    ("env", "Environment variables"),
+    ("for_max", "Maximum duration"),
+    ("form", "Format"),
+    ("gather", "Batch interval"),
+    ("http", "Remote server (HTTP)"),
+    ("idle", "Idle timeout"),
+    ("administrator_idle", "Idle timeout of administrators"),
+    ("approval", "Approval validity"),
+    ("approves", "Standing approval"),
+    ("max", "Maximum"),
+    ("min", "Minimum"),
+    ("not", "Negate"),
+    ("observe", "Observe only"),
+    ("openapi", "OpenAPI document"),
+    ("per", "Separately per"),
+    ("personal", "Personal data"),
+    ("session", "Session length"),
+    ("soft", "Soft limit"),
+    ("stdio", "Local process (stdio)"),
+    ("to", "Recipients"),
+    ("warm", "Start in advance"),
+    ("when", "Only for matching calls"),
+    ("zone", "Time zone"),
+];
+
+/// A sentence with one of these is for users of the API only.
+const API_NOTES: [&str; 5] = ["feature level", "Feature level", "Pico-USD", "Never shown", "In a request"];
+
+/// How comments name a field that is not set.
+const UNSET: [(&str, &str); 5] = [
+    (" Empty: nowhere.", ""),
+    (" Absent:", " Empty:"),
+    (" 0:", " Empty:"),
+    (" 0 for no", " Empty: no"),
+    ("; Empty:", "; empty:"),
+];
+
+pub(super) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
+/// Returns the label of a field: `max_requests_per_hour` becomes `Maximum requests per hour`.
+pub(super) fn label(name: &str) -> String {
+    if let Some((_, label)) = LABELS.iter().find(|(known, _)| *known == name) {
+        return (*label).to_owned();
+    }
+    let maximum =
+        name.strip_suffix("_max").or(name.strip_prefix("max_")).map(|rest| format!("maximum_{rest}"));
+    let minimum = || name.strip_suffix("_min").map(|rest| format!("minimum_{rest}"));
+    choice(&maximum.or_else(minimum).unwrap_or_else(|| name.to_owned()))
+}
+
+/// Returns the text of an enum's value.
+pub(super) fn choice(value: &str) -> String {
+    let spelled =
+        |word| SPELLINGS.iter().copied().find(|known| known.eq_ignore_ascii_case(word)).unwrap_or(word);
+    capitalized(&value.split('_').map(spelled).collect::<Vec<_>>().join(" "))
+}
+
+/// Returns a comment as a hint.
+pub(super) fn hint(comment: &str) -> Markup {
+    let sentences =
+        comment.split_inclusive(". ").filter(|text| !API_NOTES.iter().any(|note| text.contains(note)));
+    let text = format!(" {}", sentences.collect::<String>());
+    with_code(&capitalized(UNSET.iter().fold(text, |text, (from, to)| text.replace(from, to)).trim()))
+}
+
+/// Renders what stands in backticks as code.
+pub(super) fn with_code(text: &str) -> Markup {
+    html! { @for (index, part) in text.split('`').enumerate() { @if index % 2 == 1 { code { (part) } } @else { (part) } } }
+}
+
+/// Turns a problem, which the API words to follow the field's name, into a sentence.
+pub(super) fn problem_sentence(problem: &str) -> String {
+    let verbs = [
+        "is", "are", "has", "must", "needs", "names", "lacks", "means", "allows", "cannot", "repeats", "does",
+    ];
+    let has_subject = !verbs.contains(&problem.split(' ').next().unwrap_or_default());
+    let sentence = if has_subject { capitalized(problem) } else { format!("This field {problem}") };
+    if sentence.ends_with(['.', '?']) { sentence } else { sentence + "." }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_and_comments_become_labels_and_hints() {
+        assert_eq!(label("client_id"), "Client ID");
+        assert_eq!(label("concurrency_max"), "Maximum concurrency");
+        assert_eq!(label("mfa_required"), "MFA required");
+        let text = |comment| hint(comment).into_string();
+        assert_eq!(text("Each call needs approval. Needs feature level 9."), "Each call needs approval.");
+        assert_eq!(text("In flight; 0: 64."), "In flight; empty: 64.");
+        assert_eq!(text("Absent: `<a>`."), "Empty: <code>&lt;a&gt;</code>.");
+    }
+}

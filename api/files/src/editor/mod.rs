@@ -1,0 +1,16 @@
+//! What an interactive editor needs to change one record of any kind, without knowing the kind.
+//!
+//! `field.rs` describes the fields of a kind, `draft.rs` holds what a person has entered into them, and `record_file.rs`
+//! turns that into YAML and into a record. All three use the names and notations of files.
+
+mod build;
+mod comparison;
+mod draft;
+mod field;
+mod record_file;
+
+pub use build::Problems;
+pub use comparison::Comparison;
+pub use draft::{Draft, NO_ITEMS, join};
+pub use field::{Control, Field, Input, Scalar};
+pub use record_file::{RecordFile, Secrets, read_record};
