@@ -3,6 +3,8 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
+use maud::html;
+use only1mcp_design::Tone;
 use only1mcp_domain::command::Secret32;
 use only1mcp_domain::{limits, secret};
 use only1mcp_identity::LoginBinding;
@@ -141,10 +143,12 @@ impl Site {
     }
 
     pub(crate) fn expired(&self) -> Answer {
-        let what = format!(
-            "This login has expired or was started in another browser. Start again from your application or the console, or open {}/account.",
-            self.issuer
-        );
-        self.problem(StatusCode::BAD_REQUEST, &what)
+        let account = html! { a.button href={ (self.issuer) "/account" } { "Go to your account" } };
+        self.page("Login failed")
+            .status(StatusCode::BAD_REQUEST)
+            .outcome(Tone::Warning)
+            .text("This login has expired or was started in another browser. Start again from your application or the console.")
+            .markup(account)
+            .done()
     }
 }

@@ -51,9 +51,8 @@ impl ApprovalCase<'_> {
     fn named(&self, id: &PrincipalId) -> String {
         let person = self.store.person(&self.view.state, &self.approval.tenant, id);
         let more = person.into_iter().flat_map(|person| [person.display_name, person.email]);
-        let all: Vec<_> =
-            std::iter::once(id.to_string()).chain(more).filter(|text| !text.is_empty()).collect();
-        visible(&all.join(", "))
+        let more = more.filter(|text| !text.is_empty()).collect::<Vec<_>>().join(", ");
+        visible(&if more.is_empty() { id.to_string() } else { format!("{id} ({more})") })
     }
 
     fn decider(&self) -> String {

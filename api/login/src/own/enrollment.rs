@@ -83,7 +83,7 @@ impl PendingLogin<'_> {
         let site = &self.site;
         let page = site
             .page("Add an authenticator app")
-            .text("Scan the QR code with your app, or enter the key below it.")
+            .text("Scan the QR code with your app, or enter the key.")
             .alert(alert);
         let page = page
             .markup(maud::PreEscaped(totp.picture(site.name(), holder.name())))

@@ -90,7 +90,7 @@ async function linkInMail() {
   const seen = await Promise.all([scanner(link), scanner(link + query), scanner(link, approval), scanner(`${link.slice(0, -4)}none`)]);
   for (const { html } of seen) assert(/Log in to see/.test(html) && !/db__drop|hush|ann/.test(html), html);
   const [boss, ann, eve] = await Promise.all(['boss', 'ann', 'eve'].map((name) => logIn(name, link)));
-  assert.match(boss.html, /ann, &lt;i&gt;ann.*one call of db__drop.*hush&lt;\/pre&gt;&lt;script.*Approve/s);
+  assert.match(boss.html, /ann \(&lt;i&gt;ann.*one call of db__drop.*hush&lt;\/pre&gt;&lt;script.*Approve/s);
   assert.match(boss.headers.get('content-security-policy'), /frame-ancestors 'none'/);
   assert(/somebody else decides/.test(ann.html) && !/<form|<button/.test(ann.html), ann.html);
   assert.deepEqual([eve.status, eve.html], [404, (await eve.go(`${link.slice(0, -4)}none`)).html]);
