@@ -22,7 +22,7 @@ pub(crate) fn total_text(usd: &str, unpriced_calls: u64) -> String {
 }
 
 /// An amount in a table: `shown`, with the exact value in a tooltip.
-pub(super) fn amount(usd: &str, unpriced_calls: u64, shown: &str) -> Markup {
+pub(crate) fn amount(usd: &str, unpriced_calls: u64, shown: &str) -> Markup {
     html! {
         @if is_unknown(usd, unpriced_calls) { (UNPRICED) } @else { data value=(usd) title={ (usd) " USD" } { (shown) } }
     }

@@ -1,7 +1,7 @@
 //! The caller's recent calls, with the reason for each refusal.
 
 use futures_util::future::try_join;
-use maud::{Markup, html};
+use maud::{Markup, Render as _, html};
 use only1mcp_design::{Empty, Field, Table, Tone, badge, format, icons};
 use only1mcp_domain::decide::Reason;
 use only1mcp_proto::admin as pb;
@@ -12,9 +12,9 @@ use super::keys::{name, own_keys};
 use super::tools::request_access;
 use crate::error::ConsoleError;
 use crate::reasons;
-use crate::reply::Outcome;
-use crate::visit::Visit;
-use crate::widgets::{PAGE_PARAM, panel};
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::{PAGE_PARAM, deferred, panel};
 
 pub(super) const DESCRIPTION: &str = "What your clients called, and what it cost. Times are UTC.";
 const PERIOD_MS: u64 = 30 * 24 * 3_600_000;
@@ -46,6 +46,18 @@ async fn list(visit: &Visit, refused_only: bool) -> Result<pb::ListOwnCallsRespo
 }
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
+    if !visit.query.get(FRAGMENT_PARAM).is_empty() {
+        return Ok(Reply::Fragment(card(visit).await?));
+    }
+    let outcomes = Field::select("outcome", "Show", [("", "All calls"), ("refused", "Refused calls")]);
+    USAGE
+        .page(visit, DESCRIPTION)
+        .add(visit.filters(outcomes.value(visit.query.get("outcome"))))
+        .add(deferred("your calls", &visit.here_with(&[(FRAGMENT_PARAM, "list")])))
+        .reply()
+}
+
+async fn card(visit: &Visit) -> Result<Markup, ConsoleError> {
     let refused_only = visit.query.get("outcome") == "refused";
     let (listed, own) = Box::pin(try_join(list(visit, refused_only), own_keys(visit))).await?;
     let table =
@@ -66,13 +78,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             next_step(visit, call),
         ]);
     }
-    let outcomes = Field::select("outcome", "Show", [("", "All calls"), ("refused", "Refused calls")]);
     let summary = if listed.calls.is_empty() { "" } else { "The last 30 days, newest first" };
-    USAGE
-        .page(visit, DESCRIPTION)
-        .add(visit.filters(outcomes.value(visit.query.get("outcome"))))
-        .add(panel(table).flush(visit.pagination(summary, &listed.next_page_token)))
-        .reply()
+    Ok(panel(table).flush(visit.pagination(summary, &listed.next_page_token)).render())
 }
 
 fn empty(visit: &Visit, refused_only: bool, listed: &pb::ListOwnCallsResponse) -> Empty {

@@ -102,7 +102,11 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             scope(key),
             html! { (format::date(key.created_at_ms)) span.subtext { (creator(key)) } },
             last_used(visit, key),
-            ends_at.map_or_else(|| html! { span.muted { "Never" } }, |at| format::relative(at, visit.now_ms)),
+            match ends_at {
+                Some(at) if has_ended(record) => html! { span.muted { "Ended " (format::date(at)) } },
+                Some(at) => format::relative(at, visit.now_ms),
+                None => html! { span.muted { "Never" } },
+            },
             html! { @if !has_ended(record) { (revoke_button(visit, key)) } },
         ]);
     }

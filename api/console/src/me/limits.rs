@@ -9,15 +9,18 @@ use crate::error::ConsoleError;
 use crate::finance::money::share;
 use crate::visit::Visit;
 
-pub(super) async fn card(visit: &Visit) -> Result<Card, ConsoleError> {
+pub(super) async fn list(visit: &Visit) -> Result<Vec<pb::OwnLimit>, ConsoleError> {
     let list =
         || async { visit.admin.self_service().list_own_limits(pb::ListOwnLimitsRequest::default()).await };
-    let limits = visit.admin.repeat(list).await?.limits;
+    Ok(visit.admin.repeat(list).await?.limits)
+}
+
+pub(super) fn card(visit: &Visit, limits: &[pb::OwnLimit]) -> Card {
     let none =
         Empty::new(icons::LuGauge, "No personal limits", "No budget or rate limit applies to you alone.");
     let table = Table::new("Limits").column("Limit").number("Used").number("Allowed").column("Share used");
     let mut table = table.column("Resets").empty(none);
-    for limit in &limits {
+    for limit in limits {
         let period =
             if limit.period == "total" { "in total".to_owned() } else { format!("per {}", limit.period) };
         let name = name(limit);
@@ -38,7 +41,7 @@ pub(super) async fn card(visit: &Visit) -> Result<Card, ConsoleError> {
         ]);
     }
     let note = "Limits that you share with your team or organization also apply, and are not listed.";
-    Ok(Card::new("Limits").note(note).flush(table))
+    Card::new("Limits").note(note).flush(table)
 }
 
 fn name(limit: &pb::OwnLimit) -> String {
@@ -53,6 +56,7 @@ fn name(limit: &pb::OwnLimit) -> String {
 fn amount(limit: &pb::OwnLimit, amount: &str) -> String {
     match limit.measure.as_str() {
         "cost" => money_text(amount),
+        unit if amount == "1" => format!("1 {}", unit.trim_end_matches('s')),
         unit => format!("{} {unit}", format::count(amount)),
     }
 }

@@ -1,42 +1,50 @@
 //! What the caller's calls cost, and the limits on them.
 
-use futures_util::future::{try_join, try_join3};
+use futures_util::future::try_join3;
 use jiff::tz::TimeZone;
 use maud::{Markup, Render as _, html};
 use only1mcp_client::period::range;
-use only1mcp_dashboards::{Column, QueryResult, WidgetView};
+use only1mcp_dashboards::{Column, QueryResult, WidgetView, money_text};
 use only1mcp_design::{Card, Empty, Stat, Table, Tone, callout, format, icons, stats};
 use only1mcp_domain::model::{Permission, WidgetType};
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
+use rust_decimal::Decimal;
 
 use super::calls::DESCRIPTION;
 use super::frame::USAGE;
 use super::limits;
 use crate::error::ConsoleError;
-use crate::finance::money::total_text;
-use crate::reply::Outcome;
-use crate::visit::Visit;
+use crate::finance::money::{amount, total_text};
+use crate::reply::{Outcome, Reply};
+use crate::visit::{FRAGMENT_PARAM, Visit};
+use crate::widgets::deferred;
 
 const DAY_MS: u64 = 24 * 3_600_000;
 const CHART_DAYS: u64 = 30;
 const TOOLS_MAX: u32 = 10;
 
 pub(super) async fn show(visit: &Visit) -> Outcome {
-    let (spend, limits) = try_join(Box::pin(spend(visit)), Box::pin(limits::card(visit))).await?;
-    let (summary, details) = spend;
-    USAGE.page(visit, DESCRIPTION).add(summary).add(limits).add(details).reply()
+    let may_see_costs = visit.has(&Permission::CostViewOwn) || visit.has(&Permission::CostView);
+    if may_see_costs && !visit.query.get(FRAGMENT_PARAM).is_empty() {
+        return Ok(Reply::Fragment(Box::pin(spend(visit)).await?));
+    }
+    let spend = if may_see_costs {
+        deferred("your spend", &visit.here_with(&[(FRAGMENT_PARAM, "spend")]))
+    } else {
+        let text = html! {
+            "You do not have permission to see what your calls cost. An administrator can add "
+            code { "CostViewOwn" } " to one of your roles."
+        };
+        callout(Tone::Neutral, text)
+    };
+    let limits = limits::list(visit).await?;
+    let (page, card) = (USAGE.page(visit, DESCRIPTION), limits::card(visit, &limits));
+    let page = if limits.is_empty() { page.add(spend).add(card) } else { page.add(card).add(spend) };
+    page.reply()
 }
 
-/// Returns the headline figures, and the details behind them.
-async fn spend(visit: &Visit) -> Result<(Markup, Markup), ConsoleError> {
-    if !visit.has(&Permission::CostViewOwn) && !visit.has(&Permission::CostView) {
-        let text = html! {
-            "Your roles do not show you what your calls cost. An administrator can add the permission "
-            code { "CostViewOwn" } " to one of them."
-        };
-        return Ok((callout(Tone::Neutral, text), Markup::default()));
-    }
+async fn spend(visit: &Visit) -> Result<Markup, ConsoleError> {
     let today = visit.now_ms - visit.now_ms % DAY_MS;
     let (month, end) = (month_start(today), today + DAY_MS);
     let (last_month, first_day) =
@@ -56,7 +64,7 @@ async fn spend(visit: &Visit) -> Result<(Markup, Markup), ConsoleError> {
         stat("This month", by_tool.total.as_ref()),
         stat("Last month", previous.total.as_ref()),
     ]);
-    Ok((figures, html! { (chart(&by_day, first_day)) (tools(&by_tool)) }))
+    Ok(html! { (figures) (chart(&by_day, first_day)) (tools(&by_tool)) })
 }
 
 async fn report(
@@ -84,6 +92,15 @@ fn month_start(ms: u64) -> u64 {
 
 fn cost(group: &pb::CostGroup) -> String {
     total_text(&group.cost, group.unpriced_calls)
+}
+
+/// Gives all amounts of a column the same number of decimals.
+fn in_cents(usd: &str) -> String {
+    let exact: Decimal = usd.parse().unwrap_or_default();
+    match exact.round_dp(2) {
+        cents if cents.is_zero() && exact > Decimal::ZERO => "<$0.01".to_owned(),
+        cents => money_text(&cents.to_string()),
+    }
 }
 
 fn day(by_day: &pb::ReportCostsResponse, start_ms: u64) -> Option<&pb::CostGroup> {
@@ -116,7 +133,11 @@ fn tools(by_tool: &pb::ReportCostsResponse) -> Markup {
         .iter()
         .map(|group| (html! { (format::quantity(by_tool.rest_groups, "other tool", "other tools")) }, group));
     for (name, group) in named.chain(rest) {
-        table.push([name, html! { (format::count(group.records)) }, html! { (cost(group)) }]);
+        table.push([
+            name,
+            html! { (format::count(group.records)) },
+            amount(&group.cost, group.unpriced_calls, &in_cents(&group.cost)),
+        ]);
     }
     Card::new("This month by tool").flush(table).render()
 }

@@ -1,7 +1,7 @@
 //! The tools that the caller's MCP clients get.
 
 use maud::{Markup, Render as _, html};
-use only1mcp_design::{Empty, Field, Table, Tone, badge, callout, format, icon, icons};
+use only1mcp_design::{Empty, Field, Table, Tone, badge, callout, format, icons};
 use only1mcp_domain::decide::Reason;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
@@ -85,11 +85,6 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     TOOLS
         .page(visit, DESCRIPTION)
         .action(visit.link_button("me/access", "", "Request access"))
-        .action(visit.link_button(
-            "me/connect",
-            "primary",
-            html! { (icon(icons::LuPlug)) "Connect a client" },
-        ))
         .add(visit.filters(search.value(visit.query.get("q"))))
         .add(deferred("tools", &visit.here_with(&[(FRAGMENT_PARAM, "list")])))
         .reply()

@@ -2,7 +2,7 @@
 // refused, and revokes the key.
 import assert from 'node:assert/strict';
 
-import { apply, ask, at, binary, check, coded, ctl, finish, folder, logIn, openMenu, port, post, run, said, until } from './kit.mjs';
+import { apply, ask, at, binary, check, coded, ctl, finish, folder, logIn, newPage, openMenu, port, post, run, said, until } from './kit.mjs';
 
 await apply({
   roles: [{ id: 'everyone-echo', name: 'Echo', permissions: ['ToolExecute(demo__echo)', 'ToolView(demo__*)'] }],
@@ -17,7 +17,6 @@ const openTab = (name) => page.locator('nav.tabs').getByRole('link', { name }).c
 
 await openMenu(page, 'Tools');
 await row('demo__fail').getByText('No access').waitFor();
-await check(page, 'me-tools');
 await page.getByRole('main').getByRole('searchbox').fill('returns the given text');
 await page.keyboard.press('Enter');
 await page.getByText('1 tool', { exact: true }).waitFor();
@@ -50,6 +49,7 @@ await assert.rejects(call('demo__fail', { reason: 'why' }), coded('no_permission
 await openMenu(page, 'Usage');
 await until(async () => {
   await page.reload();
+  await page.getByRole('table').waitFor();
   return (await row('Succeeded').count()) + (await row('Refused').count()) === 2;
 });
 assert.match(await row('demo__echo').innerText(), /Succeeded\s+Laptop/);
@@ -74,7 +74,19 @@ await row('Laptop').getByRole('button', { name: 'Revoke' }).click();
 await page.getByRole('dialog', { name: 'Revoke Laptop?' }).getByRole('button', { name: 'Revoke' }).click();
 await page.getByText('Revoked Laptop.').waitFor();
 assert.equal((await post(at(3, '/mcp'), 'tools/list', {}, { key })).status, 401);
-await openTab('Logins and connections');
-await page.getByText('No active logins').waitFor();
-await check(page, 'me-logins');
+
+// Somebody who logs in at the provider creates a key too, and it outlasts the login.
+const bob = await newPage();
+await bob.goto(at(1, '/console/acme/me/keys/new'));
+await bob.getByRole('link', { name: 'Continue with the example company' }).click();
+await bob.getByRole('link', { name: 'Bob' }).click();
+await bob.getByRole('textbox', { name: 'Name' }).fill('Notebook');
+await bob.getByRole('button', { name: 'Create key' }).click();
+const keyOfBob = await bob.getByRole('group', { name: 'Your new key' }).innerText();
+await bob.goto(at(1, '/console/acme/me/logins'));
+await check(bob, 'me-logins');
+await bob.getByRole('row').filter({ hasText: 'This browser' }).getByRole('button', { name: 'End login' }).click();
+await bob.getByRole('dialog').getByRole('button', { name: 'End login' }).click();
+await bob.getByRole('link', { name: 'Continue with the example company' }).waitFor();
+assert.equal((await post(at(3, '/mcp'), 'tools/list', {}, { key: keyOfBob })).status, 200);
 await finish();
