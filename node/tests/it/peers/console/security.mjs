@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ask, at, binary, check, coded, ctl, finish, folder, keys, logIn, openMenu, post, run, said, until } from './kit.mjs';
 
 const [ID, NAME] = ['audited-bot', 'Audited Test Bot'];
-const acme = (line, ...more) => ctl(`${line} --tenant acme`, ...more);
+const acme = (line, ...more) => ctl(line, ...more, '--tenant', 'acme');
 
 await acme(`principal create ${ID} --kind service --display-name`, NAME);
 await acme('role put audited-echo --permission ToolExecute(demo__echo)');
