@@ -24,7 +24,7 @@ const TABS: [(&str, &str); 4] = [
 pub(super) fn frame(visit: &Visit, status: &pb::StatusResponse) -> Page {
     let links = TABS.map(|(text, path)| (text, visit.url(path), visit.path == path));
     let description = html! {
-        strong { (status.cluster_name) } ", as " (nodes::name(status, status.node)) " sees it now. Times are in UTC."
+        strong { (status.cluster_name) } ", as reported by " (nodes::name(status, status.node)) ". Times are in UTC."
     };
     Page::new("Cluster").description(description).add(tabs("Cluster", links))
 }

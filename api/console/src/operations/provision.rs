@@ -5,7 +5,6 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
-use only1mcp_client::error_code;
 use only1mcp_client::provisioning::{
     administrator_records, check_level, check_nodes, find, find_tenant, monitoring_records, progress_note,
     run_source,
@@ -15,7 +14,7 @@ use only1mcp_proto::admin as pb;
 
 use super::findings::capitalized;
 use super::provision_form::{Choices, Errors, NewTenant, PATH, frame};
-use super::tenant::{create_invitation, invitation, invite_button};
+use super::tenant::{create_invitation, invitation, invite_button, shown_once};
 use super::tenants::{console_url, isolation_text, path};
 use super::{nodes, quotas};
 use crate::error::ConsoleError;
@@ -92,10 +91,7 @@ async fn create(
     match Box::pin(find_tenant(admin, id)).await? {
         Some(known) if run.is_some() && known.source.ends_with(&source) => return Ok(()),
         Some(_) => {
-            return Err(Rejection::Field(
-                "id",
-                "A tenant with this ID exists, or existed and was closed.".to_owned(),
-            ));
+            return Err(Rejection::Field("id", "A tenant with this ID exists.".to_owned()));
         }
         None => {}
     }
@@ -131,7 +127,7 @@ fn review(visit: &Visit, status: &pb::StatusResponse, new: &NewTenant) -> Outcom
     let tenant = &new.tenant;
     let names: Vec<String> = new.dedicated_nodes().iter().map(|id| nodes::name(status, *id)).collect();
     let summary = facts([
-        ("Tenant", html! { bdi { (tenant.name) } " " code.muted { (tenant.id) } }),
+        ("Name", html! { bdi { (tenant.name) } " " code.muted { (tenant.id) } }),
         ("Template", html! { (capitalized(&new.template)) }),
         ("Runs on", html! { (isolation_text(tenant)) @if !names.is_empty() { ": " (names.join(", ")) } }),
         ("MCP URL", html! { code { (mcp_url(new)) } }),
@@ -158,7 +154,7 @@ fn review(visit: &Visit, status: &pb::StatusResponse, new: &NewTenant) -> Outcom
     frame(visit, "Review the new tenant")
         .description("Nothing is created yet. A tenant can later be suspended or closed, but never deleted.")
         .add(html! {
-            div.with-aside { (Card::new("Tenant").body(visit.post_form(PATH, confirmation))) (Card::new("Quotas").body(limits)) }
+            div.columns { (Card::new("Tenant").body(visit.post_form(PATH, confirmation))) (Card::new("Quotas").body(limits)) }
         })
         .reply()
 }
@@ -233,8 +229,6 @@ async fn create_key(
         ttl_ms: KEY_LIFETIME_MS,
         ..Default::default()
     };
-    match visit.admin.repeat(|| async { visit.admin.principals().create_key(request.clone()).await }).await {
-        Err(status) if error_code(&status) == "SECRET_NOT_RECOVERABLE" => Ok(String::new()),
-        created => Ok(created?.key),
-    }
+    let send = || async { visit.admin.principals().create_key(request.clone()).await };
+    shown_once(visit.admin.repeat(send).await.map(|response| response.key))
 }

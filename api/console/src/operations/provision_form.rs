@@ -159,7 +159,7 @@ impl Choices {
         let places = [("", "As in the template"), ("logical", "Shared nodes"), ("hybrid", "Dedicated nodes")];
         let fields = html! {
             div.fields {
-                (text("id", "Tenant ID").hint("Part of its URLs. It cannot be changed or reused.").code().required())
+                (text("id", "Tenant ID").hint("Part of its URLs, and permanent.").code().required())
                 (text("name", "Display name").hint("The ID by default."))
             }
             div.fields {

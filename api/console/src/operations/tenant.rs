@@ -186,7 +186,15 @@ pub(super) async fn create_invitation(
         invite: true,
     };
     let send = || async { visit.admin.principals().reset_credential(request.clone()).await };
-    Ok(visit.admin.repeat(send).await?.invitation)
+    shown_once(visit.admin.repeat(send).await.map(|response| response.invitation))
+}
+
+/// Returns a new secret, or an empty text if its write was repeated.
+pub(super) fn shown_once(secret: Result<String, tonic::Status>) -> Result<String, ConsoleError> {
+    match secret {
+        Err(status) if error_code(&status) == "SECRET_NOT_RECOVERABLE" => Ok(String::new()),
+        secret => Ok(secret?),
+    }
 }
 
 pub(super) fn invitation(principal: &str, link: &str) -> Markup {

@@ -29,7 +29,7 @@ await check(page, 'cluster-keys');
 // A sink of another tenant, reached through the tenant switch.
 const received = [];
 const url = await listen((request, response) => response.end(String(received.push(request.url))));
-await apply({ sinks: [{ id: 'operator-chat', type: 'slack', url }] }, 'globex');
+await apply({ sinks: [{ id: 'operator-chat', type: 'slack', secret: url }] }, 'globex');
 await page.getByRole('link', { name: 'Switch tenant' }).click();
 await link('Switch to globex').click();
 await page.waitForURL('**/console/globex/*');
