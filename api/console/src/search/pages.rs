@@ -35,7 +35,7 @@ pub(super) fn pages(visit: &Visit, query: &str) -> Vec<Hit> {
     let others = OTHER_PAGES.iter().filter(|(path, ..)| menu.iter().all(|(listed, ..)| listed != path));
     let found =
         menu.iter().chain(others).filter(|(path, title, _)| has_words(&format!("{title} {path}"), query));
-    found.filter_map(|(path, title, icon)| Some(Hit::new(visit.link(path, &[])?, *icon, title, ""))).collect()
+    found.filter_map(|(path, title, icon)| Some(Hit::new(visit.link(path, &[])?, icon, title, ""))).collect()
 }
 
 pub(super) fn audit(visit: &Visit, query: &str) -> Vec<Hit> {
