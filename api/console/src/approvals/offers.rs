@@ -95,9 +95,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome {
     let own = View::Mine.list(visit, PAGE_ROWS, "").await?.approvals;
     let (mut items, search) = (Item::all(offers), visit.query.get("q"));
-    let mut page = frame(visit, "Request access")
-        .description("Temporary access to a role or a tool. It ends by itself.")
-        .add(note);
+    let mut page =
+        frame(visit, "Request access").description("Get a role or a tool for a limited time.").add(note);
     if items.len() > ROWS_WITHOUT_SEARCH {
         page = page.add(
             visit.filters(Field::input("search", "q", "Search").value(search).placeholder("Role or tool")),
@@ -113,7 +112,7 @@ async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome 
         ),
         false => Empty::new(icons::LuSearchX, "No offer matches", "Try another word."),
     };
-    let create = html! { @if visit.has(&Permission::RoleAssign) { (visit.link_button("new/access_offer", "", "Create an access offer")) } };
+    let create = visit.link_button("new/access_offer", "", "Create an access offer");
     page = page.add(with_table(Card::new("Roles and tools"), visit, &ordinary, empty.action(create)));
     if !emergency.is_empty() {
         let card = Card::new("Break-glass")
@@ -128,7 +127,7 @@ async fn list(visit: &Visit, offers: &[pb::OfferInfo], note: Markup) -> Outcome 
 
 fn with_table(card: Card, visit: &Visit, items: &[Item<'_>], empty: impl Render) -> Card {
     let mut table =
-        Table::new("Offers").column("Access").column("Approvers").column("For up to").actions().empty(empty);
+        Table::new("Offers").column("Access").column("Approvers").column("Duration").actions().empty(empty);
     for Item { wanted, role, offer } in items.iter().take(ROWS_MAX) {
         let url = visit.url_with("me/access", &[(wanted.param(), wanted.name())]);
         let name =
@@ -140,13 +139,14 @@ fn with_table(card: Card, visit: &Visit, items: &[Item<'_>], empty: impl Render)
                 a href=(url) { (name) }
                 span.subtext { (kind) @if !offer.description.is_empty() { " · " (visible(&offer.description)) } }
             },
-            html! { @if offer.break_glass { "None needed" } @else { (ask::approvers(offer)) } },
-            html! { (words::lasting(offer.for_ms_max)) },
+            html! { @if offer.break_glass { "No approval" } @else { (ask::approvers(offer)) } },
+            html! { "Up to " (words::lasting(offer.for_ms_max)) },
             html! { a.button.small href=(url) aria-label={ (verb) " " (name) } { (verb) } },
         ]);
     }
     let more = format!("The first {ROWS_MAX} of {}. Search to find the others.", format::count(items.len()));
-    card.flush(table).flush(html! { @if items.len() > ROWS_MAX { div.pagination { (more) } } })
+    card.flush(html! { div.requests.offers { (table) } })
+        .flush(html! { @if items.len() > ROWS_MAX { div.pagination { (more) } } })
 }
 
 /// Says so if a grant is not what keeps the viewer from calling the tool.

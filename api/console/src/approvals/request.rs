@@ -50,10 +50,7 @@ impl Request {
         let Self { approval, details } = self;
         let is_waiting = approval.status == "waiting";
         let kind = if approval.kind == "call" { "restriction" } else { "access_offer" };
-        let rule = match visit.may(&pb::roles_methods::LIST_RESTRICTIONS) {
-            true => visit.anchor(&format!("records/{kind}/{}", segment(&approval.rule)), &approval.rule),
-            false => html! { (approval.rule) },
-        };
+        let rule = visit.anchor(&format!("records/{kind}/{}", segment(&approval.rule)), &approval.rule);
         let decider = approval.decided_by.strip_prefix(&format!("{}/", approval.tenant));
         let approvers =
             words::approvers(&approval.approver_roles, &approval.approver_principals, &approval.names);
@@ -232,7 +229,7 @@ fn shown_arguments(json: &str) -> Markup {
     });
     html! {
         @if has_hidden {
-            (callout(Tone::Warning, html! { "The arguments contain invisible characters. They are shown as codes, like " code { r"\u202e" } "." }))
+            (callout(Tone::Warning, "The arguments contain invisible characters. Each is shown as its Unicode escape."))
         }
         (code_block("Arguments", &shown))
         @if shown != escaped {

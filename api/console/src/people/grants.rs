@@ -80,7 +80,6 @@ impl<'a> Grants<'a> {
             let Some(grant) = &record.grant else { continue };
             let revoke =
                 visit.link(&format!("records/grant/{}/delete", segment(&grant.id)), &[("return", &here)]);
-            let revoke = revoke.filter(|_| visit.may(&pb::roles_methods::REVOKE_GRANT));
             let label = format!("Revoke {} from {}", grant.role, self.names.text(&grant.principal));
             table.push([
                 html! { (self.subject(visit, grant)) @for phrase in limits(grant) { span.subtext { (phrase) } } },
@@ -89,9 +88,7 @@ impl<'a> Grants<'a> {
                 html! { @if let Some(url) = revoke { a.button.small.danger href=(url) aria-label=(label) { "Revoke" } } },
             ]);
         }
-        let create = visit
-            .link("new/grant", &[field, ("return", &here)])
-            .filter(|_| visit.may(&pb::roles_methods::CREATE_GRANT));
+        let create = visit.link("new/grant", &[field, ("return", &here)]);
         card.action(html! { @if let Some(url) = create { a.button.small href=(url) { (icon(icons::LuPlus)) "Grant role" } } })
             .flush(table)
             .flush(visit.pagination("", &self.list.next_page_token))

@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use only1mcp_design::{Empty, Field, Table, format, icons};
-use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
@@ -55,7 +54,6 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         ..Default::default()
     };
     let found = list(visit, filter).await?;
-    let is_admin = visit.has(&Permission::GlobalAdmin);
     let empty = match search.is_empty() {
         true => Empty::new(
             icons::LuUsersRound,
@@ -81,7 +79,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
             html! { @if group.roles.is_empty() { span.muted { "None" } } (roles::links(visit, &group.roles)) },
             html! { (group.projects.join(", ")) },
             html! { @if group.id.is_empty() { span.muted { "Known only at login" } } @else { (format::count(group.members)) } },
-            html! { @if is_admin { (visit.link_button(&format!("{provider}/edit"), "small", "Edit mapping")) } },
+            visit.link_button(&format!("{provider}/edit"), "small", "Edit mapping"),
         ]);
     }
     let mut page = list::frame(visit);

@@ -98,7 +98,6 @@ fn profile(principal: &m::Principal, groups: Markup, [cost_center, team]: [Strin
     let text = |text: &str| html! { (visible(text)) };
     let mut card = Card::new("Profile").body(facts([
         ("ID", copyable(&principal.id)),
-        ("Email", text(&principal.email)),
         ("Groups", groups),
         ("Projects", text(&principal.projects.join(", "))),
         ("Cost center", text(&cost_center)),
@@ -171,9 +170,11 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let disabled = callout(Tone::Warning, "This account is disabled. All its keys and logins are refused.");
     Page::new(&name)
         .parent("People", visit.url("people"))
-        .description(kind(principal))
+        .description(
+            html! { (kind(principal)) @if !principal.email.is_empty() { " · " (visible(&principal.email)) } },
+        )
         .badge(status(principal))
-        .action(html! { @if visit.may(&pb::principals_methods::UPDATE_PRINCIPAL) { (edit) } })
+        .action(edit)
         .action(security::disable_person_button(visit, id, &principal.display_name, principal.enabled))
         .add(html! { @if !principal.enabled { (disabled) } })
         .add(content)

@@ -106,7 +106,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .parent("Roles", visit.url("roles"))
         .description(visible(&role.description))
         .badge(html! { @if record.built_in { (badge(Tone::Neutral, "Built-in")) } })
-        .action(html! { @if !record.built_in && visit.may(&pb::roles_methods::PUT_ROLE) { (edit) } })
+        .action(html! { @if !record.built_in { (edit) } })
         .add(content)
         .reply()
 }

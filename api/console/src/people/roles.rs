@@ -92,7 +92,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let create = visit.link_button("new/role", "primary", html! { (icon(icons::LuPlus)) "Create role" });
     Page::new("Roles")
         .description("A role is a set of permissions. A grant gives it to a person or a service account.")
-        .action(html! { @if visit.may(&pb::roles_methods::PUT_ROLE) { (create) } })
+        .action(create)
         .add(visit.filters(
             Field::input("search", "q", "Search").value(search).placeholder("Name, ID or description"),
         ))

@@ -1,10 +1,13 @@
-//! The results that need no request: pages by their name, and audit events by their index or call id.
+//! The results that need no request: pages and kinds of records by their name, and audit events by their index or call id.
 
-use only1mcp_design::{Icon, icons};
+use only1mcp_design::{Icon, format, icons};
 use only1mcp_domain::ids::CallId;
+use only1mcp_proto::admin as pb;
 
 use super::results::Hit;
 use crate::layout;
+use crate::params::segment;
+use crate::records::kind_title;
 use crate::visit::Visit;
 
 /// The pages that are not in the menu, as path, title and icon.
@@ -36,6 +39,17 @@ pub(super) fn pages(visit: &Visit, query: &str) -> Vec<Hit> {
     let found =
         menu.iter().chain(others).filter(|(path, title, _)| has_words(&format!("{title} {path}"), query));
     found.filter_map(|(path, title, icon)| Some(Hit::new(visit.link(path, &[])?, icon, title, ""))).collect()
+}
+
+pub(super) fn kinds(visit: &Visit, query: &str) -> Vec<Hit> {
+    let hit = |kind: &pb::list_kinds_response::Kind| {
+        let (title, url) =
+            (kind_title(&kind.name), visit.link(&format!("records/{}", segment(&kind.name)), &[])?);
+        let count = format::quantity(kind.count, "record", "records");
+        has_words(&format!("{title} {}", kind.name), query)
+            .then(|| Hit::new(url, icons::LuFileText, &title, &count))
+    };
+    visit.kinds.iter().filter_map(hit).collect()
 }
 
 pub(super) fn audit(visit: &Visit, query: &str) -> Vec<Hit> {

@@ -58,11 +58,10 @@ fn nothing_found() -> Markup {
 }
 
 async fn find(visit: &Visit, query: &str) -> Result<Markup, ConsoleError> {
-    let (people, roles, upstreams, kinds) = tokio::try_join!(
+    let (people, roles, upstreams) = tokio::try_join!(
         Box::pin(sources::people(visit, query)),
         Box::pin(sources::roles(visit, query)),
         Box::pin(sources::upstreams(visit, query)),
-        Box::pin(sources::kinds(visit, query)),
     )?;
     let groups = [
         ("Audit log", Hits { list: pages::audit(visit, query), more: None }),
@@ -70,7 +69,7 @@ async fn find(visit: &Visit, query: &str) -> Result<Markup, ConsoleError> {
         ("People and service accounts", people),
         ("Roles", roles),
         ("Upstreams", upstreams),
-        ("Records", kinds),
+        ("Configuration", Hits { list: pages::kinds(visit, query), more: None }),
     ];
     let cards = html! { @for (title, hits) in &groups { (hits.card(title)) } };
     // Only the last part to arrive knows whether there are no results at all.
@@ -91,8 +90,13 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     } else {
         find(visit, query).await?
     };
-    let field = Field::input("search", "q", "Search for").value(query);
-    Page::new("Search").add(html! { div.stack.narrow { (visit.filters(field)) (results) } }).reply()
+    let form = html! {
+        form.filters.search-form method="get" action=(visit.url("search")) {
+            (Field::input("search", "q", "Search for").value(query))
+            button.button.primary { "Search" }
+        }
+    };
+    Page::new("Search").add(html! { div.stack.narrow { (form) (results) } }).reply()
 }
 
 pub(super) async fn tools(visit: &Visit) -> Outcome {

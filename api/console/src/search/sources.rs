@@ -1,6 +1,6 @@
 //! The results that come from the admin services. Each source is empty for a viewer who may not read it.
 
-use only1mcp_design::{format, icons};
+use only1mcp_design::icons;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use tonic::Status;
@@ -12,6 +12,9 @@ use crate::people;
 use crate::visit::Visit;
 
 const HITS: u32 = 8;
+/// The API searches all texts of an upstream, such as its address. Of so many, those with a matching id or description
+/// are shown.
+const UPSTREAM_CANDIDATES: u32 = 100;
 
 /// Returns the link to the whole list, if it has more to show.
 fn more(visit: &Visit, path: &str, query: &str, next_page_token: &str) -> Option<String> {
@@ -75,31 +78,20 @@ pub(super) async fn upstreams(visit: &Visit, query: &str) -> Result<Hits, Status
         kind: "upstream".to_owned(),
         tenant: visit.tenant.clone(),
         search: query.to_owned(),
-        page_size: HITS,
+        page_size: UPSTREAM_CANDIDATES,
         ..Default::default()
     };
     let found = visit.admin.records().list_records(request).await?.into_inner();
     let hit = |known: &pb::KnownRecord| {
         let Some(pb::record::Kind::Upstream(upstream)) = &known.record.as_ref()?.kind else { return None };
         let url = visit.link(&format!("upstreams/{}", segment(&upstream.id)), &[])?;
-        Some(Hit::new(url, icons::LuServer, &upstream.id, &upstream.description))
+        let is_found = has_words(&format!("{} {}", upstream.id, upstream.description), query);
+        is_found.then(|| Hit::new(url, icons::LuServer, &upstream.id, &upstream.description))
     };
-    let list = found.records.iter().filter_map(hit).collect();
-    Ok(Hits { list, more: more(visit, "records/upstream", query, &found.next_page_token) })
-}
-
-pub(super) async fn kinds(visit: &Visit, query: &str) -> Result<Hits, Status> {
-    let request = pb::ListKindsRequest { tenant: visit.tenant.clone(), ..Default::default() };
-    let found = visit.admin.records().list_kinds(request).await?.into_inner();
-    let hit = |kind: &pb::list_kinds_response::Kind| {
-        let title = only1mcp_files::kind_named(&kind.name).ok()?.group.replace('_', " ");
-        let url = visit.link(&format!("records/{}", segment(&kind.name)), &[])?;
-        let is_found = kind.may_read && has_words(&format!("{title} {}", kind.name), query);
-        is_found.then(|| {
-            Hit::new(url, icons::LuFileText, &title, &format::quantity(kind.count, "record", "records"))
-        })
-    };
-    Ok(Hits { list: found.kinds.iter().filter_map(hit).collect(), more: None })
+    let mut hits = found.records.iter().filter_map(hit);
+    let list = hits.by_ref().take(HITS as usize).collect();
+    let has_more = hits.next().is_some() || !found.next_page_token.is_empty();
+    Ok(Hits { list, more: visit.link("records/upstream", &[("q", query)]).filter(|_| has_more) })
 }
 
 /// The tools that the gateway lists for the viewer. This asks the upstreams, so it can take seconds.

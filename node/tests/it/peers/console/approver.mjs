@@ -52,7 +52,7 @@ assert.equal((await ann.reload()).status(), 404, 'the approval is used up');
 // A role is requested, and rejected with a comment that the requester sees.
 await ann.goto(`${root}/me/access`);
 await check(ann, 'approvals-offers');
-await ann.getByRole('link', { name: 'Request reader' }).click();
+await ann.getByRole('link', { name: 'reader', exact: true }).click();
 await ann.getByLabel('Duration').selectOption({ label: '2 hours' });
 await ann.getByLabel('Reason').fill('Quarterly\nreview');
 await check(ann, 'approvals-ask');

@@ -46,9 +46,11 @@ await page.getByLabel('ID', { exact: true }).fill('release-bot');
 await press('Add service account');
 
 await follow('Grant role');
-await main.locator('[name=role]').fill('builder');
-await press('Review');
-await press('Create');
+await page.getByLabel(/^Role\b/).fill('builder');
+await press('Review changes');
+await sees('Nothing has changed yet');
+assert.deepEqual(await roles(), []);
+await press('Save');
 await sees('Ada Admin');
 assert.deepEqual(await roles(), ['builder']);
 
@@ -76,7 +78,7 @@ await follow(/^builder$/);
 for (const words of ['Call tools that match', 'Inherited from viewer', 'A SCIM group of own']) await sees(words);
 await check(page, 'people-role');
 await follow('Revoke builder from Release robot');
-await press(/Revoke|Delete/);
+await press('Revoke');
 await until(async () => (await roles()).length === 0);
 
 await page.goto(`${root}/groups`);
