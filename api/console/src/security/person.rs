@@ -2,6 +2,7 @@
 
 use maud::{Markup, Render as _, html};
 use only1mcp_design::{Card, Field, Table, Tone, badge};
+use only1mcp_domain::ids::PrincipalId;
 use only1mcp_proto::admin as pb;
 use only1mcp_text::visible;
 
@@ -144,7 +145,10 @@ impl Person {
 
 /// The text may be the id of a deleted account.
 fn exact_link(visit: &Visit) -> Markup {
-    html! { a href=(visit.here_with(&[("exact", "true")])) { "Use “" (visible(visit.query.get("principal"))) "” as an exact ID" } }
+    let text = visit.query.get("principal");
+    html! {
+        @if PrincipalId::new(text).is_ok() { a href=(visit.here_with(&[("exact", "true")])) { "Use “" (text) "” as an exact ID" } }
+    }
 }
 
 pub(super) fn field(visit: &Visit) -> Field {

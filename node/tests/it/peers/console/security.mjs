@@ -35,7 +35,7 @@ await openMenu(page, 'Audit log');
 await link(page, 'Live tail').click();
 await page.waitForURL(/audit\/live/);
 await page.getByLabel('Person').fill('audited test');
-await button(page, 'Apply').click();
+await page.getByRole('combobox', { name: 'Show' }).selectOption('calls');
 await page.waitForURL(/principal=/);
 await page.locator('[data-live-status="Live"]').waitFor();
 assert.equal(said(await ask(...request('demo__echo'))), 'hello');
