@@ -74,7 +74,7 @@ pub(crate) async fn ask(
 fn consent(site: &Site, asked: &AuthRequest, publisher: Option<&str>) -> Answer {
     let client = if asked.client.is_empty() { "An application".to_owned() } else { visible(&asked.client) };
     let (wants, access) = if asked.resource.ends_with(ADMINISTRATION) {
-        ("administer", "Everything that your roles let you administer")
+        ("administer", "Everything that your roles allow, including tools")
     } else {
         ("use the tools of", "The tools that your roles let you use")
     };
