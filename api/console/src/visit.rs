@@ -26,6 +26,8 @@ pub(crate) struct Visit {
     pub(crate) tenant: String,
     /// Who is logged in, and what they may do in `tenant`.
     pub(crate) caller: pb::WhoAmIResponse,
+    /// The kinds of records, and what the caller may do with each in `tenant`.
+    pub(crate) kinds: Vec<pb::list_kinds_response::Kind>,
     pub(crate) now_ms: u64,
     /// The path below the tenant, still encoded.
     pub(crate) path: String,
@@ -66,8 +68,21 @@ impl Visit {
         with_query(&self.url(&self.path), kept.chain(changes.iter().copied()))
     }
 
+    /// Returns whether the URL has [`FRAGMENT_PARAM`].
+    pub(crate) fn is_fragment(&self) -> bool {
+        !self.query.get(FRAGMENT_PARAM).is_empty()
+    }
+
+    /// Returns the URL of a `return` parameter, if it names a page of this tenant that the caller may open.
+    pub(crate) fn return_url(&self, target: &str) -> Option<String> {
+        let path = target.split_once('?').map_or(target, |(path, _)| path);
+        let is_page =
+            target.bytes().all(|byte| byte.is_ascii_graphic()) && self.may_request(&Method::GET, path);
+        is_page.then(|| self.url(target))
+    }
+
     pub(crate) fn may_request(&self, method: &Method, path: &str) -> bool {
-        route::find(method, path).is_some_and(|(route, _)| route.is_open_to(&self.caller, &self.tenant))
+        route::find(method, path).is_some_and(|(route, params)| route.is_open_to(self, &params))
     }
 
     /// Returns whether the evaluator gives the caller the permission that `rpc` needs.

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ask, at, binary, check, coded, ctl, finish, folder, keys, logIn, openMenu, post, run, said, until } from './kit.mjs';
 
 const [ID, NAME] = ['audited-bot', 'Audited Test Bot'];
-const acme = (line, ...more) => ctl(`${line} --tenant acme`, ...more);
+const acme = (line, ...more) => ctl(line, ...more, '--tenant', 'acme');
 
 await acme(`principal create ${ID} --kind service --display-name`, NAME);
 await acme('role put audited-echo --permission ToolExecute(demo__echo)');
@@ -76,7 +76,7 @@ await rows.getByRole('link').click();
 await link(panel, 'Open the story').click();
 await page.waitForURL(/audit\/calls/);
 const story = page.locator('ol.story');
-assert.match(await story.innerText(), /created key audited-key[^]*granted role audited-echo[^]*called demo__echo[^]*succeeded/);
+assert.match(await story.innerText(), /created key .audited-key[^]*granted role audited-echo[^]*called demo__echo[^]*succeeded/);
 assert.equal(await button(page, 'Revoke').count(), 0, 'an auditor changes nothing');
 await check(page, 'audit-story');
 await story.getByRole('link', { name: 'called demo__echo' }).click();
