@@ -3,12 +3,15 @@
 use std::collections::BTreeMap;
 
 use only1mcp_domain::activity::Caller;
+use only1mcp_domain::audit::ChainedEvent;
 use only1mcp_domain::cost::CostPosition;
 use only1mcp_domain::decide::split_item;
-use only1mcp_domain::ids::{AuditIndex, CallId, TenantId, UpstreamId};
+use only1mcp_domain::ids::{CallId, TenantId, UpstreamId};
 use only1mcp_domain::model::Permission;
 use only1mcp_domain::time::TimestampMs;
+use only1mcp_index::{Probe, Selector, Span};
 use only1mcp_proto::admin as pb;
+use only1mcp_tables::Completion;
 use pb::call_tool_response::Outcome;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -16,6 +19,8 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use tokio::time::{Duration, Instant, timeout_at};
 
+use crate::audit::scan_matching;
+use crate::audit_event::decode_event;
 use crate::authority::RequiredAuthority::InTenant;
 use crate::call::AdminCall;
 use crate::core::Core;
@@ -26,9 +31,8 @@ use crate::upstream_record::unchanged_put;
 use crate::upstreams::visible_upstreams;
 use crate::wire;
 
-/// How long a call's response waits for its cost record. A call without a price has none.
-const COST_TIMEOUT: Duration = Duration::from_millis(300);
-const COST_ROWS: usize = 500;
+/// How long a call's response waits for its completion to be applied, which brings its cost.
+const COST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A JSON-RPC response of the gateway.
 #[derive(Deserialize)]
@@ -189,7 +193,10 @@ pub(crate) async fn call(
         .filter(|_| sees_cost.contains(&true))
     {
         let until = call.deadline.min(Instant::now() + COST_TIMEOUT);
-        cost = timeout_at(until, wait_for_cost(core, &tenant, view.state.log_time, id)).await.ok().flatten();
+        cost = timeout_at(until, wait_for_cost(core, &tenant, view.state.chain.index.0 + 1, id))
+            .await
+            .ok()
+            .flatten();
     }
     let outcome = Some(Outcome::ResultJson(result.get().to_owned()));
     Ok(pb::CallToolResponse { outcome, receipt, duration_ms, cost: cost.unwrap_or_default() })
@@ -219,20 +226,30 @@ fn receipt(result: &RawValue) -> Option<pb::ToolCallReceipt> {
     })
 }
 
-/// Follows the tenant's cost records from `since` on, until that of `call` is applied.
-async fn wait_for_cost(core: &Core, tenant: &TenantId, since: TimestampMs, call: CallId) -> Option<String> {
+/// Follows the trail from the event `from` until the call's completion is applied. Returns `None` if it has no cost record.
+async fn wait_for_cost(core: &Core, tenant: &TenantId, mut from: u64, call: CallId) -> Option<String> {
+    let probe = Probe::from(Selector::tenants([tenant]).field("call", &call.to_string()));
+    let completion = |chained: &ChainedEvent| {
+        let event =
+            decode_event(chained).filter(|event| event.call == Some(call) && Completion::is_one(event))?;
+        Some(CostPosition { at: event.log_time, index: chained.index, part: 0 })
+    };
     let mut applied = core.ports.cluster.applied();
-    let mut from = CostPosition { at: since, index: AuditIndex(0), part: 0 };
-    loop {
-        let records =
-            core.ports.cluster.cost_scan(tenant, from, TimestampMs(u64::MAX), COST_ROWS).await.ok()?;
-        if let Some(record) = records.iter().find(|record| record.call == Some(call)) {
-            return record.amount().ok().map(|amount| amount.to_string());
+    let position = loop {
+        let head = core.ports.cluster.view().state.chain.index.0;
+        let mut left = Span { from, to: head };
+        if left.is_empty() {
+            applied.changed().await.ok()?;
+            continue;
         }
-        match records.last() {
-            Some(last) => from = CostPosition::of(last).following(),
-            None => applied.changed().await.ok()?,
+        let events = scan_matching(core, &probe, &mut left, false).await.ok()?.events;
+        if let Some(position) = events.iter().find_map(completion) {
+            break position;
         }
-        tokio::task::yield_now().await;
-    }
+        let skipped_to = if left.is_empty() { head + 1 } else { left.from };
+        from = events.last().map_or(skipped_to, |last| last.index.0 + 1);
+    };
+    let records = core.ports.cluster.cost_scan(tenant, position, TimestampMs(u64::MAX), 1).await.ok()?;
+    let record = records.first().filter(|record| record.call == Some(call))?;
+    record.amount().ok().map(|amount| amount.to_string())
 }

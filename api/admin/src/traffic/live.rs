@@ -1,16 +1,38 @@
-//! The summaries of the current hour, which the background task counts and requests read.
+//! The summaries of the current hour, which the background task counts and requests read, and the sums of the hours
+//! before it that requests have added up.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use only1mcp_domain::ids::TenantId;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Duration, timeout};
 
 use super::scan::Batch;
-use super::summary::{ByTenant, Summary};
+use super::summary::{ByTenant, Summary, Timeline};
 
 /// How long a request waits for the newest events to be counted.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Each can take several megabytes.
+const SUMS_KEPT_MAX: usize = 8;
+
+/// What decides the stored part of a report.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct SumKey {
+    pub(super) tenant: TenantId,
+    pub(super) days: u64,
+    /// The first hour that is not included.
+    pub(super) end_hour: u64,
+    pub(super) has_previous: bool,
+}
+
+/// The stored part of a report's period, and the days of the period before it.
+#[derive(Default)]
+pub(super) struct StoredSum {
+    pub(super) period: Summary,
+    pub(super) previous: Timeline,
+}
 
 /// How far the trail is counted. Earlier hours are stored, unless that failed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -24,6 +46,8 @@ pub(super) struct Progress {
 #[derive(Default)]
 pub struct LiveTraffic {
     current: Mutex<(u64, ByTenant)>,
+    /// The newest last. They are dropped at the end of each hour.
+    sums: Mutex<VecDeque<(SumKey, Arc<StoredSum>)>>,
     pub(super) progress: watch::Sender<Progress>,
     /// A request waits for the newest events.
     pub(super) catch_up: Notify,
@@ -39,6 +63,23 @@ impl LiveTraffic {
     pub(super) fn begin(&self, hour: u64) {
         self.progress.send_replace(Progress { hour, audit_index: 0 });
         *self.lock() = (hour, ByTenant::new());
+        self.sums().clear();
+    }
+
+    fn sums(&self) -> MutexGuard<'_, VecDeque<(SumKey, Arc<StoredSum>)>> {
+        self.sums.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn kept_sum(&self, key: &SumKey) -> Option<Arc<StoredSum>> {
+        self.sums().iter().find(|(kept, _)| kept == key).map(|(_, sum)| sum.clone())
+    }
+
+    pub(super) fn keep_sum(&self, key: SumKey, sum: Arc<StoredSum>) {
+        let mut sums = self.sums();
+        sums.push_back((key, sum));
+        if sums.len() > SUMS_KEPT_MAX {
+            sums.pop_front();
+        }
     }
 
     pub(super) fn add(&self, batch: Batch) {
@@ -60,5 +101,25 @@ impl LiveTraffic {
         let mut progress = self.progress.subscribe();
         self.catch_up.notify_one();
         matches!(timeout(CATCH_UP_TIMEOUT, progress.wait_for(|reached| *reached >= target)).await, Ok(Ok(_)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_sum_goes_beyond_sums_kept_max() {
+        let live = LiveTraffic::default();
+        let key = |days: usize| SumKey {
+            tenant: TenantId::system(),
+            days: days as u64,
+            end_hour: 0,
+            has_previous: true,
+        };
+        (0..SUMS_KEPT_MAX).for_each(|days| live.keep_sum(key(days), Arc::default()));
+        assert!(live.kept_sum(&key(0)).is_some());
+        live.keep_sum(key(SUMS_KEPT_MAX), Arc::default());
+        assert!(live.kept_sum(&key(0)).is_none() && live.kept_sum(&key(1)).is_some());
     }
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::ops::Range;
+use std::sync::Arc;
 
 use only1mcp_domain::activity::AuditReadKind;
 use only1mcp_domain::ids::TenantId;
@@ -10,7 +11,7 @@ use only1mcp_proto::admin as pb;
 use only1mcp_totals::{DAY_MS, HOUR_MS};
 use prost::Message;
 
-use super::live::Progress;
+use super::live::{Progress, StoredSum, SumKey};
 use super::store::{Slice, Store};
 use super::summary::{Counts, MINUTE_MS, Summary, SummaryHead, Table, Timeline};
 use crate::audit::read_record::record_read;
@@ -55,20 +56,25 @@ pub(crate) async fn summarize(
         if days == 1 { hour.saturating_sub(23) } else { (hour / 24).saturating_sub(days - 1) * 24 };
     let period_ms = first_hour * HOUR_MS..(now_ms + 1).next_multiple_of(MINUTE_MS);
 
+    let [from_ms, to_ms] = [period_ms.start, period_ms.end].map(|ms| ms.saturating_sub(days * DAY_MS));
+    let has_previous = from_ms / DAY_MS >= reader.store.first_day;
+
     let live = traffic.summary(hour, &tenant);
     // The hour may have ended since the state was read. Then it is stored.
-    let stored_hours = first_hour..hour + u64::from(is_counted && live.is_none());
-    let mut sum = live.unwrap_or_default();
-    reader.read(stored_hours, |summary: Summary| sum.add(summary)).await;
-
-    let [from_ms, to_ms] = [period_ms.start, period_ms.end].map(|ms| ms.saturating_sub(days * DAY_MS));
-    let mut previous = None;
-    if from_ms / DAY_MS >= reader.store.first_day {
-        let (mut timeline, whole_days) =
-            (Timeline::default(), from_ms / DAY_MS * 24..to_ms.div_ceil(DAY_MS) * 24);
-        reader.read(whole_days, |head: SummaryHead| timeline.add(head.timeline)).await;
-        previous = Some(figures(&timeline, from_ms..to_ms));
-    }
+    let end_hour = hour + u64::from(is_counted && live.is_none());
+    let key = SumKey { tenant: tenant.clone(), days, end_hour, has_previous };
+    let stored = if let Some(stored) = traffic.kept_sum(&key) {
+        stored
+    } else {
+        let previous_hours = has_previous.then(|| from_ms / DAY_MS * 24..to_ms.div_ceil(DAY_MS) * 24);
+        let stored = Arc::new(Box::pin(reader.sum(first_hour..end_hour, previous_hours)).await);
+        if reader.missing_hours == 0 {
+            traffic.keep_sum(key, stored.clone());
+        }
+        stored
+    };
+    let mut sum = stored.period.clone();
+    sum.add(live.unwrap_or_default());
     if reader.missing_hours > 0 {
         traffic.missed.notify_one();
     }
@@ -76,7 +82,7 @@ pub(crate) async fn summarize(
         read: core.read_info(&view),
         steps: steps(&sum.timeline, &period_ms, days),
         period: Some(figures(&sum.timeline, period_ms)),
-        previous,
+        previous: has_previous.then(|| figures(&stored.previous, from_ms..to_ms)),
         active_principals: sum.principals.rows.len() as u64,
         lists_truncated: [&sum.tools, &sum.principals, &sum.upstreams].iter().any(|table| table.is_truncated),
         tools: ranked(sum.tools, top_max),
@@ -94,6 +100,14 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
+    async fn sum(&mut self, hours: Range<u64>, previous_hours: Option<Range<u64>>) -> StoredSum {
+        let mut sum = StoredSum::default();
+        self.read(hours, |summary: Summary| sum.period.add(summary)).await;
+        self.read(previous_hours.unwrap_or_default(), |head: SummaryHead| sum.previous.add(head.timeline))
+            .await;
+        sum
+    }
+
     /// Passes the summaries that cover `hours` to `add`: those of whole days where they exist.
     async fn read<M: Message + Default>(&mut self, hours: Range<u64>, mut add: impl FnMut(M)) {
         for day in hours.start / 24..hours.end.div_ceil(24) {

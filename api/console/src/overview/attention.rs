@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use maud::{Markup, html};
 use only1mcp_design::{Empty, Icon, Tone, format, icon, icons};
+use only1mcp_domain::ids::PrincipalId;
 use only1mcp_domain::model::Permission;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::plain_record::Kind;
@@ -11,6 +12,7 @@ use only1mcp_text::visible;
 use rust_decimal::Decimal;
 use tonic::Status;
 
+use crate::names::Names;
 use crate::upstreams::{self, Health};
 use crate::visit::Visit;
 
@@ -190,7 +192,10 @@ async fn budgets(visit: &Visit) -> Findings {
     let mut page =
         visit.admin.repeat(|| async { visit.admin.budgets().list_accounts(request.clone()).await }).await?;
     page.accounts.sort_by_key(|account| Reverse(used_percent(account)));
-    let url = visit.link("budgets", &[]);
+    let subjects = page.accounts.iter().take(NAMED_MAX + 1).filter_map(|account| account.name.as_ref());
+    let subjects =
+        subjects.map(|name| name.subject.clone()).filter(|id| PrincipalId::new(id).is_ok()).collect();
+    let (names, url) = (Names::load(visit, subjects).await, visit.link("budgets", &[]));
     let finding = |account: &pb::Account| {
         let (name, percent) = (account.name.as_ref()?, used_percent(account));
         let amounts = [account.posted.as_str(), account.amount()];
@@ -205,7 +210,7 @@ async fn budgets(visit: &Visit) -> Findings {
             detail: if name.subject.is_empty() {
                 amounts
             } else {
-                format!("{amounts} for {}", visible(&name.subject))
+                format!("{amounts} for {}", visible(names.text(&name.subject)))
             },
             url: url.clone(),
         })
@@ -269,7 +274,7 @@ async fn keys(visit: &Visit) -> Findings {
             "{} within {KEY_EXPIRY_DAYS} days",
             counted(expiries.len(), !page.next_page_token.is_empty(), "API key expires", "API keys expire")
         ),
-        detail: format!("The first expires in {}.", format::duration(first_ms.saturating_sub(visit.now_ms))),
+        detail: format!("The next expiry is in {}.", format::duration(first_ms.saturating_sub(visit.now_ms))),
         url: visit.link("keys", &[]),
     });
     Ok(Vec::from_iter(finding))

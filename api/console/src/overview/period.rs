@@ -23,7 +23,7 @@ impl Period {
         [Self { key: "24h", label: "24 hours", days: 1 }, Self::WEEK, Self::MONTH];
 
     pub(super) fn of(visit: &Visit) -> Self {
-        Self::ALL.into_iter().find(|period| period.key == visit.query.get("period")).unwrap_or(Self::WEEK)
+        Self::ALL.into_iter().find(|period| period.key == visit.query.get("period")).unwrap_or(Self::MONTH)
     }
 }
 

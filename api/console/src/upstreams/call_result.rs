@@ -37,7 +37,7 @@ pub(super) fn card(visit: &Visit, call: &pb::CallToolRequest, response: &pb::Cal
             html! {
                 @if receipt.audit_index > 0 {
                     (visit.anchor(&format!("audit/events/{}", receipt.audit_index), html! { "Audit event " (receipt.audit_index) }))
-                    code.subtext { (receipt.event_hash) }
+                    span.subtext title=(receipt.event_hash) { "Hash " (format!("{:.16}", receipt.event_hash)) "…" }
                 }
             },
         ),

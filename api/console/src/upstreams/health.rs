@@ -71,13 +71,15 @@ pub(super) fn by_node(visit: &Visit, record: &pb::UpstreamRecord) -> Card {
             Some(_) => (Tone::Neutral, "Idle"),
             None => (Tone::Warning, "Node did not answer"),
         };
-        let since_ms =
-            node.health.as_ref().and_then(|health| health.since_ms).filter(|_| tone != Tone::Neutral);
+        let since_ms = node.health.as_ref().and_then(|health| health.since_ms);
+        let age_ms = since_ms
+            .map(|ms| visit.now_ms.saturating_sub(ms))
+            .filter(|ms| *ms >= 60_000 && tone != Tone::Neutral);
         table.push([
             html! { (node.node_name) },
             html! {
                 (badge(tone, label))
-                @if let Some(since_ms) = since_ms { span.muted { " for " (format::duration(visit.now_ms.saturating_sub(since_ms))) } }
+                @if let Some(age_ms) = age_ms { span.muted { " for " (format::duration(age_ms)) } }
             },
         ]);
     }

@@ -117,7 +117,7 @@ impl ToolForm {
             div.actions { button.button.primary { (icon(icons::LuPlay)) "Call tool" } }
             p.field-hint {
                 @if tool.read_only != Some(true) { strong { "This tool may change data. " } }
-                "Each submission makes a new call, also if you reload the page afterwards."
+                "Every submission is a new call, and so is reloading the result."
             }
         };
         Card::new("Request").body(html! {

@@ -1,7 +1,7 @@
 //! An upstream's settings. The API returns no secrets, and shortens the address for those who may not change it.
 
 use maud::{Markup, html};
-use only1mcp_design::{Card, facts, format};
+use only1mcp_design::{Card, code_block, facts, format};
 use only1mcp_proto::model::{self, SessionMode, transport::Kind};
 use only1mcp_text::visible;
 
@@ -12,22 +12,27 @@ fn names<'a>(names: impl Iterator<Item = &'a String>) -> Markup {
     html! { @for (index, name) in names.enumerate() { @if index > 0 { ", " } code { (visible(name)) } } }
 }
 
-fn transport(upstream: &model::Upstream) -> Vec<(&'static str, Markup)> {
+/// Returns the URL or the command, and the other settings of the transport.
+fn transport(upstream: &model::Upstream) -> (Markup, Vec<(&'static str, Markup)>) {
     match upstream.transport.as_ref().and_then(|transport| transport.kind.as_ref()) {
-        Some(Kind::Http(http)) => vec![
-            ("Type", html! { @if upstream.openapi.is_empty() { "MCP over HTTP" } @else { "OpenAPI" } }),
-            ("URL", html! { code { (visible(&http.url)) } }),
-            ("Secret headers", names(upstream.headers.iter().map(|header| &header.name))),
-        ],
-        Some(Kind::Stdio(stdio)) => vec![
-            ("Type", html! { "Process on each node" }),
+        Some(Kind::Http(http)) => {
+            let kind = if upstream.openapi.is_empty() { "MCP over HTTP" } else { "OpenAPI" };
+            let headers = names(upstream.headers.iter().map(|header| &header.name));
             (
-                "Command",
-                html! { code { (visible(&stdio.command)) @for argument in &stdio.args { " " (visible(argument)) } } },
-            ),
-            ("Variables", names(stdio.env.iter().map(|variable| &variable.name))),
-        ],
-        None => Vec::new(),
+                code_block("URL", &visible(&http.url)),
+                vec![("Type", html! { (kind) }), ("Secret headers", headers)],
+            )
+        }
+        Some(Kind::Stdio(stdio)) => {
+            let words: Vec<String> =
+                std::iter::once(&stdio.command).chain(&stdio.args).map(|word| visible(word)).collect();
+            let variables = names(stdio.env.iter().map(|variable| &variable.name));
+            (
+                code_block("Command", &words.join(" ")),
+                vec![("Type", html! { "Process on each node" }), ("Variables", variables)],
+            )
+        }
+        None => Default::default(),
     }
 }
 
@@ -64,5 +69,6 @@ pub(super) fn card(visit: &Visit, subject: &Subject) -> Card {
         ),
         ("Last changed", format::relative(upstream.updated_at_ms, visit.now_ms)),
     ];
-    Card::new("Settings").body(facts(transport(upstream).into_iter().chain(common)))
+    let (address, own) = transport(upstream);
+    Card::new("Settings").body(html! { (address) (facts(own.into_iter().chain(common))) })
 }

@@ -41,7 +41,11 @@ pub(super) async fn table(visit: &Visit, subject: &Subject) -> Result<Markup, Co
     let mut list =
         visit.admin.repeat(|| async { visit.admin.tools().list_tools(request.clone()).await }).await?;
     // A disabled tool that is not listed still needs its button.
-    if list.next_page_token.is_empty() && (!request.include_hidden || request.page_token.is_empty()) {
+    let is_listed = upstream.enabled && list.unavailable.is_empty();
+    if is_listed
+        && list.next_page_token.is_empty()
+        && (!request.include_hidden || request.page_token.is_empty())
+    {
         for own_name in &upstream.disabled_tools {
             if list.tools.iter().all(|tool| tool.own_name != *own_name) {
                 list.tools.push(pb::ListedTool {

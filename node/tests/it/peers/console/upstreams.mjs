@@ -66,6 +66,7 @@ await page.getByLabel('crates').fill('12');
 await button(page, 'Call tool').click();
 assert.equal(await page.getByRole('group', { name: 'Content', exact: true }).innerText(), '<b>12 crates of pears</b>');
 assert.deepEqual(received, [{ fruit: 'pears', crates: 12 }]);
+await page.getByText('$0.25', { exact: true }).waitFor();
 await check(page, 'playground-result');
 await page.getByRole('link', { name: /^Audit event \d+/ }).click();
 await page.getByText('shop__order').first().waitFor();
