@@ -39,18 +39,13 @@ pub(super) async fn card(visit: &Visit) -> Result<Card, ConsoleError> {
             "Connect a client",
         ),
     ];
-    // The form for new records opens for anybody who may create some kind.
-    let may_take = |path: &str| {
-        visit.link(path, &[]).is_some()
-            && (path != "new/upstream" || visit.may(&pb::upstreams_methods::PUT_UPSTREAM))
-    };
-    let next = steps.iter().position(|(is_done, .., path, _)| !is_done && may_take(path));
+    let next = steps.iter().position(|(is_done, .., path, _)| !is_done && visit.link(path, &[]).is_some());
     Ok(Card::new("First steps").flush(html! {
         ol.first-steps {
             @for (index, (is_done, title, text, path, action)) in steps.into_iter().enumerate() {
                 li {
                     div { strong { (title) } @if is_done { " " (badge(Tone::Success, "Done")) } p.muted { (text) } }
-                    @if may_take(path) { (visit.link_button(path, if next == Some(index) { "primary" } else { "" }, action)) }
+                    (visit.link_button(path, if next == Some(index) { "primary" } else { "" }, action))
                 }
             }
         }

@@ -31,10 +31,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     for record in &list.records {
         table.push(row(visit, record, recent.as_ref()));
     }
-    let add = |class| match visit.may(&pb::upstreams_methods::PUT_UPSTREAM) {
-        true => visit.link_button("new/upstream", class, html! { (icon(icons::LuPlus)) "Add upstream" }),
-        false => Markup::default(),
-    };
+    let add =
+        |class| visit.link_button("new/upstream", class, html! { (icon(icons::LuPlus)) "Add upstream" });
     let empty = match (request.search.is_empty(), request.needing_attention) {
         (true, false) => Empty::new(
             icons::LuServer,
