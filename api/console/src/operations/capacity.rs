@@ -14,7 +14,7 @@ use crate::reply::Outcome;
 use crate::visit::Visit;
 
 /// The limits of tenants that the page shows.
-const TENANT_ROWS_MAX: usize = 25;
+const TENANT_ROWS_MAX: usize = 15;
 
 const LABELS: [(&str, &str); 8] = [
     ("disk_bytes", "Disk"),
@@ -49,7 +49,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 }
 
 /// A table of limits, each with the name of its owner.
-pub(super) fn table<'u>(owner: &str, rows: impl IntoIterator<Item = (&'u str, &'u CapacityUsage)>) -> Table {
+fn table<'u>(owner: &str, rows: impl IntoIterator<Item = (&'u str, &'u CapacityUsage)>) -> Table {
     let empty = Empty::new(
         icons::LuGauge,
         "Not measured yet",
@@ -64,8 +64,21 @@ pub(super) fn table<'u>(owner: &str, rows: impl IntoIterator<Item = (&'u str, &'
     table
 }
 
+/// The limits of one node or tenant, or nothing if there are none.
+pub(super) fn card<'u>(
+    title: &str,
+    note: &str,
+    limits: impl IntoIterator<Item = &'u CapacityUsage>,
+) -> Markup {
+    let mut table = Table::new(title).column("Limit").number("Used").number("Maximum").column("Usage");
+    let mut limits = limits.into_iter().peekable();
+    let is_empty = limits.peek().is_none();
+    limits.for_each(|usage| table.push(cells(usage)));
+    html! { @if !is_empty { (Card::new(title).note(note).flush(table)) } }
+}
+
 /// Returns a limit's name, its use, its maximum, and a bar.
-pub(super) fn cells(usage: &CapacityUsage) -> [Markup; 4] {
+fn cells(usage: &CapacityUsage) -> [Markup; 4] {
     let label = label(&usage.bound);
     let amount = |value: u64| {
         if usage.bound.ends_with("_bytes") { format::bytes(value) } else { format::count(value) }

@@ -25,7 +25,7 @@ pub(super) fn card(found: &Findings) -> Markup {
                 Verdict::Unknown => badge(Tone::Neutral, "Not checked"),
             },
             html! { (named.map(String::as_str).collect::<Vec<_>>().join(", ")) @if more > 0 { " and " (more) " more" } },
-            html! { (sentence(&finding.detail)) span.subtext { (sentence(&finding.advice)) } },
+            html! { strong { (title(runbook)) ". " } (sentence(&finding.detail)) span.subtext { (sentence(&finding.advice)) } },
             html! { code { (runbook) } },
         ]);
     }
@@ -34,6 +34,13 @@ pub(super) fn card(found: &Findings) -> Markup {
         false => "The same checks as only1mcp doctor. The manual has a runbook for each.".to_owned(),
     };
     html! { @if !all.is_empty() { (Card::new("Needs attention").note(&note).flush(table)) } }
+}
+
+/// Turns `NodeDown` into `Node down`.
+fn title(runbook: &str) -> String {
+    let spaced =
+        runbook.chars().flat_map(|letter| letter.is_uppercase().then_some(' ').into_iter().chain([letter]));
+    capitalized(spaced.collect::<String>().to_lowercase().trim_start())
 }
 
 /// Capitalizes a text unless it begins with an identifier, and shows what stands between backticks as code.

@@ -115,14 +115,13 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         ("Disk free", reported(node.disk_free_bytes.map(format::bytes))),
         ("Open MCP sessions", reported(member.value("sessions_open").map(|count| format!("{count:.0}")))),
     ]);
-    let limits = node.capacity.iter().map(|usage| (node.name.as_str(), usage));
     Page::new(&node.name)
         .parent("Cluster", visit.url("cluster"))
         .badge(state(member))
         .action(lead_button(visit, member, ""))
         .add(html! { @if let Some(why) = &member.why_not { (callout(Tone::Warning, findings::sentence(why))) } })
         .add(html! { div.columns { (Card::new("Node").body(overview)) (Card::new("Health").body(health)) } })
-        .add(html! { @if !node.capacity.is_empty() { (Card::new("Limits").flush(capacity::table("Node", limits))) } })
+        .add(capacity::card("Limits", "", &node.capacity))
         .reply()
 }
 

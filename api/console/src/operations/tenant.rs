@@ -4,12 +4,12 @@ use http::StatusCode;
 use maud::{Markup, html};
 use only1mcp_client::error_code;
 use only1mcp_client::provisioning::mode;
-use only1mcp_design::{Card, Field, Table, Tone, callout, code_block, copyable, facts, format};
+use only1mcp_design::{Card, Field, Tone, callout, code_block, copyable, facts, format};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::TenantId;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model::isolation_mode::Mode;
-use only1mcp_proto::model::{CapacityUsage, SealMode, Tenant, TenantStatus};
+use only1mcp_proto::model::{SealMode, Tenant, TenantStatus};
 
 use super::tenants::{console_url, isolation_text, path, status_badge, tier_text};
 use super::{capacity, findings, quotas};
@@ -48,13 +48,14 @@ async fn page(visit: &Visit, notice: Markup) -> Result<Page, ConsoleError> {
             (callout(Tone::Info, html! { "Stored but not enforced: " (findings::sentence(setting)) }))
         }
     };
+    let product_limits = response.capacity.iter().filter(|usage| quotas::label(&usage.bound).is_none());
     let usage = html! {
         @if !id.is_system() {
             (Card::new("Quotas")
-                .note("Usage is measured every few seconds.")
+                .note("Usage is measured in the background, and can be a few minutes old.")
                 .flush(quotas::table(&tenant.quotas.unwrap_or_default(), &response.capacity)))
         }
-        (limits(&response.capacity))
+        (capacity::card("Product limits", "They are the same for every tenant.", product_limits))
     };
     let switch = html! { @if tenant.id != visit.tenant { a.button.primary href=(console_url(&tenant.id, "")) { "Switch to tenant" } } };
     Ok(Page::new(&tenant.name)
@@ -109,17 +110,6 @@ fn settings(visit: &Visit, tenant: &Tenant) -> Card {
             ("Billing contact", html! { (billing.contact) }),
             ("Created", format::date(tenant.created_at_ms)),
         ]))
-}
-
-/// The product's own limits, of which the tenant uses anything.
-fn limits(measured: &[CapacityUsage]) -> Markup {
-    let mut table =
-        Table::new("Product limits").column("Limit").number("Used").number("Maximum").column("Usage");
-    let others: Vec<_> = measured.iter().filter(|usage| quotas::label(&usage.bound).is_none()).collect();
-    for usage in &others {
-        table.push(capacity::cells(usage));
-    }
-    html! { @if !others.is_empty() { (Card::new("Product limits").note("They are the same for every tenant.").flush(table)) } }
 }
 
 fn actions(visit: &Visit, id: &TenantId, tenant: &Tenant) -> Markup {

@@ -67,11 +67,11 @@ pub(super) async fn list(visit: &Visit) -> Outcome {
             @if tenant.id == visit.tenant {
                 (badge(Tone::Info, "Current"))
             } @else {
-                a.button.small href=(console_url(&tenant.id, "")) aria-label={ "Switch to " (tenant.id) } { "Switch to" }
+                a.button.small href=(console_url(&tenant.id, "")) aria-label={ "Switch to " (tenant.id) } { "Switch" }
             }
         };
         table.push([
-            html! { (visit.anchor(&path(&tenant.id, ""), html! { bdi { (tenant.name) } })) span.subtext { (tenant.id) } },
+            html! { (visit.anchor(&path(&tenant.id, ""), html! { bdi { (tenant.name) } })) @if tenant.name != tenant.id { span.subtext { (tenant.id) } } },
             status_badge(tenant),
             html! { (tier_text(tenant.tier())) },
             html! { (isolation_text(tenant)) },
