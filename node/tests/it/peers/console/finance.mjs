@@ -1,5 +1,5 @@
 // Someone in finance follows a total down to its records, checks a budget, opens a dashboard, runs and saves a query,
-// and previews the month's statements.
+// previews the month's statements, and closes the last month.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 
@@ -10,14 +10,14 @@ const BY_TOOL = 'SELECT tool_name, sum(total_cost) AS cost FROM cost_records WHE
 await apply({
   principals: [{ id: 'finance-fay', display_name: '=Fay' }],
   grants: [{ principal: 'finance-fay', role: 'developer' }],
-  budgets: [{ id: 'finance-fay', scope: { principal: 'finance-fay' }, measure: 'cost', period: 'month', amount: 20, soft: true }],
+  budgets: [{ id: 'finance-fay', scope: { principal: 'finance-fay', tools: 'demo__echo' }, measure: 'cost', period: 'month', amount: 20, soft: true }],
   dashboards: [{
     id: 'finance-tools', title: 'Tools of one person', params: { person: 'finance-fay' },
     widgets: [{ id: 'by_tool', type: 'bar_chart', query: BY_TOOL }, { id: 'constant', type: 'metric', query: 'SELECT 4711 AS n' }],
   }],
 }, 'globex');
 await ctl('price set finance-echo --tenant globex --tools demo__echo --line call=0.25 --wait');
-await ctl('price metering set finance-big --tenant globex --tools demo__big --model demo/big --usage byte --wait');
+await ctl('price metering set finance-big --tenant globex --tools demo__big --model demo/big --usage call --wait');
 const { key } = await ctl('key create --tenant globex --principal finance-fay --wait');
 const call = (name, args) => ask(at(1, '/mcp'), 'tools/call', { name, arguments: args }, { key });
 await Promise.all(Array.from({ length: CALLS }, () => call('demo__echo', { text: 'hello' })));
@@ -79,7 +79,7 @@ await main.getByRole('alert').getByText('SQL_INVALID').waitFor();
 const query = BY_TOOL.replace('tool_name,', "tool_name, '=1+1' AS formula,");
 await editor.fill(query);
 await press('Run');
-await main.getByLabel('$person').fill('finance-fay');
+await main.getByRole('textbox', { name: '$person' }).fill('finance-fay');
 await press('Run');
 assert.match(await row('demo__echo').innerText(), /=1\+1\s+13\.25$/);
 await check(page, 'sql');
@@ -87,7 +87,7 @@ const csv = await download(main.getByRole('button', { name: 'Download CSV' }));
 assert.equal(csv, await ctlText('sql --tenant globex --output csv --param person=finance-fay', query));
 assert.match(csv, /,'=1\+1,/);
 await press('Save…');
-await main.getByLabel('Name').fill('Finance test');
+await main.getByRole('textbox', { name: 'Name' }).fill('Finance test');
 await check(page, 'sql-save');
 await press('Save query');
 await main.getByText('The query Finance test is saved.').waitFor();
@@ -113,4 +113,14 @@ assert.ok((await first.innerText()).includes(`$${draft.total}`));
 assert.match(await download(first.getByRole('link', { name: /^Download PDF/ })), /^%PDF/);
 assert.match(await download(first.getByRole('link', { name: /^Download HTML/ })), /<html/i);
 assert.equal(await main.getByRole('button', { name: 'Close month' }).count(), 0);
+
+// Closing an earlier month makes the last one due, although it has no costs.
+const monthsAgo = (count) => new Date(Date.UTC(new Date().getUTCFullYear(), new Date().getUTCMonth() - count)).toISOString().slice(0, 7);
+await ctl(`statement close ${monthsAgo(2)} --tenant globex`);
+await openMenu(page, 'Statements');
+await row('Ended, not closed').getByRole('link', { name: 'Preview' }).click();
+await press('Close month');
+await page.getByRole('dialog').filter({ hasText: 'This is final.' }).getByRole('button', { name: 'Close month' }).click();
+await main.getByText('is closed, with 0 statements.').waitFor();
+assert.equal((await ctl(`statement list ${monthsAgo(1)} --tenant globex`)).status, 'closed');
 await finish();
