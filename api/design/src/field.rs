@@ -26,6 +26,7 @@ pub struct Field {
     is_code: bool,
     is_read_only: bool,
     has_focus: bool,
+    is_new_secret: bool,
     is_label_hidden: bool,
     has_seconds: bool,
 }
@@ -38,6 +39,11 @@ impl Field {
     /// An `input` of another type, such as `search`, `password`, `number`, `date` or `datetime-local`.
     pub fn input(kind: &'static str, name: &str, label: &str) -> Self {
         Self::new(Control::Input(kind), name, label)
+    }
+
+    /// A password field that browsers do not fill with a saved login.
+    pub fn new_secret(name: &str, label: &str) -> Self {
+        Self { is_new_secret: true, ..Self::input("password", name, label) }
     }
 
     pub fn text_area(name: &str, label: &str, rows: usize) -> Self {
@@ -73,6 +79,7 @@ impl Field {
             is_code: false,
             is_read_only: false,
             has_focus: false,
+            is_new_secret: false,
             is_label_hidden: false,
             has_seconds: false,
         }
@@ -142,7 +149,8 @@ impl Field {
             @match &self.control {
                 Control::Input(kind) => {
                     input.mono[self.is_code] type=(kind) name=(name) value=(value) placeholder=[placeholder]
-                        autocomplete="off" spellcheck=[spellcheck] list=[&list] aria-invalid=[invalid]
+                        autocomplete=(if self.is_new_secret { "new-password" } else { "off" })
+                        spellcheck=[spellcheck] list=[&list] aria-invalid=[invalid]
                         step=[self.has_seconds.then_some("1")] required[self.is_required] readonly[self.is_read_only]
                         autofocus[self.has_focus];
                     @if let Some(id) = &list { datalist id=(id) { @for value in &self.suggestions { option value=(value) {} } } }

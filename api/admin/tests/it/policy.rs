@@ -247,6 +247,29 @@ async fn rehearsal_reports_only_decisions_that_the_change_alters() {
 }
 
 #[tokio::test]
+async fn rehearsal_says_when_it_ran_out_of_time() {
+    let world = world().await;
+    let (mut journal, calls) = (Journal::open(&world), 1_500);
+    for _ in 0..calls / 100 {
+        journal.post(vec![refused("ann", "files__write", Reason::NoPermission, 1); 100]);
+    }
+    for (duration_ms_max, is_complete) in [(1, false), (3_600_000, true)] {
+        let request = pb::RehearsePolicyRequest {
+            period: period(0, 0),
+            change: Some(file(BASE).request()),
+            duration_ms_max,
+        };
+        let mut stream = client(&world, &world.root_key).rehearse_policy(request).await.unwrap().into_inner();
+        let summary = loop {
+            if let Some(Part::Summary(summary)) = stream.message().await.unwrap().unwrap().part {
+                break summary;
+            }
+        };
+        assert_eq!((summary.stopped_at_ms.is_none(), summary.decisions == calls), (is_complete, is_complete));
+    }
+}
+
+#[tokio::test]
 async fn rehearsal_reads_its_period_and_counts_folded_refusals() {
     let world = world().await;
     let mut journal = Journal::open(&world);

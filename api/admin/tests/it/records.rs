@@ -321,3 +321,86 @@ async fn record_that_was_swept_is_not_created_again() {
     let applied = apply(&world, "acme/admin", request(text)).await.unwrap();
     assert_eq!((shown(&applied), applied.unchanged), (vec!["+principal/ada".to_owned()], 1));
 }
+
+#[tokio::test]
+async fn apply_with_a_revision_refuses_to_overwrite_another_change() {
+    let world = world().await;
+    let at = |revision, request| pb::ApplyRequest {
+        options: Some(pb::WriteOptions { if_revision: Some(revision), ..Default::default() }),
+        ..request
+    };
+    let note = |title: &str| request(&format!("notes: [{{id: n, title: {title}}}]"));
+    let name = pb::RecordName { kind: "note".into(), name: "n".into(), ..Default::default() };
+    let deletion = || pb::ApplyRequest { delete: vec![name.clone()], ..Default::default() };
+    let write = async |request| apply(&world, "acme/admin", request).await;
+    let first = write(at(0, note("a"))).await.unwrap().result.unwrap().log_index;
+    let second = write(at(first, note("b"))).await.unwrap().result.unwrap().log_index;
+    let dry_run = pb::ApplyRequest { dry_run: true, ..note("c") };
+    for stale in [at(0, note("b")), at(first, note("c")), at(first, dry_run), at(first, deletion())] {
+        assert_eq!(code(&write(stale).await.unwrap_err()), "REVISION_MISMATCH");
+    }
+    let two = at(0, request("notes: [{id: a}, {id: b}]"));
+    assert_eq!(code(&write(two).await.unwrap_err()), "INVALID");
+    assert_eq!(shown(&write(at(second, deletion())).await.unwrap()), ["-note/n"]);
+    assert_eq!(code(&write(at(second, deletion())).await.unwrap_err()), "NOT_FOUND");
+}
+
+#[tokio::test]
+async fn lists_are_searched_by_visible_text_and_paged() {
+    let world = world().await;
+    let text = "upstreams:
+  - {id: a, description: Red fox, transport: {http: 'https://a.example'}, headers: {Token: hush}}
+  - {id: b, description: Blue fox, transport: {http: 'https://b.example'}}
+  - {id: c, description: Red hen, transport: {http: 'https://c.example'}}";
+    apply(&world, "acme/admin", request(text)).await.unwrap();
+    for (search, expected) in [("", "abc"), ("RED", "ac"), ("fox b.example", "b"), ("hush", "")] {
+        let (mut found, mut page_token) = (String::new(), String::new());
+        loop {
+            let (kind, search) = ("upstream".into(), search.into());
+            let list =
+                pb::ListRecordsRequest { kind, search, page_size: 1, page_token, ..Default::default() };
+            let page = world.records(world.key("acme/admin")).list_records(list).await.unwrap().into_inner();
+            found.extend(page.records.into_iter().map(|record| record.name.unwrap().name));
+            page_token = page.next_page_token;
+            if page_token.is_empty() {
+                break;
+            }
+        }
+        assert_eq!(found, expected, "{search}");
+    }
+}
+
+#[tokio::test]
+async fn kinds_and_records_say_what_the_caller_may_do() {
+    let world = world().await;
+    let text = "upstreams: [{id: web, transport: {http: 'https://a.example'}}, {id: local, transport: {stdio: {command: /bin/true}}}]";
+    world.records(&world.root_key).apply(request(text)).await.unwrap();
+    let access = async |key: &str, tenant: &str, name: &str| {
+        let list = pb::ListKindsRequest { tenant: tenant.into(), ..Default::default() };
+        let kinds = world.records(world.key(key)).list_kinds(list).await.unwrap().into_inner().kinds;
+        kinds
+            .into_iter()
+            .find(|kind| kind.name == name)
+            .map(|kind| (kind.may_read, kind.may_create, kind.count))
+    };
+    assert_eq!(access("acme/admin", "", "upstream").await, Some((true, true, 2)));
+    assert_eq!(access("acme/admin", "", "tenant").await, Some((true, false, 1)));
+    assert_eq!(access("acme/viewer", "", "upstream").await, Some((true, false, 2)));
+    assert_eq!(access("acme/viewer", "", "grant").await, Some((false, false, 0)));
+    assert_eq!(access("other/admin", "acme", "upstream").await, Some((false, false, 0)));
+    assert_eq!(access("acme/admin", "", "schedule").await, None, "its feature level is not reached");
+    for (key, id, expected) in [
+        ("acme/admin", "web", (true, true)),
+        ("acme/admin", "local", (false, true)),
+        ("acme/viewer", "web", (false, false)),
+    ] {
+        let name = Some(pb::RecordName { kind: "upstream".into(), name: id.into(), ..Default::default() });
+        let got = world
+            .records(world.key(key))
+            .get_record(pb::GetRecordRequest { name, ..Default::default() })
+            .await;
+        let got = got.unwrap().into_inner();
+        assert_eq!((got.may_change, got.may_delete), expected, "{key} {id}");
+    }
+    assert!(world.memory.refusals.lock().unwrap().is_empty());
+}

@@ -65,7 +65,7 @@ const ACCESS: &[Entry] = &[
         .main("id name description permissions inherits_from")
         .page("roles"),
     kind("grant", "grant", "Gives a role to a person or service account, permanently or for a time.")
-        .columns("role projects expires_at created_by")
+        .columns("projects starts_at expires_at created_at created_by")
         .main("principal role starts_at expires_at projects"),
     kind("deny", "deny rule", "Forbids tools, whatever the caller's roles allow.")
         .columns("tools subject observe expires_at")

@@ -139,7 +139,7 @@ impl Form<'_> {
             @match &field.control {
                 Control::Map(scalar) => {
                     @let key = join(row, "key");
-                    (self.key(&key, &format!("{name}, name")).focus(self.focus == row || self.focus == key))
+                    (self.key(field, &key, &format!("{name}, name")).focus(self.focus == row || self.focus == key))
                     (item(scalar, &join(row, "value"), &format!("{name}, value")))
                 },
                 Control::List { item: control, .. } => @match &**control {

@@ -56,7 +56,7 @@ impl Form<'_> {
             _ if self.is_long(field, scalar, path) => {
                 InputField::text_area(path, label, text.lines().count().clamp(3, 16)).code()
             }
-            Input::Secret => InputField::input("password", path, label),
+            Input::Secret => InputField::new_secret(path, label),
             Input::Duration => example("30s, 2h30m or 7d"),
             Input::Time => example("2026-12-31 or 2026-12-31T10:00Z"),
             Input::Usd => example("12.50"),
@@ -64,7 +64,8 @@ impl Form<'_> {
             Input::Rate => example("10/minute, 100/hour or 500/day"),
             Input::Text | Input::Document | Input::Number | Input::Decimal => InputField::text(path, label),
         };
-        let control = if path.ends_with(".value") { control.placeholder("Value") } else { control };
+        let control =
+            if path.ends_with(".value") { control.placeholder(self.map_words(field).1) } else { control };
         let control = match referenced_kind(self.kind.name(), &field.name) {
             _ if scalar.input == Input::Secret && !self.is_new => control.placeholder("Unchanged"),
             _ if field.default == Some("id") => control.placeholder("Same as the ID"),
@@ -77,12 +78,22 @@ impl Form<'_> {
     }
 
     /// The name in a row of a map.
-    pub(super) fn key(&self, path: &str, label: &str) -> InputField {
+    pub(super) fn key(&self, field: &Field, path: &str, label: &str) -> InputField {
         InputField::text(path, label)
             .hide_label()
-            .placeholder("Name")
+            .placeholder(self.map_words(field).0)
             .value(self.draft.text(path))
             .error(self.problem(path))
+    }
+
+    /// Returns what the names and the values of a map are.
+    fn map_words(&self, field: &Field) -> (&'static str, &'static str) {
+        match (self.kind.name(), field.name.as_str()) {
+            ("provider", "roles") => ("Group", "Role"),
+            ("provider", "projects") => ("Group", "Project"),
+            (_, "filter") => ("Field", "Pattern"),
+            _ => ("Name", "Value"),
+        }
     }
 
     fn problem(&self, path: &str) -> &str {
@@ -92,7 +103,9 @@ impl Form<'_> {
     pub(super) fn hint(&self, field: &Field, scalar: &Scalar, path: &str) -> Markup {
         let addition = match (&scalar.input, path) {
             (Input::Secret, _) if self.is_new => "It is never shown again.",
-            (Input::Secret, _) => "Leave it empty to keep the stored one.",
+            (Input::Secret, _) => {
+                "Leave it empty to keep the stored one, unless you change where it is sent."
+            }
             (Input::Time, _) => "In UTC, unless it names an offset.",
             (Input::Usd, _) => "In USD.",
             (_, "id") if self.is_new && self.kind.name() == PRINCIPAL => {
@@ -103,8 +116,12 @@ impl Form<'_> {
             }
             _ => "",
         };
+        let mut text = format!("{} {addition}", field.comment);
+        if matches!(scalar.input, Input::Choice(_) | Input::OptionalFlag) {
+            text = text.replace("Empty:", "If not set:").replace("Absent:", "If not set:");
+        }
         let person = self.person(field, path);
-        if person.0.is_empty() { hint(format!("{} {addition}", field.comment).trim()) } else { person }
+        if person.0.is_empty() { hint(text.trim()) } else { person }
     }
 
     /// Returns the name of the person whose id a field holds.

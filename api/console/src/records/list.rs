@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::kind::RecordKind;
 use super::values::Values;
-use super::words::{label, with_code};
+use super::words::{label, page_link, with_code};
 use crate::error::ConsoleError;
 use crate::page::Page;
 use crate::reply::Outcome;
@@ -31,7 +31,8 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     let mut values = Values::load(visit, kind, &records).await;
     values.is_compact = true;
 
-    let columns = columns(kind);
+    let mut columns = columns(kind);
+    columns.retain(|column| records.iter().any(|record| !values.field(column, record).0.is_empty()));
     let mut table = Table::new(&kind.plural()).column("Name").empty(empty_state(visit, kind, &found));
     for column in &columns {
         table = match &column.control {
@@ -133,7 +134,7 @@ fn new_button(visit: &Visit, kind: RecordKind) -> Markup {
 
 fn related_page(visit: &Visit, kind: RecordKind) -> Markup {
     let path = kind.entry.page;
-    html! { @if !path.is_empty() { (visit.link_button(path, "", format!("Go to {}", label(path)))) } }
+    html! { @if !path.is_empty() { (visit.link_button(path, "", page_link(path))) } }
 }
 
 /// Explains a kind that administrators do not write.

@@ -4,8 +4,9 @@ use only1mcp_files::editor::{Control, Draft, Field, join};
 use tonic::Status;
 use tonic_types::StatusExt as _;
 
-use super::words::problem_sentence;
+use super::words::{label, problem_sentence};
 
+const REQUIRED: &str = "This field is required.";
 const SECRET_MISSING: &str = "Enter the value of each row. A stored secret is kept only while its name and its destination stay the same.";
 
 /// Returns one entry of an error's metadata, or an empty text.
@@ -37,7 +38,25 @@ pub(super) fn locate(fields: &[Field], draft: &Draft, message: &str) -> Option<(
     let mut paths = Vec::new();
     collect_paths(fields, "", draft, &mut paths);
     let path = by_name(&paths, named, draft).or_else(|| by_value(problem, draft))?;
-    Some((path, sentence))
+    let is_absent = problem.ends_with("is empty") || problem == "is missing";
+    let part = named.rsplit('.').next().unwrap_or_default();
+    let is_in_row =
+        !path.ends_with(part) && draft.rows(&path).iter().any(|row| draft.has_input(&join(&path, row)));
+    Some(match path.as_str() {
+        // The id of a grant is derived from these two.
+        "id" if !draft.has_input("id") && fields.iter().any(|field| field.name == "role") => {
+            match draft.has_input("principal") && !draft.has_input("role") {
+                true => ("role".to_owned(), REQUIRED.to_owned()),
+                false => (
+                    "principal".to_owned(),
+                    "Enter the email address or the ID of a person or service account.".to_owned(),
+                ),
+            }
+        }
+        _ if is_in_row => (path, format!("{} {problem}.", label(part))),
+        _ if is_absent && !draft.has_input(&path) => (path, REQUIRED.to_owned()),
+        _ => (path, sentence),
+    })
 }
 
 /// Collects the paths that can show an error. Of a oneof, only the chosen variant is visible.
@@ -60,8 +79,8 @@ fn collect_paths(fields: &[Field], parent: &str, draft: &Draft, paths: &mut Vec<
 
 /// Prefers the path that ends in the latest part of `named`, then the one that shares the most parts with it.
 fn by_name(paths: &[String], named: &str, draft: &Draft) -> Option<String> {
-    let named = named.to_lowercase();
-    let parts: Vec<&str> = named.split(['.', '[', ']']).map(|part| part.trim_end_matches("_ms")).collect();
+    let named = named.to_lowercase().replace("_ms", "");
+    let parts: Vec<&str> = named.split(['.', '[', ']']).collect();
     let ranked = paths.iter().filter_map(|path| {
         let position = parts.iter().rposition(|part| Some(*part) == path.rsplit('.').next())?;
         let shared = path.split('.').filter(|step| parts.contains(step)).count();

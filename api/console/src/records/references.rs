@@ -58,6 +58,9 @@ pub(super) fn collect_principals(
         Value::String(text) if referenced_kind(owner, field) == Some(PRINCIPAL) => {
             ids.insert(principal_id(tenant, text).to_owned());
         }
+        Value::String(text) if (owner, field) == ("attribution", "id") => {
+            ids.extend(text.strip_prefix("principal/").map(str::to_owned));
+        }
         Value::Array(items) => {
             items.iter().for_each(|item| collect_principals(tenant, owner, field, item, ids))
         }

@@ -9,7 +9,7 @@ use super::kind::RecordKind;
 use super::list::how_it_changes;
 use super::target::fetch;
 use super::values::Values;
-use super::words::{capitalized, label};
+use super::words::{capitalized, label, page_link};
 use crate::params::segment;
 use crate::reply::Outcome;
 use crate::visit::Visit;
@@ -66,7 +66,7 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
     }
     if WITH_OWN_PAGE.contains(&kind.name()) {
         let path = format!("{}/{}", kind.entry.page, segment(name));
-        page = page.action(visit.link_button(&path, "", format!("Open in {}", label(kind.entry.page))));
+        page = page.action(visit.link_button(&path, "", page_link(kind.entry.page)));
     }
     let path = kind.record_path(name);
     if may_delete {

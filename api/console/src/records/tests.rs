@@ -209,6 +209,7 @@ fn errors_of_the_api_find_their_field() {
         ("upstream", "call_timeout_ms: is too long", Some("call_timeout")),
         ("upstream", "url: is no URL", Some("transport.http")),
         ("grant", "there is no role \"night\" in tenant acme", Some("role")),
+        ("access_offer", "for_ms_max: is 0", Some("for_max")),
         ("grant", "at most 5 grants are allowed", None),
     ] {
         let found = problems::locate(RecordKind::named(kind).unwrap().spec.fields(), &draft, message);

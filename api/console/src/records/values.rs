@@ -65,6 +65,7 @@ impl<'v> Values<'v> {
             }
             "link" | "upstream_login" => person("principal").map(str::to_owned),
             "credential" | "scim_user" => person("id").map(str::to_owned),
+            "attribution" => name.strip_prefix("principal/").map(|id| self.names.text(id).to_owned()),
             // Their `title` and `currency` describe something else.
             "alert" | "price" | "closed_month" | "statement_policy" => None,
             _ => TITLE_FIELDS.into_iter().find_map(text).map(str::to_owned),
@@ -95,6 +96,9 @@ impl<'v> Values<'v> {
         match (field.name.as_str(), value) {
             ("enabled", Some(_)) => badge(Tone::Success, "Enabled"),
             ("enabled", None) => badge(Tone::Neutral, "Disabled"),
+            ("amount", Some(amount)) if object.get("measure").is_some_and(|measure| measure == "cost") => {
+                self.scalar("amount", &Input::Usd, amount)
+            }
             // It is no amount, although files write all bytes as one.
             ("digest", _) | (_, None) => Markup::default(),
             (name, Some(value)) => self.value(name, &field.control, value),

@@ -76,7 +76,16 @@ const LABELS: &[(&str, &str)] = &[
 ];
 
 /// A sentence with one of these is for users of the API only.
-const API_NOTES: [&str; 5] = ["feature level", "Feature level", "Pico-USD", "Never shown", "In a request"];
+const API_NOTES: &[&str] = &[
+    "feature level",
+    "Feature level",
+    "Pico-USD",
+    "Never shown",
+    "In a request",
+    "That, or none",
+    "Absent: the stored one",
+    "Only in Records",
+];
 
 /// How comments name a field that is not set.
 const UNSET: [(&str, &str); 5] = [
@@ -108,6 +117,23 @@ pub(super) fn choice(value: &str) -> String {
     let spelled =
         |word| SPELLINGS.iter().copied().find(|known| known.eq_ignore_ascii_case(word)).unwrap_or(word);
     capitalized(&value.split('_').map(spelled).collect::<Vec<_>>().join(" "))
+}
+
+/// Returns what a link to a kind's designed page offers.
+pub(super) fn page_link(path: &str) -> String {
+    let text = match path {
+        "approvals" => "Approval status",
+        "budgets" => "Usage and forecast",
+        "dashboards" => "Charts",
+        "groups" => "Members",
+        "keys" => "Manage keys",
+        "people" => "Roles and keys",
+        "roles" => "Members and permissions",
+        "sinks" => "Delivery status",
+        "upstreams" => "Health and tools",
+        _ => return label(path),
+    };
+    text.to_owned()
 }
 
 /// Returns a comment as a hint.

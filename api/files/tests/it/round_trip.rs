@@ -21,6 +21,12 @@ fn what_was_written_reads_the_same() {
 }
 
 #[test]
+fn a_tenant_without_limits_does_not_get_those_of_its_tier() {
+    let read = records("tenants: [{id: acme, quotas: {}}]");
+    assert_eq!(records(&to_yaml(&read, SecretPlaceholder::Nothing).unwrap()), read);
+}
+
+#[test]
 fn secrets_come_from_variables_and_files_and_are_written_as_variables() {
     let text = "upstreams:\n  - id: files\n    headers: {Authorization: 'Bearer ${NAME}', X-Token: 'file:token', \
                 X-Other: '$${NAME}', X-Kept: ~}\n";
