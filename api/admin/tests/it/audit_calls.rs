@@ -228,9 +228,22 @@ async fn timed_search_is_bounded_and_says_how_far_it_got() {
 }
 
 #[tokio::test]
-async fn query_for_an_export_is_recorded_as_one() {
+async fn query_for_an_export_is_authorized_and_recorded_as_one() {
     let world = World::new().await;
     let request = pb::QueryAuditRequest { export: true, ..Default::default() };
+    let role = only1mcp_proto::model::Role {
+        tenant: "acme".into(),
+        id: "reader".into(),
+        name: "Reader".into(),
+        permissions: vec!["AuditView".into()],
+        ..Default::default()
+    };
+    let put = pb::PutRoleRequest { role: Some(role), ..Default::default() };
+    world.roles(world.key("acme/admin")).put_role(put).await.unwrap();
+    world.grant("acme", "viewer", "reader").await;
+    let mut reader = world.audit(world.key("acme/viewer"));
+    reader.query_audit(pb::QueryAuditRequest::default()).await.unwrap();
+    assert_eq!(reader.query_audit(request.clone()).await.unwrap_err().code(), tonic::Code::PermissionDenied);
     world.audit(world.key("acme/admin")).query_audit(request).await.unwrap();
     assert_eq!(world.memory.audit_reads.lock().unwrap().last().unwrap().kind, AuditReadKind::Export);
 }

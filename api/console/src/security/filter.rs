@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use only1mcp_design::{Field, tabs};
-use only1mcp_domain::audit::{EventKind, Severity};
+use only1mcp_domain::audit::{EventKind, FieldFilter, PERSONAL_FIELDS, Severity};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::secret::without_secret;
 use only1mcp_proto::admin as pb;
@@ -97,12 +97,15 @@ fn of_query(query: &Params) -> Result<pb::AuditFilter, ConsoleError> {
         })?;
         fields.push((field.trim(), pattern.trim()));
     }
+    let fields = fields.into_iter().map(|(field, pattern)| (field.to_owned(), pattern.to_owned())).collect();
+    FieldFilter::parse(&fields, &PERSONAL_FIELDS)
+        .map_err(|problem| ConsoleError::Invalid(format!("The filter {problem}")))?;
     Ok(pb::AuditFilter {
         kind: query.get("kind").to_owned(),
         outcome: (*outcome).to_owned(),
         item: query.get("item").to_owned(),
         text: query.get("q").to_owned(),
-        fields: fields.into_iter().map(|(field, pattern)| (field.to_owned(), pattern.to_owned())).collect(),
+        fields,
         join_calls: true,
         ..Default::default()
     })
@@ -182,8 +185,6 @@ pub(super) fn form(visit: &Visit, with_period: bool) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use only1mcp_domain::audit::FieldFilter;
-
     use super::*;
 
     fn filter(query: &str) -> Option<pb::AuditFilter> {
@@ -193,7 +194,7 @@ mod tests {
     #[test]
     fn every_category_is_a_valid_filter() {
         for (show, ..) in CATEGORIES {
-            FieldFilter::parse(&filter(&format!("show={show}")).unwrap().fields, &[]).unwrap();
+            assert!(filter(&format!("show={show}")).is_some(), "{show}");
         }
     }
 
@@ -204,6 +205,7 @@ mod tests {
         assert!(filter("kind=AuditLogAccess").unwrap().fields.is_empty());
         let fields = filter("where=node%3D2%3B+via%3Dcert*").unwrap().fields;
         assert_eq!((fields.len(), fields["via"].as_str()), (2, "cert*"));
+        assert_eq!(filter("where=color%3Dred"), None);
         assert_eq!((filter("where=node"), filter("outcome=denied"), filter("show=x")), (None, None, None));
     }
 }

@@ -49,6 +49,9 @@ pub(crate) enum Command {
         /// Only this principal's keys; everybody's by default.
         #[arg(long, default_value = "")]
         principal: String,
+        /// Only keys with this status. May be repeated.
+        #[arg(long, value_parser = ["active", "rotating", "waiting", "expired", "revoked"])]
+        status: Vec<String>,
     },
     /// Replaces a key. The new one is shown only once.
     Rotate {
@@ -155,7 +158,7 @@ pub(crate) async fn run(session: &Session, command: Command) -> anyhow::Result<(
             let send = || async { session.principals().create_key(request.clone()).await };
             report_created(session, session.send(send).await?, request.token.as_ref())
         }
-        Command::List { tenant, principal } => list(session, tenant, principal).await,
+        Command::List { tenant, principal, status } => list(session, tenant, principal, &status).await,
         Command::Rotate { id, tenant, overlap, ttl, write } => {
             let request = pb::RotateKeyRequest {
                 options: write.options(),
@@ -227,14 +230,20 @@ pub(crate) async fn end_logins(
     session.printer.done(&sentence, &json!({"principal": principal, "ended": logins}))
 }
 
-async fn list(session: &Session, tenant: String, principal: String) -> anyhow::Result<()> {
+async fn list(
+    session: &Session,
+    tenant: String,
+    principal: String,
+    statuses: &[String],
+) -> anyhow::Result<()> {
     let keys = if tenant.is_empty() && principal.is_empty() && sees_only_own_keys(session).await {
         let request = pb::ListOwnKeysRequest { consistency: session.consistency() };
         session.repeat(|| async { session.self_service().list_own_keys(request).await }).await?.records
     } else {
         all(session, &tenant, &principal).await?
     };
-    let records: Vec<Value> = keys.iter().map(to_json).collect();
+    let wanted = keys.iter().filter(|key| statuses.is_empty() || statuses.contains(&key.status));
+    let records: Vec<Value> = wanted.map(to_json).collect();
     let columns = [
         ("ID", "id"),
         ("PRINCIPAL", "principal"),
