@@ -25,7 +25,7 @@ pub(super) fn change_text(group: &pb::CostGroup) -> Option<String> {
         return None;
     }
     let (previous, cost) = (pico(&group.previous_cost), pico(&group.cost));
-    match comparison::percent(previous, cost) {
+    match comparison::percent(previous, cost).map(format::count) {
         Some(percent) if percent.starts_with('-') => Some(format!("{percent}%")),
         Some(percent) => Some(format!("+{percent}%")),
         None => (previous == PicoUsd::ZERO && cost > previous).then(|| "New".to_owned()),
