@@ -22,8 +22,7 @@ const { key } = await ctl('key create --tenant globex --principal finance-fay --
 const call = (name, args) => ask(at(1, '/mcp'), 'tools/call', { name, arguments: args }, { key });
 await Promise.all(Array.from({ length: CALLS }, () => call('demo__echo', { text: 'hello' })));
 await call('demo__big', { bytes: 1 });
-const counted = "SELECT count(*) AS n FROM cost_records WHERE user_id = 'finance-fay'";
-await until(async () => (await ctl('sql --tenant globex', counted))[0].n === CALLS + 1);
+await until(async () => (await ctl('cost report --tenant globex --where principal=finance-fay')).total.records === CALLS + 1);
 
 const page = await logIn(dev.tenants[1].keys.admin);
 const main = page.getByRole('main');
