@@ -17,6 +17,8 @@ pub(super) struct Entry {
     pub(super) page: &'static str,
     /// Why a change is not replayed against past calls. Empty: it is.
     pub(super) not_replayed: &'static str,
+    /// What a deletion does beyond its diff.
+    pub(super) on_delete: &'static str,
 }
 
 const NOT_ACCESS: &str =
@@ -25,7 +27,18 @@ const COSTS_ONLY: &str = "Only access decisions are replayed. What this change w
 const NO_SERVER: &str = "The audit trail does not record which virtual server a call came through, so this change cannot be replayed.";
 
 const fn kind(kind: &'static str, noun: &'static str, summary: &'static str) -> Entry {
-    Entry { kind, noun, summary, columns: "", main: "", presets: "", changes: "", page: "", not_replayed: "" }
+    Entry {
+        kind,
+        noun,
+        summary,
+        columns: "",
+        main: "",
+        presets: "",
+        changes: "",
+        page: "",
+        not_replayed: "",
+        on_delete: "",
+    }
 }
 
 macro_rules! setters {
@@ -38,7 +51,7 @@ macro_rules! setters {
     };
 }
 
-setters!(columns main presets changes page not_replayed);
+setters!(columns main presets changes page not_replayed on_delete);
 
 static UNLISTED: Entry = kind("", "", "");
 
@@ -96,7 +109,7 @@ const ACCESS: &[Entry] = &[
 const PEOPLE: &[Entry] = &[
     kind("principal", "principal", "The people and service accounts that can call the gateway.")
         .columns("kind email enabled projects")
-        .main("id kind display_name email enabled projects")
+        .main("id kind display_name email enabled projects").on_delete("Its grants and keys are deleted with it. To keep them, disable it instead.")
         .page("people"),
     kind("api_key", "API key", "The keys and login sessions with which principals authenticate.")
         .columns("principal created_at expires_at revoked_at")
@@ -131,6 +144,7 @@ const UPSTREAMS: &[Entry] = &[
         .columns("description transport enabled")
         .main("id description transport headers enabled")
         .presets("transport=http")
+        .on_delete("Its tool pins and the accounts that people have connected to it are deleted with it.")
         .page("upstreams"),
     kind("virtual_server", "virtual server", "A selection of tools, served at its own URL.")
         .columns("upstream items description")
@@ -212,6 +226,7 @@ const ALERTS: &[Entry] = &[
         .changes("An alert creates an instance when it fires, and removes it when it resolves."),
     kind("webhook", "budget webhook", "Posts budget levels and overruns to a URL.")
         .columns("url events disabled")
+        .on_delete("Events that were not delivered yet are not sent.")
         .not_replayed(NOT_ACCESS),
     kind("sender", "sender", "The mail server or SMS service through which messages reach people.")
         .columns("url user from")

@@ -2,7 +2,7 @@
 
 use http::StatusCode;
 use maud::{Markup, html};
-use only1mcp_design::{Card, Field as InputField, Tone, callout, icon, icons};
+use only1mcp_design::{Card, Field as InputField, Tone, callout, format, icon, icons};
 use only1mcp_files::editor::{Control, Draft, Field, Input, Problems, Secrets};
 
 use super::draft_state::{DraftState, YAML_FIELD, secret_fields};
@@ -56,7 +56,14 @@ pub(super) async fn open(visit: &Visit) -> Outcome {
     }
     let state = match target.stored_record() {
         Some(record) => DraftState::of_record(target.kind, &visit.tenant, record),
-        None => DraftState::Form(prefilled(target.kind, &visit.query)),
+        None => {
+            let mut draft = prefilled(target.kind, &visit.query);
+            // As part of the name, it has no default.
+            if target.kind.spec.key_fields().contains(&"valid_from") && !draft.has_input("valid_from") {
+                draft.set("valid_from", &format::text(visit.now_ms, "%Y-%m-%d"));
+            }
+            DraftState::Form(draft)
+        }
     };
     let notice = html! { @if matches!(state, DraftState::Yaml { .. }) { (callout(Tone::Info, ONLY_YAML)) } };
     show(&target, &state, Feedback::notice(StatusCode::OK, notice)).await

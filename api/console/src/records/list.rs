@@ -74,9 +74,13 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
         .description(with_code(&kind.summary()))
         .action(related_page(visit, kind));
     if total > 0 || !query.is_empty() {
-        let filter = InputField::input("search", "q", "Filter")
-            .value(query)
-            .placeholder("An ID, or any text of a record");
+        // A grant holds the id of its principal, not the name.
+        let example = if kind.name() == "grant" {
+            "A role, a project, or the ID of a principal"
+        } else {
+            "An ID, or any text of a record"
+        };
+        let filter = InputField::input("search", "q", "Filter").value(query).placeholder(example);
         page = page.action(new_button(visit, kind)).add(visit.filters(filter));
     }
     page.add(how_it_changes(kind))

@@ -53,6 +53,9 @@ pub(super) async fn save(target: &Target<'_>, record: Option<&pb::Record>) -> Ou
         applied.result.as_ref().is_some_and(|result| result.wait() == pb::write_result::Wait::Incomplete);
     let notice = match (&applied.result, difference) {
         (None, _) => "Nothing had to be changed.".to_owned(),
+        (Some(_), None) if kind.name() == "webhook" && target.name.is_none() => {
+            "The webhook was already created. Its secret is shown only once; if you missed it, create the webhook again.".to_owned()
+        }
         (Some(_), None) => format!("The {} was already {verb}.", kind.noun()),
         _ if is_incomplete => format!("The {} was {verb}. Not every node has confirmed it yet.", kind.noun()),
         _ => format!("The {} was {verb}.", kind.noun()),

@@ -104,7 +104,7 @@ pub(super) async fn delete(visit: &Visit) -> Outcome {
             ),
             false => error.callout(),
         };
-        let page = target.kind.page(visit, &format!("The {} was not deleted", target.kind.noun()));
+        let page = target.kind.page(visit, &format!("The {} cannot be deleted", target.kind.noun()));
         page.status(error.status())
             .add(notice)
             .add(html! { div.actions { (target.cancel_button()) } })

@@ -89,7 +89,7 @@ await until(() => call('disk__read').then(() => true, () => false));
 await page.goto(`${root}/records/upstream?q=DISK`);
 await shows('platform-repo');
 await page.goto(`${root}/records/upstream/disk/edit?return=records`);
-await shows('managed by the files of platform-repo');
+await shows('managed by the files of system/platform-repo');
 await press('Add to Headers');
 await field('Headers 2, name').fill('X-Second');
 await field('Headers 2, value').fill('typed-hush');
