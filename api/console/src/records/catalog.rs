@@ -119,7 +119,7 @@ const PEOPLE: &[Entry] = &[
         .columns("type issuer enabled")
         .main("id title type preset issuer client_id client_secret authorize_url token_url userinfo_url metadata_url \
              metadata server bind_dn bind_password search_base search_filter audience address enabled roles")
-        .presets("type=oidc"),
+        .presets("type=oidc").on_delete("Its SCIM users and groups, and the grants that follow from them, are deleted with it."),
     kind("login_policy", "login policy", "How long logins last, and who needs a second factor.")
         .columns("session idle mfa_roles mfa_methods")
         .main("session idle administrator_idle colour mfa_roles mfa_methods"),
