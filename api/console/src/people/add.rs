@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 use only1mcp_design::{Card, Field, tabs};
 use only1mcp_domain::ids::{PrincipalId, ProjectId};
+use only1mcp_domain::limits::NAME_BYTES_MAX;
 use only1mcp_proto::admin as pb;
 use only1mcp_proto::model as m;
 use tonic::Code;
@@ -70,8 +71,11 @@ pub(super) async fn show(visit: &Visit) -> Outcome {
 fn read_form(visit: &Visit, is_service: bool) -> Result<m::Principal, Rejection> {
     let (id, projects) = (visit.form.get("id"), comma_list(&visit.form, "projects"));
     if is_service {
-        PrincipalId::new(id)
-            .map_err(|error| Rejection::at("id", format!("This is not a valid ID: {error}.")))?;
+        let rule = format!(
+            "This is not a valid ID. Use up to {NAME_BYTES_MAX} letters, digits and - _ . @ : + /, and begin \
+             with a letter or digit."
+        );
+        PrincipalId::new(id).map_err(|_| Rejection::at("id", rule))?;
     } else if !id.split_once('@').is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty()) {
         return Err(Rejection::at("id", "Enter an email address, such as ann@example.com."));
     }
