@@ -201,7 +201,18 @@ async fn handle(visit: &mut Visit, method: &Method) -> Outcome {
     if !route.is_open_to(visit, &visit.params) {
         return Err(ConsoleError::Forbidden);
     }
-    (route.handler)(visit).await
+    let visit: &Visit = visit;
+    if *method != Method::GET {
+        return (route.handler)(visit).await;
+    }
+    // A GET changes nothing, so the whole page is repeated while the cluster elects a leader.
+    let attempt = || async {
+        match (route.handler)(visit).await {
+            Err(ConsoleError::Api(status)) if status.code() == Code::Unavailable => Err(status),
+            outcome => Ok(tonic::Response::new(outcome)),
+        }
+    };
+    visit.admin.repeat(attempt).await?
 }
 
 /// Reads this node's state, which `WhoAmI` has just confirmed to be current.
