@@ -73,7 +73,12 @@ impl Form<'_> {
             Some(kind) if has_suggestions => control.suggestions(self.suggestions.of(kind)),
             _ => control,
         };
-        let text = if scalar.input == Input::Time { short_time(text) } else { text.to_owned() };
+        let text = match scalar.input {
+            Input::Time => short_time(text),
+            // Any value checks a checkbox.
+            Input::Flag if text != "true" => String::new(),
+            _ => text.to_owned(),
+        };
         control.value(&text).error(self.problem(path)).focus(self.focus == path)
     }
 
