@@ -139,7 +139,7 @@ fn with_table(card: Card, visit: &Visit, items: &[Item<'_>], empty: impl Render)
                 a href=(url) { (name) }
                 span.subtext { (kind) @if !offer.description.is_empty() { " · " (visible(&offer.description)) } }
             },
-            html! { @if offer.break_glass { "No approval" } @else { (ask::approvers(offer)) } },
+            html! { @if offer.break_glass { "None needed" } @else { (ask::approvers(offer)) } },
             html! { "Up to " (words::lasting(offer.for_ms_max)) },
             html! { a.button.small href=(url) aria-label={ (verb) " " (name) } { (verb) } },
         ]);
