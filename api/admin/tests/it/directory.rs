@@ -104,7 +104,12 @@ async fn a_role_names_its_relatives_and_counts_the_grants_of_its_tenant() {
     let world = World::new().await;
     let mut roles = world.roles(world.key("acme/admin"));
     for id in ["lead", "approved:lead"] {
-        let role = m::Role { id: id.into(), inherits_from: vec!["developer".into()], ..Default::default() };
+        let role = m::Role {
+            id: id.into(),
+            name: id.into(),
+            inherits_from: vec!["developer".into()],
+            ..Default::default()
+        };
         roles.put_role(pb::PutRoleRequest { options: None, role: Some(role) }).await.unwrap();
     }
     let get = |role: &str| pb::GetRoleRequest { role: role.into(), ..Default::default() };
