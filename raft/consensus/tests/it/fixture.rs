@@ -649,6 +649,7 @@ async fn write() {
     crate::fixture_interop::add(&mut world).await;
     crate::fixture_growth::add(&mut world).await;
     crate::fixture_analytics::add(&mut world).await;
+    crate::fixture_console::add(&mut world).await;
     let index = world.tick(1).await;
     let handle = world.handle(1);
     handle.wait_applied(index, soon()).await.unwrap();
