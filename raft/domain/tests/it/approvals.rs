@@ -10,8 +10,8 @@ use only1mcp_domain::time::TimestampMs;
 use only1mcp_domain::{Outcome, Rejection};
 
 use crate::apply_world::*;
-use crate::login_policy::pass_ms;
-use crate::logins::{at_level, put};
+use crate::login_policy::{pass_ms, policy};
+use crate::logins::{at_level, put, set_level};
 
 pub const HOUR_MS: u64 = 3_600_000;
 const ARGUMENTS: &str = r#"{"path":"/hush"}"#;
@@ -314,6 +314,19 @@ fn keys_of_others_and_keys_for_tools_decide_nothing() {
     let parks = |key| Actor { key: Some(key_id(key)), ..through_node("boss") };
     assert_refused(take(&mut world, &parks("k1"), "a2", parking(4, ARGUMENTS)), "FORBIDDEN", "not run-as");
     take(&mut world, &parks("k2"), "a2", parking(4, ARGUMENTS)).unwrap();
+}
+
+#[test]
+fn self_service_key_of_an_approver_decides_and_ends_nothing() {
+    let mut world = parked();
+    set_level(&mut world, FEATURE_LEVEL_CONSOLE);
+    world.must(put(LoginPolicy { own_keys_max: 1, ..policy() }));
+    let expires_at = Some(TimestampMs(START_MS + HOUR_MS));
+    let own = ApiKey { self_service: Some(Box::default()), expires_at, ..key("acme", "boss", "own") };
+    world.submit(&by("boss"), put(own)).outcome.unwrap();
+    let actor = Actor { key: Some(key_id("own")), ..by("boss") };
+    assert_refused(take(&mut world, &actor, "a1", yes()), "FORBIDDEN", "not self-service");
+    assert_refused(take(&mut world, &actor, "a1", ApprovalStep::End), "FORBIDDEN", "approver");
 }
 
 #[test]

@@ -4,10 +4,13 @@ use only1mcp_domain::command::{Command, RecordCommand};
 use only1mcp_domain::cost::{CostOwner, Spender};
 use only1mcp_domain::ids::{ProjectId, RecordId};
 use only1mcp_domain::limits::*;
-use only1mcp_domain::model::{Alert, AlertSource, Attribution, AttributionTarget, Tags, Tenant};
+use only1mcp_domain::model::{
+    Alert, AlertSource, ApiKey, Attribution, AttributionTarget, LoginPolicy, Tags, Tenant,
+};
 use only1mcp_domain::time::TimestampMs;
 
 use crate::apply_world::*;
+use crate::login_policy::policy;
 use crate::logins::{at_level, put};
 
 fn attribution(id: &str, cost_center: &str, team: &str) -> Attribution {
@@ -85,6 +88,18 @@ fn attribution_follows_a_rotated_key_and_ends_with_its_key_or_principal() {
     let (tenant, principal) = (tenant_id("acme"), principal_id("dev"));
     world.must(Command::Record(RecordCommand::DeletePrincipal { tenant, principal, if_revision: None }));
     assert_eq!(ids(&world), ["project/apollo"]);
+    world.assert_mirrored();
+}
+
+#[test]
+fn self_service_key_takes_the_attribution_of_the_key_that_created_it() {
+    let mut world = at_level(FEATURE_LEVEL_CONSOLE);
+    world.must(put(LoginPolicy { own_keys_max: 1, ..policy() }));
+    world.must(put(attribution("key/key-dev", "build", "ci")));
+    let expires_at = Some(TimestampMs(START_MS + OWN_KEY_MS_MIN));
+    let own = ApiKey { self_service: Some(Box::default()), expires_at, ..key("acme", "dev", "own") };
+    world.submit(&by_key("acme", "dev"), Command::Record(RecordCommand::CreateApiKey(own))).outcome.unwrap();
+    assert_eq!(owner(&world, "acme", "own", ""), "build/ci");
     world.assert_mirrored();
 }
 

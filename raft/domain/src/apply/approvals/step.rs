@@ -32,7 +32,8 @@ pub(in crate::apply) fn take_step(
     if needs_own_key && !is_own_key {
         return Err(forbidden("of a key that is neither run-as nor limited to tools".to_owned()));
     }
-    if needs_own_key && key.is_some_and(|key| key.self_service.is_some()) {
+    let is_self_service = key.is_some_and(|key| key.self_service.is_some());
+    if needs_own_key && is_self_service {
         return Err(forbidden("of a login, or of a key that is not self-service".to_owned()));
     }
     // An impersonator could otherwise approve its own call.
@@ -47,7 +48,7 @@ pub(in crate::apply) fn take_step(
         ApprovalStep::Decide { approves, reason, standing_ms, on_behalf_of } => {
             decide::decide(change, request, (*approves, reason), *standing_ms, on_behalf_of.as_ref())
         }
-        ApprovalStep::End => decide::end(change, request, is_own_key),
+        ApprovalStep::End => decide::end(change, request, is_own_key && !is_self_service),
     }
 }
 

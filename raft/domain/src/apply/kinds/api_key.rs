@@ -136,11 +136,14 @@ impl Kind for ApiKey {
 
     fn after_put(
         &self,
-        _change: &mut Change<'_>,
+        change: &mut Change<'_>,
         _old: Option<&Self>,
         (): &(),
         report: Report,
     ) -> Result<Report, Rejection> {
+        if let Some(parent) = self.self_service.as_ref().and_then(|own| own.parent.as_ref()) {
+            attribution::inherit(change, parent, self);
+        }
         Ok(if self.run_as.is_some() {
             report.kind(EventKind::SecurityAlert).severity(Severity::Warning)
         } else {
@@ -229,7 +232,7 @@ pub(in crate::apply) fn rotate(
     let level = change.state.feature_level();
     let report = Report::changed(Some(ending.describe(level)), Some(new.describe(level)));
     check_capacity(change, &new, Some(&old.id))?;
-    attribution::inherit(change, &old, &new.id);
+    attribution::inherit(change, &old.id, &new);
     let report = own_key::end_with_parent(change, &ending, report);
     change.put(new);
     change.put(ending);

@@ -119,9 +119,9 @@ pub(super) fn forget(change: &mut Change<'_>, tenant: &TenantId, target: Attribu
     }
 }
 
-/// Gives a rotated key's successor the same attribution. Otherwise its owner could leave a budget by rotating it.
-pub(super) fn inherit(change: &mut Change<'_>, old: &ApiKey, new: &ApiKeyId) {
-    let [from, to] = [&old.id, new].map(|id| AttributionTarget::Key(id.as_str()).key(&old.tenant));
+/// Gives a key the attribution of the one that it replaces, or that created it. Otherwise its owner could leave a budget.
+pub(super) fn inherit(change: &mut Change<'_>, old: &ApiKeyId, new: &ApiKey) {
+    let [from, to] = [old, &new.id].map(|id| AttributionTarget::Key(id.as_str()).key(&new.tenant));
     let stored = from.and_then(|key| change.state.plain.attributions.get(&key).map(|one| one.value.clone()));
     if let Some((attribution, (_, id))) = stored.zip(to) {
         change.put(Attribution { id, ..attribution });
