@@ -218,14 +218,14 @@ pub(crate) async fn with_key(
         .and_then(|id| site.state.api_keys.get(&id));
     match key
         .map(|key| &key.value)
-        .filter(|key| key.tenant == site.tenant.id && key.run_as.is_none() && key.tools.is_empty())
+        .filter(|key| key.tenant == site.tenant.id && key.run_as.is_none() && !key.is_for_tools_only())
     {
         Some(key) => Box::pin(upstream_tokens.send_to_upstream(&site, &asked, &key.principal)).await,
         None => Err(first_page(
             &site,
             &upstream,
             &asked,
-            "This key is wrong, has expired, or is limited to some tools.",
+            "This key is wrong, has expired, or can only call tools.",
         )),
     }
 }
