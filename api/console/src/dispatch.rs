@@ -34,6 +34,8 @@ use crate::{assets, layout, route};
 pub const ROOT: &str = "/console";
 /// The largest form. An OpenAPI document in an upstream's YAML is the largest field.
 const FORM_BYTES_MAX: usize = 8 << 20;
+/// A parsed field takes about 40 times the memory of the shortest one that is sent.
+const FORM_FIELDS_MAX: usize = 50_000;
 /// How long a form may take to arrive.
 const FORM_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a request is repeated while the cluster elects a leader.
@@ -240,5 +242,23 @@ pub(crate) async fn read_form(body: Body, bytes_max: usize) -> Result<Params, Co
             "The form is incomplete, or larger than {limit}. Use ctl for larger files."
         ))
     })?;
+    if form.split(|byte| *byte == b'&').nth(FORM_FIELDS_MAX).is_some() {
+        return Err(ConsoleError::Invalid(format!(
+            "The form has more than {FORM_FIELDS_MAX} fields. Use ctl for larger records."
+        )));
+    }
     Ok(Params::parse(&form))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn form_fields_max() {
+        for (fields, fits) in [(FORM_FIELDS_MAX, true), (FORM_FIELDS_MAX + 1, false)] {
+            let body = Body::from(["a"].repeat(fields).join("&"));
+            assert_eq!(read_form(body, FORM_BYTES_MAX).await.is_ok(), fits);
+        }
+    }
 }

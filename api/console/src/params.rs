@@ -57,6 +57,11 @@ pub(crate) fn segment(text: &str) -> String {
     encoded
 }
 
+/// Whether a browser would keep `path` below the directory that it is appended to.
+pub(crate) fn stays_below(path: &str) -> bool {
+    !path.split(['/', '\\', '#']).any(|part| part.to_ascii_lowercase().replace("%2e", ".") == "..")
+}
+
 const DOTS_PREFIX: &str = "~";
 
 /// Reverses [`segment`].
@@ -79,6 +84,14 @@ mod tests {
             assert!(!encoded.contains(['/', '?', '#', ' ']) && encoded != "..", "{encoded}");
             assert_eq!(decode_segment(&encoded), text);
         }
+    }
+
+    #[test]
+    fn paths_that_climb_are_recognized() {
+        for path in ["records/../..", "people/..\\..\\..\\t\\other", "people/%2E.", "people/..#top"] {
+            assert!(!stays_below(path), "{path}");
+        }
+        assert!(stays_below("people/a..b") && stays_below(&format!("people/{}", segment(".."))));
     }
 
     #[test]

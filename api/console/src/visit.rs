@@ -11,7 +11,7 @@ use only1mcp_proto::{admin as pb, grpc};
 use sha2::{Digest as _, Sha256};
 
 use crate::dispatch::ROOT;
-use crate::params::{Params, with_query};
+use crate::params::{Params, stays_below, with_query};
 use crate::port::ConsolePort;
 use crate::route;
 use crate::session::Session;
@@ -76,8 +76,9 @@ impl Visit {
     /// Returns the URL of a `return` parameter, if it names a page of this tenant that the caller may open.
     pub(crate) fn return_url(&self, target: &str) -> Option<String> {
         let path = target.split_once('?').map_or(target, |(path, _)| path);
-        let is_page =
-            target.bytes().all(|byte| byte.is_ascii_graphic()) && self.may_request(&Method::GET, path);
+        let is_page = target.bytes().all(|byte| byte.is_ascii_graphic())
+            && stays_below(path)
+            && self.may_request(&Method::GET, path);
         is_page.then(|| self.url(target))
     }
 
