@@ -253,6 +253,7 @@ fn plain_records_keep_their_bytes() {
     // The number of fields of each earlier form.
     let earlier = |kind: &str| match kind {
         "alert" => vec![17],
+        "login_policy" => vec![13],
         "provider" => vec![15, 37],
         "sender" => vec![7],
         "sink" => vec![39],

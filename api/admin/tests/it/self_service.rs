@@ -1,6 +1,6 @@
 //! Tests of the SelfService service: it needs no permission, and shows nothing of anybody else.
 
-use only1mcp_domain::activity::{CallOutcome, ItemKind, Record, Refusal};
+use only1mcp_domain::activity::{Admission, CallOutcome, ItemKind, Record, Refusal};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::limits::{FEATURE_LEVEL_CONSOLE, OWN_KEY_MS_DEFAULT};
 use only1mcp_domain::time::TimestampMs;
@@ -102,6 +102,12 @@ async fn writes_name_the_feature_level_that_they_need() {
 async fn calls_are_the_callers_own_with_their_results() {
     let world = world_with("login_policies: [{own_keys_max: 1}]").await;
     let mut journal = Journal::open(&world);
+    // At the current revision, `apply` does not check an admission again.
+    let revision = world.memory.state().policy_revision;
+    let admitted = |call, principal, item| match admitted(call, principal, item) {
+        Record::Admission(admission) => Record::Admission(Box::new(Admission { revision, ..*admission })),
+        other => other,
+    };
     journal.post(vec![
         admitted(1, "developer", "files__slow"),
         admitted(2, "admin", "files__secret"),
