@@ -157,7 +157,8 @@ impl ExternalQuery<'_> {
         if self.action.item().is_some_and(|item| split_item(item).is_none()) {
             return Err(Reason::UpstreamUnknown.into());
         }
-        if matches!(self.action, Action::Execute(_)) && !evidence.masks.is_empty() && !through_gateway {
+        let needs_gateway = !evidence.masks.is_empty() || !evidence.inspection_rules.is_empty();
+        if matches!(self.action, Action::Execute(_)) && needs_gateway && !through_gateway {
             return Err(Reason::MaskRequired.into());
         }
         Ok(())

@@ -79,6 +79,9 @@ fn refusal(reason: Reason) -> &'static str {
         Reason::AnnotationNotAllowed => "The role does not allow tools with these annotations.",
         Reason::UpstreamNotAllowed => "The role does not allow this upstream.",
         Reason::EnvironmentNotAllowed => "The role does not allow this environment.",
+        Reason::ContentNotAllowed => "An inspection rule found content that it does not allow.",
+        Reason::InvalidArguments => "The arguments do not fit the tool's input schema.",
+        Reason::InspectionFailed => "An inspection rule could not check the content.",
         Reason::MaskRequired => "The response must be masked, which only the gateway can do.",
     }
 }

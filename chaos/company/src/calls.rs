@@ -93,6 +93,7 @@ impl Calls {
             input_bytes: 0,
             arguments: None,
             hints: None,
+            inspected: None,
         };
         enforcer.session_opened(&facts, client, version, "2025-11-25");
         let upstreams = (0..UPSTREAMS_PER_SESSION).filter_map(|_| {

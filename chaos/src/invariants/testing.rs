@@ -180,6 +180,7 @@ pub fn charge(amount: i128) -> Entry {
         charges: vec![Charge { account: key(), end: END, amount, held: true, beyond: 0 }],
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     })])
 }
 
@@ -211,6 +212,7 @@ pub fn refuse(reason: Reason, named: bool) -> Entry {
         count: 1,
         first_at: TimestampMs(0),
         last_at: TimestampMs(0),
+        findings: Vec::new(),
     }))])
 }
 

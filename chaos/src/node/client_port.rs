@@ -102,6 +102,7 @@ impl ClientPort {
             input_bytes: 0,
             arguments: None,
             hints: None,
+            inspected: None,
         })
     }
 

@@ -82,6 +82,7 @@ impl Append {
             input_bytes: 0,
             arguments: None,
             hints: None,
+            inspected: None,
         };
         let refused = |refused: Refused| Status::failed_precondition(refused.message);
         let until = Instant::now() + ADMIT_WITHIN;

@@ -180,6 +180,7 @@ fn completion(call: CallId, holds: &[Hold]) -> Record {
         charges: holds.iter().map(charge).collect(),
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     })
 }
 

@@ -8,6 +8,7 @@ use only1mcp_domain::activity::{Admission, CallOutcome, Completion, Record};
 use only1mcp_domain::audit::{DigestKey, Digested};
 use only1mcp_domain::decide::Reason;
 use only1mcp_domain::ids::{AuditIndex, CallId, Digest};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
 use only1mcp_domain::model::{Mask, SealMode};
 use only1mcp_domain::price::Metering;
@@ -30,6 +31,7 @@ pub struct Admitted {
     masks: Vec<Arc<Mask>>,
     digest_key: Option<DigestKey>,
     taken_out: OnceLock<Vec<(String, u64)>>,
+    findings: OnceLock<Vec<Finding>>,
     progress: watch::Receiver<Progress>,
     started: Instant,
     completed: AtomicBool,
@@ -58,6 +60,7 @@ impl Admitted {
             masks,
             digest_key,
             taken_out: OnceLock::new(),
+            findings: OnceLock::new(),
             progress,
             started: Instant::now(),
             completed: AtomicBool::new(false),
@@ -95,6 +98,12 @@ impl Admitted {
         lines.truncate(limits::TAKEN_OUT_MAX);
         lines.iter_mut().for_each(|(what, _)| truncate(what, 2 * limits::CONDITION_TEXT_BYTES_MAX));
         let _ = self.taken_out.set(lines);
+    }
+
+    /// Records what inspection rules found in what the upstream sent, for the call's completion.
+    pub fn record_findings(&self, mut findings: Vec<Finding>) {
+        Finding::bound(&mut findings);
+        let _ = self.findings.set(findings);
     }
 
     /// Resolves when the call may be sent: immediately, except in `before_dispatch` mode or if it consumes an approval.
@@ -215,6 +224,7 @@ impl Admitted {
             charges,
             cost,
             taken_out: self.taken_out.get().cloned().unwrap_or_default(),
+            findings: self.findings.get().cloned().unwrap_or_default(),
         });
         // The permits are returned after the end has its timestamp. So by the records, no call begins on a permit that
         // is still in use.

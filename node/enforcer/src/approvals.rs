@@ -1,6 +1,6 @@
 //! Supplies a call's approvals to the decision. The evaluator only knows which rules are satisfied.
 
-use only1mcp_domain::decide::{Action, Decision, Denial, Reason};
+use only1mcp_domain::decide::{Decision, Denial, Reason};
 use only1mcp_domain::ids::{Digest, RecordId, RuleId};
 use only1mcp_domain::model::{Approval, ApprovalStatus};
 
@@ -48,7 +48,7 @@ impl Enforcer {
         let view = self.view();
         let approvals = CallApprovals::find(&view, facts, item, argument_digest);
         let judge = Evaluator { approved: approvals.approved().0, ..self.judge(&view, facts) };
-        match judge.decide(Action::Execute(item), None) {
+        match judge.decide_call(item, None) {
             Decision::Deny(Denial { reason: Reason::ApprovalRequired, rule, .. }) => {
                 approvals.refused().map(|refused| refused.rule.clone()).or(rule)
             }

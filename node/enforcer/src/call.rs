@@ -1,6 +1,7 @@
 //! A call to admit, and the reasons for refusing it.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use bytestring::ByteString;
 use only1mcp_domain::activity::{Caller, ItemKind};
@@ -8,6 +9,7 @@ use only1mcp_domain::decide::{Denial, Hints, Reason};
 use only1mcp_domain::ids::{
     ApiKeyId, CallId, Digest, McpSessionId, PrincipalId, ProjectId, RecordId, TenantId, UpstreamId,
 };
+use only1mcp_domain::inspection::{ArgumentReport, Finding};
 use only1mcp_domain::ledger::{AccountKey, LimitId};
 use only1mcp_domain::model::Tags;
 use only1mcp_domain::price::{CostError, QuoteError};
@@ -40,6 +42,8 @@ pub struct CallFacts {
     pub arguments: Option<ByteString>,
     /// The annotations of its tool; `None` if they were not looked up.
     pub hints: Option<Hints>,
+    /// What inspection rules made of its arguments; `None` if none has run.
+    pub inspected: Option<Arc<ArgumentReport>>,
 }
 
 impl CallFacts {
@@ -54,6 +58,13 @@ impl CallFacts {
             upstream,
             item,
         }
+    }
+
+    /// Returns as many findings in its arguments as a record holds.
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        let mut findings = self.inspected.as_ref().map(|report| report.findings.clone()).unwrap_or_default();
+        Finding::bound(&mut findings);
+        findings
     }
 
     pub(crate) fn caller(&self) -> Caller {

@@ -277,6 +277,7 @@ impl Enforcer {
                 approvals,
                 conditional: evidence.conditional.clone(),
                 observed: evidence.observed.clone(),
+                findings: call.facts.findings(),
             },
         }
     }

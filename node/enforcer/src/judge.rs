@@ -47,7 +47,7 @@ impl<'a> Evaluator<'a> {
         item: &'a str,
         found: &ResolvedRequest,
     ) -> Result<Evidence, NotAdmitted> {
-        let evidence = match self.decide(Action::Execute(item), Some(found)) {
+        let evidence = match self.decide_call(item, Some(found)) {
             Decision::Allow(evidence) => evidence,
             Decision::Deny(denial) => return Err(denial.into()),
         };
@@ -70,7 +70,7 @@ impl<'a> Evaluator<'a> {
         Err(NotAdmitted { detail: Some(detail), ..Reason::ContextExceeded.into() })
     }
 
-    fn request(&self, action: Action<'a>) -> Request<'_> {
+    pub(crate) fn request(&self, action: Action<'a>) -> Request<'_> {
         let facts = self.facts;
         let context = Context {
             now: self.view.now(),

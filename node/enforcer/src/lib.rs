@@ -27,6 +27,7 @@ mod metrics;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod needs;
+mod objections;
 mod pace;
 mod ports;
 mod priced;

@@ -234,6 +234,7 @@ impl JournalContents {
                     charges: charges_of(&admission.holds, &admission.counts),
                     cost: cost_of_unknown(state, parts, &admission),
                     taken_out: Vec::new(),
+                    findings: Vec::new(),
                 })
             })
             .collect();
@@ -367,6 +368,7 @@ mod tests {
             charges: vec![charge; 8],
             cost: Some(Box::new(cost)),
             taken_out: Vec::new(),
+            findings: Vec::new(),
         })
     }
 

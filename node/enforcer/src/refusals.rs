@@ -176,6 +176,7 @@ mod tests {
             count: 1,
             first_at: TimestampMs(1),
             last_at: TimestampMs(1),
+            findings: Vec::new(),
         }
     }
 

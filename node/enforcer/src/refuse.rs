@@ -106,6 +106,7 @@ impl Enforcer {
             item,
             reason,
             limit: None,
+            findings: facts.findings(),
             revision,
             count: 1,
             first_at: now,

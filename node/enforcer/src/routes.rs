@@ -55,6 +55,11 @@ pub(crate) struct Accounts {
 }
 
 impl CompiledRoute {
+    /// Whether an inspection rule matches its item. Other calls skip the inspection step.
+    pub fn is_inspected(&self) -> bool {
+        self.found.is_inspected()
+    }
+
     pub(crate) fn key(&self) -> RouteKey<'_> {
         let ((key, caller_tenant, principal, project), (tenant, upstream, item)) =
             (&self.caller, &self.called);

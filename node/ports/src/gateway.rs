@@ -59,5 +59,6 @@ fn facts(caller: &CallerInfo) -> CallFacts {
         input_bytes: 0,
         arguments: None,
         hints: None,
+        inspected: None,
     }
 }

@@ -127,6 +127,7 @@ fn to_call(tenant: &TenantId, sample: &SampleCall) -> Call {
             input_bytes: sample.input_bytes,
             arguments: None,
             hints: None,
+            inspected: None,
         },
         upstream: sample.upstream.clone(),
         item: sample.tool.to_owned(),

@@ -16,6 +16,7 @@ use prost::Message as _;
 use prost::encoding::{DecodeContext, WireType, decode_key, skip_field};
 
 use super::error::{DecodeError, Problem};
+use super::fields::message_list;
 use super::messages::messages;
 use super::parts::{
     Decoded, Raw as _, Text as _, enumeration, optional_text, parsed, raw, record, required, text, text_list,
@@ -179,6 +180,7 @@ impl From<&Admission> for log::Admission {
             approvals: write_list(&admission.rules.approvals),
             conditional: write_list(&admission.rules.conditional),
             observed: write_list(&admission.rules.observed),
+            findings: message_list::write(&admission.rules.findings),
             call: admission.call.to_wire(),
             caller: Some((&admission.caller).into()),
             kind: log::ItemKind::from(admission.kind).into(),
@@ -223,6 +225,7 @@ impl TryFrom<log::Admission> for Admission {
                 approvals: text_list("Admission.approvals", &wire.approvals)?,
                 conditional: text_list("Admission.conditional", &wire.conditional)?,
                 observed: text_list("Admission.observed", &wire.observed)?,
+                findings: message_list::read("Admission.findings", wire.findings)?,
             },
             revision: Revision(wire.revision),
             mode: enumeration::<model::SealMode, _>("Admission.mode", wire.mode)?,
@@ -243,6 +246,7 @@ impl From<&Completion> for log::Completion {
         let taken_out = completion.taken_out.iter().cloned();
         Self {
             taken_out: taken_out.map(|(what, count)| log::completion::TakenOut { what, count }).collect(),
+            findings: message_list::write(&completion.findings),
             call: completion.call.to_wire(),
             tenant: completion.tenant.to_wire(),
             outcome: log::CallOutcome::from(completion.outcome).into(),
@@ -266,6 +270,7 @@ impl TryFrom<log::Completion> for Completion {
             outcome: enumeration::<log::CallOutcome, _>("Completion.outcome", wire.outcome)?,
             result_digest: raw("Completion.result_digest", &wire.result_digest)?,
             taken_out: wire.taken_out.into_iter().map(|one| (one.what, one.count)).collect(),
+            findings: message_list::read("Completion.findings", wire.findings)?,
             result_bytes: wire.result_bytes,
             duration_ms: wire.duration_ms,
             observed_at: TimestampMs(wire.observed_at_ms),
@@ -283,6 +288,7 @@ impl From<&Refusal> for log::Refusal {
             kind: log::ItemKind::from(refusal.kind).into(),
             item: refusal.item.clone(),
             reason: refusal.reason.number(),
+            findings: message_list::write(&refusal.findings),
             revision: refusal.revision.0,
             count: refusal.count,
             first_at_ms: refusal.first_at.0,
@@ -307,6 +313,7 @@ impl TryFrom<log::Refusal> for Refusal {
             kind: enumeration::<log::ItemKind, _>("Refusal.kind", wire.kind)?,
             item: wire.item,
             reason,
+            findings: message_list::read("Refusal.findings", wire.findings)?,
             limit: wire
                 .limit
                 .map(|account| Ok::<_, DecodeError>((account.try_into()?, TimestampMs(wire.resets_at_ms))))

@@ -1,5 +1,6 @@
 //! The kinds of records without a table of their own, and their secrets.
 
+use only1mcp_domain::model::InspectionRule;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
     LoginPolicy, Mask, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin,
@@ -69,7 +70,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Mask, StatementPolicy]
+    [AccessOffer, Approval, ClosedMonth, InspectionRule, Mask, StatementPolicy]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -151,6 +152,7 @@ impl model::PlainRecord {
                 | Kind::Approval(_)
                 | Kind::Attribution(_)
                 | Kind::Mask(_)
+                | Kind::InspectionRule(_)
                 | Kind::Project(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)

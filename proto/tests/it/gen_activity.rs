@@ -87,6 +87,7 @@ impl Gen {
             charges: Vec::new(),
             cost: None,
             taken_out: Vec::new(),
+            findings: Vec::new(),
         }
     }
 
@@ -104,6 +105,7 @@ impl Gen {
             count: self.number32(),
             first_at: self.time(),
             last_at: self.time(),
+            findings: Vec::new(),
         }
     }
 

@@ -46,6 +46,7 @@ impl Gen {
             approvals: g.list(Gen::record_id),
             conditional: g.list(Gen::rule_id),
             observed: g.list(Gen::rule_id),
+            findings: Vec::new(),
         };
         let records = vec![
             Record::Admission(Box::new(Admission { rules, ..g.admission() })),

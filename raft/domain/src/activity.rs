@@ -9,6 +9,7 @@ use crate::ids::{
     ApiKeyId, AuditIndex, CallId, DecisionId, Digest, GrantId, Incarnation, McpSessionId, NodeId,
     PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId, UpstreamId,
 };
+use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Ask, Charge};
 use crate::model::{EncryptedSlot, SealMode, Tags};
 use crate::price::Quote;
@@ -146,6 +147,8 @@ pub struct RulesMet {
     pub conditional: Vec<RuleId>,
     /// The rules that only observe, and would have refused it.
     pub observed: Vec<RuleId>,
+    /// What inspection rules found in its arguments. Feature level 23.
+    pub findings: Vec<Finding>,
 }
 
 impl Admission {
@@ -238,6 +241,8 @@ pub struct Completion {
     pub cost: Option<Box<Cost>>,
     /// What masks removed from the response, as their rules name it, with counts. Feature level 17.
     pub taken_out: Vec<(String, u64)>,
+    /// What inspection rules found in everything that the upstream sent. Feature level 23.
+    pub findings: Vec<Finding>,
 }
 
 /// One or several refusals of the same tenant, principal and reason. Several of one second may be combined.
@@ -254,6 +259,8 @@ pub struct Refusal {
     pub reason: Reason,
     /// The limit that was used up, and when its next period begins.
     pub limit: Option<(AccountKey, TimestampMs)>,
+    /// What inspection rules found in the arguments of the first refused call. Feature level 23.
+    pub findings: Vec<Finding>,
     pub revision: Revision,
     /// How many this record combines.
     pub count: u32,

@@ -15,6 +15,7 @@ pub mod cost;
 pub mod decide;
 pub mod hash;
 pub mod ids;
+pub mod inspection;
 pub mod ledger;
 pub mod limits;
 pub mod lookup;

@@ -31,13 +31,13 @@ pub(super) fn role(state: &State, tenant: &TenantId, id: &RoleId) -> Option<pb::
     })
 }
 
-/// Returns the description of the approval's restriction or offer; `None` if that was deleted.
+/// Returns the description of the approval's rule or offer; `None` if that was deleted.
 pub(super) fn rule(state: &State, approval: &Approval) -> Option<String> {
     let Approval { tenant, rule, wanted, .. } = approval;
     let description = if matches!(wanted, ApprovalSubject::Call { .. }) {
-        &state.restrictions.get(&(tenant.clone(), rule.clone()))?.value.description
+        state.call_rule(tenant, rule)?.description
     } else {
-        &state.plain.access_offers.get(&(tenant.clone(), RecordId::from(rule)))?.value.description
+        state.plain.access_offers.get(&(tenant.clone(), RecordId::from(rule)))?.value.description.as_str()
     };
-    Some(description.clone())
+    Some(description.to_owned())
 }

@@ -209,6 +209,7 @@ impl ProxiedRequest<'_> {
             count: 1,
             first_at: at,
             last_at: at,
+            findings: Vec::new(),
         }
     }
 }

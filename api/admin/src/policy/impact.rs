@@ -99,6 +99,7 @@ impl Impact {
             | AnyRecord::Dashboard(_)
             | AnyRecord::Discount(_)
             | AnyRecord::ExchangeRate(_)
+            | AnyRecord::InspectionRule(_)
             | AnyRecord::Link(_)
             | AnyRecord::Metering(_)
             | AnyRecord::Note(_)

@@ -126,6 +126,7 @@ pub fn ended(call: u8, outcome: CallOutcome) -> Record {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     })
 }
 

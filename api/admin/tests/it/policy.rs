@@ -150,6 +150,7 @@ fn refused(principal: &str, item: &str, reason: Reason, count: u32) -> Record {
         count,
         first_at: one.observed_at,
         last_at: one.observed_at,
+        findings: Vec::new(),
     }))
 }
 

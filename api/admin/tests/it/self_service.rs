@@ -62,6 +62,7 @@ fn refused(principal: &str, item: &str, kind: ItemKind) -> Record {
         count: 1,
         first_at: TimestampMs(NOW_MS),
         last_at: TimestampMs(NOW_MS),
+        findings: Vec::new(),
     }))
 }
 

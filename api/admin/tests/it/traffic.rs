@@ -67,6 +67,7 @@ fn refused(kind: ItemKind, count: u32) -> Record {
         count,
         first_at: TimestampMs(NOW_MS),
         last_at: TimestampMs(NOW_MS),
+        findings: Vec::new(),
     }))
 }
 

@@ -49,8 +49,12 @@ impl Request {
     fn summary(&self, visit: &Visit) -> Card {
         let Self { approval, details } = self;
         let is_waiting = approval.status == "waiting";
-        let kind = if approval.kind == "call" { "restriction" } else { "access_offer" };
-        let rule = visit.anchor(&format!("records/{kind}/{}", segment(&approval.rule)), &approval.rule);
+        let (kind, name) = match approval.rule.split_once(':') {
+            _ if approval.kind != "call" => ("access_offer", approval.rule.as_str()),
+            Some(("inspection", id)) => ("inspection_rule", id),
+            _ => ("restriction", approval.rule.as_str()),
+        };
+        let rule = visit.anchor(&format!("records/{kind}/{}", segment(name)), &approval.rule);
         let decider = approval.decided_by.strip_prefix(&format!("{}/", approval.tenant));
         let approvers =
             words::approvers(&approval.approver_roles, &approval.approver_principals, &approval.names);

@@ -94,6 +94,15 @@ const ACCESS: &[Entry] = &[
     kind("mask", "mask", "Removes or masks parts of tool results for some callers.")
         .columns("tools roles except_roles description")
         .main("id tools description remove mask roles except_roles"),
+    kind(
+        "inspection_rule",
+        "inspection rule",
+        "Looks for patterns, secrets, personal data or invalid arguments in calls, and acts on what it finds.",
+    )
+    .columns("tools action places description")
+    .main("id tools action description detectors patterns input_schema places")
+    .presets("action=observe")
+    .not_replayed("The audit trail does not hold the content of calls, so this change cannot be replayed. Use the action observe to see what it finds."),
     kind("access_offer", "access offer", "Roles and tools that people may request, and who approves.")
         .columns("roles tools for_max break_glass")
         .main("id for_max description roles tools askers approvers break_glass")

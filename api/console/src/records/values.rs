@@ -22,13 +22,15 @@ const CELL_CHARS: usize = 200;
 /// The fields that name a record better than its id, in the order of preference.
 const TITLE_FIELDS: [&str; 6] = ["display_name", "name", "title", "label", "tool", "currency"];
 /// Texts in which each character counts.
-const CODE_FIELDS: [&str; 12] = [
+const CODE_FIELDS: [&str; 14] = [
     "id",
     "tools",
     "permissions",
     "items",
     "pointer",
     "pattern",
+    "patterns",
+    "regex",
     "command",
     "args",
     "remove",

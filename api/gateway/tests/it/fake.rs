@@ -336,6 +336,7 @@ impl CallPolicy for Fake {
             masks: self.masks.lock().unwrap().clone(),
             conditional: Vec::new(),
             observed: Vec::new(),
+            inspection_rules: Vec::new(),
         })
     }
 

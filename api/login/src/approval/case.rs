@@ -91,6 +91,7 @@ impl<'c> ApprovalCase<'c> {
             count: 1,
             first_at: self.view.now,
             last_at: self.view.now,
+            findings: Vec::new(),
         });
     }
 

@@ -397,6 +397,7 @@ impl Memory {
             charges: vec![charge],
             cost: None,
             taken_out: Vec::new(),
+            findings: Vec::new(),
         };
         self.record(vec![Record::Completion(completion)]);
     }

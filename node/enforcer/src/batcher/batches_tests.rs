@@ -113,6 +113,7 @@ fn the_journal_keeps_what_a_restart_needs() {
         charges: Vec::new(),
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     };
     batches.queue(Item { record: Record::Completion(end), urgent: true, progress: None }, now);
     let sequence = journal(&mut batches, now, 9);

@@ -1,6 +1,7 @@
 //! The size of a record in a batch, estimated without encoding it.
 
 use only1mcp_domain::activity::{Caller, Record};
+use only1mcp_domain::inspection::Finding;
 use only1mcp_domain::limits;
 
 use crate::priced::{cost_bytes, quote_bytes, tags_bytes};
@@ -27,11 +28,12 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
                     + (a.holds.len() + a.counts.len()) * ACCOUNT_BYTES
                     + a.quote.as_deref().map_or(0, quote_bytes)
                     + tags_bytes(&a.tags)
+                    + findings_bytes(&a.rules.findings)
                     + a.owner.as_ref().map_or(0, |owner| owner.cost_center.len() + owner.team.len() + 16)
                     + (a.rules.approvals.len() + a.rules.conditional.len() + a.rules.observed.len())
                         * (limits::NAME_BYTES_MAX + 8)
             }
-            Record::Refusal(r) => caller(&r.caller) + r.item.len(),
+            Record::Refusal(r) => caller(&r.caller) + r.item.len() + findings_bytes(&r.findings),
             Record::SessionOpened(s) | Record::SessionClosed(s) => {
                 caller(&s.caller) + s.client_name.len() + s.client_version.len() + s.protocol_version.len()
             }
@@ -44,6 +46,7 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             Record::Completion(c) => {
                 c.taken_out.iter().map(|(what, _)| what.len() + 32).sum::<usize>()
                     + c.charges.len() * ACCOUNT_BYTES
+                    + findings_bytes(&c.findings)
                     + c.cost.as_deref().map_or(0, cost_bytes)
             }
             Record::Ask(ask) => ask.parts.len() * ACCOUNT_BYTES,
@@ -54,4 +57,8 @@ pub(crate) fn approximate_bytes(record: &Record) -> usize {
             | Record::KeyUsed { .. } => 0,
             Record::AuditRead(read) => caller(&read.caller) + read.asked.len(),
         }
+}
+
+fn findings_bytes(findings: &[Finding]) -> usize {
+    findings.iter().map(|one| one.rule.as_str().len() + one.kind.len() + one.pointer.len() + 64).sum()
 }

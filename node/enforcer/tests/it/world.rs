@@ -313,6 +313,7 @@ impl World {
             input_bytes: 0,
             arguments: None,
             hints: None,
+            inspected: None,
         }
     }
 

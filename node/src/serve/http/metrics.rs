@@ -151,6 +151,7 @@ fn authorize(enforcer: &Enforcer, headers: &HeaderMap) -> Result<(), (StatusCode
         input_bytes: 0,
         arguments: None,
         hints: None,
+        inspected: None,
     };
     if enforcer.decide(&facts, Action::Administer(&Permission::GlobalRead)).is_allow() {
         Ok(())

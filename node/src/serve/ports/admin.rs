@@ -432,6 +432,7 @@ impl HostPort for AdminHost {
             count: 1,
             first_at: refusal.at,
             last_at: refusal.at,
+            findings: Vec::new(),
         });
     }
 

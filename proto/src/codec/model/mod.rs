@@ -7,6 +7,7 @@ pub(super) mod call_conditions;
 mod constraint;
 mod event;
 mod grant;
+mod inspection;
 mod node;
 mod policy;
 pub(crate) mod price;

@@ -253,6 +253,7 @@ async fn add_spending(world: &mut World) {
         charges: vec![Charge { account: account.clone(), end, amount: 9, held: true, beyond: 2 }],
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     };
     let refusal = Refusal {
         decision: DecisionId([2; 16]),
@@ -276,6 +277,7 @@ async fn add_spending(world: &mut World) {
         count: 1,
         first_at: observed_at,
         last_at: observed_at,
+        findings: Vec::new(),
     };
     let open = admission(refusal.caller.clone());
     let records = [

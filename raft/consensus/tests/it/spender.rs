@@ -72,6 +72,7 @@ fn completion(call: u64, now: TimestampMs) -> Record {
         charges: Vec::new(),
         cost: Some(Box::new(cost)),
         taken_out: Vec::new(),
+        findings: Vec::new(),
     })
 }
 

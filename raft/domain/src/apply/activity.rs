@@ -152,6 +152,7 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
             list_of("approvals", admission.rules.approvals.len(), limits::APPROVALS_PER_PRINCIPAL_MAX)?;
             list_of("conditional", admission.rules.conditional.len(), limits::RULES_OF_CALL_MAX)?;
             list_of("observed", admission.rules.observed.len(), limits::RULES_OF_CALL_MAX)?;
+            list_of("findings", admission.rules.findings.len(), limits::FINDINGS_MAX)?;
             list_of("tags", admission.tags.len(), limits::COST_TAGS_MAX)?;
             let owner = admission.owner.iter().flat_map(|owner| [&owner.cost_center, &owner.team]);
             ensure(owner.map(String::len).all(|len| len <= limits::LABEL_BYTES_MAX), "owner", "is too long")?;
@@ -159,6 +160,7 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
         }
         Record::Refusal(refusal) => {
             ensure(refusal.count > 0, "count", "is zero")?;
+            list_of("findings", refusal.findings.len(), limits::FINDINGS_MAX)?;
             check_item(&refusal.item)
         }
         Record::Unauthenticated(failures) => {
@@ -167,6 +169,7 @@ fn check(batch: &Batch, now: TimestampMs) -> Check {
         Record::Completion(completion) => {
             list_of("charges", completion.charges.len(), limits::CALL_ACCOUNTS_MAX)?;
             list_of("taken_out", completion.taken_out.len(), limits::TAKEN_OUT_MAX)?;
+            list_of("findings", completion.findings.len(), limits::FINDINGS_MAX)?;
             cost::check(completion, now)
         }
         Record::Ask(ask) => list_of("parts", ask.parts.len(), limits::ASK_PARTS_MAX),

@@ -13,6 +13,7 @@ use crate::apply::people::run_as;
 use crate::audit::{AuditEvent, EventActor, EventKind, EventOutcome, EventResource, Severity};
 use crate::decide::Reason;
 use crate::ids::{NodeId, TenantId};
+use crate::inspection::Finding;
 use crate::ledger::{AccountKey, Forfeit, Level, ReachedLevel};
 use crate::limits;
 use crate::model::SlotPart;
@@ -47,6 +48,7 @@ pub(super) fn admission(
     details.extend(admission.holds.iter().map(|hold| amount("held", &hold.account, hold.amount)));
     let RulesMet { approvals, observed, .. } = &admission.rules;
     details.extend(joined("approval", approvals).into_iter().chain(joined("would_refuse", observed)));
+    details.extend(findings(&admission.rules.findings));
     if standing == AuthorityStatus::RevokedLate {
         details.push(detail("revoked_in_flight", "late"));
     }
@@ -109,9 +111,15 @@ pub(super) fn completion(
                 .iter()
                 .map(|(what, count)| (cut(&format!("taken_out {what}")), count.to_string())),
         )
+        .chain(findings(&completion.findings))
         .collect(),
         ..event_by_node(change, node, completion.observed_at)
     }
+}
+
+/// Findings exist only from feature level 23, because their rules do.
+fn findings(findings: &[Finding]) -> impl Iterator<Item = (String, String)> {
+    Finding::to_details(findings).map(|(name, value)| (name, cut(&value)))
 }
 
 /// A detail with space-separated ids. `None` if there are none.
@@ -252,6 +260,7 @@ pub(super) fn refusal(change: &Change<'_>, node: NodeId, refusal: &Refusal) -> A
         let known = (*resets_at != TimestampMs(u64::MAX)).then(|| resets_at.0.to_string());
         details.extend(known.map(|at| detail("resets_at_ms", at)));
     }
+    details.extend(findings(&refusal.findings));
     if refusal.kind == ItemKind::Administration {
         details.push(detail("permission", rpc(&refusal.item).1));
     }

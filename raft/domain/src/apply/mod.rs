@@ -37,6 +37,7 @@ mod store;
 mod subject;
 mod validate;
 
+pub use approvals::CallRule;
 pub use audit::{change_statement, statement};
 pub use authority::{Required, required, required_for_change};
 pub use epoch::first_node_of_next_epoch;

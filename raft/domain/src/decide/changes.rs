@@ -8,7 +8,8 @@ use imbl::ordmap::DiffItem;
 
 use crate::ids::{GrantId, PrincipalId, RecordId, RoleId, RuleId, TenantId, UpstreamId};
 use crate::model::{
-    DenyRule, Grant, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolRestriction, Upstream,
+    DenyRule, Grant, InspectionRule, LoginPolicy, Mask, Principal, Project, Role, Tenant, ToolRestriction,
+    Upstream,
 };
 use crate::state::{State, Versioned};
 
@@ -26,6 +27,7 @@ pub(super) struct CompiledRecords {
     denies: OrdMap<(TenantId, RuleId), Versioned<DenyRule>>,
     restrictions: OrdMap<(TenantId, RuleId), Versioned<ToolRestriction>>,
     masks: OrdMap<(TenantId, RecordId), Versioned<Mask>>,
+    inspection_rules: OrdMap<(TenantId, RecordId), Versioned<InspectionRule>>,
 }
 
 /// The tenants and principals whose records differ.
@@ -38,6 +40,7 @@ pub(super) struct PolicyDiff {
     principals: BTreeMap<(TenantId, PrincipalId), BTreeSet<GrantId>>,
     /// Whether these parts are unchanged in every tenant.
     pub(super) same_rules: bool,
+    pub(super) same_inspections: bool,
     pub(super) same_upstreams: bool,
     pub(super) same_projects: bool,
 }
@@ -55,6 +58,7 @@ impl CompiledRecords {
             denies: state.denies.clone(),
             restrictions: state.restrictions.clone(),
             masks: state.plain.masks.clone(),
+            inspection_rules: state.plain.inspection_rules.clone(),
         }
     }
 
@@ -63,6 +67,7 @@ impl CompiledRecords {
             same_rules: self.denies.ptr_eq(&state.denies)
                 && self.restrictions.ptr_eq(&state.restrictions)
                 && self.masks.ptr_eq(&state.plain.masks),
+            same_inspections: self.inspection_rules.ptr_eq(&state.plain.inspection_rules),
             same_upstreams: self.upstreams.ptr_eq(&state.upstreams) && self.tenants.ptr_eq(&state.tenants),
             same_projects: self.projects.ptr_eq(&state.plain.projects),
             ..PolicyDiff::default()

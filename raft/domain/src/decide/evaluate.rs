@@ -30,7 +30,7 @@ use crate::decide::roles::InheritancePath;
 use crate::decide::tenant::{CompiledGrant, CompiledPrincipal, CompiledTenant};
 use crate::decide::{Action, CompiledPolicy, Decision, Denial, Evidence, Reason, Request, RolePath};
 use crate::ids::{ProjectId, RoleId, RuleId};
-use crate::model::{ApiKey, Permission};
+use crate::model::{ApiKey, InspectionRule, Permission};
 use crate::standing;
 
 /// A denial without the policy revision.
@@ -122,6 +122,9 @@ impl CompiledPolicy {
             seal_mode: caller.target.seal_mode(item),
             mfa_waived: chosen.waived || passed.by_waiver,
             masks: item.map(|item| caller.masks(item, &facts)).unwrap_or_default(),
+            inspection_rules: item
+                .map(|item| caller.inspection_rules(item, &facts, InspectionRule::enforces))
+                .unwrap_or_default(),
             conditional: passed.conditional,
             observed: called.map(|item| caller.observed(request, item, &facts)).unwrap_or_default(),
         })

@@ -18,6 +18,7 @@ mod field_check;
 mod guard;
 mod hints;
 mod index;
+mod inspections;
 mod items;
 mod keys;
 mod matched;
@@ -46,6 +47,7 @@ pub use compiled::CompiledPolicy;
 pub(crate) use directory::Directory;
 pub use explain::{Explanation, PathReport, explain};
 pub use hints::Hints;
+pub use inspections::ActiveRule;
 pub use items::{split_item, upstream_in};
 pub use reason::Reason;
 pub use request::{

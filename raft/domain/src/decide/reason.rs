@@ -105,4 +105,9 @@ reasons! {
     GrantNotStarted = 105, "grant_not_started", "try again when the grant has begun";
     /// The response would have to be masked, and the software that asks cannot do that.
     MaskRequired = 106, "mask_required", "call the tool through the gateway, which masks its answers";
+    /// An inspection rule found something in the arguments or in the answer.
+    ContentNotAllowed = 107, "content_not_allowed", "leave out what the rule found, or ask an administrator to change the rule";
+    InvalidArguments = 108, "invalid_arguments", "correct the arguments to fit the tool's input schema, and call again";
+    /// An inspection rule could not do its check (P5).
+    InspectionFailed = 109, "inspection_failed", "try again later; if that fails too, ask an administrator to check the rule";
 }

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use crate::decide::{Arguments, Hints, Reason};
+use crate::decide::{ActiveRule, Arguments, Hints, Reason};
 use crate::ids::{ApiKeyId, GrantId, PrincipalId, ProjectId, RecordId, Revision, RoleId, RuleId, TenantId};
 use crate::model::{Mask, Permission, SealMode};
 use crate::time::{TimestampMs, Zones};
@@ -103,6 +103,8 @@ pub struct Evidence {
     pub mfa_waived: bool,
     /// Obligation: what is taken out of the response. By id.
     pub masks: Vec<Arc<Mask>>,
+    /// Obligation: the inspection rules that the call must pass. Those that only observe are not listed.
+    pub inspection_rules: Vec<Arc<ActiveRule>>,
     /// The restrictions with a `when` that apply, ascending.
     pub conditional: Vec<RuleId>,
     /// The rules that only observe and would have refused the call, ascending.

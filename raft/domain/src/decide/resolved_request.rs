@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use crate::decide::covering_paths::CachedPath;
+use crate::decide::index::Hashed;
 use crate::decide::items::ItemAvailability;
 use crate::decide::permissions::HashedAction;
 use crate::decide::tenant::{CompiledPrincipal, CompiledTenant};
@@ -37,6 +38,14 @@ pub struct ResolvedRequest {
     key: Option<ApiKey>,
     offered: ItemAvailability,
     executing: Option<Box<[CachedPath]>>,
+    is_inspected: bool,
+}
+
+impl ResolvedRequest {
+    /// Whether an inspection rule matches the item, whoever calls it.
+    pub fn is_inspected(&self) -> bool {
+        self.is_inspected
+    }
 }
 
 impl CompiledPolicy {
@@ -66,6 +75,8 @@ impl CompiledPolicy {
         let wanted = HashedAction::new(Action::Execute(item));
         ResolvedRequest {
             revision: self.revision(),
+            is_inspected: target
+                .is_some_and(|target| target.inspections.matching(Hashed::new(item)).next().is_some()),
             home: home.cloned(),
             target: target.cloned(),
             principal: principal.cloned(),
@@ -78,19 +89,27 @@ impl CompiledPolicy {
 
     /// Decides as [`CompiledPolicy::decide`] does. `found` is for the request's caller, tenant and item.
     pub fn decide_with(&self, found: &ResolvedRequest, request: &Request<'_>) -> Decision {
+        self.decide_on(self.named_in(found, request), request)
+    }
+
+    /// Returns the records in `found`, or looks them up again if the policy has changed since.
+    pub(super) fn named_in<'p>(
+        &'p self,
+        found: &'p ResolvedRequest,
+        request: &Request<'_>,
+    ) -> RequestRecords<'p> {
         // INVARIANT: P4
         if found.revision != self.revision() {
-            return self.decide(request);
+            return self.named_by(request);
         }
-        let named = RequestRecords {
+        RequestRecords {
             home: found.home.as_ref(),
             target: found.target.as_ref(),
             principal: found.principal.as_ref(),
             key: found.key.as_ref(),
             offered: found.offered,
             executing: found.executing.as_deref(),
-        };
-        self.decide_on(named, request)
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use crate::decide::RolePath;
 use crate::decide::changes::PolicyDiff;
 use crate::decide::guard::{Facts, Failures, Guard, normalised, sorted};
 use crate::decide::index::{Hashed, Index};
+use crate::decide::inspections::{self, InspectionRules};
 use crate::decide::items::Upstreams;
 use crate::decide::roles::{InheritancePath, RoleCache, RoleClosure, RoleCompiler};
 use crate::decide::scan::of_tenant;
@@ -27,6 +28,7 @@ pub struct CompiledTenant {
     pub(super) principals: Arc<Principals>,
     role_cache: RoleCache,
     pub(super) rules: Arc<ToolRules>,
+    pub(super) inspections: Arc<InspectionRules>,
     /// Those that have a record.
     pub(super) projects: Arc<Index<RecordId, Environment>>,
     /// Whether some condition concerns annotations.
@@ -201,6 +203,11 @@ impl CompiledTenant {
             role_cache,
             rules: unchanged(|changes| changes.same_rules)
                 .map_or_else(|| Arc::new(ToolRules::of(state, &tenant.id)), |old| old.rules.clone()),
+            // Prepared rules contain the secrets of upstreams, in order to detect them.
+            inspections: unchanged(|changes| changes.same_inspections && changes.same_upstreams).map_or_else(
+                || Arc::new(inspections::compile(state, &tenant.id)),
+                |old| old.inspections.clone(),
+            ),
             projects: unchanged(|changes| changes.same_projects)
                 .map_or_else(|| Arc::new(Index::new(projects)), |old| old.projects.clone()),
             asks_for_hints: state.lookup.hinted_in.contains_key(&tenant.id),

@@ -132,7 +132,7 @@ impl IdentifiedCaller<'_> {
 
     /// Whether the caller has the role in the resource's tenant. Conditions are ignored, so that nobody can avoid a deny or a
     /// mask by context.
-    fn is_member(&self, role: &RoleId, facts: &Facts<'_>) -> bool {
+    pub(super) fn is_member(&self, role: &RoleId, facts: &Facts<'_>) -> bool {
         let mut grants = self.principal.grants.iter();
         !self.cross_tenant && grants.any(|grant| grant.is_in_force(facts) && grant.reach.includes(role))
     }
@@ -180,7 +180,7 @@ impl IdentifiedCaller<'_> {
         Ok(())
     }
 
-    fn lacks_approval(&self, rule: &RuleId, facts: &Facts<'_>) -> bool {
+    pub(super) fn lacks_approval(&self, rule: &RuleId, facts: &Facts<'_>) -> bool {
         let Some(target) = facts.target.as_ref().filter(|target| !target.is_listed) else { return false };
         let mut grants = self.principal.grants.iter();
         let has_one = facts.call.approved.contains(rule)
@@ -241,7 +241,7 @@ impl IdentifiedCaller<'_> {
     /// Returns `Some` if the caller has one of the `allowed` roles (sorted) by a path whose conditions all hold; `Some(true)`
     /// if only a waiver of the second factor makes them hold. In another tenant only an operator's built-in roles count:
     /// other ids are that tenant's own.
-    fn membership(&self, allowed: &[RoleId], facts: &Facts<'_>) -> Option<bool> {
+    pub(super) fn membership(&self, allowed: &[RoleId], facts: &Facts<'_>) -> Option<bool> {
         let mut by_waiver = None;
         for grant in self.grants() {
             for path in &grant.reach.paths {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 
 use crate::ids::{RecordId, TenantId};
+use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, ApiKey, Approval, Attribution, Budget, Catalogue, ClosedMonth,
     Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider, Role,
@@ -56,6 +57,8 @@ macro_rules! for_all_kinds {
                 Credential(Credential) in credentials;
                 /// Queries with the charts that show them.
                 Dashboard(Dashboard) in dashboards;
+                /// Rules on the content of calls.
+                InspectionRule(InspectionRule) in inspection_rules;
                 /// Which user a login at an identity provider belongs to.
                 Link(Link) in links;
                 /// How long a tenant's logins last, and who needs a second factor.

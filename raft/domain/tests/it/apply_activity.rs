@@ -155,6 +155,7 @@ fn each_record_becomes_its_kind_of_event() {
         charges: vec![],
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     };
     let refusal = Refusal {
         decision: DecisionId([3; 16]),
@@ -168,6 +169,7 @@ fn each_record_becomes_its_kind_of_event() {
         count: 40,
         first_at: at,
         last_at: TimestampMs(START_MS),
+        findings: Vec::new(),
     };
     let administrative = Refusal {
         kind: ItemKind::Administration,

@@ -98,6 +98,7 @@ fn refusal(caller: Caller, tenant: &str) -> Refusal {
         count: 1,
         first_at: TimestampMs(START_MS),
         last_at: TimestampMs(START_MS),
+        findings: Vec::new(),
     }
 }
 

@@ -316,6 +316,7 @@ fn activity(dice: &mut Dice<'_>, state: &State) -> Batch {
                 count: dice.roll(3) as u32,
                 first_at: at,
                 last_at: at,
+                findings: Vec::new(),
             })),
             3 => Record::AuditRead(Box::new(AuditRead {
                 kind: dice.pick(&[AuditReadKind::Query, AuditReadKind::Export]),

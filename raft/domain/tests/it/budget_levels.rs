@@ -236,6 +236,7 @@ fn refusal_event_names_the_exhausted_limit() {
                 count: 1,
                 first_at: TimestampMs(START_MS),
                 last_at: TimestampMs(START_MS),
+                findings: Vec::new(),
             };
             books.post(1, vec![Record::Refusal(Box::new(refusal))]);
             let event = books.world.last_event();

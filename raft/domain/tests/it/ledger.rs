@@ -73,6 +73,7 @@ pub fn ended_beyond(call: u8, account: AccountKey, (amount, beyond): (i128, i128
         charges: vec![Charge { account, end: FOREVER, amount, held, beyond }],
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     })
 }
 

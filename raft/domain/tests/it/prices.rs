@@ -280,6 +280,7 @@ fn completion(call: u8, charges: Vec<Charge>, cost: Option<Cost>) -> Record {
         charges,
         cost: cost.map(Box::new),
         taken_out: Vec::new(),
+        findings: Vec::new(),
     })
 }
 

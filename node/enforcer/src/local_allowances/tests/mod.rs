@@ -598,6 +598,7 @@ fn completion(call: CallId, charges: Vec<only1mcp_domain::ledger::Charge>) -> Re
         charges,
         cost: None,
         taken_out: Vec::new(),
+        findings: Vec::new(),
     })
 }
 

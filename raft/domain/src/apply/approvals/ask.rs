@@ -31,10 +31,10 @@ pub(super) fn park(
         return Err(forbidden("cluster member".to_owned()));
     }
     check_item(item)?;
-    let found = change.state.restrictions.get(&(request.tenant.clone(), rule.clone()));
-    let found = found.filter(|found| found.value.require_approval && found.value.tools.matches(item));
+    let found = change.state.call_rule(&request.tenant, rule);
+    let found = found.filter(|found| found.requires_approval && found.tools.matches(item));
     let found = found.ok_or_else(|| not_found("restriction that asks for an approval", rule.as_str()))?;
-    let lasts_ms = Some(found.value.approval_ms).filter(|ms| *ms > 0).unwrap_or(limits::APPROVAL_MS);
+    let lasts_ms = Some(found.approval_ms).filter(|ms| *ms > 0).unwrap_or(limits::APPROVAL_MS);
     let wanted = ApprovalSubject::Call { item: item.to_owned(), digest };
     let new = Approval {
         ends_at: change.now().plus_ms(lasts_ms),

@@ -7,7 +7,7 @@ use imbl::ordmap::DiffItem;
 
 use crate::ids::{GrantId, PrincipalId, RecordId, RuleId, TenantId};
 use crate::limits;
-use crate::model::{AccessOffer, Approval, Grant, Principal, ToolRestriction};
+use crate::model::{AccessOffer, Approval, Grant, InspectionRule, Principal, ToolRestriction};
 use crate::state::{State, Versioned};
 
 type Records<I, T> = OrdMap<(TenantId, I), Versioned<T>>;
@@ -18,6 +18,7 @@ pub(in crate::apply) struct Dependencies {
     grants: Records<GrantId, Grant>,
     restrictions: Records<RuleId, ToolRestriction>,
     offers: Records<RecordId, AccessOffer>,
+    inspection_rules: Records<RecordId, InspectionRule>,
 }
 
 impl Dependencies {
@@ -30,11 +31,12 @@ impl Dependencies {
             grants: state.grants.clone(),
             restrictions: state.restrictions.clone(),
             offers: state.plain.access_offers.clone(),
+            inspection_rules: state.plain.inspection_rules.clone(),
         })
     }
 
     /// Returns, in the order of their keys, the approvals whose principal or grant was changed or deleted, and all those
-    /// of a tenant in which a restriction or offer was.
+    /// of a tenant in which a rule or offer was.
     pub(super) fn affected<'s>(&self, state: &'s State) -> Vec<&'s Approval> {
         let mut keys: BTreeSet<(TenantId, RecordId)> = BTreeSet::new();
         for (tenant, principal) in replaced(&self.principals, &state.principals) {
@@ -51,6 +53,8 @@ impl Dependencies {
             replaced(&self.restrictions, &state.restrictions).into_iter().map(|(tenant, _)| tenant);
         let of_offers =
             replaced(&self.offers, &state.plain.access_offers).into_iter().map(|(tenant, _)| tenant);
+        let of_inspections = replaced(&self.inspection_rules, &state.plain.inspection_rules);
+        let of_rules = of_rules.chain(of_inspections.into_iter().map(|(tenant, _)| tenant));
         for tenant in of_rules.chain(of_offers).collect::<BTreeSet<_>>() {
             keys.extend(state.approvals(&tenant).map(|approval| (tenant.clone(), approval.id.clone())));
         }

@@ -3,12 +3,14 @@
 //! here.
 
 mod ask;
+mod call_rule;
 mod decide;
 mod dependencies;
 mod expiry;
 mod grants;
 mod step;
 
+pub use call_rule::CallRule;
 pub(super) use dependencies::Dependencies;
 pub(super) use expiry::{are_open, expire_due, use_up};
 pub(super) use grants::remove_unused_role;

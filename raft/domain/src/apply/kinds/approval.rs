@@ -43,14 +43,11 @@ impl State {
         self.rule_of(approval).map(|(approvers, _)| approvers)
     }
 
-    /// Returns the approvers and the revision of the restriction or offer behind an approval.
+    /// Returns the approvers and the revision of the rule or offer behind an approval.
     pub(in crate::apply) fn rule_of(&self, approval: &Approval) -> Option<(&Approvers, u64)> {
         let (tenant, rule) = (approval.tenant.clone(), &approval.rule);
         if matches!(approval.wanted, ApprovalSubject::Call { .. }) {
-            return self
-                .restrictions
-                .get(&(tenant, rule.clone()))
-                .map(|rule| (&rule.value.approvers, rule.revision));
+            return self.call_rule(&tenant, rule).map(|rule| (rule.approvers, rule.revision));
         }
         self.plain
             .access_offers

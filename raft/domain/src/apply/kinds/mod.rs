@@ -17,6 +17,7 @@ mod deny;
 mod discount;
 mod exchange_rate;
 pub(in crate::apply) mod grant;
+pub(in crate::apply) mod inspection_rule;
 mod link;
 mod login_policy;
 mod mask;
@@ -55,6 +56,7 @@ use crate::ids::{
     ApiKeyId, BudgetId, DiscountId, GrantId, MeteringId, PriceId, PrincipalId, RecordId, RoleId, RuleId,
     TenantId, UpstreamId, WebhookId,
 };
+use crate::model::InspectionRule;
 use crate::model::{
     AccessOffer, Alert, AlertInstance, AnyRecord, ApiKey, Approval, Attribution, Budget, Catalogue,
     ClosedMonth, Credential, DenyRule, Grant, Link, LoginPolicy, Mask, Note, Principal, Project, Provider,

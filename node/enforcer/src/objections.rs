@@ -1,0 +1,69 @@
+//! Decides on what rules outside the evaluator object to in a call, such as inspection rules. INVARIANT: P5
+
+use std::sync::Arc;
+
+use only1mcp_domain::decide::{Action, ActiveRule, Decision, Denial, Reason, ResolvedRequest};
+use only1mcp_domain::inspection::Objection;
+
+use crate::call::CallFacts;
+use crate::enforcer::Enforcer;
+use crate::judge::Evaluator;
+use crate::routes::CompiledRoute;
+
+impl<'a> Evaluator<'a> {
+    /// Decides on a call by policy, and then by the objections to it. A refusal wins over a missing approval, so that
+    /// nobody is asked to approve a call that cannot run.
+    pub(crate) fn decide_call(&self, item: &'a str, found: Option<&ResolvedRequest>) -> Decision {
+        let decision = self.decide(Action::Execute(item), found);
+        if matches!(&decision, Decision::Deny(denial) if denial.reason != Reason::ApprovalRequired) {
+            return decision;
+        }
+        let (approvals, refusals): (Vec<Objection>, Vec<Objection>) =
+            self.objections(item).into_iter().partition(|one| one.reason == Reason::ApprovalRequired);
+        if let Some(refusal) = refusals.into_iter().next() {
+            return self.deny(refusal);
+        }
+        let Decision::Allow(evidence) = &decision else { return decision };
+        // INVARIANT: P4 (the gateway chose the rules before this node was known to be fresh)
+        if !evidence.inspection_rules.iter().all(|rule| self.has_passed(rule)) {
+            let clause = Some("the inspection rules changed during the call".to_owned());
+            let revision = evidence.revision;
+            return Decision::Deny(Denial {
+                reason: Reason::Stale,
+                revision,
+                rule: None,
+                path: None,
+                clause,
+            });
+        }
+        let is_open =
+            |one: &Objection| !self.view.policy.is_approved(&self.request(Action::Execute(item)), &one.rule);
+        approvals.into_iter().find(is_open).map_or(decision, |open| self.deny(open))
+    }
+
+    fn objections(&self, _item: &str) -> Vec<Objection> {
+        self.facts.inspected.as_ref().map(|report| report.objections.clone()).unwrap_or_default()
+    }
+
+    fn has_passed(&self, rule: &ActiveRule) -> bool {
+        let mut passed = self.facts.inspected.iter().flat_map(|report| &report.rules);
+        passed.any(|(id, revision)| *id == rule.record.id && *revision == rule.revision)
+    }
+
+    fn deny(&self, Objection { rule, reason, detail }: Objection) -> Decision {
+        let revision = self.view.policy.revision();
+        Decision::Deny(Denial { reason, revision, rule: Some(rule), path: None, clause: Some(detail) })
+    }
+}
+
+impl Enforcer {
+    /// Returns the inspection rules for a call on `route`, in the order in which they run.
+    pub fn inspection_rules(&self, route: &CompiledRoute, facts: &CallFacts) -> Vec<Arc<ActiveRule>> {
+        let view = self.view();
+        if self.parts.personal.serves(&view.state, &facts.tenant).is_err() {
+            return Vec::new();
+        }
+        let judge = self.judge(&view, facts);
+        view.policy.inspection_rules(&route.found, &judge.request(Action::Execute(route.key().item)))
+    }
+}

@@ -1,0 +1,127 @@
+//! Validation and event descriptions of inspection rules. The proposer checks that their patterns compile.
+
+use crate::apply::call_conditions::known_roles;
+use crate::apply::json::Object;
+use crate::apply::records::{CountBound, Kind, sum, texts};
+use crate::apply::validate::{Check, description, distinct, ensure, filled, list, list_of};
+use crate::audit::EventKind;
+use crate::ids::{RecordId, TenantId};
+use crate::limits;
+use crate::model::{Approvers, CustomDetector, InspectionAction, InspectionRule, Permission, Place};
+use crate::state::State;
+
+impl Kind for InspectionRule {
+    const NAME: &'static str = "inspection_rule";
+    const TITLE: &'static str = "inspection rule";
+    const PUT_EVENT: EventKind = EventKind::PermissionChanged;
+    const DELETE_EVENT: EventKind = EventKind::PermissionChanged;
+    const PERMISSION: Permission = Permission::RoleAssign;
+    const BOUND: CountBound = (|_| limits::INSPECTION_RULES_PER_TENANT_MAX, "inspection rules in one tenant");
+    const SINCE_LEVEL: u32 = limits::FEATURE_LEVEL_PROTECTION;
+
+    type Options = ();
+
+    fn key(&self) -> (TenantId, RecordId) {
+        (self.tenant.clone(), self.id.clone())
+    }
+
+    fn tenant(&self) -> &TenantId {
+        &self.tenant
+    }
+
+    fn size_bytes(&self) -> usize {
+        let custom = |one: &CustomDetector| sum([texts([&one.name, &one.regex]), texts(&one.keywords)]);
+        sum([
+            texts([self.tenant.as_str(), self.id.as_str(), self.tools.as_str(), self.action.name()]),
+            texts([&self.checker, &self.description]),
+            texts(self.roles.iter().chain(&self.except_roles)),
+            texts(self.patterns.iter().chain(&self.detectors)),
+            texts(self.places.iter().map(|place| place.name())),
+            sum(self.custom_detectors.iter().map(custom)),
+            self.approvers.size_bytes(),
+        ])
+    }
+
+    fn describe(&self, _level: u32) -> String {
+        let custom = self.custom_detectors.iter().fold(Object::new(), |all, one| {
+            all.object(
+                &one.name,
+                Object::new().text("regex", &one.regex).some_texts("keywords", &one.keywords),
+            )
+        });
+        Object::new()
+            .text("id", &self.id)
+            .text("tools", self.tools.as_str())
+            .some_texts("roles", &self.roles)
+            .some_texts("except_roles", &self.except_roles)
+            .number("priority", self.priority)
+            .some_texts("patterns", &self.patterns)
+            .some_texts("detectors", &self.detectors)
+            .object("custom_detectors", custom)
+            .set_flag("input_schema", self.input_schema)
+            .optional("checker", Some(&self.checker).filter(|id| !id.is_empty()))
+            .some_texts("places", self.places.iter().map(|place| place.name()))
+            .text("action", self.action.name())
+            .object("approvers", self.approvers.describe())
+            .optional_number("approval_ms", Some(self.approval_ms).filter(|ms| *ms > 0))
+            .text("description", &self.description)
+            .bounded()
+    }
+
+    fn check(&self, state: &State, _old: Option<&Self>, (): &()) -> Check {
+        filled("id", self.id.as_str(), limits::NAME_BYTES_MAX - Self::RULE_PREFIX.len())?;
+        known_roles(state, &self.tenant, "roles", &self.roles)?;
+        known_roles(state, &self.tenant, "except_roles", &self.except_roles)?;
+        ensure(
+            self.scans_values() || self.input_schema,
+            Self::NAME,
+            "looks for nothing: give patterns, detectors, custom_detectors, input_schema or checker",
+        )?;
+        check_patterns(self)?;
+        check_action(self)?;
+        self.approvers.check(state, &self.tenant)?;
+        description(&self.description)
+    }
+}
+
+fn check_patterns(rule: &InspectionRule) -> Check {
+    let pattern = |field: &str, text: &str| filled(field, text, limits::INSPECTION_PATTERN_BYTES_MAX);
+    list_of("patterns", rule.patterns.len(), limits::INSPECTION_PATTERNS_MAX)?;
+    rule.patterns.iter().try_for_each(|text| pattern("patterns", text))?;
+    list("detectors", rule.detectors.len())?;
+    list_of("custom_detectors", rule.custom_detectors.len(), limits::INSPECTION_PATTERNS_MAX)?;
+    let names: Vec<&String> = rule.custom_detectors.iter().map(|one| &one.name).collect();
+    distinct("custom_detectors.name", &names)?;
+    rule.custom_detectors.iter().try_for_each(|one| {
+        filled("custom_detectors.name", &one.name, limits::FINDING_KIND_BYTES_MAX)?;
+        let is_plain = one.name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-.".contains(&byte));
+        ensure(is_plain, "custom_detectors.name", "may have only letters, digits and any of _-.")?;
+        pattern("custom_detectors.regex", &one.regex)?;
+        list("custom_detectors.keywords", one.keywords.len())?;
+        one.keywords.iter().try_for_each(|keyword| pattern("custom_detectors.keywords", keyword))
+    })
+}
+
+fn check_action(rule: &InspectionRule) -> Check {
+    let places: Vec<&str> = rule.places.iter().map(|place| place.name()).collect();
+    distinct("places", &places)?;
+    let needs_approval = rule.action == InspectionAction::RequireApproval;
+    ensure(
+        rule.places.iter().all(|place| rule.inspects(*place)),
+        "places",
+        "can only be arguments for the action require_approval, or if input_schema is the only check",
+    )?;
+    if rule.input_schema {
+        ensure(rule.inspects(Place::Arguments), "input_schema", "needs arguments among the places")?;
+        let masks = rule.action == InspectionAction::Mask;
+        ensure(!masks, "input_schema", "has nothing to mask: use observe, require_approval or refuse")?;
+    }
+    let says_how = rule.approvers != Approvers::default() || rule.approval_ms > 0;
+    // An observing rule keeps them, so that it can be switched on and off by its action alone.
+    ensure(
+        needs_approval || !says_how || !rule.enforces(),
+        "approvers",
+        "needs the action require_approval",
+    )?;
+    ensure(rule.approval_ms <= limits::APPROVAL_MS_MAX, "approval_ms", "is more than 7 days")
+}

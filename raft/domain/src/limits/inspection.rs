@@ -1,0 +1,14 @@
+//! The bounds of inspection rules and their findings.
+
+/// Inspection rules of one tenant.
+pub const INSPECTION_RULES_PER_TENANT_MAX: usize = 1_000;
+/// Patterns of one inspection rule, and its custom detectors.
+pub const INSPECTION_PATTERNS_MAX: usize = 256;
+/// The source text of one pattern, in bytes.
+pub const INSPECTION_PATTERN_BYTES_MAX: usize = 2_048;
+/// Findings in one audit event. Those of the strictest rules are kept.
+pub const FINDINGS_MAX: usize = 32;
+/// The kind of a finding, in bytes.
+pub const FINDING_KIND_BYTES_MAX: usize = 64;
+/// The pointer of a finding, in bytes.
+pub const FINDING_POINTER_BYTES_MAX: usize = 256;

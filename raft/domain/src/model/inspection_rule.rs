@@ -1,0 +1,123 @@
+//! Inspection rules, which look at the content of calls. The evaluator selects them; the gateway applies them.
+
+use crate::ids::{RecordId, RoleId, RuleId, TenantId};
+use crate::model::{Approvers, Glob, named};
+
+named! {
+    /// The part of a call that is inspected.
+    Place {
+        Arguments = "arguments",
+        Results = "results",
+        /// JSON-RPC errors, and tool results with `isError`.
+        Errors = "errors",
+        /// What an upstream sends before its answer: progress, log messages and requests to the client.
+        Progress = "progress",
+    }
+}
+
+named! {
+    /// What a rule does when it finds something, from the mildest to the strictest.
+    InspectionAction {
+        Observe = "observe",
+        Mask = "mask",
+        RequireApproval = "require_approval",
+        Refuse = "refuse",
+    }
+}
+
+/// A tenant's own detector.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct CustomDetector {
+    /// The kind of its findings.
+    pub name: String,
+    pub regex: String,
+    /// If there are any, only texts that contain one of them are searched.
+    pub keywords: Vec<String>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct InspectionRule {
+    pub tenant: TenantId,
+    pub id: RecordId,
+    pub tools: Glob,
+    /// The roles whose calls are inspected, regardless of grant conditions. Empty: everybody.
+    pub roles: Vec<RoleId>,
+    /// Members of these roles are exempt where their conditions hold.
+    pub except_roles: Vec<RoleId>,
+    /// Rules run from the lowest priority to the highest, then by id.
+    pub priority: u32,
+    /// Regular expressions that are searched in string values.
+    pub patterns: Vec<String>,
+    /// Names of built-in detectors, or of groups of them.
+    pub detectors: Vec<String>,
+    pub custom_detectors: Vec<CustomDetector>,
+    /// Arguments must fit the tool's `inputSchema`.
+    pub input_schema: bool,
+    /// The id of an external checker; empty if there is none.
+    pub checker: String,
+    /// Empty: all places where the action is possible.
+    pub places: Vec<Place>,
+    pub action: InspectionAction,
+    pub approvers: Approvers,
+    /// How long an approval lasts from the first call; 0: `limits::APPROVAL_MS`. Units: milliseconds.
+    pub approval_ms: u64,
+    pub description: String,
+}
+
+impl InspectionRule {
+    /// Distinguishes inspection rules from restrictions in approvals and refusals.
+    pub const RULE_PREFIX: &str = "inspection:";
+    /// The id of the rule that a new tenant starts with.
+    pub const INPUT_SCHEMA_ID: &str = "input-schema";
+
+    /// Creates a rule that observes, and looks for nothing yet.
+    pub fn new(tenant: TenantId, id: RecordId, tools: Glob) -> Self {
+        Self {
+            tenant,
+            id,
+            tools,
+            roles: Vec::new(),
+            except_roles: Vec::new(),
+            priority: 0,
+            patterns: Vec::new(),
+            detectors: Vec::new(),
+            custom_detectors: Vec::new(),
+            input_schema: false,
+            checker: String::new(),
+            places: Vec::new(),
+            action: InspectionAction::Observe,
+            approvers: Approvers::default(),
+            approval_ms: 0,
+            description: String::new(),
+        }
+    }
+
+    /// Whether it looks for anything in values, as opposed to checking only the input schema.
+    pub fn scans_values(&self) -> bool {
+        !(self.patterns.is_empty()
+            && self.detectors.is_empty()
+            && self.custom_detectors.is_empty()
+            && self.checker.is_empty())
+    }
+
+    pub fn inspects(&self, place: Place) -> bool {
+        let is_possible = place == Place::Arguments
+            || (self.scans_values() && self.action != InspectionAction::RequireApproval);
+        is_possible && (self.places.is_empty() || self.places.contains(&place))
+    }
+
+    /// Whether it can change or stop a call.
+    pub fn enforces(&self) -> bool {
+        self.action != InspectionAction::Observe
+    }
+
+    /// Whether it can change or withhold an answer.
+    pub fn guards_answers(&self) -> bool {
+        self.enforces() && (self.inspects(Place::Results) || self.inspects(Place::Errors))
+    }
+
+    /// Returns the name of the rule `id` in approvals and refusals. `None` if the id is too long, which `apply` refuses.
+    pub fn rule_id(id: &RecordId) -> Option<RuleId> {
+        RuleId::new(format!("{}{id}", Self::RULE_PREFIX)).ok()
+    }
+}
