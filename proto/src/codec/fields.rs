@@ -95,6 +95,9 @@ codecs! {
     optional_parsed[T: Display + FromStr<Err: Display>] Option<T> => Option<String>,
         |value| value.as_ref().map(T::to_string),
         |what, wire| wire.map(|text| parts::parsed(what, &text)).transpose();
+    parsed_list[T: Display + FromStr<Err: Display>] Vec<T> => Vec<String>,
+        |value| parts::display_list(value),
+        |what, wire| parts::parsed_list(what, &wire);
     optional_parsed_list[T: Display + FromStr<Err: Display>] Option<Vec<T>> => Option<model::TextList>,
         |value| value.as_ref().map(|list| model::TextList { items: parts::display_list(list) }),
         |what, wire| wire.map(|list| parts::parsed_list(what, &list.items)).transpose();

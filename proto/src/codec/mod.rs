@@ -20,6 +20,7 @@ mod ledger;
 mod login;
 mod messages;
 mod model;
+mod network;
 mod outcome;
 mod parts;
 mod people;

@@ -2,8 +2,8 @@
 
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
-    LoginPolicy, Mask, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin,
-    UpstreamLogin, VirtualServer,
+    LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
+    StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
 
@@ -69,7 +69,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, Mask, StatementPolicy]
+    [AccessOffer, Approval, ClosedMonth, Mask, NetworkRule, StatementPolicy]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -152,6 +152,7 @@ impl model::PlainRecord {
                 | Kind::Attribution(_)
                 | Kind::Mask(_)
                 | Kind::Project(_)
+                | Kind::NetworkRule(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)

@@ -39,6 +39,7 @@ mod golden;
 mod golden_file;
 mod invalid_input;
 mod model;
+mod network;
 mod random;
 mod released;
 mod round_trip;

@@ -1,9 +1,11 @@
 //! All bounds of the product. Whatever exceeds a bound is refused clearly, and nothing grows without one. Each constant
 //! has a test on both sides, named after it.
 
+mod network;
 mod raised;
 mod sql;
 
+pub use network::*;
 pub use raised::*;
 pub use sql::*;
 

@@ -101,6 +101,7 @@ impl Impact {
             | AnyRecord::ExchangeRate(_)
             | AnyRecord::Link(_)
             | AnyRecord::Metering(_)
+            | AnyRecord::NetworkRule(_)
             | AnyRecord::Note(_)
             | AnyRecord::Price(_)
             | AnyRecord::Schedule(_)

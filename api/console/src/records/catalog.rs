@@ -251,6 +251,16 @@ const TENANT: &[Entry] = &[
     kind("tenant", "tenant", "The name, quotas, branding and network rules of a tenant.")
         .columns("tier status data_region")
         .main("id name tier cost_center"),
+    kind(
+        "network_rule",
+        "network rule",
+        "Blocks or throttles clients by address or country. Rules belong to the tenant system.",
+    )
+    .columns("block countries limits refuse_above observe")
+    .main("id description block networks countries exempt limits unauthenticated_only observe")
+    .not_replayed(
+        "Network rules act before a call is decided, so there is nothing to replay. Set observe to try one.",
+    ),
     kind("note", "note", "Free text for administrators, such as whom to contact.")
         .columns("description link")
         .not_replayed(NOT_ACCESS),

@@ -11,7 +11,7 @@ use crate::model::{
     ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook,
 };
-use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
 use crate::price::{Discount, ExchangeRate, Metering, PriceEntry};
 use crate::state::Versioned;
 
@@ -64,6 +64,8 @@ macro_rules! for_all_kinds {
                 Mask(Mask) in masks;
                 /// Alert instances.
                 Matter(AlertInstance) in alert_instances;
+                /// Rules on client addresses, all in the tenant `system`.
+                NetworkRule(NetworkRule) in network_rules;
                 /// Notes for administrators.
                 Note(Note) in notes;
                 /// The environments of projects.

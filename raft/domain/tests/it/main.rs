@@ -47,6 +47,7 @@ mod listed;
 mod login_policy;
 mod logins;
 mod matrix;
+mod network_rules;
 mod oracle;
 mod oracle_agreement;
 mod oracle_arguments;

@@ -132,3 +132,5 @@ dashboards:
     params: {project_id: alpha}
     widgets:
       - {id: total, type: metric, query: "SELECT SUM(total_cost)\nFROM cost_records WHERE project_id = $project_id\n"}
+network_rules:
+  - { id: floods, exempt: [10.0.0.0/8], limits: [100/minute], refuse_above: 500/second, connections_max: 100 }

@@ -21,6 +21,7 @@ mod link;
 mod login_policy;
 mod mask;
 mod metering;
+mod network_rule;
 mod note;
 pub(in crate::apply) mod price;
 pub(in crate::apply) mod principal;
@@ -61,7 +62,7 @@ use crate::model::{
     Role, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, Tenant, ToolPin, ToolRestriction, Upstream,
     UpstreamLogin, VirtualServer, Webhook, for_all_kinds,
 };
-use crate::model::{Dashboard, Schedule, ScheduleState};
+use crate::model::{Dashboard, NetworkRule, Schedule, ScheduleState};
 use crate::price::{Currency, Discount, ExchangeRate, Metering, PriceEntry};
 use crate::row::{RowValue, Table};
 use crate::state::{State, Versioned};
