@@ -14,6 +14,7 @@ mod chargeback;
 mod constraint;
 mod credential;
 mod dashboard;
+mod detector;
 mod grant;
 mod link;
 mod login;
@@ -74,6 +75,7 @@ pub use chargeback::{
 pub use constraint::{Constraints, TimeWindow, Weekdays};
 pub use credential::Credential;
 pub use dashboard::{Dashboard, Widget, WidgetType};
+pub use detector::Detector;
 pub use grant::Grant;
 pub use link::Link;
 pub use login::{Login, NewLogin, Renewal};

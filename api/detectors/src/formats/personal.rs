@@ -1,0 +1,82 @@
+//! The formats of personal identifiers that only a label distinguishes from other numbers.
+
+use only1mcp_domain::model::Detector;
+
+use super::checks::{always, is_identifier, is_identifier_and_no_amount};
+use super::format::{Format, Start};
+use crate::numbers::passes_luhn;
+
+/// A label, the punctuation of prose, Markdown, JSON or YAML, and a value. Case is ignored.
+macro_rules! labeled {
+    ($detector:ident, $keywords:expr, $label:expr, $value:expr, $check:expr) => {
+        Format {
+            detector: Detector::$detector,
+            kind: Detector::$detector.name(),
+            keywords: &$keywords,
+            pattern: concat!(
+                "(?i:(?:",
+                $label,
+                r#")[ \t"':=#.*|?]{0,6}(?:is[ :#]{1,3})?(?<secret>"#,
+                $value,
+                "))"
+            ),
+            start: Start::Label,
+            check: $check,
+        }
+    };
+}
+
+/// The word that follows a noun in a label, as in `card number` or `insurance_id`.
+macro_rules! number {
+    () => {
+        r"(?:\.?[ _-]?(?:number|num|no|nr|id|#))"
+    };
+}
+
+macro_rules! identifier {
+    () => {
+        r"(?:[A-Z]{1,8}-?){0,2}\d[A-Z0-9]{0,20}(?:-[A-Z0-9]{1,12}){0,4}"
+    };
+}
+
+pub(super) const FORMATS: &[Format] = &[
+    labeled!(
+        PaymentCard,
+        ["card", "cc"],
+        r"(?:card|cc)(?:\.?[ _-]?(?:number|num|no|nr))?",
+        r"[02-6]\d{11,18}|[2-6]\d{3}(?:[ -]\d{4}){3}",
+        passes_luhn
+    ),
+    labeled!(
+        UsSsn,
+        ["ssn", "ss#", "social security", "social_security", "socialsecurity"],
+        concat!("(?:ssn|ss#|social[ _]?security)", number!(), "?"),
+        r"\d{3}[ -]\d\d[ -]\d{4}|\d{9}",
+        always
+    ),
+    labeled!(
+        MedicalRecordNumber,
+        ["mrn", "emr", "medical", "med rec", "med_rec", "medrec", "patient"],
+        concat!("(?:mrn|emr|med(?:ical)?[ _-]?rec(?:ord)?)", number!(), "?|patient", number!()),
+        identifier!(),
+        is_identifier
+    ),
+    labeled!(
+        HealthPlanNumber,
+        ["insur", "ins ", "ins.", "health", "medica", "hmo", "beneficiary", "policy", "hicn", "hbn", "mbi"],
+        concat!(
+            r"(?:ins(?:ur|urer|urance)?\.?|health|medicare|medicaid|hmo|beneficiary)(?:[ _-]?(?:plan|policy))?",
+            number!(),
+            r"|policy[ _-]?(?:number|no|#)|hicn|hbn|mbi"
+        ),
+        identifier!(),
+        is_identifier
+    ),
+    labeled!(
+        HealthPlanNumber,
+        ["insurance", "health plan", "health_plan", "healthplan", "medicare", "medicaid"],
+        r"insurance(?:[ _-]?(?:plan|policy))?|health[ _]?plan|medicare|medicaid",
+        identifier!(),
+        is_identifier_and_no_amount
+    ),
+];

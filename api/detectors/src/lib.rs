@@ -1,0 +1,21 @@
+//! Finds secrets, personal data and a tenant's own patterns in text, and masks them.
+//!
+//! It does no I/O and decides nothing: a match is a kind and a byte range, never a copy of the value. Start at
+//! [`DetectorSet`]. The built-in patterns are in `formats`.
+
+mod error;
+mod escapes;
+mod formats;
+mod mask;
+mod matches;
+mod numbers;
+mod patterns;
+mod pieces;
+mod set;
+mod upstream_secrets;
+
+pub use error::CompileError;
+pub use mask::mask;
+pub use matches::Match;
+pub use patterns::Pattern;
+pub use set::DetectorSet;

@@ -1,0 +1,113 @@
+//! A tenant's own patterns.
+
+use aho_corasick::AhoCorasick;
+use regex::{Regex, RegexBuilder};
+
+use crate::error::CompileError;
+use crate::matches::Match;
+
+/// The most memory for one compiled pattern, and for its cache on each thread.
+const COMPILED_BYTES_MAX: usize = 2 << 20;
+/// After this many matches of one pattern, the rest of the text counts as one more. This bounds memory.
+const MATCHES_MAX: usize = 65_536;
+/// The capture group that narrows a match.
+pub(crate) const SECRET_GROUP: &str = "secret";
+
+/// A regular expression whose matches are reported under its name.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Pattern {
+    pub name: String,
+    /// `\w`, `\d`, `\s` and `\b` are ASCII, as in RE2. If a group is named `secret`, only that group is reported.
+    pub regex: String,
+    /// If there are any, only texts that contain one of them are searched. ASCII case is ignored.
+    pub keywords: Vec<String>,
+}
+
+pub(crate) struct Patterns {
+    compiled: Vec<Compiled>,
+    keywords: Option<AhoCorasick>,
+    /// The index in `compiled` of each keyword's pattern.
+    owners: Vec<usize>,
+}
+
+struct Compiled {
+    name: String,
+    regex: Regex,
+    needs_keyword: bool,
+    has_secret_group: bool,
+}
+
+impl Patterns {
+    pub(crate) fn new(patterns: &[Pattern]) -> Result<Self, CompileError> {
+        let compiled = patterns.iter().map(Compiled::new).collect::<Result<_, _>>()?;
+        let (owners, keywords): (Vec<usize>, Vec<&String>) = patterns
+            .iter()
+            .enumerate()
+            .flat_map(|(index, pattern)| pattern.keywords.iter().map(move |keyword| (index, keyword)))
+            .unzip();
+        let build = || AhoCorasick::builder().ascii_case_insensitive(true).build(&keywords);
+        Ok(Self { compiled, keywords: (!keywords.is_empty()).then(build).transpose()?, owners })
+    }
+
+    pub(crate) fn find<'s>(&'s self, text: &str, found: &mut Vec<Match<'s>>) {
+        let mut has_keyword = Vec::new();
+        for hit in self.keywords.iter().flat_map(|keywords| keywords.find_overlapping_iter(text)) {
+            has_keyword.resize(self.compiled.len(), false);
+            let owner = self.owners.get(hit.pattern().as_usize());
+            if let Some(flag) = owner.and_then(|owner| has_keyword.get_mut(*owner)) {
+                *flag = true;
+            }
+        }
+        for (index, pattern) in self.compiled.iter().enumerate() {
+            if !pattern.needs_keyword || has_keyword.get(index) == Some(&true) {
+                pattern.find(text, found);
+            }
+        }
+    }
+}
+
+impl Compiled {
+    fn new(pattern: &Pattern) -> Result<Self, CompileError> {
+        let regex = RegexBuilder::new(&with_ascii_classes(&pattern.regex))
+            .size_limit(COMPILED_BYTES_MAX)
+            .dfa_size_limit(COMPILED_BYTES_MAX)
+            .build()
+            .map_err(|error| CompileError::of_pattern(&pattern.name, &error))?;
+        let has_secret_group = regex.capture_names().flatten().any(|name| name == SECRET_GROUP);
+        let needs_keyword = !pattern.keywords.is_empty();
+        Ok(Self { name: pattern.name.clone(), regex, needs_keyword, has_secret_group })
+    }
+
+    fn find<'s>(&'s self, text: &str, found: &mut Vec<Match<'s>>) {
+        for (count, whole) in self.regex.find_iter(text).filter(|whole| !whole.is_empty()).enumerate() {
+            if count == MATCHES_MAX {
+                found.push(Match { kind: &self.name, range: whole.start()..text.len() });
+                return;
+            }
+            let groups = self.has_secret_group.then(|| self.regex.captures_at(text, whole.start())).flatten();
+            let secret = groups.and_then(|groups| groups.name(SECRET_GROUP)).filter(|part| !part.is_empty());
+            found.push(Match { kind: &self.name, range: secret.unwrap_or(whole).range() });
+        }
+    }
+}
+
+/// Rewrites Perl classes to their ASCII forms. The Unicode forms are hundreds of times larger, and a Unicode word
+/// boundary takes the search off the DFA at the first non-ASCII byte.
+fn with_ascii_classes(regex: &str) -> String {
+    let (mut rewritten, mut characters) = (String::with_capacity(regex.len()), regex.chars().peekable());
+    while let Some(character) = characters.next() {
+        let escaped = if character == '\\' { characters.next() } else { None };
+        match escaped {
+            Some('d') => rewritten.push_str("[0-9]"),
+            Some('D') => rewritten.push_str("[^0-9]"),
+            Some('w') => rewritten.push_str("[[:word:]]"),
+            Some('W') => rewritten.push_str("[[:^word:]]"),
+            Some('s') => rewritten.push_str("[[:space:]]"),
+            Some('S') => rewritten.push_str("[[:^space:]]"),
+            Some('b') if characters.peek() != Some(&'{') => rewritten.push_str(r"(?-u:\b)"),
+            Some('B') => rewritten.push_str(r"(?-u:\B)"),
+            other => rewritten.extend([character].into_iter().chain(other)),
+        }
+    }
+    rewritten
+}
