@@ -3,8 +3,8 @@
 use only1mcp_domain::model::InspectionRule;
 use only1mcp_domain::model::{
     AccessOffer, Alert, AnyRecord, Approval, Attribution, Catalogue, ClosedMonth, Credential, Link,
-    LoginPolicy, Mask, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink, StatementPolicy, ToolPin,
-    UpstreamLogin, VirtualServer,
+    LoginPolicy, Mask, NetworkRule, Note, Project, Provider, ScimGroup, ScimUser, Sender, Sink,
+    StatementPolicy, ToolPin, UpstreamLogin, VirtualServer,
 };
 use only1mcp_domain::model::{Dashboard, Schedule, ScheduleState};
 
@@ -70,7 +70,7 @@ macro_rules! plain_records {
 }
 
 plain_records! {
-    [AccessOffer, Approval, ClosedMonth, InspectionRule, Mask, StatementPolicy]
+    [AccessOffer, Approval, ClosedMonth, InspectionRule, Mask, NetworkRule, StatementPolicy]
     Project in { tenant, id, environment } { description }
     Attribution in { tenant, id } { cost_center, team, cost_center_attribute, team_attribute }
     Note in { tenant, id } { title, description, link }
@@ -154,6 +154,7 @@ impl model::PlainRecord {
                 | Kind::Mask(_)
                 | Kind::InspectionRule(_)
                 | Kind::Project(_)
+                | Kind::NetworkRule(_)
                 | Kind::Link(_)
                 | Kind::Credential(_)
                 | Kind::ScimUser(_)

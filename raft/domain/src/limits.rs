@@ -2,10 +2,12 @@
 //! has a test on both sides, named after it.
 
 mod inspection;
+mod network;
 mod raised;
 mod sql;
 
 pub use inspection::*;
+pub use network::*;
 pub use raised::*;
 pub use sql::*;
 

@@ -102,6 +102,7 @@ impl Impact {
             | AnyRecord::InspectionRule(_)
             | AnyRecord::Link(_)
             | AnyRecord::Metering(_)
+            | AnyRecord::NetworkRule(_)
             | AnyRecord::Note(_)
             | AnyRecord::Price(_)
             | AnyRecord::Schedule(_)
